@@ -1,20 +1,20 @@
 import type { PeerMessage } from '../peer/protocol.ts';
+import type { TransactionRouted } from '../transaction/transaction-message.ts';
 import type { Random } from './random.ts';
 import type { SimulatedPeer, Simulation } from './simulation.ts';
 
 /** The messages of the commit protocol after which a peer can be crashed. */
-const STEPS = [
+export const STEPS = [
   'transaction.prepare',
   'transaction.vote',
-  'transaction.accepted',
-  'transaction.lead',
-  'transaction.leadOk',
-  'transaction.propose',
-  'transaction.proposeOk',
+  'transaction.claim',
+  'transaction.claimOk',
+  'transaction.accept',
+  'transaction.acceptOk',
   'transaction.decide',
   'transaction.decideOk',
   'transaction.forget',
-] as const;
+] as const satisfies readonly TransactionRouted['type'][];
 
 /** Maximum time for which a peer is down. */
 const DOWN_MS_MAX = 4_000;
@@ -26,7 +26,8 @@ const DOWN_MS_MAX = 4_000;
 export class AimedCrashes {
   readonly #sim: Simulation;
   readonly #random: Random;
-  #armed: { readonly step: string; skipCount: number } | null = null;
+  /** How many messages of each armed step pass first. Steps are armed apart: a rare one must not hold up the others. */
+  readonly #armed = new Map<string, number>();
   #isOver = false;
   count = 0;
 
@@ -39,20 +40,21 @@ export class AimedCrashes {
   /** Arms one more crash, at the next message of a random step. */
   arm(): void {
     const step = STEPS[this.#random.below(STEPS.length)] ?? STEPS[0];
-    this.#armed ??= { step, skipCount: this.#random.below(4) };
+    this.#armed.set(step, this.#random.below(4));
   }
 
   end(): void {
     this.#isOver = true;
-    this.#armed = null;
+    this.#armed.clear();
   }
 
   #onSend(host: SimulatedPeer, message: PeerMessage): void {
-    const armed = this.#armed;
-    const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
-    if (!armed || !isRouted || message.payload.type !== armed.step) return;
-    if (armed.skipCount-- > 0) return;
-    this.#armed = null;
+    if (message.type !== 'route.forward' && message.type !== 'route.answer') return;
+    const step = message.payload.type;
+    const skipCount = this.#armed.get(step);
+    if (skipCount === undefined) return;
+    if (skipCount > 0) return void this.#armed.set(step, skipCount - 1);
+    this.#armed.delete(step);
     // Deferred, because steps are never interrupted.
     this.#sim.after(0, () => {
       if (!host.peer || this.#isOver) return;
