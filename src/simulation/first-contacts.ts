@@ -104,7 +104,7 @@ export class FirstContacts {
   /** Whether the bootstrap reaches no other member. Only one of several such pages founds a ring. */
   #isOnly(run: PeerRun): boolean {
     const { runs, network, hasManyFounders } = this.#world;
-    if (runs.size <= 1) return true;
+    if (runs.size <= 1) return hasManyFounders || this.#isHeir(run);
     const mayFound = hasManyFounders || run.peer.formerPlace !== null;
     if (network.isWhole || !mayFound) return false;
     for (const other of runs.values()) {
