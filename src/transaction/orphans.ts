@@ -127,10 +127,13 @@ export class Orphans {
     );
   }
 
-  /** How long a silent manager may be merely busy. A known outcome can be told sooner, as that does no harm. */
-  #orphanMs({ outcome }: Part): number {
-    const { config, usual } = this.#parts;
-    if (outcome) return config.orphanMs;
+  /**
+   * How long a silent manager may be merely busy. A known outcome can be told sooner, as that does no harm. Only a live
+   * link speaks for a busy manager: the usual time alone may stem from a slow spell that is long over.
+   */
+  #orphanMs({ id, outcome }: Part): number {
+    const { config, usual, post } = this.#parts;
+    if (outcome || post.isGone(id.manager)) return config.orphanMs;
     return Math.min(Math.max(config.orphanMs, ORPHAN_COUNT * usual.longMs), ORPHAN_MS_MAX);
   }
 

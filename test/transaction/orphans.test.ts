@@ -60,6 +60,21 @@ describe('Orphans', () => {
     expect(payload.id.manager).to.equal('M');
   });
 
+  it('takes over soon from a silent manager without a link, however slow commits have been', () => {
+    const world = owner();
+    const id = idOf(1);
+    world.throwAt('X', prepareOf(id, plan()), 'M');
+    world.run(2_000);
+    const outcome = outcomeOf(plan(), id, null);
+    world.ask('X', { type: 'transaction.decide', id, outcome }, 'transaction.decideOk');
+    const of = { manager: id.manager, incarnation: 1, floor: 2, settled: [] };
+    world.ask('X', { type: 'transaction.forget', of }, 'transaction.forgetOk');
+    world.throwAt('X', prepareOf(idOf(2), plan(1)), 'M');
+    world.gone.add(id.manager);
+    world.run(9_000);
+    expect(world.waitFor('B', 'transaction.claim').payload.id).to.deep.equal(idOf(2));
+  });
+
   it('asks those who decide one of an earlier release, and leads by its rules when none is there', () => {
     const items = [{ key: empty.keyIn(0), group: 1 }, { key: empty.keyIn(1) }];
     const former = formerPlanOf([viewOf(3, 'D E F'), VIEW], items);
