@@ -44,6 +44,13 @@ export const TIMER_SLACK = 1 / 8;
 export type Hold = 'none' | 'durable' | 'lazy';
 
 /**
+ * How long a write that no caller waits for, and a `lazy` message, is delayed. Each transaction of IndexedDB
+ * costs about four milliseconds of processor time, whatever its contents; most of these writes join
+ * the next promise's commit.
+ */
+export const RELAXED_MS = 500;
+
+/**
  * The effects that a core module requests in one step. They are buffered and carried out in order when the step
  * ends. `now` and `random` are the only impure reads.
  */

@@ -27,7 +27,7 @@ import { LinkKeeper, type LinkKeeperMessage } from '../routing/link-keeper.ts';
 import { answerOnPlace, isPlaceQuestion } from '../routing/place-answers.ts';
 import { Router, type Delivery } from '../routing/router.ts';
 import type { Forward, RouteMessage } from '../routing/routing-message.ts';
-import type { TransactionRouted } from '../transaction/transaction-message.ts';
+import { isAnsweredLazily, type TransactionRouted } from '../transaction/transaction-message.ts';
 import type { Transactions } from '../transaction/transactions.ts';
 import { PeerCalls } from './peer-calls.ts';
 import type { PeerCommand, PeerEffect, PeerEnvironment, PeerEvent, PeerInput } from './contract.ts';
@@ -143,6 +143,7 @@ export class Peer {
       shortcuts: this.fingers,
       deliver: delivery => this.#onDelivery(delivery),
       holdOf,
+      isAnsweredLazily,
       ...(config.router && { config: config.router }),
       ...(config.fingers && { arity: config.fingers.arity }),
     });

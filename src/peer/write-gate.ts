@@ -1,5 +1,11 @@
 import type { TabringError } from '../kernel/errors.ts';
-import type { Change, Durability, Hold, PeerId } from '../kernel/machine.ts';
+import {
+  RELAXED_MS,
+  type Change,
+  type Durability,
+  type Hold,
+  type PeerId,
+} from '../kernel/machine.ts';
 import { parseItem } from '../replication/content/item-table.ts';
 import type { Placement } from '../replication/views/placement.ts';
 import { slotsOfBlock } from '../replication/views/slot-records.ts';
@@ -12,12 +18,6 @@ import type { PeerMessage } from './protocol.ts';
  */
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 8_000;
-
-/**
- * How long a write that no caller waits for is delayed. Each transaction of IndexedDB costs about four
- * milliseconds of processor time, whatever its contents; most of these writes join the next promise's commit.
- */
-const RELAXED_MS = 500;
 
 /** Limits of the writes that wait in memory for a full store. A peer that has more restarts without them. */
 const PENDING_BYTES_MAX = 32 * 2 ** 20;

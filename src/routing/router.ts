@@ -1,5 +1,12 @@
 import { distance, inOpenClosed, inOpenOpen, type Id } from '../kernel/identifier.ts';
-import { remember, type Hold, type Outbox, type PeerId, type PeerRef } from '../kernel/machine.ts';
+import {
+  RELAXED_MS,
+  remember,
+  type Hold,
+  type Outbox,
+  type PeerId,
+  type PeerRef,
+} from '../kernel/machine.ts';
 import { HOPS_MAX } from '../kernel/schema.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import type { FailureDetector } from '../ring/failure-detector.ts';
@@ -154,6 +161,7 @@ export class Router<Payload> {
   readonly #config: RouterConfig;
   readonly #deliver: (delivery: Delivery<Payload>) => void;
   readonly #holdOf: HoldOf<Payload>;
+  readonly #isAnsweredLazily: (payload: Payload) => boolean;
   readonly #shortcuts: Shortcuts;
   readonly #arity: number;
   readonly #widths: readonly number[];
@@ -178,6 +186,8 @@ export class Router<Payload> {
     deliver: (delivery: Delivery<Payload>) => void;
     /** Without it no payload waits for anything. */
     holdOf?: HoldOf<Payload>;
+    /** Whether the answer to a request waits for a group commit: the request is not repeated meanwhile. */
+    isAnsweredLazily?: (payload: Payload) => boolean;
     config?: RouterConfig;
     /** The arity of the fingers. */
     arity?: number;
@@ -188,6 +198,7 @@ export class Router<Payload> {
     this.#shortcuts = parts.shortcuts;
     this.#deliver = parts.deliver;
     this.#holdOf = parts.holdOf ?? (() => 'none');
+    this.#isAnsweredLazily = parts.isAnsweredLazily ?? (() => false);
     this.#config = parts.config ?? ROUTER_CONFIG;
     this.#arity = parts.arity ?? FINGER_CONFIG.arity;
     this.#widths = levelWidths(this.#arity);
@@ -344,7 +355,8 @@ export class Router<Payload> {
     request.sentMs = out.now;
     const { key, payload, only } = request;
     const answerMs = Math.max(this.#answerMs, only === null ? 0 : this.patienceMs(only));
-    request.dueMs = out.now + answerMs * Math.min(request.tries, 4);
+    const heldMs = this.#isAnsweredLazily(payload) ? RELAXED_MS : 0;
+    request.dueMs = out.now + heldMs + answerMs * Math.min(request.tries, 4);
     const message = this.#newForward({ key, payload, request: number, only });
     if (request.via !== null) return this.#sendOn(request.via, message, out);
     this.#route(message, null, out, request);

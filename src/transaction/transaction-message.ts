@@ -326,3 +326,8 @@ export function transactionHold({ type }: TransactionRouted, isAnswer: boolean):
   if (type === 'transaction.decideOk' || type === 'transaction.forgetOk') return 'lazy';
   return isAnswer || type === 'transaction.vote' ? 'durable' : 'none';
 }
+
+/** Whether the answer to this request is such an acknowledgement. */
+export function isAnsweredLazily({ type }: { readonly type: string }): boolean {
+  return type === 'transaction.decide' || type === 'transaction.forget';
+}

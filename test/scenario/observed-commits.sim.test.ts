@@ -69,7 +69,7 @@ describe('observing several keys (simulated)', function () {
 
   for (const [seed, crashCount] of [
     [1, 0],
-    [4, 1],
+    [5, 1],
   ] as const) {
     it(`tells each commit at once, ${crashCount} crashing (seed ${seed})`, () => {
       const { calls, written } = run(seed, crashCount);
@@ -105,4 +105,13 @@ describe('observing several keys (simulated)', function () {
       }
     });
   }
+
+  // Two commits split the votes of the three owners that are left, and hold a key until their managers lead. The late
+  // observer's first read of it takes longer than the other keys of its commit wait.
+  it('marks the parts of a commit as gaps where one key is locked for too long (seed 4)', () => {
+    const [first, late] = run(4, 1).calls.map(told => told.flat().filter(({ isGap }) => isGap));
+    expect(first).to.deep.equal([]);
+    expect(late!.map(({ key }) => key)).to.have.members(KEYS);
+    expect(new Set(late!.map(({ value }) => value)).size, 'commits').to.equal(1);
+  });
 });

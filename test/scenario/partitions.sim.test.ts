@@ -200,6 +200,7 @@ describe('partitions (simulated)', function () {
     sim.run(500); // Writers that are under way do not count.
     expect(put('y')).to.equal('full');
     expect(put('x')).to.equal('written');
+    sim.run(500); // Until the decision has freed the lock: a bare commit is not repeated.
     expect(commit(write('x', null), write('y', '1')), 'one for another').to.equal('committed');
   });
 });
