@@ -12,7 +12,7 @@ import type {
 } from '../peer/contract.ts';
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
-import type { Link } from './link/link.ts';
+import type { IceServers, Link } from './link/link.ts';
 import { Part } from './part.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { PeerLinks, type Negotiate, type Traffic } from './peer-links.ts';
@@ -36,7 +36,7 @@ const STALL_MS = 2_000;
 export type PagePeerOptions = {
   readonly network: string;
   readonly clock: Clock;
-  readonly iceServers: readonly RTCIceServer[];
+  readonly iceServers: IceServers;
   readonly config?: PeerConfig;
   /** The application's version of its page. */
   readonly version?: string;

@@ -46,7 +46,7 @@ export type EntryOptions = {
   /** The page's peer was on the ring until just now: other peers know its id. */
   readonly isReturning: boolean;
   /** Begins a run of the page's own peer. */
-  run(store: PeerStore, image: StoreImage): Promise<HostedPeer>;
+  run(store: PeerStore, image: StoreImage): HostedPeer;
   /**
    * Runs another peer in this page beside its own, which has no place yet: the other peer then founds its ring again.
    * Null if it cannot be run.
@@ -115,7 +115,7 @@ export class Entry {
         bootstrap.setMember(false); // The tab that has the store may have to found first.
         await pause(this.#options.clock, LOOK_MS, signal);
       } else if (placed && isReturning) {
-        if (await this.#follow(placed, await this.#run(opened, signal), signal)) return true;
+        if (await this.#follow(placed, this.#run(opened, signal), signal)) return true;
       } else {
         if (placed) {
           opened = await this.#change(opened, placed, signal);
@@ -123,7 +123,7 @@ export class Entry {
         }
         if (placed && !opened.hasPlace) continue; // Its tab emptied it just before it closed.
         if (!opened.hasPlace && this.#options.mayFound === false) throw nobodyThere();
-        this.#found(await this.#run(opened, signal));
+        this.#found(this.#run(opened, signal));
         return true;
       }
     }
@@ -152,8 +152,8 @@ export class Entry {
     return { store: claim.store, image, hasPlace: parsePlace(place?.value) !== null };
   }
 
-  async #run({ store, image }: Opened, signal: AbortSignal): Promise<HostedPeer> {
-    const own = this.#own ?? (await this.#options.run(store, image));
+  #run({ store, image }: Opened, signal: AbortSignal): HostedPeer {
+    const own = this.#own ?? this.#options.run(store, image);
     this.#own = own;
     signal.throwIfAborted();
     this.#options.bootstrap.onLink = link => {

@@ -7,7 +7,7 @@ import { encodeMessage, isBulk, type PeerMessage } from '../peer/protocol.ts';
 import type { Clock } from './clock.ts';
 import { greet, type Greeting, type LinkSecret } from './greeting.ts';
 import type { Channel } from './link/framing.ts';
-import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link/link.ts';
+import type { IceServers, Link, LinkNegotiation, LinkNegotiationOptions } from './link/link.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { Outgoing } from './outgoing.ts';
 
@@ -44,7 +44,7 @@ export type PeerLinksOptions = {
   readonly clock: Clock;
   /** The secret of a closed network. */
   readonly secret?: LinkSecret;
-  readonly iceServers: readonly RTCIceServer[];
+  readonly iceServers: IceServers;
   readonly negotiate: Negotiate;
   /** Which peers of this browser profile are alive. */
   readonly life: Pick<LifeLocks, 'watch' | 'unwatch'>;

@@ -14,6 +14,7 @@ import { keepingPart, type PagePeerOptions, type PeerDriver } from './driver.ts'
 import { Entry } from './entry.ts';
 import { HostedPeer } from './hosted-peer.ts';
 import { Siblings } from './lifecycle/siblings.ts';
+import type { IceServers } from './link/link.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
 import { PagePeers } from './page-peers.ts';
 import { ContactFinder } from './contact-finder.ts';
@@ -72,9 +73,7 @@ export class Session {
   readonly #siblings: Siblings;
   readonly #finder: ContactFinder;
   readonly #entry: Entry;
-  #iceServers: readonly RTCIceServer[] = [];
-  /** Requested at the start, because they are needed as soon as the store is open. */
-  #knownIceServers: Promise<readonly RTCIceServer[]> = Promise.resolve([]);
+  #iceServers: IceServers = [];
   #adoption: Adoption | null = null;
   /** The start of the session: its store is released only after it has settled. */
   #starting: Promise<void> | null = null;
@@ -150,8 +149,8 @@ export class Session {
 
   async #start(signal: AbortSignal): Promise<void> {
     const { bootstrap, iceServers } = this.#options;
-    this.#knownIceServers = iceServers ? Promise.resolve(iceServers) : bootstrap.iceServers();
-    this.#knownIceServers.catch(() => {}); // Reported where they are awaited.
+    this.#iceServers = iceServers ?? bootstrap.iceServers();
+    Promise.resolve(this.#iceServers).catch(() => {}); // Reported by the links that wait for them.
     const hasFounded = await this.#entry.enter(signal);
     await unlessAborted(keepingPart.load(), signal); // A founder has its place only after that.
     const damagedCount = this.driver?.peer.counters.get('store.damaged') ?? 0;
@@ -275,10 +274,9 @@ export class Session {
     return this.#adoption;
   }
 
-  async #run(store: PeerStore, image: StoreImage): Promise<HostedPeer> {
+  #run(store: PeerStore, image: StoreImage): HostedPeer {
     const { bootstrap, onStoreProblem, onStoreRoom, onRestart } = this.#options;
-    this.#iceServers = await this.#knownIceServers;
-    const own = new HostedPeer({
+    return new HostedPeer({
       ...this.#options,
       iceServers: this.#iceServers,
       page: this.#page,
@@ -295,7 +293,6 @@ export class Session {
       },
       onFatal: error => this.#onFatal(error),
     });
-    return own;
   }
 
   #onEvent(event: PeerEvent): void {

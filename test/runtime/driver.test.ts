@@ -27,7 +27,7 @@ async function setUp() {
     image,
     clock: STILL,
     iceServers: [],
-    negotiate: (_, options) => negotiateSimplePeer(options),
+    negotiate: (_, options) => negotiateSimplePeer({ ...options, iceServers: [] }),
     life: new LifeLocks(null, 'test'),
     wallMs: () => wall.ms,
     onEvent: ({ type }) => events.push(type),

@@ -65,9 +65,12 @@ export interface LinkNegotiation {
   cancel(): void;
 }
 
+/** ICE servers, which may not be known yet: only a WebRTC connection waits for them. */
+export type IceServers = readonly RTCIceServer[] | Promise<readonly RTCIceServer[]>;
+
 export interface LinkNegotiationOptions {
   readonly isInitiator: boolean;
-  readonly iceServers: readonly RTCIceServer[];
+  readonly iceServers: IceServers;
   readonly timeoutMs: number;
   /** Called with text for the other side's `signal`: at most `SIGNAL_CHARS_MAX` characters. */
   readonly onSignal: (data: string) => void;

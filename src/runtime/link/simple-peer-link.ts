@@ -27,11 +27,15 @@ const LOSSY_CONFIG: RTCDataChannelInit = {
 /** simple-peer's error codes for a connection that broke, as opposed to one that was closed. */
 const BREAK_CODES = new Set(['ERR_CONNECTION_FAILURE', 'ERR_ICE_CONNECTION_FAILURE']);
 
+export type SimplePeerOptions = Omit<LinkNegotiationOptions, 'iceServers'> & {
+  readonly iceServers: readonly RTCIceServer[];
+};
+
 /**
  * Opens a link to another page by exchanging signals with it over any channel that carries text. The signals may
  * arrive in any order, late and more than once. This is the only file that knows simple-peer.
  */
-export function negotiateSimplePeer(options: LinkNegotiationOptions): LinkNegotiation {
+export function negotiateSimplePeer(options: SimplePeerOptions): LinkNegotiation {
   return new SimplePeerNegotiation(options);
 }
 
@@ -44,7 +48,7 @@ export function negotiateSimplePeer(options: LinkNegotiationOptions): LinkNegoti
  */
 class SimplePeerNegotiation implements LinkNegotiation {
   readonly link: Promise<Link>;
-  readonly #options: LinkNegotiationOptions;
+  readonly #options: SimplePeerOptions;
   readonly #peer: SimplePeer | null;
   #port: ChannelPort | null = null;
   #state: 'negotiating' | 'open' | 'ended' = 'negotiating';
@@ -54,7 +58,7 @@ class SimplePeerNegotiation implements LinkNegotiation {
   #resolve: (link: Link) => void = () => {};
   #reject: (error: TabringError) => void = () => {};
 
-  constructor(options: LinkNegotiationOptions) {
+  constructor(options: SimplePeerOptions) {
     this.#options = options;
     this.link = new Promise<Link>((resolve, reject) => {
       this.#resolve = resolve;

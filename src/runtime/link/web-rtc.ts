@@ -1,5 +1,5 @@
 import { Part } from '../part.ts';
-import { unlessAborted } from '../wait.ts';
+import { throwIfAborted, unlessAborted } from '../wait.ts';
 import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link.ts';
 
 /** simple-peer and the code that makes links with it: a fifth of the library. */
@@ -8,12 +8,15 @@ export const webRtcPart = new Part(() => import('./simple-peer-link.ts'));
 /** Maximum number of signals that wait for the part: a description and the candidates of two hosts are far fewer. */
 const EARLY_SIGNAL_COUNT_MAX = 64;
 
-/** Opens a link to another page by WebRTC, as soon as the part for it is loaded. */
+/** Opens a link to another page by WebRTC, as soon as the part for it is loaded, and the ICE servers are known. */
 export function negotiateWebRtc(options: LinkNegotiationOptions): LinkNegotiation {
-  return webRtcPart.loaded?.negotiateSimplePeer(options) ?? new EarlyNegotiation(options);
+  const { iceServers } = options;
+  const part = webRtcPart.loaded;
+  if (part === null || iceServers instanceof Promise) return new EarlyNegotiation(options);
+  return part.negotiateSimplePeer({ ...options, iceServers });
 }
 
-/** A negotiation that began before the part was loaded. Settles like the real one that follows. */
+/** A negotiation that began before it could. Settles like the real one that follows. */
 class EarlyNegotiation implements LinkNegotiation {
   readonly link: Promise<Link>;
   readonly #signals: string[] = [];
@@ -37,8 +40,10 @@ class EarlyNegotiation implements LinkNegotiation {
 
   async #negotiate(options: LinkNegotiationOptions): Promise<Link> {
     const late = AbortSignal.any([this.#cancelled.signal, AbortSignal.timeout(options.timeoutMs)]);
-    const { negotiateSimplePeer } = await unlessAborted(webRtcPart.load(), late);
-    this.#negotiation = negotiateSimplePeer(options);
+    const needed = Promise.all([webRtcPart.load(), options.iceServers]);
+    const [{ negotiateSimplePeer }, iceServers] = await unlessAborted(needed, late);
+    throwIfAborted(late);
+    this.#negotiation = negotiateSimplePeer({ ...options, iceServers });
     for (const data of this.#signals.splice(0)) this.#negotiation.signal(data);
     return this.#negotiation.link;
   }

@@ -5,9 +5,11 @@ import {
   SIGNAL_CHARS_MAX,
   type Link,
   type LinkNegotiation,
-  type LinkNegotiationOptions,
 } from '../../../src/runtime/link/link.ts';
-import { negotiateSimplePeer } from '../../../src/runtime/link/simple-peer-link.ts';
+import {
+  negotiateSimplePeer,
+  type SimplePeerOptions,
+} from '../../../src/runtime/link/simple-peer-link.ts';
 import {
   collect,
   expectMessages,
@@ -25,7 +27,7 @@ type Wire = (deliver: (data: string) => void, data: string) => void;
 const DIRECT: Wire = (deliver, data) => queueMicrotask(() => deliver(data));
 
 /** Two negotiations with each other, whose signals cross `wire`. */
-function negotiatePair(wire: Wire = DIRECT, options: Partial<LinkNegotiationOptions> = {}) {
+function negotiatePair(wire: Wire = DIRECT, options: Partial<SimplePeerOptions> = {}) {
   const base = { iceServers: [], timeoutMs: TIMEOUT_MS };
   const initiator: LinkNegotiation = negotiateSimplePeer({
     ...base,
