@@ -70,6 +70,11 @@ export interface Transaction {
    */
   partition<T = Value>(name: string): TransactionPartition<NoInfer<T>>;
   partition(name: string): TransactionPartition;
+  /**
+   * Throws `reason`, and makes the transaction reject without writing anything, even if its function catches that. For
+   * helpers that fail between writes which belong together.
+   */
+  abort(reason: unknown): never;
 }
 
 /** A partition within a transaction. */
@@ -146,6 +151,7 @@ class TransactionRun implements Transaction {
   #writtenBytes = 0;
   #openCount = 0;
   #isOver = false;
+  #aborted: { readonly error: unknown } | null = null;
 
   constructor(ports: TransactionPorts, patience: GivingUp) {
     this.#ports = ports;
@@ -192,6 +198,7 @@ class TransactionRun implements Transaction {
         isInside = false;
       }
       const value = await running;
+      if (this.#aborted) return this.#aborted;
       if (this.#openCount > 0) throw invalid('a transaction must wait for all that it reads');
       return { value };
     } catch (error) {
@@ -254,6 +261,11 @@ class TransactionRun implements Transaction {
       put: (sortKey, value) => this.#write(keyOf(sortKey), encodeValue(value)),
       delete: sortKey => this.#write(keyOf(sortKey), null),
     };
+  }
+
+  abort(reason: unknown): never {
+    this.#aborted ??= { error: reason };
+    throw reason;
   }
 
   async #range(partition: string, options: RangeOptions): Promise<RangePage> {

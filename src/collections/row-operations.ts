@@ -3,7 +3,7 @@ import { CollectionError, invalid } from './errors.ts';
 import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
 import type { OperationContext } from './operation-context.ts';
 import { checkId } from './row-validator.ts';
-import { keepRoomFor, writeRow, type NewRow } from './row-writer.ts';
+import { keepRoomFor, prepareRow, writeRow, type NewRow } from './row-writer.ts';
 import type { StoreTransaction } from './store.ts';
 import { changesOf } from './undo/row-changes.ts';
 
@@ -30,7 +30,7 @@ export class RowOperations<Row, Input> {
 
   /** Adds a row. Throws `duplicate` when its key, or the value of a unique index, is taken. */
   async insert(input: Input): Promise<Row> {
-    const { id, row } = await this.#validate(input);
+    const { id, row } = await this.#prepare(input);
     return this.#write(id, before => {
       if (!before) return row;
       const text = `there is a row with the ${this.#context.key} ${JSON.stringify(id)}`;
@@ -40,7 +40,7 @@ export class RowOperations<Row, Input> {
 
   /** Adds a row, or replaces the one with its key. */
   async put(input: Input): Promise<Row> {
-    const { id, row } = await this.#validate(input);
+    const { id, row } = await this.#prepare(input);
     return this.#write(id, () => row);
   }
 
@@ -72,6 +72,12 @@ export class RowOperations<Row, Input> {
       void (isThere = before !== undefined);
     await this.#write(checkId(id, this.#context.key), remove);
     return isThere;
+  }
+
+  async #prepare(input: unknown): Promise<NewRow> {
+    const row = await this.#validate(input);
+    await prepareRow(this.#context.layout, this.#tx, row);
+    return row;
   }
 
   async #validate(input: unknown): Promise<NewRow> {

@@ -1,4 +1,4 @@
-import { CollectionError } from './errors.ts';
+import { CollectionError, invalid } from './errors.ts';
 import {
   entryOf,
   indexKey,
@@ -8,6 +8,7 @@ import {
   type StoredRow,
 } from './index-entry.ts';
 import type { IndexRecord, Layout } from './layout.ts';
+import { RowTurns } from './row-turns.ts';
 import type { StoreTransaction } from './store.ts';
 import { sizeOf } from './value-size.ts';
 
@@ -16,6 +17,9 @@ const LARGE_BYTES = 2 ** 14;
 
 /** By then what has asked for it is written, and not in its way. */
 const UPKEEP_PAUSE_MS = 200;
+
+/** How often a change may find that its own transaction has changed the same row meanwhile. */
+const TURNS_MAX = 256;
 
 /** A row that is to be written, and what it is called by. */
 export interface NewRow {
@@ -65,19 +69,31 @@ export async function writeRow(
   change: RowChange,
 ): Promise<StoredRow | undefined> {
   const key = rowKey(id);
-  const place = await layout.rows.locate(tx, key);
-  const before = place.value as StoredRow | undefined;
-  const after = await change(before);
-  // Another tab may have added an index that this one has not heard of.
-  const { indexes } = await layout.schema(place.bounds.schema);
-  // All that can be refused is before the first write: a caller may catch that, and commit the rest.
-  const writes = await Promise.all(
-    indexes.map(index => planEntry({ layout, tx, index, id }, before, after)),
-  );
-  if (after) place.run.put(key, after);
-  else if (before) place.run.delete(key);
-  for (const write of writes) write();
-  return after;
+  for (let count = 0; count < TURNS_MAX; count++) {
+    const takeTurn = RowTurns.of(tx).begin();
+    const place = await layout.rows.locate(tx, key);
+    const before = place.value as StoredRow | undefined;
+    const after = await change(before);
+    // Another tab may have added an index that this one has not heard of.
+    const { indexes } = await layout.schema(place.bounds.schema);
+    // A row is refused before the first write: a caller may catch that, and commit the rest.
+    const writes = await Promise.all(
+      indexes.map(index => planEntry({ layout, tx, index, id }, before, after)),
+    );
+    const uniques = indexes.flatMap(index =>
+      after && index.isUnique ? `${index.id} ${indexKey(index, after, id)}` : [],
+    );
+    if (!takeTurn([`${layout.rows.name} ${key}`, ...uniques])) continue;
+    if (after) place.run.put(key, after);
+    else if (before) place.run.delete(key);
+    try {
+      for (const write of writes) write();
+    } catch (error) {
+      tx.abort(error); // The transaction is full, and must not commit the row without its entries.
+    }
+    return after;
+  }
+  throw invalid(`the row ${JSON.stringify(id)} is changed again and again while it is updated`);
 }
 
 interface EntryContext {
@@ -133,6 +149,23 @@ async function planPut(
     throw new CollectionError('duplicate', `the row ${JSON.stringify(other)} has this ${fields}`);
   }
   return () => run.put(key, entry);
+}
+
+/** Reads what `writeRow` will read for a row that is known already, in one round trip instead of two. */
+export async function prepareRow(
+  layout: Layout,
+  tx: StoreTransaction,
+  { id, row }: NewRow,
+): Promise<void> {
+  const { indexes } = await layout.schema(1);
+  // All keys before the first read: what cannot be indexed is refused here.
+  const entries = indexes.map(index => ({ index, key: indexKey(index, row, id) }));
+  await Promise.all([
+    layout.rows.locate(tx, rowKey(id)),
+    ...entries.map(({ index, key }) =>
+      index.isUnique ? layout.entries(index).locate(tx, key) : layout.entries(index).runOf(tx, key),
+    ),
+  ]);
 }
 
 /**

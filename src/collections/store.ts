@@ -54,6 +54,8 @@ export interface StoreTransactionPartition {
 
 export interface StoreTransaction {
   partition(name: string): StoreTransactionPartition;
+  /** Throws `reason`; the transaction writes nothing, even if its function catches that. */
+  abort(reason: unknown): never;
 }
 
 export interface PartitionStore {

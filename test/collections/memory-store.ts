@@ -232,6 +232,7 @@ class TransactionRun implements StoreTransaction {
   readonly #ids = new Set<string>();
   #byteCount = 0;
   #isOver = false;
+  #aborted: { readonly error: unknown } | undefined;
 
   constructor(store: MemoryStore, travel: () => Promise<void>) {
     this.#store = store;
@@ -242,12 +243,18 @@ class TransactionRun implements StoreTransaction {
     work: (transaction: StoreTransaction) => Promise<T>,
   ): Promise<{ readonly value: T } | { readonly error: unknown }> {
     try {
-      return { value: await work(this) };
+      const value = await work(this);
+      return this.#aborted ?? { value };
     } catch (error) {
       return { error };
     } finally {
       this.#isOver = true;
     }
+  }
+
+  abort(reason: unknown): never {
+    this.#aborted ??= { error: reason };
+    throw reason;
   }
 
   isStillSo(): boolean {
