@@ -1,4 +1,4 @@
-import { CollectionError, invalid } from './errors.ts';
+import { CollectionError, invalid, isBusy } from './errors.ts';
 import { buildIndexes } from './index-builder.ts';
 import { rowKey, type RowId } from './index-entry.ts';
 import { findIndex, Layout, type IndexDeclaration, type SchemaRecord } from './layout.ts';
@@ -338,7 +338,9 @@ export class Collection<Row, Input = Row> {
     this.#reunion.start();
     if (this.#isComplete(schema)) return;
     // A failure is not lost: queries reject with `index-building`, and `ready` tries again and says why.
-    this.#build().catch(() => {});
+    this.#build().catch((error: unknown) => {
+      if (isBusy(error)) this.#opening = undefined; // The ring was away: the next call goes on with it.
+    });
   }
 
   /** Another network may have become part of this one, or this one of another, with a schema of its own. */

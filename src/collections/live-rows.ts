@@ -8,7 +8,12 @@ import { isSameValue } from './same-value.ts';
 /** Pause before rows are read again that could not be. */
 const RETRY_MS = 1_000;
 
+/** Readings of rows from several runs after which they are told though they still change. */
+const READINGS_MAX = 4;
+
 export interface LiveRowsPorts {
+  /** The partition of the schema: with another schema the rows are elsewhere. */
+  readonly schema: string;
   /** What is outside of it does not matter. */
   readonly range: Pick<MapRange, 'from' | 'to'>;
   /** Reads the rows, and names the runs that they were looked for in. */
@@ -58,7 +63,6 @@ export class LiveRows {
     if (this.#isReading) return;
     this.#isReading = true;
     while (this.#isStale && !this.#isOver) {
-      this.#isStale = false;
       try {
         await this.#readOnce();
       } catch (error) {
@@ -68,9 +72,26 @@ export class LiveRows {
     this.#isReading = false;
   }
 
+  /**
+   * Runs are read one after the other, and a commit in between would show in part: a row that moves would be missing.
+   * So rows of several runs are read until two readings agree, which takes no lock that writers would wait for.
+   */
+  async #readSteady(): Promise<{ rows: readonly StoredRow[]; runs: Set<string> }> {
+    let before: readonly StoredRow[] | undefined;
+    for (let count = 1; ; count++) {
+      const runs = new Set<string>();
+      this.#isStale = false;
+      const rows = await this.#ports.read(({ name }) => runs.add(name));
+      const known = before ?? this.#told;
+      const isSteady = runs.size <= 1 || (known !== undefined && isSameValue(rows, known));
+      if (isSteady || this.#isOver || count === READINGS_MAX) return { rows, runs };
+      before = rows;
+    }
+  }
+
   async #readOnce(): Promise<void> {
-    const runs = new Set<string>();
-    const rows = await this.#ports.read(({ name }) => runs.add(name));
+    const { rows, runs } = await this.#readSteady();
+    runs.add(this.#ports.schema);
     if (this.#isOver) return;
     // A new observation begins with what is there, which has the rows read again: so nothing that
     // happens in between is missed.

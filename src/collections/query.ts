@@ -102,15 +102,14 @@ export class Query<Row> {
     checkSize(size);
     if (after === null) return { rows: [], end: null };
     const { found, end } = await this.#read(size, after, callOptions(options));
-    return { rows: found.map(({ row }) => row as Row), end };
+    return { rows: this.#eachOnce(found) as Row[], end };
   }
 
   /** All rows. */
   async all(options: StoreCallOptions = {}): Promise<Row[]> {
-    const rows: Row[] = [];
-    for await (const found of this.#readAll(callOptions(options))) {
-      for (const { row } of found) rows.push(row as Row);
-    }
+    const parts: (readonly Found[])[] = [];
+    for await (const found of this.#readAll(callOptions(options))) parts.push(found);
+    const rows = this.#eachOnce(parts.flat()) as Row[];
     return this.#options.isReversed ? rows.reverse() : rows;
   }
 
@@ -138,16 +137,23 @@ export class Query<Row> {
     if (typeof observer !== 'function') throw invalid('observe is given a function');
     const { from, to } = this.#plan() ?? WHOLE; // Throws what would fail each time.
     const live = new LiveRows(this.#context.layout.store, {
+      schema: this.#context.layout.name,
       range: { from, to },
       read: async onRun => {
-        onRun({ name: this.#context.layout.name }); // With another schema the rows are elsewhere.
         const { found } = await this.#read(size, undefined, {}, onRun);
-        return found.map(({ row }) => row);
+        return this.#eachOnce(found);
       },
       tell: rows => observer(rows as readonly Row[]),
       onError: options.onError,
     });
     return live.start(options.signal);
+  }
+
+  /** A row that moves to another run while both are read is found twice. */
+  #eachOnce(found: readonly Found[]): StoredRow[] {
+    const { key } = this.#context;
+    const last = new Map(found.map(({ row }) => [row[key], row]));
+    return found.map(({ row }) => row).filter(row => last.get(row[key]) === row);
   }
 
   /** Null when all rows are to be read. */

@@ -198,6 +198,10 @@ export class SortedMap {
     const run = this.#store.partition(entry.name);
     const range = { from, to, reverse, limit: Math.min(limit, PAGE_SIZE_MAX) };
     const page = await run.range({ ...range, ...options });
+    // A full page ends before the run does, whose lower bound never moves: the bounds would say nothing new.
+    if (!reverse && page.next !== null) {
+      return { result: { entries: page.entries, end: behind(page.next) } };
+    }
     const bounds = asBounds(await run.get(BOUNDS, options)); // After the entries: see 2.
     if (!bounds || !isWithin(reverse ? to : from, bounds, reverse)) return null;
     const { low, high } = bounds;
@@ -209,7 +213,7 @@ export class SortedMap {
     }
     const next = isWhole ? null : page.next;
     if (reverse) return { result: { entries, end: next ?? greater(low, from) } };
-    return { result: { entries, end: next === null ? lesser(high, to) : behind(next) } };
+    return { result: { entries, end: lesser(high, to) } };
   }
 
   /** Repeats what finds that a run is not the right one any more, with what the directory has then. */
