@@ -45,7 +45,8 @@ What is run
   --people          two to six people with a browser each, who come, work, close the tab, load it
                     anew, crash and return, most of the time few of them; with --seeds one such run
                     for each, and another one in which closing tabs have no last words. Tells the
-                    share of the time in which somebody could not write, and why
+                    share of the time in which somebody could not write, and why. For --duration
+                    seconds (default 180)
   --explore         tries orders of messages and timers among a few peers, instead of one run
   --explore-views SCENARIO
                     goes through all states of changes of one slot's view among a few peers
@@ -321,7 +322,7 @@ const MEANT = {
   range: OVERLAY,
   store: ['workload', 'nodes', 'seed', 'degree', 'slots', 'keys', 'crashes', 'plain'],
   load: ['load', 'seed', 'seeds'],
-  people: ['people', 'seed', 'seeds', 'plain'],
+  people: ['people', 'seed', 'seeds', 'plain', 'duration'],
   explore: ['explore', 'nodes', 'seed', 'schedules', 'depth', 'scenario', 'schedule'],
   'explore-commit': ['explore-commit', 'seed', 'degree'],
   'explore-commit-orders': [

@@ -1,4 +1,4 @@
-import { REASONS, runPeople, type PeopleReport } from './people-run.ts';
+import { REASONS, runPeople, type PeopleOptions, type PeopleReport } from './people-run.ts';
 
 /** Figures over many runs; shares are of the time in which any peer was present. */
 export type PeopleFigures = {
@@ -22,7 +22,7 @@ export type PeopleFigures = {
  */
 export function peopleRuns(
   [first, last]: readonly [number, number],
-  hasCodec: boolean,
+  options: Pick<PeopleOptions, 'hasCodec' | 'durationMs'>,
   onProgress: (text: string, share: number) => void,
   onFailed: (report: PeopleReport) => void,
 ): PeopleFigures {
@@ -32,7 +32,7 @@ export function peopleRuns(
   for (let seed = first; seed <= last; seed++) {
     onProgress(`seed ${seed}, ${failed.size} failed`, (seed - first) / (last - first + 1));
     for (const hasLastWords of [true, false]) {
-      const report = runPeople({ seed, hasLastWords, hasCodec });
+      const report = runPeople({ ...options, seed, hasLastWords });
       (hasLastWords ? reports : without).push(report);
       if (report.violations.length === 0) continue;
       failed.add(seed);

@@ -351,9 +351,13 @@ function loadRun(values: Values, seeds: readonly [number, number]): number {
 }
 
 function peopleRun(values: Values, seeds: readonly [number, number]): number {
+  const durationS = number('duration', values.duration, [0, 86_400]);
   const figures = peopleRuns(
     seeds,
-    values.plain !== true,
+    {
+      hasCodec: values.plain !== true,
+      ...(durationS !== null && { durationMs: 1_000 * durationS }),
+    },
     progressOn(process.stderr),
     ({ seed, violations }) => {
       for (const { check, atMs, text } of violations) {

@@ -136,7 +136,7 @@ const KEY_COUNT = 16;
 const WORK_MS_MAX = 15_000;
 
 /** Deletions are collected during the storm, not a minute after it. */
-const COLLECTING = { deletedMs: 2_000, repairMs: 4_000 };
+export const COLLECTING = { deletedMs: 2_000, repairMs: 4_000 };
 
 /**
  * One run: a ring grows, its peers work during a storm of faults, all faults end, and the ring must become perfect
