@@ -13,7 +13,7 @@ describe('AimedCrashes', () => {
       workload: 'append',
       hasCodec: false,
       tamper: (_host, _to, message) => {
-        if ('payload' in message) sent.add(message.payload.type);
+        if ('payload' in message && 'type' in message.payload) sent.add(message.payload.type);
         return message;
       },
     });
