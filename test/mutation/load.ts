@@ -4,6 +4,7 @@ import type { Area } from './mutant.ts';
 export const loadArea: Area = {
   name: 'load',
   tests: [
+    'test/peer/busy.sim.test.ts',
     'test/peer/pace.test.ts',
     'test/peer/call-queue.test.ts',
     'test/transaction/client.test.ts',
