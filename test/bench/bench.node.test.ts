@@ -11,6 +11,7 @@ import { UsageError } from '../arguments.ts';
 import { readOptions } from './options.ts';
 import { measureMerge } from './merge-time.ts';
 import type { Figures } from './rows.ts';
+import { measurePaths } from './commit-paths.ts';
 import { measureCost } from './commits.ts';
 import { makeSchedule } from './schedule.ts';
 import { runTwoPhase } from './two-phase.ts';
@@ -112,6 +113,14 @@ describe('what commits cost', () => {
     const [one, five] = [1, 5].map(items => measureCost({ nodes: 8, seed: 1 }, items, true));
     assert.deepEqual([one?.delays, five?.delays], [2, 2]);
     assert.ok(one && five && one.messages < 17 && five.messages < 17);
+  });
+
+  it('is one strict write, and no more messages under load than alone', () => {
+    const [alone, few, many] = measurePaths({ nodes: 8, seed: 1 });
+    for (const { messages, strictWrites } of [alone!, few!, many!]) {
+      assert.deepEqual([Math.round(messages), strictWrites], [16, 1]);
+      assert.ok(messages <= alone!.messages, `${messages} messages`);
+    }
   });
 
   it('is less with two-phase commit, which leaves locks behind when its coordinator is gone', () => {

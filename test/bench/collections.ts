@@ -6,7 +6,7 @@ import { build } from 'vite';
 import viteConfig from '../../vite.config.ts';
 import { withLab, type Tab } from '../tabs/harness.ts';
 import type {} from './pages/collections.ts';
-import { quantile } from './quantile.ts';
+import { ms, quantile, spread } from './quantile.ts';
 import { table } from './tables.ts';
 
 const ROOT = new URL('../..', import.meta.url);
@@ -14,10 +14,6 @@ const PAGE = 'test/bench/pages/collections.html';
 
 const SAMPLES = 200;
 const WATCHED = 'watched';
-
-const ms = (value: number): string => `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`;
-const spread = (times: readonly number[]): string =>
-  `${ms(quantile(times, 0.5))} (99 %: ${ms(quantile(times, 0.99))})`;
 
 async function measure(tabs: readonly Tab[], rowCount: number): Promise<string[][]> {
   const [a, b] = tabs as [Tab, Tab];

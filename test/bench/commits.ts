@@ -1,14 +1,23 @@
-import type { PeerId } from '../../src/kernel/machine.ts';
-import type { PeerMessage } from '../../src/peer/protocol.ts';
-import { cellFaults, transactionFaults } from '../../src/simulation/replica-checks.ts';
-import { ringFaults } from '../../src/simulation/checks.ts';
-import type { SimulatedNetwork } from '../../src/simulation/network.ts';
+import { transactionFaults } from '../../src/simulation/replica-checks.ts';
 import {
   runSimulated,
   type SimulatedTransaction,
 } from '../../src/simulation/simulated-transaction.ts';
-import { Simulation, type SimulatedPeer } from '../../src/simulation/simulation.ts';
+import type { SimulatedPeer, Simulation } from '../../src/simulation/simulation.ts';
 import { Tally } from '../../src/simulation/workload.ts';
+import { measurePaths, type CommitPath } from './commit-paths.ts';
+import {
+  COST_COUNT,
+  DELAY_MS,
+  EXACT,
+  grown,
+  isOfCommit,
+  keysFor,
+  managerFor,
+  ownersOf,
+  PATIENCE_MS,
+  type Setting,
+} from './commit-ring.ts';
 import type { Progress } from './grow.ts';
 import { runTwoPhase } from './two-phase.ts';
 
@@ -41,6 +50,7 @@ export type Contention = {
 export type CommitFigures = {
   readonly nodes: number;
   readonly costs: readonly CommitCost[];
+  readonly paths: readonly CommitPath[];
   readonly contention: readonly Contention[];
   /** Processor time of all peers for one write of a key, microseconds. */
   readonly writeUs: number;
@@ -52,23 +62,11 @@ export type CommitFigures = {
   readonly twoPhaseBlocked: number;
 };
 
-const DELAY_MS = 50;
-const EXACT: SimulatedNetwork = { latency: { type: 'uniform', minMs: DELAY_MS, maxMs: DELAY_MS } };
-const PATIENCE_MS = 60_000;
-const SLOT_COUNT = 256;
-
-/** Transactions of each kind: what they need to be forgotten is told with the next ones. */
-const COST_COUNT = 40;
 const ITEM_COUNTS = [1, 2, 5, 10];
 
 const CONTENTION_MS = 20_000;
 const WRITE_COUNT = 4_000;
 const TAKEOVER_COUNT = 20;
-
-/** No comparisons in the background while something is measured. */
-const QUIET = { replicas: { repairMs: 10_000_000 } };
-
-type Setting = { readonly nodes: number; readonly seed: number };
 
 /** Throws when something is not committed that nothing stands in the way of. */
 export function measureCommits(setting: Setting, onProgress: Progress): CommitFigures {
@@ -93,6 +91,7 @@ export function measureCommits(setting: Setting, onProgress: Progress): CommitFi
   return {
     nodes: setting.nodes,
     costs,
+    paths: measurePaths(setting),
     contention,
     writeUs: writeUs ?? NaN,
     writeUsEncoded: writeUsEncoded ?? NaN,
@@ -102,72 +101,12 @@ export function measureCommits(setting: Setting, onProgress: Progress): CommitFi
   };
 }
 
-function grown(
-  { nodes, seed }: Setting,
-  options: { readonly network?: SimulatedNetwork; readonly hasCodec?: boolean } = {},
-): Simulation {
-  const { network, hasCodec = false } = options;
-  const sim = new Simulation({
-    seed,
-    slotCount: SLOT_COUNT,
-    hasCodec,
-    config: QUIET,
-    writeMsMax: 0,
-    ...(network && { network }),
-  });
-  for (let i = 0; i < nodes; i++) {
-    sim.addPeer();
-    sim.run(500);
-  }
-  const isSettled = () =>
-    sim.memberCount === nodes && ringFaults(sim).length + cellFaults(sim).length === 0;
-  for (let ms = 0; !isSettled(); ms += 100) {
-    if (ms > PATIENCE_MS) throw new Error(`the ring of ${nodes} does not settle (seed ${seed})`);
-    sim.run(100);
-  }
-  return sim;
-}
-
-/** Keys of one slot, or each of a slot with other owners than the one before. */
-function keysFor(sim: Simulation, count: number, isTogether: boolean): string[] {
-  const keeper = sim.members[0]?.peer?.keeper;
-  if (!keeper) throw new Error('nobody is there');
-  const { placement } = keeper;
-  const keys: string[] = [];
-  const slots = new Set<number>();
-  for (let i = 0; keys.length < count; i++) {
-    const slot = placement.slotOf(`key ${i}`);
-    const isFit = isTogether ? slots.size === 0 || slots.has(slot) : !slots.has(slot);
-    if (!isFit) continue;
-    slots.add(slot);
-    keys.push(`key ${i}`);
-  }
-  return keys;
-}
-
-function ownersOf(sim: Simulation, key: string): number[] {
-  const numbers = new Map(sim.members.map((host, i) => [host.id, i]));
-  for (const { peer } of sim.members) {
-    const slot = peer?.keeper?.placement.slotOf(key) ?? 0;
-    const known = peer?.keeper?.slot(slot);
-    if (known && known.cells.size > 0) return known.view.owners.map(id => numbers.get(id) ?? -1);
-  }
-  throw new Error(`nobody owns "${key}"`);
-}
-
 /** What one transaction costs where nobody else is in its way. */
 export function measureCost(setting: Setting, count: number, isTogether: boolean): CommitCost {
   const sim = grown(setting, { network: EXACT });
   const keys = keysFor(sim, count, isTogether);
   const owners = keys.map(key => ownersOf(sim, key));
-  // A manager that owns nothing of it: what it says to itself would cost nothing. With links to all owners, if
-  // there is such a peer: what is said by way of others takes longer.
-  const strangers = sim.members.flatMap((_, i) => (owners.some(of => of.includes(i)) ? [] : [i]));
-  const isLinked = (i: number): boolean =>
-    owners
-      .flat()
-      .every(owner => sim.members[i]?.peer?.links.isOpen(sim.members[owner]?.id ?? ('' as PeerId)));
-  const number = strangers.find(isLinked) ?? strangers[0] ?? 0;
+  const number = managerFor(sim, owners);
   const host = sim.members[number] ?? sim.members[0];
   if (!host) throw new Error('nobody is there');
   const run = (reads: readonly string[], i: number) => {
@@ -196,11 +135,6 @@ export function measureCost(setting: Setting, count: number, isTogether: boolean
     twoPhaseDelays: twoPhase.delays,
     twoPhaseMessages: twoPhase.messages,
   };
-}
-
-function isOfCommit(message: PeerMessage): boolean {
-  const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
-  return isRouted && message.payload.type.startsWith('transaction.');
 }
 
 /** Milliseconds until the answer. */

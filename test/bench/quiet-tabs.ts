@@ -1,6 +1,7 @@
 import type { Tab, TabBrowser } from '../tabs/harness.ts';
 import type { Row } from './busy-tabs.ts';
 import { processorMs } from './processor-time.ts';
+import { median, ms } from './quantile.ts';
 
 const JOIN_COUNT = 7;
 
@@ -19,6 +20,11 @@ export type QuietRing = {
   settled(): Promise<unknown>;
 };
 
+function joinRow(what: string, times: readonly number[]): Row {
+  const range = `from ${ms(Math.min(...times))} to ${ms(Math.max(...times))}`;
+  return [what, ms(median(times)), `median of ${times.length}, ${range}`];
+}
+
 function perSecond(counts: readonly number[], before: readonly number[]): string {
   const sum = counts.reduce((all, count, at) => all + count - (before[at] ?? 0), 0);
   return (sum / counts.length / (REST_MS / 1_000)).toFixed(1);
@@ -27,15 +33,17 @@ function perSecond(counts: readonly number[], before: readonly number[]): string
 /** What one more tab waits for, and what the ring costs when nobody uses it. */
 export async function measureQuiet({ browser, tabs, open, settled }: QuietRing): Promise<Row[]> {
   const joins: number[] = [];
+  const again: number[] = [];
   for (let i = 0; i < JOIN_COUNT; i++) {
     const tab = await open();
     joins.push(await tab.evaluate(() => window.joinMs ?? NaN));
     await tab.evaluate(() => window.benchRing?.leave());
+    await settled();
+    again.push(...(await tab.evaluate(() => window.bench.joinAgain())));
+    await tab.evaluate(() => window.benchRing?.leave());
     await tab.close();
     await settled();
   }
-  joins.sort((a, b) => a - b);
-  const ms = (at: number): string => `${Math.round(joins[at] ?? NaN)} ms`;
   await wait(SETTLE_MS);
   const sent = () =>
     Promise.all(
@@ -48,11 +56,8 @@ export async function measureQuiet({ browser, tabs, open, settled }: QuietRing):
   await wait(REST_MS);
   const share = (processorMs(browser.pid) - tookMs) / (performance.now() - beganMs);
   return [
-    [
-      `\`Tabring.join\` into a ring of ${tabs.length}`,
-      ms(Math.floor(JOIN_COUNT / 2)),
-      `median of ${JOIN_COUNT}, from ${ms(0)} to ${ms(JOIN_COUNT - 1)}`,
-    ],
+    joinRow(`\`Tabring.join\` into a ring of ${tabs.length}, in a new tab`, joins),
+    joinRow('the same as a new peer, in a tab that has run the library before', again),
     [
       `${tabs.length} tabs at rest, all processes of the browser`,
       `${(100 * share).toFixed(1)} % of a core`,

@@ -11,7 +11,8 @@ import { withLab, type Lab, type Tab, type TabBrowser } from '../tabs/harness.ts
 import { measureHotKey, measureImport, measureWrites, type Row } from './busy-tabs.ts';
 import { measureQuiet } from './quiet-tabs.ts';
 import type { Load } from './pages/bench.ts';
-import { quantile } from './quantile.ts';
+import { measureLatencies } from './latencies.ts';
+import { median, ms, spread } from './quantile.ts';
 
 const ROOT = new URL('../..', import.meta.url);
 const PAGE = 'test/bench/pages/bench.html';
@@ -32,11 +33,6 @@ const LOAD_MS = 5_000;
 
 /** What a tab is at when it is killed, and how long it has been. */
 const KILLED = { tabs: 2, clients: 16, afterMs: 1_000 };
-
-const median = (times: readonly number[]): number => quantile(times, 0.5);
-const ms = (value: number): string => `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`;
-const spread = (times: readonly number[]): string =>
-  `${ms(median(times))} (99 %: ${ms(quantile(times, 0.99))})`;
 
 async function buildPage(): Promise<string> {
   const outDir = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
@@ -175,30 +171,7 @@ async function measure(lab: Lab, tabCount: number, samples: number): Promise<Row
     joins.push(figures.joinMs);
     traffic.push(figures);
   }
-  const [a, b] = tabs as [Tab, Tab];
-  const offer = await a.evaluate(() => window.bench.offer());
-  const answer = await b.evaluate(text => window.bench.answer(text), offer);
-  const ping = ([text, count]: readonly [string, number]) => window.bench.ping(text, count);
-  const pings = await a.evaluate(ping, [answer, samples] as const);
-  const disk = await a.evaluate(count => window.bench.diskPuts(count), samples);
-  // An owner is never the only one that writes.
-  const together = await Promise.all(
-    tabs.slice(0, 4).map(tab => tab.evaluate(count => window.bench.diskPuts(count), samples)),
-  );
-  await a.evaluate(count => window.bench.puts(count), 20);
-  const puts = await a.evaluate(count => window.bench.puts(count), samples);
-  const gets = await a.evaluate(count => window.bench.gets(count), samples);
-  const local = await a.evaluate(count => window.bench.localGets(count), samples);
-  await b.evaluate(count => window.bench.hear('told', count), samples);
-  const told = await a.evaluate(count => window.bench.tell('told', count), samples);
-  const heard = await b.evaluate(() => window.heardMs);
-  const seen = told.map((beganMs, i) => (heard[i] ?? NaN) - beganMs);
-  const transactions: number[][] = [];
-  for (const keyCount of [1, 2]) {
-    const run = ([count, keys]: readonly [number, number]) =>
-      window.bench.transactions(count, keys);
-    transactions.push(await a.evaluate(run, [samples, keyCount] as const));
-  }
+  const latencies = await measureLatencies(tabs, samples);
   const transfers: Row[] = [];
   for (const clientCount of CLIENT_COUNTS) transfers.push(await measureLoad(tabs, clientCount));
   const closings: number[] = [];
@@ -224,18 +197,9 @@ async function measure(lab: Lab, tabCount: number, samples: number): Promise<Row
     takeovers.push(...(await measureTakeover(victim, other)));
     await untilPerfect(tabs);
   }
-  const [pingMs, diskMs] = [median(pings), median(disk)];
-  const togetherMs = median(together.flat());
-  const times = (value: number): string =>
-    `${(value / pingMs).toFixed(1)} round trips, or ${(value / diskMs).toFixed(1)} disk puts`;
-  const floors = (value: number): string =>
-    `${(value / (pingMs + togetherMs)).toFixed(1)} times a round trip and such a write of four tabs`;
   return [
-    ['bare data channel, round trip of 100 bytes', spread(pings), 'floor'],
-    ['bare IndexedDB put of 100 bytes, strict', spread(disk), 'floor'],
-    ['the same while four tabs do so', spread(together.flat()), 'floor'],
     ['page opened until joined', spread(opened), `${tabCount} tabs, one after the other`],
-    ['`Tabring.join` until joined', spread(joins), times(median(joins))],
+    ['`Tabring.join` until joined', spread(joins), 'the same tabs'],
     [
       'messages and bytes of the joining tab until then',
       `${Math.round(median(traffic.map(t => t.messages)))}, ${(median(traffic.map(t => t.bytes)) / 1024).toFixed(1)} KiB`,
@@ -253,19 +217,7 @@ async function measure(lab: Lab, tabCount: number, samples: number): Promise<Row
       `${ms(median(takeovers))} (most: ${ms(Math.max(...takeovers))})`,
       `${KILLED.tabs} tabs killed, each in the middle of ${KILLED.clients} commits`,
     ],
-    ['`put` of 100 bytes', spread(puts), floors(median(puts))],
-    [
-      'until another tab is told of a change',
-      spread(seen),
-      `${(median(seen) / median(puts)).toFixed(1)} times a \`put\``,
-    ],
-    ['`get`', spread(gets), times(median(gets))],
-    ["`get` with `consistency: 'local'`", spread(local), times(median(local))],
-    ...transactions.map((all, i): Row => {
-      const what = i === 0 ? 'one key' : `${i + 1} keys`;
-      const relation = `${(median(all) / median(puts)).toFixed(1)} times a \`put\``;
-      return [`transaction that reads and writes ${what}`, spread(all), relation];
-    }),
+    ...latencies,
     ...transfers,
   ];
 }

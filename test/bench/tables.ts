@@ -233,6 +233,16 @@ export function commitTables(rows: readonly CommitFigures[]): string {
       ]),
     ),
   );
+  const paths = table(
+    ['N', 'a write of one key', 'delays', 'messages', 'strict writes at an owner'],
+    rows.flatMap(({ nodes, paths: ofRing }) =>
+      ofRing.map(({ what, delays, messages, strictWrites }) => [
+        whole(nodes),
+        what,
+        ...[delays, messages, strictWrites].map(value => tenths(value)),
+      ]),
+    ),
+  );
   const contention = table(
     ['N', 'keys', 'clients', 'commits a second', 'median', '99 %', 'runs of each', 'given up'],
     rows.flatMap(({ nodes, contention: ofRing }) =>
@@ -266,5 +276,5 @@ export function commitTables(rows: readonly CommitFigures[]): string {
       row.twoPhaseBlocked,
     ]),
   );
-  return [costs, contention, singles].join('\n\n');
+  return [costs, paths, contention, singles].join('\n\n');
 }

@@ -63,12 +63,23 @@ async function untilServing(ring: Tabring): Promise<void> {
   }
 }
 
+function join(): Promise<Tabring> {
+  const query = new URLSearchParams(location.search);
+  return Tabring.join({
+    network: query.get('network') ?? 'bench',
+    signaling: query.get('signaling') ?? undefined,
+  });
+}
+
 function ringOf(): Tabring {
   if (!window.benchRing) throw new Error('the page has not joined yet');
   return window.benchRing;
 }
 
 const bench = {
+  /** Joins as a new peer, after the page has left; how long that took. */
+  joinAgain: () => timed(1, async () => (window.benchRing = await join())),
+
   /** A bare data channel: offer, answer, and pings over it. */
   async offer(): Promise<string> {
     connection = new RTCPeerConnection();
@@ -78,6 +89,7 @@ const bench = {
   },
 
   async answer(offer: string): Promise<string> {
+    connection?.close();
     connection = new RTCPeerConnection();
     connection.ondatachannel = ({ channel: incoming }) => {
       incoming.onmessage = ({ data }: MessageEvent<string>) => incoming.send(data);
@@ -100,7 +112,7 @@ const bench = {
         pipe.send('x'.repeat(100));
       });
     await timed(20, ping);
-    return timed(count, ping);
+    return timed(count, ping).finally(() => peer.close());
   },
 
   /** A bare IndexedDB put of a small record, durable before the next one. */
@@ -269,12 +281,8 @@ const bench = {
 };
 
 window.bench = bench;
-const query = new URLSearchParams(location.search);
 const beganMs = performance.now();
-const ring = await Tabring.join({
-  network: query.get('network') ?? 'bench',
-  signaling: query.get('signaling') ?? undefined,
-});
+const ring = await join();
 window.benchRing = ring;
 window.openedMs = performance.now();
 window.joinMs = window.openedMs - beganMs;
