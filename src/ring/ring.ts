@@ -672,8 +672,9 @@ export class Ring {
     state.unfollowSilent(out.now - SILENT_ROUNDS * this.#config.stabilizeMs);
     // Joiners were given places, and have gone or refused them before one became the successor. No peer is left to
     // replace the lost predecessor, and this one would refuse all further joiners while it waits for that.
-    if (state.isAlone && state.isPredSuspected && state.predList.size === 0)
+    if (state.isAlone && state.isPredSuspected && state.predList.size === 0) {
       this.#onNobodyLeft(out);
+    }
     if (!state.isOnRing || state.isAlone) return;
     state.noteRound();
     // A successor that is alive and never answers has no place: it looks for one itself, perhaps by way of us.

@@ -28,6 +28,7 @@ export interface ContactWorld {
   terms(): Pick<RingTerms, 'degree' | 'slotCount'>;
   /** Whether each part of a partitioned network may found its own ring. */
   readonly hasManyFounders: boolean;
+  readonly hasOneNetwork: boolean;
   readonly runs: ReadonlyMap<PeerId, PeerRun>;
   readonly members: IndexedSet<PeerRun>;
   /** Whether a departed peer may return with a store that contains its place. */
@@ -104,7 +105,7 @@ export class FirstContacts {
   /** Whether the bootstrap reaches no other member. Only one of several such pages founds a ring. */
   #isOnly(run: PeerRun): boolean {
     const { runs, network, hasManyFounders } = this.#world;
-    if (runs.size <= 1) return hasManyFounders || this.#isHeir(run);
+    if (runs.size <= 1) return !this.#world.hasOneNetwork || this.#isHeir(run);
     const mayFound = hasManyFounders || run.peer.formerPlace !== null;
     if (network.isWhole || !mayFound) return false;
     for (const other of runs.values()) {

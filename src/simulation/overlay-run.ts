@@ -171,6 +171,7 @@ class OverlayRun {
     const { seed, nodes, durationMs, faults, network, tamper, sessions } = options;
     this.#sim = new Simulation({
       seed,
+      hasOneNetwork: true,
       hasCodec: options.hasCodec ?? true,
       isOneBrowser: options.isOneBrowser ?? false,
       ...(options.processors && { processors: options.processors }),

@@ -58,6 +58,11 @@ export type SimulationOptions = {
    */
   readonly hasManyFounders?: boolean;
   /**
+   * Makes a newcomer wait while all other peers are down with their stores, for checks that know one network only.
+   * Otherwise it founds another one, as a tab of another browser does.
+   */
+  readonly hasOneNetwork?: boolean;
+  /**
    * Called with every message before it is sent; may change it, or drop it by returning null: a planted defect, to
    * test whether a check detects it.
    */
@@ -173,6 +178,7 @@ export class Simulation {
       random: this.random,
       terms: () => this.terms,
       hasManyFounders: options.hasManyFounders ?? false,
+      hasOneNetwork: options.hasOneNetwork ?? false,
       runs: this.#runs,
       members: this.#members,
       isPlaceKept: () =>

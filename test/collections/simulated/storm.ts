@@ -54,7 +54,14 @@ class Storm {
 
   constructor(seed: number) {
     const [degree, config] = [3 + (seed % 3), { replicas: COLLECTING }];
-    const sim = new Simulation({ seed, degree, config, slotCount: 16, hasCodec: false });
+    const sim = new Simulation({
+      seed,
+      degree,
+      config,
+      slotCount: 16,
+      hasCodec: false,
+      hasOneNetwork: true,
+    });
     this.#seed = seed;
     this.#sim = sim;
     this.#random = sim.random.fork();
