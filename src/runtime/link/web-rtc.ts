@@ -12,7 +12,7 @@ const EARLY_SIGNAL_COUNT_MAX = 64;
 export function negotiateWebRtc(options: LinkNegotiationOptions): LinkNegotiation {
   const { iceServers } = options;
   const part = webRtcPart.loaded;
-  if (part === null || iceServers instanceof Promise) return new EarlyNegotiation(options);
+  if (part === null || !Array.isArray(iceServers)) return new EarlyNegotiation(options);
   return part.negotiateSimplePeer({ ...options, iceServers });
 }
 
