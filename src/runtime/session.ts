@@ -18,9 +18,9 @@ import type { IceServers } from './link/link.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
 import { PagePeers } from './page-peers.ts';
 import { ContactFinder } from './contact-finder.ts';
-import { interruptWrites } from './store/indexeddb-store.ts';
 import type { OwnStore } from './store/own-store.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import { interruptWrites } from './store/write-group.ts';
 
 /** How long a founder waits for its siblings' peers to be adopted before the start is complete. */
 const FIRST_ADOPTION_MS = 5_000;

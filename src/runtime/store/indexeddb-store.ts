@@ -1,4 +1,4 @@
-import { deleteDB, unwrap } from 'idb';
+import { deleteDB } from 'idb';
 import { TabringError } from '../../kernel/errors.ts';
 import type { Change, Durability, PeerId } from '../../kernel/machine.ts';
 import { parsePlace, PLACE_KEY } from '../../peer/place.ts';
@@ -7,11 +7,13 @@ import { withinDeadline } from './deadline.ts';
 import { emptyRecord, Journal, JOURNAL } from './journal.ts';
 import {
   DATABASE_TABLES,
+  FLUSH_KEY,
+  incarnationOf,
   isDatabaseThere,
-  nameOf,
   openPeerDatabase,
   SELF_KEY,
   storeError,
+  supersededError,
   type DatabaseOptions,
   type PeerDatabase,
 } from './peer-database.ts';
@@ -19,12 +21,10 @@ import type { PortableStore, StoreContent, StoreImage } from './peer-store.ts';
 import { believe, readAtOnce, readEntries, type Found } from './read-records.ts';
 import { seal, sealChanges, unseal } from './sealed-record.ts';
 import { storeNameOf } from './store-name.ts';
+import { writeGroup, type Group } from './write-group.ts';
 import { WriteQueue } from './write-queue.ts';
 
 const NOTHING: Found = { tables: [], journal: [] };
-
-/** Key of a record in the table `self` that is written only to force a flush. */
-const FLUSH_KEY = 'flush';
 
 /**
  * A peer's store in an IndexedDB database of its own.
@@ -203,7 +203,8 @@ export class IndexedDbStore implements PortableStore {
   async #commit(group: Group): Promise<void> {
     const isStrict = group.durability === 'strict';
     try {
-      await withinDeadline('writing', commit({ ...group, isFlush: isStrict && this.#isFlushDue }));
+      const isFlush = isStrict && this.#isFlushDue;
+      await withinDeadline('writing', writeGroup({ ...group, isFlush }));
       if (isStrict) this.#isFlushDue = false;
       else if (group.changes.length > 0) this.#isFlushDue = true;
     } catch (error) {
@@ -271,108 +272,10 @@ async function flush(database: PeerDatabase): Promise<void> {
   await Promise.all([transaction.objectStore('self').put(null, FLUSH_KEY), transaction.done]);
 }
 
-/** The incarnation, which changes whenever a page opens the store; null if the record is damaged. */
-function incarnationOf(record: unknown, peer: PeerId): number | null {
-  const self = unseal('self', SELF_KEY, record)?.value ?? null;
-  if (typeof self !== 'object' || self === null) return null;
-  const isOurs = 'peer' in self && self.peer === peer && 'incarnation' in self;
-  const incarnation = isOurs ? self.incarnation : null;
-  return typeof incarnation === 'number' && Number.isSafeInteger(incarnation) && incarnation > 0
-    ? incarnation
-    : null;
-}
-
-/** Write transactions under way in this page, of all stores. */
-const writing = new Set<{ abort(): void }>();
-const interrupted = new WeakSet<object>();
-
-/**
- * Aborts all writes under way in this page, which is about to be frozen: an open transaction would be frozen with it,
- * and block the page that takes over the store. None of these writes has been reported as durable yet.
- */
-export function interruptWrites(): void {
-  for (const transaction of writing) {
-    interrupted.add(transaction);
-    abortIfRunning(transaction);
-  }
-}
-
-type Group = {
-  readonly database: PeerDatabase;
-  readonly peer: PeerId;
-  readonly incarnation: number;
-  readonly journal: Journal;
-  /** Sealed. */
-  readonly changes: readonly Change[];
-  readonly durability: Durability;
-  /** Something must be written even if there are no changes: otherwise browsers flush nothing. */
-  readonly isFlush?: boolean;
-};
-
-/** Writes all changes in one transaction, or none if this opener no longer owns the store. */
-async function commit(group: Group): Promise<void> {
-  const { database, peer, incarnation, journal, changes, durability, isFlush } = group;
-  const changing = journal.write(changes);
-  // All transactions share the table `self`, so they run one after the other; each further table costs some time.
-  const tables = new Set(['self', ...changing.map(({ table }) => table)] as const);
-  const transaction = database.transaction([...tables], 'readwrite', { durability });
-  writing.add(transaction);
-  let isSuperseded = false;
-  const check = async (): Promise<void> => {
-    const self = await transaction.objectStore('self').get(SELF_KEY);
-    isSuperseded = incarnationOf(self, peer) !== incarnation;
-    if (isSuperseded) abortIfRunning(transaction);
-  };
-  // All requests at once, answered in order.
-  const requests: Promise<unknown>[] = [transaction.done];
-  if (changing.length === 0) requests.push(check());
-  try {
-    if (isFlush) requests.push(transaction.objectStore('self').put(null, FLUSH_KEY));
-    // Plain requests, because there may be many: a promise for each would cost more than the record. If one of them
-    // fails, the transaction fails and reports the reason.
-    const bare = unwrap(transaction);
-    for (const request of changing) {
-      const records = bare.objectStore(request.table);
-      if (request.type === 'add') {
-        const adding = records.add(request.value, request.key);
-        adding.onerror = () => (isSuperseded ||= nameOf(adding.error) === 'ConstraintError');
-      } else if (request.type === 'put') records.put(request.value, request.key);
-      else if (request.type === 'delete') records.delete(request.key);
-      else records.delete(IDBKeyRange.upperBound(request.upTo));
-    }
-  } catch (error) {
-    requests.push(Promise.reject(error));
-    abortIfRunning(transaction);
-  }
-  const outcomes = await Promise.allSettled(requests);
-  writing.delete(transaction);
-  if (isSuperseded) throw supersededError();
-  const reasons = outcomes.flatMap(one =>
-    one.status === 'rejected' ? [one.reason as unknown] : [],
-  );
-  // A full disk aborts the transaction: most of the errors report only the abort.
-  const cause = reasons.find(reason => nameOf(reason) !== 'AbortError') ?? reasons[0];
-  if (reasons.length === 0) return;
-  if (!interrupted.has(transaction)) throw cause;
-  throw new TabringError('store-failed', 'the page is about to stand still', { cause });
-}
-
-function abortIfRunning(transaction: { abort(): void }): void {
-  try {
-    transaction.abort();
-  } catch {
-    // The transaction has already ended, and reports the reason.
-  }
-}
-
 function lostError(): TabringError {
   return new TabringError('store-lost', 'the store is gone: it was cleared, deleted or evicted');
 }
 
 function closedError(): TabringError {
   return new TabringError('store-failed', 'the store is not open');
-}
-
-function supersededError(): TabringError {
-  return new TabringError('superseded', 'another tab has taken this store over');
 }

@@ -5,7 +5,7 @@ import type { StoreContent } from './peer-store.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';
 import { JOURNAL } from './journal.ts';
-import { seal } from './sealed-record.ts';
+import { seal, unseal } from './sealed-record.ts';
 
 /**
  * Raised when the layout changes; the browser then runs `upgrade` on databases of older versions. 1: plain values. 2:
@@ -18,6 +18,9 @@ const OLD_TABLES = ['self', 'meta', 'items', 'cells'] as const;
 
 /** The only relevant key of the table `self`: its record has the peer's id and incarnation. */
 export const SELF_KEY = 'self';
+
+/** Key of a record in the table `self` that is written only to force a flush. */
+export const FLUSH_KEY = 'flush';
 
 /** Values are unknown until they are checked: other scripts may write them, and faulty disks change them. */
 interface PeerSchema extends DBSchema {
@@ -158,6 +161,21 @@ export async function isDatabaseThere(name: string): Promise<boolean> {
   } catch {
     return true;
   }
+}
+
+/** The incarnation, which changes whenever a page opens the store; null if the record is damaged. */
+export function incarnationOf(record: unknown, peer: PeerId): number | null {
+  const self = unseal('self', SELF_KEY, record)?.value ?? null;
+  if (typeof self !== 'object' || self === null) return null;
+  const isOurs = 'peer' in self && self.peer === peer && 'incarnation' in self;
+  const incarnation = isOurs ? self.incarnation : null;
+  return typeof incarnation === 'number' && Number.isSafeInteger(incarnation) && incarnation > 0
+    ? incarnation
+    : null;
+}
+
+export function supersededError(): TabringError {
+  return new TabringError('superseded', 'another tab has taken this store over');
 }
 
 function takenError(): TabringError {

@@ -1,9 +1,10 @@
 import { expect } from 'chai';
 import type { PeerId, StoreTable } from '../../../src/kernel/machine.ts';
 import type { Value } from '../../../src/kernel/value.ts';
-import { IndexedDbStore, interruptWrites } from '../../../src/runtime/store/indexeddb-store.ts';
+import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { seal, unseal } from '../../../src/runtime/store/sealed-record.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
+import { interruptWrites } from '../../../src/runtime/store/write-group.ts';
 import { asMap, codeOf, put, remove, runStoreConformance } from '../../conformance/store.ts';
 import { Stubs } from './stubs.ts';
 
@@ -514,15 +515,45 @@ describe('IndexedDbStore', () => {
       blocker.close();
     });
 
-    it('takes back what is being written when the page is about to stand still', async () => {
-      const store = await storeWith('a');
-      const write = codeOf(store.write([put('items', 'b', 1)], 'strict'));
+    /** A store as peers have it: what is written stays in the journal for long. */
+    async function journaled(): Promise<IndexedDbStore> {
+      const store = new IndexedDbStore({ network: NETWORK, peer });
+      stores.push(store);
+      await store.open();
+      await store.write([put('items', 'a', 0)], 'strict');
+      return store;
+    }
+
+    for (const [what, change] of [
+      ['of several requests', put('meta', 'b', 1)],
+      ['of a large record', put('transactions', 'b', new Uint8Array(100_000))],
+    ] as const) {
+      it(`takes back a write ${what} when the page is about to stand still`, async () => {
+        const store = await journaled();
+        const write = codeOf(store.write([change], 'strict'));
+        interruptWrites();
+        expect(await write).to.equal('store-failed');
+        const { records } = await next().open();
+        expect(records.map(({ key }) => key)).to.deep.equal(['a']);
+      });
+    }
+
+    it('leaves a write of one small record to the browser, which ends it without the page', async () => {
+      const store = await journaled();
+      const write = store.write([put('items', 'b', 1)], 'strict');
       interruptWrites();
-      expect(await write).to.equal('store-failed');
+      await write;
       const { records } = await next().open();
-      expect(records.filter(({ table }) => table === 'items').map(({ key }) => key)).to.deep.equal([
-        'a',
-      ]);
+      expect(records.map(({ key }) => key)).to.deep.equal(['a', 'b']);
+    });
+
+    it('refuses such a write, too, once another page has the store', async () => {
+      const store = await journaled();
+      const other = next();
+      await other.open();
+      expect(await codeOf(store.write([put('items', 'b', 1)], 'strict'))).to.equal('superseded');
+      const { records } = await other.read();
+      expect(records.map(({ key }) => key)).to.deep.equal(['a']);
     });
 
     it('rejects a write that never ends with `store-failed`', async () => {

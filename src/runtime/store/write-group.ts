@@ -1,0 +1,110 @@
+import { unwrap } from 'idb';
+import { TabringError } from '../../kernel/errors.ts';
+import type { Change, Durability, PeerId } from '../../kernel/machine.ts';
+import type { Journal, StoreRequest } from './journal.ts';
+import {
+  FLUSH_KEY,
+  incarnationOf,
+  nameOf,
+  SELF_KEY,
+  supersededError,
+  type PeerDatabase,
+} from './peer-database.ts';
+
+/** Browsers keep larger values as blobs, which the page may still have to deliver. */
+const AT_ONCE_BYTES_MAX = 32 * 1024;
+
+/** Changes that are written in one transaction, and the opener of the store that writes them. */
+export type Group = {
+  readonly database: PeerDatabase;
+  readonly peer: PeerId;
+  readonly incarnation: number;
+  readonly journal: Journal;
+  /** Sealed. */
+  readonly changes: readonly Change[];
+  readonly durability: Durability;
+  /** Something must be written even if there are no changes: otherwise browsers flush nothing. */
+  readonly isFlush?: boolean;
+};
+
+/** Functions that abort the writes of this page, of all stores, that cannot end without the page. */
+const interruptions = new Set<() => void>();
+
+/**
+ * Aborts the writes under way that need this page, which is about to be frozen: an open transaction would be frozen
+ * with it, and block the page that takes over the store. None of these writes has been reported as durable yet.
+ */
+export function interruptWrites(): void {
+  for (const interrupt of interruptions) interrupt();
+}
+
+/**
+ * Writes all changes in one transaction, or none if this opener no longer owns the store. Uses plain requests: every
+ * commit waits for this at each owner, and a promise for each request would cost more than its record.
+ */
+export function writeGroup(group: Group): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const { database, peer, incarnation, journal, changes, durability, isFlush = false } = group;
+    const requests = journal.write(changes);
+    // All transactions share the table `self`, so they run one after the other; each further table costs some time.
+    const tables = new Set(['self', ...requests.map(({ table }) => table)]);
+    const transaction = unwrap(database).transaction([...tables], 'readwrite', { durability });
+    /** The first reason; an abort makes all other requests fail, too. */
+    let failure: unknown = null;
+    const abort = (reason: unknown): void => {
+      failure ??= reason;
+      abortIfRunning(transaction);
+    };
+    const interrupt = (): void =>
+      abort(new TabringError('store-failed', 'the page is about to stand still'));
+    transaction.onerror = ({ target }) => {
+      const { error } = target as IDBRequest;
+      // Only the journal's numbers can be taken.
+      if (nameOf(error) === 'ConstraintError') failure ??= supersededError();
+      else if (nameOf(error) !== 'AbortError') failure ??= error;
+    };
+    transaction.oncomplete = transaction.onabort = ({ type }) => {
+      interruptions.delete(interrupt);
+      if (type === 'complete' && failure === null) resolve();
+      else reject(failure ?? transaction.error ?? new DOMException('aborted', 'AbortError'));
+    };
+    try {
+      if (requests.length === 0) {
+        const reading = transaction.objectStore('self').get(SELF_KEY);
+        reading.onsuccess = () => {
+          if (incarnationOf(reading.result, peer) !== incarnation) abort(supersededError());
+        };
+        if (isFlush) transaction.objectStore('self').put(null, FLUSH_KEY);
+      }
+      for (const request of requests) issue(request, transaction.objectStore(request.table));
+      if (isOneSmallRecord(requests)) transaction.commit();
+      else interruptions.add(interrupt);
+    } catch (error) {
+      abort(error);
+    }
+  });
+}
+
+/**
+ * Whether the browser can be told to commit at once, instead of asking the page again when the request is done. It then
+ * ends the transaction by itself, also for a frozen page. And if the record's number is taken, there is nothing else
+ * that it would have to take back.
+ */
+function isOneSmallRecord([first, second]: readonly StoreRequest[]): boolean {
+  return first?.type === 'add' && first.value.length <= AT_ONCE_BYTES_MAX && !second;
+}
+
+function issue(request: StoreRequest, records: IDBObjectStore): void {
+  if (request.type === 'add') records.add(request.value, request.key);
+  else if (request.type === 'put') records.put(request.value, request.key);
+  else if (request.type === 'delete') records.delete(request.key);
+  else records.delete(IDBKeyRange.upperBound(request.upTo));
+}
+
+function abortIfRunning(transaction: IDBTransaction): void {
+  try {
+    transaction.abort();
+  } catch {
+    // The transaction is ending already, and reports how.
+  }
+}
