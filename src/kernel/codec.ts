@@ -1,5 +1,6 @@
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { findFlaw } from './flaw.ts';
+import { prescan } from './prescan.ts';
 import type { Value } from './value.ts';
 
 /** The first byte of everything encoded. A reader of another version rejects the whole message. */
@@ -23,12 +24,12 @@ const decoder = new Decoder({
   maxExtLength: 0,
 });
 
-/** The version byte and the value as MessagePack. The value must be a `Value`. */
-export function encode(value: Value): Uint8Array {
+/** The version byte and the value as MessagePack, after `roomBytes` bytes for the caller. The value must be a `Value`. */
+export function encode(value: Value, roomBytes = 0): Uint8Array {
   const body = encoder.encodeSharedRef(value);
-  const bytes = new Uint8Array(body.length + 1);
-  bytes[0] = CODEC_VERSION;
-  bytes.set(body, 1);
+  const bytes = new Uint8Array(roomBytes + 1 + body.length);
+  bytes[roomBytes] = CODEC_VERSION;
+  bytes.set(body, roomBytes + 1);
   return bytes;
 }
 
@@ -37,48 +38,15 @@ export function decode(bytes: Uint8Array): { readonly value: Value } | null {
   if (bytes.length < 2 || bytes.length > ENCODED_BYTES_MAX || bytes[0] !== CODEC_VERSION) {
     return null;
   }
+  const body = bytes.subarray(1);
+  const verdict = prescan(body, DEPTH_MAX);
+  if (verdict === 'malformed') return null;
   try {
-    const body = bytes.subarray(1);
-    const value = hasPlausibleLengths(body) ? decoder.decode(body) : undefined;
-    return isValue(value, DEPTH_MAX) ? { value } : null;
+    const value = decoder.decode(body);
+    return verdict === 'value' || isValue(value) ? { value: value as Value } : null;
   } catch {
     return null; // Malformed by the sender: the caller counts it.
   }
-}
-
-/**
- * Whether the input is long enough for all that its arrays and maps claim to hold. The decoder allocates memory
- * before it checks that: a hundred bytes could claim gigabytes.
- */
-function hasPlausibleLengths(bytes: Uint8Array): boolean {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let at = 0;
-  /** Reads a big-endian number of `size` bytes. */
-  const next = (size: number): number => {
-    at += size;
-    if (size === 1) return view.getUint8(at - 1);
-    return size === 2 ? view.getUint16(at - 2) : view.getUint32(at - 4);
-  };
-  /** Reads such a number, and skips as many bytes as it says. */
-  const skip = (size: number): void => {
-    const length = next(size);
-    at += length;
-  };
-  for (let owedCount = 1; owedCount > 0; owedCount--) {
-    if (owedCount > bytes.length - at) return false;
-    const head = next(1);
-    if (head < 0x80 || head >= 0xe0) continue; // A small integer.
-    if (head < 0x90) owedCount += 2 * (head & 0x0f);
-    else if (head < 0xa0) owedCount += head & 0x0f;
-    else if (head < 0xc0) at += head & 0x1f;
-    else if (head >= 0xdc) owedCount += (head >= 0xde ? 2 : 1) * next(head % 2 === 0 ? 2 : 4);
-    else if (head >= 0xd9) skip(2 ** (head - 0xd9));
-    else if (head >= 0xcc && head < 0xd4) at += 2 ** (head % 4);
-    else if (head === 0xca || head === 0xcb) at += head === 0xca ? 4 : 8;
-    else if (head >= 0xc4 && head < 0xc7) skip(2 ** (head - 0xc4));
-    // The remaining types are null and booleans, and extensions, which the decoder refuses.
-  }
-  return true;
 }
 
 /** Whether `value` consists only of what a `Value` may hold, to at most this depth. */

@@ -64,10 +64,11 @@ function flawOfObject(object: object, depth: number): Flaw | null {
   if (Object.getOwnPropertySymbols(object).length > 0) {
     return flaw('an object with a symbol as the name of a member');
   }
-  for (const [name, member] of Object.entries(object)) {
+  // Not `entries`, for speed: every record passes here.
+  for (const name of Object.keys(object)) {
     if (name === '__proto__') return flaw('an object with a member named __proto__');
     if (!name.isWellFormed()) return flaw('an object whose member has half of a surrogate pair');
-    const found = findFlaw(member, depth - 1);
+    const found = findFlaw((object as Readonly<Record<string, unknown>>)[name], depth - 1);
     if (found) return within(name, found);
   }
   return null;

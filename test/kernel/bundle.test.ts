@@ -3,7 +3,9 @@ import fc from 'fast-check';
 import { bundle, sizeInBundle, unbundle } from '../../src/kernel/bundle.ts';
 import { encode } from '../../src/kernel/codec.ts';
 
-const part = fc.oneof(fc.string(), fc.integer(), fc.uint8Array({ maxLength: 300 })).map(encode);
+const part = fc
+  .oneof(fc.string(), fc.integer(), fc.uint8Array({ maxLength: 300 }))
+  .map(value => encode(value));
 
 describe('a bundle of messages', () => {
   it('gives back what it was made of, in order, and is as large as was said', () => {

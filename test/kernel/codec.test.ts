@@ -1,3 +1,4 @@
+import { decode as unpack, encode as pack, ExtData } from '@msgpack/msgpack';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { CODEC_VERSION, decode, DEPTH_MAX, encode, isValue } from '../../src/kernel/codec.ts';
@@ -28,6 +29,22 @@ function nested(depth: number): Value {
   return value;
 }
 
+/** Bytes that mean much to MessagePack, to UTF-8 or to a float: chance alone seldom finds them. */
+const tellingByte = fc.oneof(
+  fc.integer({ min: 0xc0, max: 0xdf }),
+  fc.constantFrom(0, 1, 0x7f, 0x80, 0x81, 0x91, 0xa0, 0xa3, 0xed, 0xf0, 0xf8, 0xff),
+);
+
+/** What decoding and then checking every part gives. */
+function slowly(body: Uint8Array): { readonly value: Value } | null {
+  try {
+    const value = unpack(body, { maxArrayLength: body.length, maxExtLength: 0 });
+    return isValue(value) ? { value } : null;
+  } catch {
+    return null;
+  }
+}
+
 describe('codec', () => {
   it('gives back what it was given', () => {
     fc.assert(
@@ -54,6 +71,39 @@ describe('codec', () => {
       }),
       { numRuns: 2_000 },
     );
+  });
+
+  it('makes of changed bytes what a check of every part does', () => {
+    const changes = fc.array(fc.tuple(fc.nat(), tellingByte), { maxLength: 3 });
+    fc.assert(
+      fc.property(anyValue, changes, (value, some) => {
+        const bytes = encode(value);
+        for (const [at, byte] of some) bytes[1 + (at % (bytes.length - 1))] = byte;
+        expect(decode(bytes)).to.deep.equal(slowly(bytes.subarray(1)));
+      }),
+      { numRuns: 3_000, seed: 1 },
+    );
+  });
+
+  it('refuses MessagePack that is no value', () => {
+    const bytesAt = (depth: number): unknown => (depth ? [bytesAt(depth - 1)] : new Uint8Array(1));
+    const odd = [
+      NaN,
+      -Infinity,
+      '\ud800',
+      { ['\udc00']: 1 },
+      JSON.parse('{ "__proto__": 1 }'),
+      new Date(0),
+      new ExtData(1, new Uint8Array(0)),
+      nested(DEPTH_MAX),
+      bytesAt(DEPTH_MAX - 1),
+    ];
+    for (const [at, value] of odd.entries()) {
+      for (const forceFloat32 of [false, true]) {
+        const body = pack([value], { forceFloat32 });
+        expect(decode(Uint8Array.of(CODEC_VERSION, ...body)), `number ${at}`).to.equal(null);
+      }
+    }
   });
 
   it('refuses what was cut short or has something behind it', () => {

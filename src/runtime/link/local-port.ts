@@ -78,7 +78,8 @@ export class LocalPort implements FramePort {
   }
 
   send(frame: Frame): boolean {
-    if (!this.#post(frame.slice().buffer)) return false;
+    const isWhole = frame.byteLength === frame.buffer.byteLength;
+    if (!this.#post(isWhole ? frame.buffer : frame.slice().buffer)) return false;
     this.#sentBytes += frame.length;
     return true;
   }

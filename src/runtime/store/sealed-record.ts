@@ -15,10 +15,9 @@ const CHECKSUM_BYTES = 4;
  */
 export function seal(table: string, key: string, value: unknown): Uint8Array | null {
   if (!isValue(value)) return null;
-  const body = encode(value);
+  const bytes = encode(value, CHECKSUM_BYTES);
+  const body = bytes.subarray(CHECKSUM_BYTES);
   if (body.length > ENCODED_BYTES_MAX) return null;
-  const bytes = new Uint8Array(CHECKSUM_BYTES + body.length);
-  bytes.set(body, CHECKSUM_BYTES);
   new DataView(bytes.buffer).setUint32(0, checksum(table, key, body), true);
   return bytes;
 }
