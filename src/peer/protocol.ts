@@ -163,6 +163,12 @@ export function isBulk(message: PeerMessage): boolean {
   return message.type === 'route.answer' && BULK_TYPES.has(message.payload.type);
 }
 
+/** Whether a message answers one of its receiver. A vote does, though it finds its own way to the manager. */
+export function isReply(message: PeerMessage): boolean {
+  if (message.type === 'route.forward') return message.payload.type === 'transaction.vote';
+  return message.type === 'route.answer';
+}
+
 function typesOf(
   schemas: readonly { entries: { type: { literal: string } } }[],
 ): ReadonlySet<string> {

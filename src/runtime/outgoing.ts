@@ -13,18 +13,20 @@ type Waiting = { readonly parts: Uint8Array[]; size: number; readonly sinceMs: n
 /**
  * Bundles outgoing messages. Messages to one peer that are due in the same task are sent as one, because a frame
  * costs a page ten times as much as a message in it. They are sent after the tasks that wait already, so the busier a
- * page is, the larger its bundles; an idle page sends at once.
+ * page is, the larger its bundles. Replies alone leave at the end of the task: a peer waits for them, and has bundled
+ * its questions already.
  */
 export class Outgoing {
   readonly #waiting = new Map<PeerId, Waiting>();
   readonly #send: (to: PeerId, bytes: Uint8Array, messageCount: number) => void;
   #isDue = false;
+  #areRepliesDue = false;
 
   constructor(send: (to: PeerId, bytes: Uint8Array, messageCount: number) => void) {
     this.#send = send;
   }
 
-  add(to: PeerId, message: Uint8Array): void {
+  add(to: PeerId, message: Uint8Array, isReply: boolean): void {
     const size = sizeInBundle(message);
     const known = this.#waiting.get(to);
     if (known && known.size + size > BUNDLE_BYTES_MAX) this.flush(to);
@@ -35,6 +37,20 @@ export class Outgoing {
     waiting.size += size;
     if (nowMs - waiting.sinceMs > WAIT_MS_MAX) this.flush(to);
     if (this.#isDue) return;
+    if (isReply) this.#flushAfterThisTask();
+    else this.#flushInNextTask();
+  }
+
+  #flushAfterThisTask(): void {
+    if (this.#areRepliesDue) return;
+    this.#areRepliesDue = true;
+    queueMicrotask(() => {
+      this.#areRepliesDue = false;
+      if (!this.#isDue) this.flushAll();
+    });
+  }
+
+  #flushInNextTask(): void {
     this.#isDue = true;
     inNextTask(() => {
       this.#isDue = false;

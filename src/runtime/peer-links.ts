@@ -3,7 +3,7 @@ import { unbundle } from '../kernel/bundle.ts';
 import type { PeerId, SessionId } from '../kernel/machine.ts';
 import type { PeerInput } from '../peer/contract.ts';
 import type { Evidence } from '../ring/failure-detector.ts';
-import { encodeMessage, isBulk, type PeerMessage } from '../peer/protocol.ts';
+import { encodeMessage, isBulk, isReply, type PeerMessage } from '../peer/protocol.ts';
 import type { Clock } from './clock.ts';
 import { greet, type Greeting, type LinkSecret } from './greeting.ts';
 import type { Channel } from './link/framing.ts';
@@ -121,7 +121,7 @@ export class PeerLinks {
     const entry = this.#links.get(to);
     if (!entry) return this.#options.count('link.none');
     if (entry.hasChannels && isBulk(message)) this.#sendNow(to, encodeMessage(message), 1, 'bulk');
-    else this.#outgoing.add(to, encodeMessage(message));
+    else this.#outgoing.add(to, encodeMessage(message), isReply(message));
   }
 
   /**

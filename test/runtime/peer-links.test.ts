@@ -90,6 +90,29 @@ describe('the links of a peer', () => {
     other.links.close();
   });
 
+  it('send replies at the end of the task, unless they can wait for a question', async () => {
+    const clock = new StillClock();
+    const [one, other] = [linksOf('1', clock), linksOf('2', clock)];
+    const [a, b] = createMemoryLinks();
+    await Promise.all([one.links.add(a), other.links.add(b)]);
+    const payload = { type: 'transaction.forgetOk' } as const;
+    const reply = (request: number): void =>
+      one.links.send(other.peer, { type: 'route.answer', request, trail: [other.peer], payload });
+    const sent = (): number[] => [one.links.traffic.framesOut, one.links.traffic.messagesOut];
+    reply(1);
+    reply(2);
+    await Promise.resolve();
+    expect(sent()).to.deep.equal([1, 2]);
+    reply(3);
+    one.links.send(other.peer, { type: 'detector.ping', sentMs: 1 });
+    await Promise.resolve();
+    expect(sent()).to.deep.equal([1, 2]);
+    await until(() => other.links.traffic.messagesIn === 4);
+    expect(sent()).to.deep.equal([2, 4]);
+    one.links.close();
+    other.links.close();
+  });
+
   it('bring what was said last before they are closed', async () => {
     const clock = new StillClock();
     const [one, other] = [linksOf('1', clock), linksOf('2', clock)];
