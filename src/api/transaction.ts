@@ -1,3 +1,4 @@
+import { conflictPauseMs } from '../kernel/conflict-pause.ts';
 import { TabringError } from '../kernel/errors.ts';
 import type { Storable, Value } from '../kernel/value.ts';
 import type { PeerOp, PeerResult } from '../peer/contract.ts';
@@ -26,13 +27,6 @@ import { encodeElement, type TransactionSet } from './sets.ts';
 const WRITTEN_BYTES_MAX = 1.5 * 2 ** 20;
 
 const ATTEMPTS_MAX = 100;
-
-/**
- * The pause before the function is run again; its upper limit doubles each time, and the pause is drawn at random
- * below it.
- */
-const PAUSE_MS = 10;
-const PAUSE_GROWTH_MAX = 5;
 
 export interface TransactionOptions extends CallOptions {
   /**
@@ -120,11 +114,12 @@ export async function runTransaction<T>(
       if (attempt >= attempts || (attempt > 0 && patience.leftMs <= 0)) {
         throw new TabringError('conflict', `others were in the way of all ${attempt} attempts`);
       }
+      const { leftMs } = patience;
       const run = new TransactionRun(ports, patience);
       const outcome = await run.run(work, attempt);
       if (outcome.isDone) return outcome.value;
-      const growth = 2 ** Math.min(attempt, PAUSE_GROWTH_MAX);
-      await pause(pageClock(), Math.random() * PAUSE_MS * growth, signal);
+      const pauseMs = conflictPauseMs({ attempt, tookMs: leftMs - patience.leftMs });
+      await pause(pageClock(), Math.random() * pauseMs, signal);
     }
   } finally {
     patience.dispose();

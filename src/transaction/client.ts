@@ -1,3 +1,4 @@
+import { conflictPauseMs } from '../kernel/conflict-pause.ts';
 import { EARLIER_MAX, PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
 import type { RegisterClient } from '../replication/content/register-client.ts';
 import type { Version } from '../replication/content/version.ts';
@@ -13,10 +14,6 @@ import type { TransactionManager } from './manager.ts';
 export type WriteResult =
   | { readonly type: 'written'; readonly version: Version }
   | Exclude<CommitResult, { type: 'committed' }>;
-
-/** The pause before a write that met a conflict is retried; doubles each time. */
-const PAUSE_MS = 5;
-const PAUSE_GROWTH_MAX = 6;
 
 /** Attempts in which a snapshot is only compared; later ones lock what was read, and other transactions wait. */
 const CHECK_COUNT = 2;
@@ -253,8 +250,8 @@ export class TransactionClient {
 
   /** Retries after a conflict. */
   #again(write: Write, attempt: number, out: TransactionOut): void {
-    const growth = 2 ** Math.min(attempt, PAUSE_GROWTH_MAX);
-    const pauseMs = PAUSE_MS * growth * out.random();
+    const tookMs = this.#parts.usual.meanMs ?? 0;
+    const pauseMs = conflictPauseMs({ attempt, tookMs }) * out.random();
     this.#parts.after(pauseMs, () => this.#write(write, attempt + 1, out));
   }
 

@@ -1,3 +1,4 @@
+import { conflictPauseMs } from '../../src/kernel/conflict-pause.ts';
 import { transactionFaults } from '../../src/simulation/replica-checks.ts';
 import {
   runSimulated,
@@ -163,11 +164,12 @@ function measureContention(setting: Setting, clients: number, keyCount: number):
       write: (values: ReadonlyMap<string, string | null>) =>
         new Map([[key, String(Number(values.get(key) ?? 0) + 1)]]),
     };
-    const attempt = (count: number): void =>
+    const attempt = (count: number, sinceMs = sim.nowMs): void =>
       runSimulated(sim, host, work, count, 10_000, ({ outcome, isConflict }) => {
         const isOver = sim.nowMs - beganMs > 10_000;
         if (isConflict && !isOver) {
-          return sim.after(pauseMs(count) * random.next(), () => attempt(count + 1));
+          const pauseMs = conflictPauseMs({ attempt: count, tookMs: sim.nowMs - sinceMs });
+          return sim.after(pauseMs * random.next(), () => attempt(count + 1));
         }
         if (outcome === 'committed') times.add(sim.nowMs - beganMs);
         else failedCount += 1;
@@ -240,9 +242,4 @@ function measureTakeover(nodes: number, seed: number): number {
   const result = sim.await(other, put, PATIENCE_MS);
   if (result.type !== 'written') throw new Error(`never free again (seed ${seed})`);
   return sim.nowMs - beganMs;
-}
-
-/** As `Tabring.transaction` does it. */
-function pauseMs(attempt: number): number {
-  return 10 * 2 ** Math.min(attempt, 5);
 }
