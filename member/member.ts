@@ -125,7 +125,7 @@ export class Member {
     try {
       return await chromium.launchPersistentContext(data, {
         executablePath: this.#executablePath,
-        args: CHROMIUM_FLAGS.filter(flag => flag !== '--no-sandbox'),
+        args: [...CHROMIUM_FLAGS],
         chromiumSandbox: !isRoot, // It refuses to start as root.
         // This command ends it, after the tabs have said goodbye.
         handleSIGINT: false,

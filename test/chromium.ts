@@ -30,7 +30,8 @@ const DISABLED_FEATURES = [
 /** Flags every Chromium of the tests is started with, besides those Playwright adds. */
 export const CHROMIUM_FLAGS: readonly string[] = [
   '--headless',
-  '--no-sandbox', // The sandbox refuses to start as root, which is what containers run as.
+  // The sandbox refuses to start as root, which is what containers run as.
+  ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
   '--disable-gpu',
   '--disable-quic',
   '--no-first-run',
