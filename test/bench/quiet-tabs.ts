@@ -16,6 +16,8 @@ export type QuietRing = {
   readonly tabs: readonly Tab[];
   /** Opens one more tab, which has joined when this resolves. */
   open(): Promise<Tab>;
+  /** Opens a tab without the library, which has made its database when this resolves. */
+  openBare(): Promise<Tab>;
   /** Resolves when the ring of `tabs` is perfect. */
   settled(): Promise<unknown>;
 };
@@ -31,10 +33,15 @@ function perSecond(counts: readonly number[], before: readonly number[]): string
 }
 
 /** What one more tab waits for, and what the ring costs when nobody uses it. */
-export async function measureQuiet({ browser, tabs, open, settled }: QuietRing): Promise<Row[]> {
+export async function measureQuiet(ring: QuietRing): Promise<Row[]> {
+  const { browser, tabs, open, openBare, settled } = ring;
+  const floors: number[] = [];
   const joins: number[] = [];
   const again: number[] = [];
   for (let i = 0; i < JOIN_COUNT; i++) {
+    const bare = await openBare();
+    floors.push(await bare.evaluate(() => window.storedMs ?? NaN));
+    await bare.close();
     const tab = await open();
     joins.push(await tab.evaluate(() => window.joinMs ?? NaN));
     await tab.evaluate(() => window.benchRing?.leave());
@@ -56,6 +63,7 @@ export async function measureQuiet({ browser, tabs, open, settled }: QuietRing):
   await wait(REST_MS);
   const share = (processorMs(browser.pid) - tookMs) / (performance.now() - beganMs);
   return [
+    joinRow('floor: a new tab without the library locks and creates an empty database', floors),
     joinRow(`\`Tabring.join\` into a ring of ${tabs.length}, in a new tab`, joins),
     joinRow('the same as a new peer, in a tab that has run the library before', again),
     [

@@ -16,6 +16,7 @@ import { median, ms, spread } from './quantile.ts';
 
 const ROOT = new URL('../..', import.meta.url);
 const PAGE = 'test/bench/pages/bench.html';
+const BARE_PAGE = 'test/bench/pages/bare.html';
 
 /** What `npm run build` calls its entry points. */
 const SIZE_NAMES: Readonly<Record<string, string>> = {
@@ -36,7 +37,7 @@ const KILLED = { tabs: 2, clients: 16, afterMs: 1_000 };
 
 async function buildPage(): Promise<string> {
   const outDir = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  const input = fileURLToPath(new URL(PAGE, ROOT));
+  const input = [PAGE, BARE_PAGE].map(page => fileURLToPath(new URL(page, ROOT)));
   await build({
     ...viteConfig,
     configFile: false,
@@ -50,6 +51,12 @@ async function openTab(lab: Lab, browser: TabBrowser, network = 'bench'): Promis
   const query = new URLSearchParams({ signaling: lab.signaling.url, network });
   const tab = await browser.openTab(`/${PAGE}?${query}`);
   await tab.waitFor(() => window.openedMs !== undefined, { timeoutMs: 30_000 });
+  return tab;
+}
+
+async function openBareTab(browser: TabBrowser): Promise<Tab> {
+  const tab = await browser.openTab(`/${BARE_PAGE}`);
+  await tab.waitFor(() => window.storedMs !== undefined, { timeoutMs: 30_000 });
   return tab;
 }
 
@@ -271,7 +278,13 @@ async function measureRest(lab: Lab, tabCount: number): Promise<Row[]> {
   for (let i = 0; i < tabCount; i++) tabs.push(await openTab(lab, browser));
   const settled = () => untilPerfect(tabs);
   await settled();
-  return measureQuiet({ browser, tabs, open: () => openTab(lab, browser), settled });
+  return measureQuiet({
+    browser,
+    tabs,
+    open: () => openTab(lab, browser),
+    openBare: () => openBareTab(browser),
+    settled,
+  });
 }
 
 /** More work than the tabs can carry: a ring of its own, for it leaves much behind. */
