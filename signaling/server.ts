@@ -51,6 +51,12 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** How often requests that take too long are looked for. */
 const CHECK_MS = 1_000;
 
+/**
+ * Connections that wait to be accepted. Beyond them the system drops new ones, which try again only after seconds; and
+ * after a restart all members come at once. Node's default is 511.
+ */
+const BACKLOG = 4_096;
+
 /** Looking after websockets and networks; cheap, and the grain of all times of that kind. */
 const SWEEP_MS = 500;
 
@@ -252,7 +258,7 @@ function hostOf({ host = DEFAULTS.host }: SignalingOptions): string {
 function listen(server: Server, { port, host = DEFAULTS.host }: SignalingOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen(port, host, () => {
+    server.listen({ port, host, backlog: BACKLOG }, () => {
       server.off('error', reject);
       resolve();
     });
