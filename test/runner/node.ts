@@ -24,12 +24,17 @@ const CROWDED = /^test\/tabs\/(adoption|bank|lifecycle|merge|ring)\.test\.ts$/;
 /** Files that open few tabs or none, and wait for others most of the time. */
 const PATIENT = /^test\/(signaling|simulation)\//;
 
+/** Files that flood a server: that takes a core for seconds, which they do not get beside browsers. */
+const FLOODING = /^test\/signaling\/server\.test\.ts$/;
+
 /** Files that use the package as it is installed. */
 const OF_PACKAGE = /^test\/(tabs\/(embed|policy)|application\/.*)\.test\.ts$/;
 
 const total = { passed: 0, failed: 0, skipped: 0 };
-const paths = longestFirst(files).map(file => resolve(ROOT, file));
-await buildPages(); // Once for all files.
+const all = longestFirst(files).map(file => resolve(ROOT, file));
+const floods = all.filter(path => FLOODING.test(fromRoot(path)));
+const paths = all.filter(path => !floods.includes(path));
+await Promise.all([runFiles(floods, 1), buildPages()]); // The pages once for all files.
 if (files.some(file => OF_PACKAGE.test(file))) buildPackage(); // Before two of them do at once.
 const isCrowded = (path: string): boolean => isLong || CROWDED.test(fromRoot(path));
 const isPatient = (path: string): boolean => PATIENT.test(fromRoot(path));
