@@ -26,7 +26,11 @@ async function measureRun(tabs: readonly Tab[], samples: number, key: string) {
   const seen = told.map((beganMs, i) => (heard[i] ?? NaN) - beganMs);
   const oneKey = await a.evaluate(count => window.bench.transactions(count, 1), samples);
   const twoKeys = await a.evaluate(count => window.bench.transactions(count, 2), samples);
-  return { pings, disk, together, puts, gets, local, seen, oneKey, twoKeys };
+  // Among eight tabs half of all pairs have the same owners: the median of all falls between two kinds.
+  const isSame = await a.evaluate(count => window.bench.haveSameOwners(count), samples);
+  const same = twoKeys.filter((_, i) => isSame[i]);
+  const apart = twoKeys.filter((_, i) => !isSame[i]);
+  return { pings, disk, together, puts, gets, local, seen, oneKey, twoKeys, same, apart };
 }
 
 /** How long single calls take, each in relation to its floor in the same run. */
@@ -40,6 +44,10 @@ export async function measureLatencies(tabs: readonly Tab[], samples: number): P
   };
   const floor = ['pings', 'together'] as const;
   const inPuts = (name: keyof Run): string => `${ratio(name, ['puts'])} times a \`put\``;
+  const twoKeysRow = (what: string, name: keyof Run): Row[] => {
+    if (runs.some(run => run[name].length === 0)) return []; // Four tabs own all keys alike.
+    return [[what, all(name), `${inPuts(name)}, ${ratio(name, floor)} times its floor`]];
+  };
   return [
     ['bare data channel, round trip of 100 bytes', all('pings'), 'floor'],
     ['bare IndexedDB put of 100 bytes, strict', all('disk'), 'floor'],
@@ -58,10 +66,8 @@ export async function measureLatencies(tabs: readonly Tab[], samples: number): P
     ['`get`', all('gets'), `${ratio('gets', ['pings'])} round trips`],
     ["`get` with `consistency: 'local'`", all('local'), `${ratio('local', ['pings'])} round trips`],
     ['transaction that reads and writes one key', all('oneKey'), inPuts('oneKey')],
-    [
-      'transaction that reads and writes 2 keys',
-      all('twoKeys'),
-      `${inPuts('twoKeys')}, ${ratio('twoKeys', floor)} times its floor`,
-    ],
+    ...twoKeysRow('transaction that reads and writes 2 keys', 'twoKeys'),
+    ...twoKeysRow('those whose keys have the same owners', 'same'),
+    ...twoKeysRow('those whose keys have different owners', 'apart'),
   ];
 }

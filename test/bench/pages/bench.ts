@@ -151,6 +151,16 @@ const bench = {
         keys.forEach((key, at) => tx.put(key, `${String(values[at]).slice(0, 99)}.`));
       }),
     ),
+  /** For each of so many transactions of two keys: whether both keys have the same owners. */
+  async haveSameOwners(count: number): Promise<boolean[]> {
+    const owners: string[] = [];
+    for (let i = 0; i < count; i++) {
+      const replicas = await ringOf().replicas(`bench ${i}`);
+      const peers = replicas.map(({ owner }) => owner?.peer ?? '');
+      owners.push(peers.sort().join());
+    }
+    return owners.map((ofKey, i) => ofKey === owners[(i + 1) % count]);
+  },
 
   /** Writes all these keys again and again for so long, each by a client of its own; nobody waits. */
   keepWriting(keys: readonly string[], forMs: number): void {
