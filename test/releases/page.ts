@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 
-/** Releases whose protocol was the first of its number; `README.md` says how they are kept. */
-export type Released = 'protocol-1' | 'protocol-2';
+/** The earlier releases that are kept; `README.md` says how they were built. */
+export type Released = 'protocol-1' | 'protocol-2' | '9cdab27';
 
 /** A page like `test/tabs/pages/ring.html`, whose tabs run that release. */
 export function releasedPage(name: Released): string {
