@@ -170,7 +170,7 @@ export class ReplicaKeeper {
       empty: (slots, out) => this.#empty(slots, out),
       wake: out => this.#wake(out),
       whenKept: go => this.#whenKept(go),
-      need: (slot, out) => this.#steward.need(slot, out),
+      need: (slot, out) => this.#steward.orphans.need(slot, out),
     };
     const copier = new Copier(this.parts);
     this.#copier = copier;
@@ -322,7 +322,7 @@ export class ReplicaKeeper {
     this.#quorums.askAgain(out);
     // Slots with open transactions, which the peer may have managed, are taken over at once.
     for (const { slot } of this.#slots.parts()) {
-      if (this.parts.locks.hasAny(slot)) this.#steward.need(slot, out);
+      if (this.parts.locks.hasAny(slot)) this.#steward.orphans.need(slot, out);
     }
     this.#wake(out);
   }

@@ -1,5 +1,6 @@
 import { anyOf, type PeerId } from '../../kernel/machine.ts';
 import type { Copier } from '../content/copier.ts';
+import { Orphans } from './orphans.ts';
 import type { Cell } from './placement.ts';
 import { patience } from './owner-post.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
@@ -32,6 +33,7 @@ type Contest = { readonly epoch: number; readonly count: number; readonly untilM
  * there, while it still answers; then it has the view changed to own them.
  */
 export class Steward {
+  readonly orphans: Orphans;
   readonly #parts: ReplicaParts;
   readonly #changer: ViewChanger;
   readonly #copier: Copier;
@@ -45,8 +47,6 @@ export class Steward {
    */
   readonly #contests = new Map<number, Contest>();
   readonly #pauses = new SharedPauses();
-  /** Slots that have lost their majority, and for which there are requests. */
-  readonly #needed = new Set<number>();
   /** Former owners of this peer's range, which may know the views of its slots. */
   readonly #hints = new Set<PeerId>();
   #findMs = 0;
@@ -62,6 +62,7 @@ export class Steward {
   readonly #finder: ViewFinder;
 
   constructor(parts: ReplicaParts, changer: ViewChanger, copier: Copier, finder: ViewFinder) {
+    this.orphans = new Orphans(parts);
     this.#finder = finder;
     this.#parts = parts;
     this.#changer = changer;
@@ -100,58 +101,13 @@ export class Steward {
       if (replicas) replicas.push(replica);
       else wanted.set(slot, [replica]);
     }
-    for (const { slot, replicas } of this.#orphans()) {
+    for (const { slot, replicas } of this.orphans.all()) {
       wanted.set(slot, [...new Set([...(wanted.get(slot) ?? []), ...replicas])]);
     }
     if (unknown.length > 0) this.#find(unknown, out);
     else this.#hints.clear();
     this.#take(wanted, out);
     return unknown.length > 0 || wanted.size > 0;
-  }
-
-  /** There is a request for the slot: if its majority said goodbye, the remaining owners take over at once. */
-  need(slot: number, out: ReplicaOut): void {
-    const view = this.#parts.slots.view(slot);
-    if (!view || this.#needed.has(slot) || !this.#orphaned(slot, view)) return;
-    this.#needed.add(slot);
-    this.#parts.wake(out);
-  }
-
-  /**
-   * Slots whose majority has said goodbye, with the replicas that are without an owner. Whatever the ring says, one of
-   * the remaining owners must take them: no other peer can.
-   */
-  *#orphans(): Iterable<{ readonly slot: number; readonly replicas: readonly number[] }> {
-    const { slots, lastWords, ring } = this.#parts;
-    if (lastWords.isEmpty) return this.#needed.clear();
-    if (ring.standing !== 'member') return;
-    for (const { slot, view } of slots.parts()) {
-      const remaining = this.#orphaned(slot, view);
-      if (!remaining) {
-        this.#needed.delete(slot);
-        continue;
-      }
-      const replicas = view.owners.map((_, replica) => replica);
-      yield { slot, replicas: replicas.filter(replica => !remaining.includes(replica)) };
-    }
-  }
-
-  /** The replicas that remain, if they have lost their majority and may go on by themselves. */
-  #orphaned(slot: number, view: View): readonly number[] | null {
-    const { lastWords, placement } = this.#parts;
-    const replicas = lastWords.isEmpty ? null : lastWords.remaining(slot, view)?.replicas;
-    return replicas && replicas.length < placement.majority ? replicas : null;
-  }
-
-  /** How long absent owners may take to come back. The remaining owners take their turns one after the other. */
-  #patienceMs(slot: number): number {
-    const { slots, config, ring } = this.#parts;
-    const view = slots.view(slot);
-    const remaining = view && this.#orphaned(slot, view);
-    if (!remaining) return config.takeoverMs;
-    const owners = [...new Set(remaining.map(replica => view.owners[replica]))];
-    const turnMs = owners.indexOf(ring.self.peer) * config.requestTimeoutMs;
-    return turnMs + (this.#needed.has(slot) ? 0 : config.returnMs);
   }
 
   /** Finishes view changes that froze this peer's cells and have not ended. Returns whether any cell is frozen. */
@@ -216,7 +172,7 @@ export class Steward {
       // The view may be outdated.
       if (isGone || this.#changer.failureCount(slot) > 0) doubtful.push(slot);
       if (isGone) continue;
-      if (!this.#needed.has(slot) && this.#isContested(slot, replicas, out)) continue;
+      if (!this.orphans.isNeeded(slot) && this.#isContested(slot, replicas, out)) continue;
       const source = this.#sourceOf(slot, replicas);
       const copy = this.#ahead.get(slot);
       const isBegun = copy?.epoch === known.view.epoch;
@@ -246,7 +202,7 @@ export class Steward {
     }
     const sinceMs = this.#goneMs.get(slot) ?? nowMs;
     this.#goneMs.set(slot, sinceMs);
-    return nowMs - sinceMs < this.#patienceMs(slot);
+    return nowMs - sinceMs < this.orphans.patienceMs(slot);
   }
 
   /**

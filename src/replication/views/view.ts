@@ -118,3 +118,10 @@ export function replicasOf(view: View, peer: PeerId): number[] {
 export function distinctOwners(view: View): PeerId[] {
   return [...new Set(view.owners)];
 }
+
+/** The owner of the cell with the smallest `since`; the lowest replica number breaks a tie. */
+export function seniorOf({ owners, since }: Proposal): PeerId {
+  const senior = owners[since.indexOf(Math.min(...since))];
+  if (senior === undefined) throw new Error('invariant broken: every cell has an owner');
+  return senior;
+}

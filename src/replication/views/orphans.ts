@@ -1,0 +1,67 @@
+import type { ReplicaOut } from '../replica-contract.ts';
+import type { ReplicaParts } from '../replica-parts.ts';
+import type { View } from './view.ts';
+
+/** A slot without a majority, and its replicas whose owners are gone. */
+export type Orphan = { readonly slot: number; readonly replicas: readonly number[] };
+
+/**
+ * Slots that have lost their majority, but whose remaining owners may choose the next view. Whatever the placement
+ * says, one of these owners must take the other cells: no other peer can.
+ */
+export class Orphans {
+  readonly #parts: ReplicaParts;
+  /** Orphaned slots for which there are requests. */
+  readonly #needed = new Set<number>();
+
+  constructor(parts: ReplicaParts) {
+    this.#parts = parts;
+  }
+
+  /** There is a request for the slot: if its majority said goodbye, the remaining owners take over at once. */
+  need(slot: number, out: ReplicaOut): void {
+    const view = this.#parts.slots.view(slot);
+    if (!view || this.#needed.has(slot) || !this.#remaining(slot, view)) return;
+    this.#needed.add(slot);
+    this.#parts.wake(out);
+  }
+
+  /** Whether the slot is orphaned, and a request waits for it. */
+  isNeeded(slot: number): boolean {
+    return this.#needed.has(slot);
+  }
+
+  /** The orphaned slots in which this peer remains. */
+  *all(): Iterable<Orphan> {
+    const { slots, lastWords, ring } = this.#parts;
+    if (lastWords.isEmpty) return this.#needed.clear();
+    if (ring.standing !== 'member') return;
+    for (const { slot, view } of slots.parts()) {
+      const remaining = this.#remaining(slot, view);
+      if (!remaining) {
+        this.#needed.delete(slot);
+        continue;
+      }
+      const replicas = view.owners.map((_, replica) => replica);
+      yield { slot, replicas: replicas.filter(replica => !remaining.includes(replica)) };
+    }
+  }
+
+  /** How long absent owners of any slot may take to come back. The remaining owners of an orphan take turns. */
+  patienceMs(slot: number): number {
+    const { slots, config, ring } = this.#parts;
+    const view = slots.view(slot);
+    const remaining = view && this.#remaining(slot, view);
+    if (!remaining) return config.takeoverMs;
+    const owners = [...new Set(remaining.map(replica => view.owners[replica]))];
+    const turnMs = owners.indexOf(ring.self.peer) * config.requestTimeoutMs;
+    return turnMs + (this.#needed.has(slot) ? 0 : config.returnMs);
+  }
+
+  /** The replicas that remain, if they have lost their majority and may go on by themselves. */
+  #remaining(slot: number, view: View): readonly number[] | null {
+    const { lastWords, placement } = this.#parts;
+    const replicas = lastWords.isEmpty ? null : lastWords.remaining(slot, view)?.replicas;
+    return replicas && replicas.length < placement.majority ? replicas : null;
+  }
+}
