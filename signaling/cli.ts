@@ -12,8 +12,12 @@ The server through which the tabs of a network meet for the first time.
   --grace-ms N   how long no tab is told to found a network after the server's start, and after a member
                  was lost, so that tabs that are already in one come back first (default 3000)
   --help         this text
-Environment: STUN_URLS, TURN_URLS (addresses with commas between them), TURN_USERNAME,
-TURN_CREDENTIAL: what tabs are to use for WebRTC across networks. By default nothing.`;
+Environment, for links across networks (by default tabs get no STUN or TURN server):
+  STUN_URLS, TURN_URLS             addresses, separated by commas
+  TURN_SECRET or TURN_SECRET_FILE  coturn's static-auth-secret; tabs get credentials that expire
+  TURN_TTL_SECONDS                 lifetime of these credentials (default 86400)
+  TURN_USERNAME, TURN_CREDENTIAL   fixed credentials, instead of a secret
+GET PATH/health answers 200 while the server runs.`;
 
 const GRACE_MS_MAX = 60_000;
 

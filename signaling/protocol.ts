@@ -6,6 +6,9 @@ export const PROTOCOL = 1;
 /** Where the rendezvous is, below the base path. */
 export const RENDEZVOUS_PATH = '/rendezvous';
 
+/** The route for load balancers and monitors, below the base path. */
+export const HEALTH_PATH = '/health';
+
 /** The key in the paths of the PeerServer protocol; it protects nothing. */
 export const PEER_SERVER_KEY = 'peerjs';
 
@@ -60,6 +63,13 @@ export type IceServer = {
   readonly urls: readonly string[];
   readonly username?: string;
   readonly credential?: string;
+};
+
+/** The ICE configuration in a hello. */
+export type IceOffer = {
+  readonly iceServers: readonly IceServer[];
+  /** How long the credentials are valid from now; absent if they do not expire. */
+  readonly ttlSeconds?: number;
 };
 
 /** Why a request was refused, besides its HTTP status. */

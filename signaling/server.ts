@@ -1,10 +1,11 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
-import { iceServersFrom } from './ice.ts';
+import { iceIssuerFrom, type IceIssuer } from './ice.ts';
 import { PeerServer } from './peer-server.ts';
 import {
   BODY_BYTES_MAX,
+  HEALTH_PATH,
   PEER_SERVER_KEY,
   PROTOCOL,
   Refusal,
@@ -90,7 +91,7 @@ class Signaling {
   readonly #server: Server;
   readonly #options: SignalingOptions;
   readonly #path: string;
-  readonly #iceServers: readonly IceServer[];
+  readonly #issueIce: IceIssuer;
   readonly #rendezvous: Rendezvous;
   readonly #pages: PeerServer;
   readonly #startedAt = performance.now();
@@ -100,7 +101,8 @@ class Signaling {
     this.#server = server;
     this.#options = options;
     this.#path = pathOf(options);
-    this.#iceServers = options.iceServers ?? iceServersFrom(process.env);
+    const { iceServers } = options;
+    this.#issueIce = iceServers ? () => ({ iceServers }) : iceIssuerFrom(process.env);
     this.#rendezvous = new Rendezvous({
       config: options.rendezvous ?? {},
       random: Math.random,
@@ -154,6 +156,9 @@ class Signaling {
       case this.#path:
         requireMethod(request, response, ['GET', 'HEAD']);
         return sendJson(response, 200, this.#describe());
+      case this.#path + HEALTH_PATH:
+        requireMethod(request, response, ['GET', 'HEAD']);
+        return sendJson(response, 200, { status: 'ok' });
       case this.#path + RENDEZVOUS_PATH:
         return this.#onRendezvous(request, response);
       case `${this.#path}/${PEER_SERVER_KEY}/id`:
@@ -168,7 +173,7 @@ class Signaling {
     requireMethod(request, response, ['GET', 'POST', 'OPTIONS']);
     if (request.method === 'OPTIONS') return sendPreflight(response, 'GET, POST');
     if (request.method === 'GET') {
-      return sendJson(response, 200, { protocol: PROTOCOL, iceServers: this.#iceServers });
+      return sendJson(response, 200, { protocol: PROTOCOL, ...this.#issueIce(Date.now()) });
     }
     const body = await readBody(request, response, BODY_BYTES_MAX);
     const answer = this.#answer(parseRequest(body));

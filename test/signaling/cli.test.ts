@@ -49,6 +49,25 @@ describe('npm run signaling', () => {
     });
   }
 
+  it('issues TURN credentials, is healthy, and never shows the secret', TEST, async () => {
+    const answers: Awaited<ReturnType<typeof request>>[] = [];
+    const { code, out, err } = await run(['--port', '0'], {
+      env: { TURN_URLS: 'turn:127.0.0.1', TURN_SECRET: 'north-wind' },
+      onLine: (line, kill) => {
+        const url = /http:\S+/.exec(line)?.[0] ?? '';
+        void Promise.all(['/rendezvous', '/health', ''].map(path => request(url + path)))
+          .then(all => answers.push(...all))
+          .finally(() => kill('SIGTERM'));
+      },
+    });
+    assert.equal(code, 0);
+    const [hello, health] = answers;
+    assert.equal(hello?.json['ttlSeconds'], 86_400);
+    assert.match(JSON.stringify(hello.json['iceServers']), /"username":"\d{10}:/);
+    assert.deepEqual(health, { status: 200, json: { status: 'ok' } });
+    assert.doesNotMatch(JSON.stringify([answers, out, err]), /north-wind/);
+  });
+
   it('explains itself', TEST, async () => {
     const { code, out } = await run(['--help']);
     assert.equal(code, 0);
