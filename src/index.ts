@@ -53,6 +53,7 @@ export type { Transaction, TransactionOptions, TransactionPartition } from './ap
 export type { CommitStep, CommitTrace } from './transaction/transaction-contract.ts';
 export type { TransactionId } from './replication/locks/plan.ts';
 export type { PeerConfig } from './peer/contract.ts';
+export type { Role } from './ring/traits.ts';
 export type { Tuning } from './peer/tuning.ts';
 export type { AdoptionPhase } from './runtime/adoption/adoption.ts';
 export type {

@@ -1,5 +1,6 @@
 import { TabringError } from '../kernel/errors.ts';
 import type { PeerConfig } from '../peer/contract.ts';
+import type { Role } from '../ring/traits.ts';
 import type { LocalLinksChoice, LocalLinksMode } from '../runtime/link/local-links.ts';
 import { checkPlatform } from '../runtime/platform.ts';
 import type { PeerStore } from '../runtime/store/peer-store.ts';
@@ -11,6 +12,7 @@ import {
   checkSignaling,
   checkVersion,
 } from './arguments.ts';
+import { checkLabel, checkRole } from './roles.ts';
 import { checkPageStorage } from './page-storage.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
@@ -67,6 +69,14 @@ export interface JoinOptions extends CallOptions {
   readonly localLinks?: LocalLinksMode | undefined;
   /** Replicas of each item, 1 to 8, default 4. The tab that founds the network fixes it. */
   readonly replicationDegree?: number | undefined;
+  /**
+   * Whether this tab keeps replicas. `'auto'`, the default: yes, but a browser that is new to the network takes only
+   * spare ones during its first minute. `'member'`: yes, at once. `'guest'`: never, and it never founds the network;
+   * use it for anonymous visitors. `'always-on'`: it keeps a majority of them, for a machine that stays up.
+   */
+  readonly role?: Role | undefined;
+  /** A name for this tab, up to 64 characters. Other tabs show it when they wait for this one. */
+  readonly label?: string | undefined;
   /** Where this tab keeps its replicas. Default 'indexeddb'. */
   readonly store?: 'indexeddb' | 'memory' | PeerStore | undefined;
   /**
@@ -124,6 +134,8 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly iceServers: readonly RTCIceServer[] | null;
   readonly localLinks: LocalLinksChoice;
   readonly degree: number;
+  readonly role: Role;
+  readonly label: string | null;
   readonly store: 'indexeddb' | 'memory' | PeerStore;
   readonly config: PeerConfig | null;
   readonly secret: string | Uint8Array | null;
@@ -142,6 +154,8 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   iceServers: true,
   localLinks: true,
   replicationDegree: true,
+  role: true,
+  label: true,
   store: true,
   onLineageConflict: true,
   onMajorityLoss: true,
@@ -191,6 +205,8 @@ export function checkOptions(options: JoinOptions): CheckedOptions {
     iceServers: iceServers ?? null,
     localLinks,
     degree: checkDegree(options.replicationDegree),
+    role: checkRole(options.role ?? 'auto'),
+    label: checkLabel(options.label),
     store,
     config: options.config ?? null,
     secret: checkSecret(options.secret),

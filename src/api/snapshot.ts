@@ -68,6 +68,8 @@ export interface MergeSnapshot {
 export interface RingSnapshot {
   readonly network: string;
   readonly status: RingStatus;
+  /** The role in effect: the role `'auto'` is `'probation'` or `'member'`. Missing before the store is open. */
+  readonly role?: 'guest' | 'probation' | 'member' | 'always-on';
   /** This peer; null until it has its identity and its place. */
   readonly self: PeerRef | null;
   /** The predecessor; null while it is not known. This peer is responsible for the range `(pred, self]`. */

@@ -7,9 +7,11 @@ import type { SurveyMember } from '../messaging/messaging-message.ts';
 import type { PeerEvent, PeerOp } from '../peer/contract.ts';
 import { Tunable, type Tuning } from '../peer/tuning.ts';
 import type { Absence } from '../replication/replica-contract.ts';
+import type { Role } from '../ring/traits.ts';
 import { openBootstrap } from '../runtime/bootstrap/open-bootstrap.ts';
 import { loadToJoin } from '../runtime/load-to-join.ts';
 import { keepingPart } from '../runtime/driver.ts';
+import { PageProfile } from '../runtime/page-profile.ts';
 import { Part } from '../runtime/part.ts';
 import { Deferred, unlessAborted } from '../runtime/wait.ts';
 import { pageClock } from '../runtime/clock.ts';
@@ -74,6 +76,7 @@ import {
   type Observer,
   type ObserveOptions,
 } from './observation.ts';
+import { checkRole } from './roles.ts';
 import { Services } from './services.ts';
 import { RingPartition, type Partition } from './partition.ts';
 import { RingSet } from './sets.ts';
@@ -149,6 +152,7 @@ export class Tabring extends EventTarget {
   #failure: TabringError | null = null;
   #members: readonly SurveyMember[] = [];
   readonly #store: OwnStore;
+  readonly #profile: PageProfile;
   readonly #storage = new StorageMeter(() => this.#changed());
   readonly #calls = new Calls({
     ready: () => this.#ready,
@@ -249,6 +253,9 @@ export class Tabring extends EventTarget {
       kind: options.store,
       onPassedOver: error => this.#tellOnceJoined(error),
     });
+    const { role, label } = options;
+    const hasDisk = this.#store.isOnDisk || typeof options.store === 'object';
+    this.#profile = new PageProfile({ network: this.#networkName, role, label, hasDisk });
     this.#stopWatching = watchPageLifecycle({
       onPause: why => this.#pause(why),
       onResume: () => this.#resume(),
@@ -282,6 +289,21 @@ export class Tabring extends EventTarget {
   /** This peer's position on the ring. Throws `TabringError` `left` before it has a place. */
   get position(): Id {
     return this.#self().position;
+  }
+
+  /** The role that was given to `join` or `setRole`. `snapshot().role` tells whether `'auto'` is on probation. */
+  get role(): Role {
+    return this.#profile.role;
+  }
+
+  /**
+   * Changes the role, for example when a visitor signs in. Replicas move in the background. A new guest keeps its
+   * replicas until another tab takes them. Throws TabringError `invalid-argument`, `left`.
+   */
+  setRole(role: Role): void {
+    if (this.#isLeft()) throw this.#failure ?? hasLeft();
+    this.#profile.role = checkRole(role);
+    this.#changed();
   }
 
   /** This peer's status on the ring; `statuschange` fires when it changes. */
@@ -781,7 +803,8 @@ export class Tabring extends EventTarget {
       },
       ...(this.#options.version !== null && { version: this.#options.version }),
       ...(this.#closed && { secret: this.#closed.secret }),
-      mayFound: this.#options.mayFound,
+      profile: this.#profile,
+      mayFound: this.#options.mayFound && this.role !== 'guest',
       bootstrap: openBootstrap({
         network: this.#networkName,
         signaling: this.#options.signaling,

@@ -58,6 +58,7 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
   const keeper = peer?.keeper ?? null;
   return {
     ...surroundings,
+    ...(peer && { role: peer.roster.own.traits.role }),
     self: isPlaced ? state.self : null,
     pred: isPlaced ? state.pred : null,
     isPredSuspected: state?.isPredSuspected ?? false,

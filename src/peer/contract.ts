@@ -27,6 +27,8 @@ import type { MergeConfig } from '../ring/merger.ts';
 import type { RingTerms } from '../ring/ring-message.ts';
 import type { RingEvent } from '../ring/ring-contract.ts';
 import type { RingConfig } from '../ring/ring.ts';
+import type { RosterEvent } from '../ring/roster.ts';
+import type { Profile } from '../ring/traits.ts';
 import type { FingerConfig } from '../routing/finger-table.ts';
 import type { LinkKeeperConfig } from '../routing/link-keeper.ts';
 import type { RouterConfig } from '../routing/router.ts';
@@ -63,6 +65,8 @@ export type PeerCommand =
     }
   /** The caller does not want the call any more: it is not begun, if it was not yet. */
   | { readonly type: 'withdraw'; readonly call: number }
+  /** The role of the tab or the tenure of its browser has changed. */
+  | { readonly type: 'profile'; readonly profile: Profile }
   /** Each value takes effect when it is next used. */
   | { readonly type: 'tune'; readonly tuning: Tuning };
 
@@ -112,6 +116,7 @@ export type PeerResult =
 
 export type PeerEvent =
   | RingEvent
+  | RosterEvent
   | LinkEvent
   | DetectorEvent
   | ReplicaEvent
@@ -211,6 +216,8 @@ export type PeerConfig = {
   readonly pace?: PaceConfig;
   readonly replicas?: Partial<ReplicaConfig>;
   readonly transactions?: Partial<TransactionConfig>;
+  /** How long a browser that is new to the network is on probation. */
+  readonly probationMs?: number;
   /** False: the peer keeps no data and only routes, for simulations of the overlay alone. */
   readonly hasReplicas?: boolean;
   /**
@@ -234,6 +241,8 @@ export type PeerEnvironment = StoredContent & {
   readonly config?: PeerConfig;
   /** The version of the page, as the application names it. */
   readonly version?: string;
+  /** Default: a member that is the only tab of its browser. */
+  readonly profile?: Profile;
   /** The modules that keep replicas; first requested when the peer has its place. */
   keeping(): Keeping;
 };

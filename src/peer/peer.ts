@@ -19,8 +19,11 @@ import type { LastWordsMessage } from '../replication/views/last-words-message.t
 import { FailureDetector } from '../ring/failure-detector.ts';
 import type { DetectorMessage, LinkMessage } from '../ring/link-message.ts';
 import { LinkTable, type WayFinder } from '../ring/link-table.ts';
+import { Probation } from '../ring/probation.ts';
 import type { RingMessage, RingPlacing } from '../ring/ring-message.ts';
 import { Ring } from '../ring/ring.ts';
+import { Roster } from '../ring/roster.ts';
+import { memberProfile, type RosterTell } from '../ring/traits.ts';
 import type { FingerMessage } from '../routing/finger-message.ts';
 import { FingerTable } from '../routing/finger-table.ts';
 import { LinkKeeper, type LinkKeeperMessage } from '../routing/link-keeper.ts';
@@ -59,6 +62,7 @@ const LAST_WORDS: ReadonlySet<string> = new Set([
   'route.answer',
   'route.fingerOk',
   'directory.records',
+  'roster.tell',
 ]);
 
 /** Messages that peers repeat periodically while nothing happens; no caller waits for the answers. */
@@ -76,6 +80,7 @@ const UPKEEP: ReadonlySet<string> = new Set([
 export class Peer {
   readonly ring: Ring;
   readonly links: LinkTable;
+  readonly roster: Roster;
   readonly detector: FailureDetector;
   readonly router: Router<RoutedPayload>;
   readonly fingers: FingerTable;
@@ -130,6 +135,9 @@ export class Peer {
     const { state } = this.ring;
     state.former = place?.terms ?? null;
     const { links } = this;
+    const { profile = memberProfile(peer) } = environment;
+    const probation = new Probation(profile, place !== null, config.probationMs);
+    this.roster = new Roster(state, links, probation);
     this.lineages = this.#makeLineages();
     const lookup = (key: Id, timeoutMs: number, onAnswer: Parameters<typeof lookUp>[3]): void =>
       lookUp(routing, key, timeoutMs, onAnswer);
@@ -234,6 +242,8 @@ export class Peer {
     this.detector.onStep(this.#out);
     this.#handle(input);
     this.#hearEvents();
+    if (this.#hasReplicas && !this.#isOver) this.roster.afterStep(this.#out);
+    this.#hearEvents();
     return this.#out.take();
   }
 
@@ -317,6 +327,8 @@ export class Peer {
   #onModuleMessage(from: PeerId, message: PeerMessage): void {
     const out = this.#out;
     switch (moduleOf(message.type)) {
+      case 'roster':
+        return this.roster.onMessage(from, message as RosterTell, out);
       case 'finger':
         return this.fingers.onMessage(from, message as FingerMessage, out);
       case 'route':
@@ -363,6 +375,8 @@ export class Peer {
         return this.detector.onTick(out);
       case 'ring':
         return this.ring.onTimer(name, out);
+      case 'roster':
+        return this.roster.onTimer(out);
       case 'router':
         return this.router.onTimer(out);
       case 'fingers':
@@ -414,6 +428,8 @@ export class Peer {
         return this.calls.start(command.call, command.timeoutMs, command.op);
       case 'withdraw':
         return this.calls.withdraw(command.call);
+      case 'profile':
+        return this.roster.setProfile(command.profile);
       case 'tune':
         this.#tunable.tuning = command.tuning;
         return;
@@ -482,6 +498,7 @@ export class Peer {
     const out = this.#out;
     switch (event.type) {
       case 'link.up':
+        this.roster.onLinkChanged(event.peer);
         this.#versions.onLinksChanged(out);
         this.detector.watch(event.peer, out);
         this.#lostLinks.onAlive(event.peer);
@@ -493,6 +510,7 @@ export class Peer {
         this.router.onLinkUp(event.peer, out);
         return this.fingers.onLinkUp(event.peer, event.incarnation, out);
       case 'link.down':
+        this.roster.onLinkChanged(event.peer);
         this.#versions.onLinksChanged(out);
         this.lineages.onLinkDown(event.peer);
         return this.#lostLinks.onDown(event.peer, event.incarnation, event.isCertain);
@@ -541,6 +559,7 @@ export class Peer {
   #onJoined(): void {
     const out = this.#out;
     const { state } = this.ring;
+    this.roster.onJoined(out);
     if (!this.#isPlaced && state.terms) {
       this.#isPlaced = true;
       const place: PeerPlace = { position: state.self.position, terms: state.terms };

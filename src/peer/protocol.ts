@@ -25,6 +25,7 @@ import {
   type RingMessage,
   type RingRouted,
 } from '../ring/ring-message.ts';
+import { rosterTell, type RosterTell } from '../ring/traits.ts';
 import { fingerSchemas, type FingerMessage } from '../routing/finger-message.ts';
 import {
   transactionHold,
@@ -61,6 +62,7 @@ export type PeerMessage =
   | LinkMessage
   | DetectorMessage
   | RingMessage
+  | RosterTell
   | RouteMessage<RoutedPayload>
   | FingerMessage
   | LinkKeeperMessage
@@ -93,6 +95,7 @@ const payload = v.custom<RoutedPayload>(value => typeOf(value) !== null);
 const messageSchemas = schemasByType([
   ...linkSchemas,
   ...ringSchemas,
+  rosterTell,
   ...messagingSchemas,
   ...lineageSchemas,
   lastWords,

@@ -13,6 +13,7 @@ import type {
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
 import type { IceServers, Link } from './link/link.ts';
+import type { PageProfile } from './page-profile.ts';
 import { Part } from './part.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { PeerLinks, type Negotiate, type Traffic } from './peer-links.ts';
@@ -40,6 +41,8 @@ export type PagePeerOptions = {
   readonly config?: PeerConfig;
   /** The application's version of its page. */
   readonly version?: string;
+  /** The role of the page, and its browser's id and tenure. */
+  readonly profile?: PageProfile;
   /** The secret of a closed network. */
   readonly secret?: LinkSecret;
 };
@@ -159,6 +162,7 @@ export class PeerDriver {
       random: () => Math.random(),
       ...(config && { config }),
       ...(version && { version }),
+      ...(options.profile && { profile: options.profile.current }),
       keeping: () => keepingPart.use(),
     });
     this.#carryOut(this.peer.start());

@@ -248,6 +248,6 @@ export class Entry {
 
 function nobodyThere(): TabringError {
   const text =
-    'nobody is in this network, and this browser has never been: is its name right, and its secret?';
+    'no tab of this network is open, and this tab may not found it (it is a guest, or mayFound is false): check the name and the secret';
   return new TabringError('nobody-there', text);
 }

@@ -72,6 +72,10 @@ export class HostedPeer {
     page.add(this);
     const { signal } = this.#stopped;
     globalThis.addEventListener?.('offline', () => this.#relinkAll(), { signal });
+    const { profile } = options;
+    profile?.watch(() => {
+      this.driver.step({ type: 'command', command: { type: 'profile', profile: profile.current } });
+    }, signal);
   }
 
   get id(): PeerId {
@@ -204,6 +208,7 @@ export class HostedPeer {
   #onEvent(event: PeerEvent): void {
     const isSilent = event.type === 'detector.suspect' || event.type === 'link.down';
     if (isSilent && !event.isCertain) this.#relink(event.peer);
+    if (event.type === 'roster.tenure') this.#options.profile?.record(event.tenure);
     if (event.type === 'ring.joined') this.#onJoined?.(true);
     if (event.type === 'ring.joinFailed') this.#onJoined?.(false);
     if (event.type === 'replica.drained') this.#onDrained?.(event.isComplete);

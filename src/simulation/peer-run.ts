@@ -1,6 +1,7 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { PeerInput, PeerResult } from '../peer/contract.ts';
 import type { Peer } from '../peer/peer.ts';
+import type { Profile } from '../ring/traits.ts';
 import type { Bundle } from './busy-pages.ts';
 import type { Link } from './link-layer.ts';
 import type { Process } from './processors.ts';
@@ -13,6 +14,8 @@ export type SimulatedPeer = {
   /** Number of the peer, counted from 1; the same in every repetition of a run. */
   readonly number: number;
   readonly store: SimulatedStore;
+  /** Its role, and its browser's id and tenure. */
+  profile: Profile;
   /** Null while the peer is down. */
   peer: Peer | null;
   incarnation: number;

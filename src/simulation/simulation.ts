@@ -18,6 +18,7 @@ import type {
   PeerOp,
   PeerResult,
 } from '../peer/contract.ts';
+import { memberProfile, type Profile, type Role, type Tenure } from '../ring/traits.ts';
 import { BusyPages } from './busy-pages.ts';
 import { Dialings } from './dialing.ts';
 import { EventQueue } from './event-queue.ts';
@@ -67,6 +68,16 @@ export type SimulationOptions = {
    * test whether a check detects it.
    */
   readonly tamper?: (host: SimulatedPeer, to: PeerId, message: PeerMessage) => PeerMessage | null;
+};
+
+export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLasting'>> & {
+  readonly position?: Id;
+  /** The store of the peer with the same number in an earlier simulation, which returns with it. */
+  readonly store?: SimulatedStore;
+  /** Default `'member'`, so that a ring spreads its replicas without a minute of probation. */
+  readonly role?: Role;
+  /** Tabs with the same name are one failure domain. Default: a browser of its own, unless `isOneBrowser`. */
+  readonly browser?: string;
 };
 
 /** A clock that may run fast or slow: since `sinceMs` it runs `rate` times as fast as virtual time. */
@@ -121,6 +132,8 @@ export class Simulation {
   readonly #contacts: FirstContacts;
   readonly #queue = new EventQueue<Happening>();
   readonly #abandoned = new Set<SimulatedPeer>();
+  /** The tabs of each browser. */
+  readonly #browsers = new Map<string, readonly SimulatedPeer[]>();
   readonly #runs = new Map<PeerId, PeerRun>();
   readonly #members = new IndexedSet<PeerRun>();
   readonly #clocks = new Map<PeerId, Clock>();
@@ -254,19 +267,32 @@ export class Simulation {
     return (this.#runs.get(host.id)?.pausedUntilMs ?? 0) > this.#nowMs;
   }
 
-  /**
-   * Adds a new tab, which joins the ring, or founds one if there is no other member. `store`: that of the peer with
-   * the same number in an earlier simulation, which returns with it.
-   */
-  addPeer(options: { position?: Id; store?: SimulatedStore } = {}): SimulatedPeer {
+  /** Adds a new tab, which joins the ring, or founds one if there is no other member. */
+  addPeer(options: PeerOptions = {}): SimulatedPeer {
     const number = this.#nextPeer++;
     const id = `peer-${String(number).padStart(4, '0')}` as PeerId;
-    const { store = new SimulatedStore() } = options;
-    const host: SimulatedPeer = { id, number, store, peer: null, incarnation: 0 };
+    const { store = new SimulatedStore(), position = null, role = 'member', ...given } = options;
+    const { browser = this.#isOneBrowser ? 'browser' : id } = given;
+    const tabs = this.#browsers.get(browser) ?? [];
+    const fresh = { ...memberProfile(browser), sinceMs: this.#nowMs };
+    const known = tabs[0]?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
+    const profile = { ...known, ...given, role };
+    const host: SimulatedPeer = { id, number, store, profile, peer: null, incarnation: 0 };
     this.hosts.set(id, host);
+    this.#browsers.set(browser, [...tabs, host]);
     this.#network.place(id);
-    this.#start(host, options.position ?? null);
+    this.#start(host, position);
     return host;
+  }
+
+  /** Changes the role of a tab, like `Tabring.setRole`. */
+  setRole(host: SimulatedPeer, role: Role): void {
+    this.#setProfile(host, { ...host.profile, role });
+  }
+
+  #setProfile(host: SimulatedPeer, profile: Profile): void {
+    host.profile = profile;
+    this.#step(host.id, { type: 'command', command: { type: 'profile', profile } });
   }
 
   /** Crashes the tab, without notice to other peers. Writes that are not durable are lost: see `CrashedWrites`. */
@@ -540,6 +566,7 @@ export class Simulation {
       now: () => (readMs = Math.max(this.#clockMs(host.id), readMs + CLOCK_STEP_MS)),
       random: () => random.next(),
       config: this.#config,
+      profile: host.profile,
       keeping: () => keeping,
     });
     const process = this.#pages?.processOf(host.number) ?? null;
@@ -752,6 +779,8 @@ export class Simulation {
       case 'call.done':
         run.calls.get(event.call)?.(event.result);
         return void run.calls.delete(event.call);
+      case 'roster.tenure':
+        return this.#shareTenure(run.host, event.tenure);
       case 'ring.joinFailed':
         return this.after(200, () => {
           if (!run.isOver) this.#contacts.enter(run, run.peer.formerPlace?.position ?? null);
@@ -771,6 +800,19 @@ export class Simulation {
         return this.after(0, () => this.#onDrained(run, event.isComplete));
       default:
         return;
+    }
+  }
+
+  /** All tabs of a browser share its tenure. */
+  #shareTenure({ profile: { browser } }: SimulatedPeer, { servedMs, founder }: Tenure): void {
+    for (const tab of this.#browsers.get(browser) ?? []) {
+      const known = tab.profile;
+      tab.profile = {
+        ...known,
+        servedMs: Math.max(known.servedMs ?? 0, servedMs ?? 0),
+        founder: founder ?? known.founder,
+      };
+      if (known.role === 'auto') this.after(0, () => this.#setProfile(tab, tab.profile));
     }
   }
 

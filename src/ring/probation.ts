@@ -1,0 +1,75 @@
+import type { Outbox, PeerId } from '../kernel/machine.ts';
+import type { Profile, Tenure, Traits } from './traits.ts';
+
+/** Most visits to a public page are shorter than this. */
+export const PROBATION_MS = 60_000;
+
+/** The interval at which served time is recorded; a closing tab loses less than this. */
+const STEP_MS = 5_000;
+
+/** The browser's tenure has grown: the driver stores it. */
+export type TenureEvent = { readonly type: 'roster.tenure'; readonly tenure: Tenure };
+
+type Out = Outbox<never, TenureEvent>;
+
+/**
+ * Decides the role in effect. Probation counts time spent in the network, not time since the first visit: two short
+ * visits on different days make no member.
+ */
+export class Probation {
+  readonly #lengthMs: number;
+  #profile: Profile;
+  #servedMs: number;
+  /** The founder of the peer's network; null until the peer has a place. */
+  #founder: PeerId | null = null;
+
+  /** `hadPlace`: a store with a place but without a recorded tenure is from an earlier release, and not new. */
+  constructor(profile: Profile, hadPlace: boolean, lengthMs = PROBATION_MS) {
+    this.#lengthMs = lengthMs;
+    this.#profile = profile;
+    this.#servedMs = profile.servedMs ?? (hadPlace ? lengthMs : 0);
+  }
+
+  get traits(): Traits {
+    const { browser, sinceMs, isReliable, label } = this.#profile;
+    return { browser, sinceMs, role: this.#role, isReliable, ...(label && { label }) };
+  }
+
+  get #role(): Traits['role'] {
+    const { role, isLasting, founder } = this.#profile;
+    if (role !== 'auto') return role;
+    const isFounder = founder !== null && founder === this.#founder;
+    return isLasting && (isFounder || this.#servedMs >= this.#lengthMs) ? 'member' : 'probation';
+  }
+
+  /** The application has set another role, or another tab of the browser has recorded a longer tenure. */
+  setProfile(profile: Profile): void {
+    this.#profile = { ...profile, founder: profile.founder ?? this.#profile.founder };
+    this.#servedMs = Math.max(this.#servedMs, profile.servedMs ?? 0);
+  }
+
+  /** The peer has its place in the network of `founder`. */
+  start(self: PeerId, founder: PeerId, out: Out): void {
+    if (this.#founder !== null) return;
+    this.#founder = founder;
+    if (founder === self) this.#profile = { ...this.#profile, founder };
+    this.#record(out);
+  }
+
+  onTimer(out: Out): void {
+    if (this.#profile.role !== 'guest') this.#servedMs += this.#stepMs;
+    this.#record(out);
+  }
+
+  get #stepMs(): number {
+    return Math.max(0, Math.min(STEP_MS, this.#lengthMs - this.#servedMs));
+  }
+
+  #record(out: Out): void {
+    const { founder, isLasting, servedMs } = this.#profile;
+    if (!isLasting) return;
+    if (this.#stepMs > 0) out.setTimer('roster.probation', this.#stepMs);
+    if (servedMs === this.#servedMs && founder === null) return;
+    out.emit({ type: 'roster.tenure', tenure: { servedMs: this.#servedMs, founder } });
+  }
+}

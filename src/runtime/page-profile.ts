@@ -1,0 +1,105 @@
+import * as v from 'valibot';
+import { peerId, quantity } from '../kernel/schema.ts';
+import { traits, type Profile, type Role, type Tenure } from '../ring/traits.ts';
+
+const browserRecord = v.object({
+  browser: traits.entries.browser,
+  sinceMs: quantity,
+  servedMs: v.nullable(quantity),
+  founder: v.nullable(peerId),
+});
+
+type BrowserRecord = v.InferOutput<typeof browserRecord>;
+
+export type PageProfileOptions = {
+  readonly network: string;
+  readonly role: Role;
+  readonly label: string | null;
+  readonly hasDisk: boolean;
+};
+
+/** The key in local storage of this browser's id and tenure in a network. */
+export function browserKey(network: string): string {
+  return `tabring:browser:${network}`;
+}
+
+/**
+ * The profile of a page's peers. The browser's id and tenure are in local storage, where all its tabs share them. A
+ * page without local storage counts as a browser of its own.
+ */
+export class PageProfile {
+  readonly #options: PageProfileOptions;
+  readonly #key: string;
+  readonly #changes = new EventTarget();
+  #role: Role;
+  #record: BrowserRecord;
+
+  constructor(options: PageProfileOptions) {
+    this.#options = options;
+    this.#key = browserKey(options.network);
+    this.#role = options.role;
+    const browser = crypto.getRandomValues(new Uint32Array(2)).join('-');
+    const stored = this.#read();
+    this.#record = stored ?? { browser, sinceMs: Date.now(), servedMs: null, founder: null };
+    if (!stored) this.#write();
+  }
+
+  get role(): Role {
+    return this.#role;
+  }
+
+  set role(role: Role) {
+    this.#role = role;
+    this.#changes.dispatchEvent(new Event('change'));
+  }
+
+  get current(): Profile {
+    const { label, hasDisk } = this.#options;
+    const { userAgent, maxTouchPoints } = navigator;
+    // An iPad calls itself a Macintosh.
+    const isMobile =
+      /Mobi|Android/.test(userAgent) || (userAgent.includes('Macintosh') && maxTouchPoints > 1);
+    this.#record = this.#read() ?? this.#record;
+    return {
+      ...this.#record,
+      role: this.#role,
+      isReliable: !isMobile && !userAgent.includes('Firefox/'),
+      isLasting: hasDisk && !isMobile,
+      ...(label !== null && { label }),
+    };
+  }
+
+  /** Calls back when the role is set, or another tab of this browser has changed the record. */
+  watch(onChange: () => void, signal: AbortSignal): void {
+    this.#changes.addEventListener('change', onChange, { signal });
+    const onStorage = ({ key }: StorageEvent): void => void (key === this.#key && onChange());
+    globalThis.addEventListener?.('storage', onStorage, { signal });
+  }
+
+  record({ servedMs, founder }: Tenure): void {
+    const known = this.#read() ?? this.#record;
+    this.#record = {
+      ...known,
+      servedMs: Math.max(known.servedMs ?? 0, servedMs ?? 0),
+      founder: founder ?? known.founder,
+    };
+    this.#write();
+    this.#changes.dispatchEvent(new Event('change'));
+  }
+
+  #read(): BrowserRecord | null {
+    try {
+      return v.parse(browserRecord, JSON.parse(localStorage.getItem(this.#key) ?? ''));
+    } catch {
+      return null; // The record is missing or damaged, or storage is blocked: the browser counts as new.
+    }
+  }
+
+  #write(): void {
+    try {
+      localStorage.setItem(this.#key, JSON.stringify(this.#record));
+    } catch {
+      // Storage is blocked or full: the record lasts as long as this page.
+    }
+  }
+}
