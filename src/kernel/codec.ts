@@ -1,5 +1,6 @@
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { findFlaw } from './flaw.ts';
+import { decodeWithMarks } from './marked-text.ts';
 import { prescan } from './prescan.ts';
 import type { Value } from './value.ts';
 
@@ -15,14 +16,16 @@ export const ENCODED_BYTES_MAX = 2 * 2 ** 20;
 /** Maximum nesting depth, checked on both sides, so that the result does not depend on a peer's stack size. */
 export const DEPTH_MAX = 64;
 
-const encoder = new Encoder({ maxDepth: DEPTH_MAX, ignoreUndefined: false });
-const decoder = new Decoder({
+// The library counts the numbers and strings in the innermost array or object as one more level.
+const encoder = new Encoder({ maxDepth: DEPTH_MAX + 1, ignoreUndefined: false });
+const LIMITS = {
   maxStrLength: ENCODED_BYTES_MAX,
   maxBinLength: ENCODED_BYTES_MAX,
   maxArrayLength: ENCODED_BYTES_MAX,
   maxMapLength: ENCODED_BYTES_MAX,
   maxExtLength: 0,
-});
+};
+const decoder = new Decoder(LIMITS);
 
 /** The version byte and the value as MessagePack, after `roomBytes` bytes for the caller. The value must be a `Value`. */
 export function encode(value: Value, roomBytes = 0): Uint8Array {
@@ -42,7 +45,7 @@ export function decode(bytes: Uint8Array): { readonly value: Value } | null {
   const verdict = prescan(body, DEPTH_MAX);
   if (verdict === 'malformed') return null;
   try {
-    const value = decoder.decode(body);
+    const value = verdict === 'marked' ? decodeWithMarks(body, LIMITS) : decoder.decode(body);
     return verdict === 'value' || isValue(value) ? { value: value as Value } : null;
   } catch {
     return null; // Malformed by the sender: the caller counts it.

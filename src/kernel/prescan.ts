@@ -3,9 +3,9 @@ const TEXT_BYTES_MAX = 64;
 
 /**
  * `malformed`: not to be decoded. `value`: whatever the decoder makes of it is a `Value`. `unsure`: the decoded result
- * has to be checked.
+ * has to be checked. `marked`: the same, and a string begins with U+FEFF.
  */
-export type Verdict = 'malformed' | 'value' | 'unsure';
+export type Verdict = 'malformed' | 'value' | 'unsure' | 'marked';
 
 /**
  * Reads MessagePack without allocating anything. It is malformed if it is too short for all that its arrays and maps
@@ -16,6 +16,7 @@ export function prescan(bytes: Uint8Array, depthMax: number): Verdict {
   let at = 0;
   let containerCount = 0;
   let isSure = true;
+  let isMarked = false;
   for (let owedCount = 1; owedCount > 0; owedCount--) {
     if (owedCount > bytes.length - at) return 'malformed';
     const head = bytes[at++] ?? 0;
@@ -30,6 +31,7 @@ export function prescan(bytes: Uint8Array, depthMax: number): Verdict {
       containerCount += 1;
     } else if (head < 0xc0 || head >= 0xd9) {
       isSure &&= size <= TEXT_BYTES_MAX && isAscii(bytes, at, size);
+      isMarked ||= size >= 3 && bytes[at] === 0xef && numberAt(bytes, at, 3) === 0xefbbbf;
       at += size;
     } else if (sizeBytes > 0) {
       containerCount += 1; // Bytes count as a level of nesting.
@@ -41,6 +43,7 @@ export function prescan(bytes: Uint8Array, depthMax: number): Verdict {
     else if (head > 0xc3) return 'malformed'; // An extension.
   }
   if (at > bytes.length) return 'malformed';
+  if (isMarked) return 'marked';
   return isSure && containerCount <= depthMax ? 'value' : 'unsure';
 }
 

@@ -7,6 +7,8 @@ import type { CommitItem } from '../transaction/transaction-contract.ts';
 import type { SimulatedPeer, Simulation } from './simulation.ts';
 import type { TransactionOutcome } from './list-history.ts';
 
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
+
 /** The values of the keys that were read; null for none. For sets use `elementsOf`, for ranges `rowsOf`. */
 export type ReadValues = ReadonlyMap<string, string | null>;
 
@@ -53,13 +55,13 @@ class Readings {
 
   addValue(key: string, result: PeerResult): void {
     if (result.type !== 'value') return;
-    this.values.set(key, result.value && new TextDecoder().decode(result.value));
+    this.values.set(key, result.value && utf8.decode(result.value));
     this.#bases.set(key, result.base);
   }
 
   addSet(key: string, result: PeerResult): void {
     if (result.type !== 'elements') return;
-    const elements = Array.from(result.elements.values(), one => new TextDecoder().decode(one));
+    const elements = Array.from(result.elements.values(), one => utf8.decode(one));
     this.values.set(key, JSON.stringify(elements));
     const content = contentOf(result.elements.keys());
     this.#contents.push({ key, base: 0, content, value: undefined });
@@ -67,7 +69,7 @@ class Readings {
 
   addRange(query: RangeQuery, result: PeerResult): void {
     if (result.type !== 'rows') return;
-    const texts = result.rows.map(({ key, value }) => [key, new TextDecoder().decode(value)]);
+    const texts = result.rows.map(({ key, value }) => [key, utf8.decode(value)]);
     this.values.set(JSON.stringify(query), JSON.stringify(texts));
     this.#contents.push(readOf(query, result.rows));
     this.#isSnapshot = result.isSnapshot;

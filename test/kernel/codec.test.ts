@@ -23,6 +23,38 @@ const { value: anyValue } = fc.letrec<{ value: Value }>(tie => ({
   ),
 }));
 
+describe('text that begins with U+FEFF', () => {
+  const marked = fc
+    .tuple(fc.nat(2), text, fc.constantFrom(0, 10, 197, 198, 300, 70_000))
+    .map(([count, rest, length]) => '\ufeff'.repeat(count) + rest + 'x'.repeat(length));
+
+  it('is decoded unchanged at any length, as a string and as the name of a member', () => {
+    fc.assert(
+      fc.property(marked, marked, anyValue, (one, other, rest) => {
+        const bytes = new TextEncoder().encode(one);
+        for (const value of [one, { [`${one}.`]: [other, bytes, rest], [`${other}!`]: one }]) {
+          expect(decode(encode(value))).to.deep.equal({ value });
+        }
+      }),
+      { seed: 7, numRuns: 200 },
+    );
+  });
+
+  it('does not let an invalid value through', () => {
+    for (const invalid of [NaN, nested(DEPTH_MAX), JSON.parse('{"__proto__": 1}')]) {
+      expect(decode(Uint8Array.of(CODEC_VERSION, ...pack(['\ufeff', invalid])))).to.equal(null);
+    }
+  });
+});
+
+describe('a value that is nested exactly to the limit', () => {
+  it('is encoded and decoded', () => {
+    const value = nested(DEPTH_MAX);
+    expect(decode(encode(value))).to.deep.equal({ value });
+    expect(isValue([value])).to.equal(false);
+  });
+});
+
 function nested(depth: number): Value {
   let value: Value = 1;
   for (let i = 0; i < depth; i++) value = [value];
