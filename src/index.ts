@@ -10,6 +10,7 @@ export {
   type PublishResult,
   type RequestHandler,
 } from './api/messages.ts';
+export type { ForgetOptions } from './api/forget.ts';
 export type { LineageConflictHandler } from './api/lineage-conflicts.ts';
 export type {
   CommitObserver,

@@ -2,6 +2,7 @@ import { TabringError } from '../kernel/errors.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import { closedNetwork } from '../runtime/closed-network.ts';
 import { announceStore } from '../runtime/lifecycle/siblings.ts';
+import { checkBrowser } from '../runtime/platform.ts';
 import type { PeerStore } from '../runtime/store/peer-store.ts';
 import { makeStoreOf } from '../runtime/store/store-claims.ts';
 import { STORE_FILE_TYPE } from '../runtime/store/store-file.ts';
@@ -27,6 +28,7 @@ export async function exportPeer(store: PeerStore | null, network: string): Prom
 
 /** See `Tabring.import`. */
 export async function importPeer(file: Blob | Uint8Array, options: ImportOptions): Promise<PeerId> {
+  checkBrowser();
   const checked = await checkImport(options);
   const bytes = await bytesOf(file);
   const { network } = checked;

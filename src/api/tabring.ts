@@ -18,7 +18,11 @@ import { pageClock } from '../runtime/clock.ts';
 import { watchPageLifecycle, whenOpened } from '../runtime/lifecycle/page-lifecycle.ts';
 import type { ClosedNetwork } from '../runtime/closed-network.ts';
 import { Session } from '../runtime/session.ts';
-import { OwnStore } from '../runtime/store/own-store.ts';
+import { checkBrowser } from '../runtime/platform.ts';
+import { forgetNetwork } from '../runtime/store/forget-network.ts';
+import { afterForget, watchForget } from '../runtime/store/forget-notice.ts';
+import { clearFormer, OwnStore } from '../runtime/store/own-store.ts';
+import { askToPersist } from '../runtime/store/persistence.ts';
 import { StorageMeter } from '../runtime/store/storage-meter.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import {
@@ -57,6 +61,7 @@ import {
   type TraceData,
   type TraceEntry,
 } from './events.ts';
+import { checkForget, type ForgetOptions } from './forget.ts';
 import type { Group } from './group.ts';
 import { joinedPart } from './joined-part.ts';
 import { settleConflicts } from './lineage-conflicts.ts';
@@ -96,6 +101,9 @@ const MERGE_LOOKUP_MS = 2_000;
 
 /** Export and import of peers: rarely needed. */
 const portablePart = new Part(() => import('./portable.ts'));
+
+/** How long a tab hands its data over to other peers when its network is forgotten. */
+const FORGET_LEAVE_MS = 4_000;
 
 /** Networks with a secret: most have none. */
 const closedPart = new Part(() => import('../runtime/closed-network.ts'));
@@ -137,6 +145,7 @@ export class Tabring extends EventTarget {
   readonly #options: CheckedOptions;
   readonly #closed: ClosedNetwork | null;
   readonly #stopWatching: () => void;
+  readonly #stopWatchingForget: () => void;
   readonly #majority: MajorityWatch | null;
   #status: RingStatus = 'joining';
   #session: Session | null = null;
@@ -189,6 +198,7 @@ export class Tabring extends EventTarget {
    *   network; `aborted`.
    */
   static async join(options: JoinOptions): Promise<Tabring> {
+    checkBrowser();
     const checked = checkOptions(options);
     const timeoutMs = checkTimeout(options.timeoutMs, JOIN_TIMEOUT_MS);
     const loaded = Promise.all([
@@ -201,9 +211,10 @@ export class Tabring extends EventTarget {
     const { network, secret } = checked;
     const closed =
       secret === null ? null : await (await closedPart.load()).closedNetwork(network, secret);
-    const ring = new Tabring(checked, closed);
     const deadline = AbortSignal.timeout(timeoutMs);
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
+    await afterForget(closed?.network ?? network, signal);
+    const ring = new Tabring(checked, closed);
     try {
       // Other peers would wait in vain for a peer that cannot make links.
       await Promise.all([ring.#beginFirst(signal), unlessAborted(loaded, signal)]);
@@ -243,6 +254,21 @@ export class Tabring extends EventTarget {
     return importPeer(file, options);
   }
 
+  /**
+   * Removes everything that this browser keeps of a network, for a logout. Its rings in all tabs of this browser leave
+   * first, and get four seconds to hand their data over to other browsers. Data that no other browser has is lost.
+   * Other networks, and the same name with another secret, are not affected.
+   *
+   * @throws TabringError `invalid-argument`, `unsupported`; `store-failed` when the browser does not delete a store.
+   */
+  static async forget(options: ForgetOptions): Promise<void> {
+    // Not a part that is loaded on demand: a logout must work offline, too.
+    const { network, secret } = checkForget(options);
+    const closed =
+      secret === null ? null : await (await closedPart.load()).closedNetwork(network, secret);
+    await forgetNetwork(closed?.network ?? network);
+  }
+
   private constructor(options: CheckedOptions, closed: ClosedNetwork | null) {
     super();
     this.#options = options;
@@ -260,6 +286,7 @@ export class Tabring extends EventTarget {
       onPause: why => this.#pause(why),
       onResume: () => this.#resume(),
     });
+    this.#stopWatchingForget = watchForget(this.#networkName, () => this.#onForgotten());
     const { continueAfterMs: afterMs } = options;
     this.#majority =
       afterMs === null
@@ -707,6 +734,16 @@ export class Tabring extends EventTarget {
     }
   }
 
+  /**
+   * Asks the browser not to evict this site's data when it runs out of space; resolves to whether it agrees. Firefox
+   * shows a prompt, and the promise is pending until the user answers. `join` asks only where that shows no prompt.
+   */
+  async persist(): Promise<boolean> {
+    const isPersistent = await askToPersist();
+    await this.#storage.refresh();
+    return isPersistent;
+  }
+
   /** The current values of the settings that `configure` changes. */
   get configuration(): Tuning {
     return this.#tuning;
@@ -763,6 +800,12 @@ export class Tabring extends EventTarget {
     this.#finish(null);
     this.#ending = (session?.leave(signal) ?? Promise.resolve()).then(() => this.#store.close());
     await this.#ending;
+  }
+
+  async #onForgotten(): Promise<void> {
+    // A store that cannot be closed is deleted all the same, by the page that forgets the network.
+    await this.leave({ timeoutMs: FORGET_LEAVE_MS }).catch(() => {});
+    clearFormer(this.#networkName);
   }
 
   #awaited(): Absence | null {
@@ -938,6 +981,7 @@ export class Tabring extends EventTarget {
     this.#turn += 1;
     this.#failure = error;
     this.#stopWatching();
+    this.#stopWatchingForget();
     this.#majority?.stop();
     this.#ready.fail(error ?? hasLeft());
     this.#services.onLeft();

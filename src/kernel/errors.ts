@@ -5,7 +5,8 @@
  * - `timeout`: thrown when a call's deadline passed.
  * - `invalid-argument`: thrown when a key, a value or an option is outside the documented limits.
  * - `unsupported`: thrown when there is no way to link this peer to others: in a worker, in Node, and in a
- *   browser without WebRTC, unless the network consists only of tabs of that browser.
+ *   browser without WebRTC, unless the network consists only of tabs of that browser. Or when the browser is
+ *   too old: the message names the minimum versions.
  * - `no-majority`: thrown when fewer than a majority of a key's replicas answered in time;
  *   nothing was written.
  * - `conflict`: thrown when other writes or transactions conflicted with a transaction, or with a write, at
@@ -37,7 +38,8 @@
  *   or evicted by the browser. Data without another replica is lost, and the peer with it; this tab continues
  *   as a new peer.
  * - `superseded`: thrown when another tab runs this peer now; this one has stopped.
- * - `left`: thrown when the peer has left the ring, or was told to while the call was under way.
+ * - `left`: thrown when the peer has left the ring, or was told to while the call was under way, also by
+ *   `Tabring.forget` in any tab of this browser.
  */
 export type TabringErrorCode =
   | 'aborted'

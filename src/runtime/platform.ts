@@ -1,6 +1,23 @@
 import { TabringError } from '../kernel/errors.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
 
+/** Throws `unsupported` in a browser that lacks one of the newest platform features that tabring uses. */
+export function checkBrowser(): void {
+  const features: Readonly<Record<string, unknown>> = {
+    'AbortSignal.any': typeof AbortSignal.any,
+    'AbortSignal.timeout': typeof AbortSignal.timeout,
+    'String.prototype.isWellFormed': typeof ''.isWellFormed,
+    'Array.prototype.toSorted': typeof [].toSorted,
+  };
+  const missing = Object.keys(features).filter(name => features[name] !== 'function');
+  if (missing.length === 0) return;
+  throw new TabringError(
+    'unsupported',
+    `this browser is too old: it lacks ${missing.join(', ')}. ` +
+      'tabring needs Chrome or Edge 116, Firefox 124, Safari 17.4, or a later version',
+  );
+}
+
 /**
  * Throws `unsupported` where a peer could join, but others could not link to it: they would take it for a member, and
  * wait for it in vain. Without WebRTC only tabs of this browser can be linked, by local links; that is enough only if

@@ -203,6 +203,15 @@ function noteFormer(network: string, peer: PeerId): void {
   }
 }
 
+/** Removes this tab's note of the peer that it ran. */
+export function clearFormer(network: string): void {
+  try {
+    sessionStorage.removeItem(keyOf(network));
+  } catch {
+    // Refused: then there is no note.
+  }
+}
+
 function keyOf(network: string): string {
   return `tabring:former:${network}`;
 }

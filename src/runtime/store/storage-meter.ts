@@ -27,12 +27,13 @@ export class StorageMeter {
     const nowMs = performance.now();
     if (nowMs - this.#askedMs > AGE_MS_MAX) {
       this.#askedMs = nowMs;
-      void this.#ask();
+      void this.refresh();
     }
     return this.#state;
   }
 
-  async #ask(): Promise<void> {
+  /** Requests the state now. Never rejects. */
+  async refresh(): Promise<void> {
     const before = this.#state;
     this.#state = await askBrowser();
     const { isPersistent, usageBytes, quotaBytes } = this.#state;

@@ -5,6 +5,7 @@ import { withinDeadline } from './deadline.ts';
 import { IndexedDbStore } from './indexeddb-store.ts';
 import { storeError } from './peer-database.ts';
 import type { StoreClaim } from './peer-store.ts';
+import { persistSilently } from './persistence.ts';
 import { isSetAside } from './set-aside.ts';
 import { createPeerId, peerOfStoreName, storeNameOf } from './store-name.ts';
 
@@ -40,7 +41,7 @@ export async function claimStore(options: ClaimStoreOptions): Promise<LockedStor
   const { network, former = null, seek = () => Promise.resolve(null), onPassedOver } = options;
   const locks = pageLocks();
   if (locks === null) return null;
-  void askToPersist();
+  void persistSilently();
   const from: Source = { locks, network, ...(onPassedOver && { onPassedOver }) };
   const own =
     (former && (await claimOrphan(from, former))) ??
@@ -328,13 +329,4 @@ function rememberStore(network: string, peer: PeerId): void {
 
 function forgetStore(network: string, peer: PeerId): void {
   if (!canListDatabases()) localStorage.removeItem(storeNameOf(network, peer));
-}
-
-/** Asks the browser to keep the data even when it runs out of space. The user may take long to decide. */
-async function askToPersist(): Promise<void> {
-  try {
-    await navigator.storage.persist();
-  } catch {
-    // Not available, or refused: the data is kept as long as there is space.
-  }
 }

@@ -1,0 +1,89 @@
+import { deleteDB } from 'idb';
+import type { PeerId } from '../../kernel/machine.ts';
+import { pageLocks } from '../page-locks.ts';
+import { withinDeadline } from './deadline.ts';
+import { announceForget, forgetNameOf } from './forget-notice.ts';
+import { clearFormer } from './own-store.ts';
+import { storeError } from './peer-database.ts';
+import { listStores } from './store-claims.ts';
+import { peerOfStoreName, storeNameOf } from './store-name.ts';
+
+/**
+ * How long tabs get to leave and release their stores. After that their locks are stolen: a suspended tab, or one of a
+ * release without `forget`, does not react to the notice.
+ */
+const RELEASE_MS = 7_000;
+
+/**
+ * Removes everything that this browser keeps of a network, after its open tabs have left. Rejects with `TabringError`
+ * `store-failed`.
+ */
+export async function forgetNetwork(network: string): Promise<void> {
+  if (isStorageRefused()) return announceForget(network);
+  const locks = pageLocks();
+  const forget = async (): Promise<void> => {
+    const patience = AbortSignal.timeout(RELEASE_MS);
+    await announceForget(network);
+    // A page without Web Locks has no stores on disk.
+    if (locks) await deleteStores(locks, network, patience);
+    clearFormer(network);
+    clearLocalStorage(network);
+  };
+  try {
+    await (locks ? locks.request(forgetNameOf(network), forget) : forget());
+  } catch (error) {
+    throw storeError(error, 'the data of the network cannot be removed');
+  }
+}
+
+/** Whether the browser keeps nothing for this page, as in a sandboxed frame: then only rings in memory can exist. */
+function isStorageRefused(): boolean {
+  try {
+    void localStorage;
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+/** Repeats until no store is left: a tab that was joining or continuing alone may have created another meanwhile. */
+async function deleteStores(
+  locks: LockManager,
+  network: string,
+  patience: AbortSignal,
+): Promise<void> {
+  const deleted = new Set<PeerId>();
+  for (;;) {
+    const peers = (await findStores(locks, network)).filter(peer => !deleted.has(peer));
+    if (peers.length === 0) return;
+    await Promise.all(peers.map(peer => deleteStore(locks, storeNameOf(network, peer), patience)));
+    for (const peer of peers) deleted.add(peer);
+  }
+}
+
+/** The stores on disk, and those that are being created: their locks exist before their databases. */
+async function findStores(locks: LockManager, network: string): Promise<PeerId[]> {
+  const { held = [] } = await withinDeadline('listing the locks', locks.query());
+  const locked = held.flatMap(({ name = '' }) => peerOfStoreName(name, network) ?? []);
+  return [...new Set([...locked, ...(await listStores(network))])];
+}
+
+/** Deletes a store under its lock, so that no tab takes the deletion for an eviction and joins as a new peer. */
+async function deleteStore(locks: LockManager, name: string, patience: AbortSignal): Promise<void> {
+  const remove = (): Promise<void> => withinDeadline('deleting a store', deleteDB(name));
+  try {
+    await locks.request(name, { signal: patience }, remove);
+  } catch (error) {
+    if (error !== patience.reason) throw error;
+    await locks.request(name, { steal: true }, remove);
+  }
+}
+
+/** Removes the browser's id, the marks of `setAside`, and the list of stores of browsers that cannot list them. */
+function clearLocalStorage(network: string): void {
+  for (const key of Object.keys(localStorage)) {
+    const isAside = /^tabring\/aside\/[^/]+\/(.*)$/s.exec(key)?.[1] === network;
+    const isStore = peerOfStoreName(key, network) !== null;
+    if (isAside || isStore || key === `tabring:browser:${network}`) localStorage.removeItem(key);
+  }
+}
