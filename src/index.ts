@@ -26,6 +26,7 @@ export type {
   Interceptor,
   Next,
 } from './api/interceptors.ts';
+export type { IceServersOption } from './api/ice-servers.ts';
 export type {
   AskOptions,
   CallOptions,

@@ -13,6 +13,7 @@ import {
   checkVersion,
 } from './arguments.ts';
 import { checkLabel, checkRole } from './roles.ts';
+import { checkIceServers, type IceServersOption } from './ice-servers.ts';
 import { checkPageStorage } from './page-storage.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
@@ -59,8 +60,12 @@ export interface JoinOptions extends CallOptions {
    * tabs of the same browser and origin find each other.
    */
   readonly signaling?: string | undefined;
-  /** STUN and TURN servers. Default: what the signaling server hands out, else none. */
-  readonly iceServers?: readonly RTCIceServer[] | undefined;
+  /**
+   * STUN and TURN servers. Default: what the signaling server hands out, else none. For credentials that expire, pass
+   * a function: it is called when a link is opened, and its result is used for one minute. If it fails, a `problem`
+   * event says so, and links use its last result.
+   */
+  readonly iceServers?: IceServersOption | undefined;
   /**
    * When to link tabs of one browser profile and origin through the browser itself, which needs no network and less
    * work than WebRTC: `always`; `fallback`, where WebRTC does not connect them soon; `never`. Default: `always` on
@@ -113,7 +118,8 @@ export interface JoinOptions extends CallOptions {
   readonly version?: string | undefined;
   /**
    * Called while the tab is still trying to join, with the reason why it has to wait: tabs of another release of
-   * tabring, which have to be closed or reloaded first (`other-release`).
+   * tabring, which have to be closed or reloaded first (`other-release`); or tabs to which there is no route without
+   * a TURN server (`unreachable`).
    */
   readonly onObstacle?: ((error: TabringError) => void) | undefined;
   /** For tests and experiments: the core's constants. */
@@ -131,7 +137,7 @@ export interface GetOptions extends CallOptions {
 /** The options of a join, checked and complete. */
 export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly signaling: string | null;
-  readonly iceServers: readonly RTCIceServer[] | null;
+  readonly iceServers: IceServersOption | null;
   readonly localLinks: LocalLinksChoice;
   readonly degree: number;
   readonly role: Role;
@@ -237,19 +243,4 @@ function checkMajorityLoss({
     throw new TabringError('invalid-argument', text);
   }
   return continueAfterMs;
-}
-
-/** Lets the browser check the servers: with invalid ones no link would ever be made. */
-function checkIceServers(iceServers: unknown): void {
-  if (iceServers === undefined) return;
-  if (!Array.isArray(iceServers)) {
-    throw new TabringError('invalid-argument', 'iceServers is an array of RTCIceServer');
-  }
-  if (typeof RTCPeerConnection === 'undefined') return; // Without WebRTC they are unused and do no harm.
-  try {
-    new RTCPeerConnection({ iceServers }).close();
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new TabringError('invalid-argument', `iceServers are refused: ${why}`, { cause });
-  }
 }

@@ -47,6 +47,7 @@ import {
 } from './options.ts';
 import { Calls } from './calls.ts';
 import { aborted, giveUpAfter } from './give-up.ts';
+import { iceServersOf } from './ice-servers.ts';
 import { MajorityWatch } from './majority-watch.ts';
 import {
   AdoptionEvent,
@@ -144,6 +145,7 @@ export interface TabringEventMap {
 export class Tabring extends EventTarget {
   readonly #options: CheckedOptions;
   readonly #closed: ClosedNetwork | null;
+  readonly #iceServers: ReturnType<typeof iceServersOf>;
   readonly #stopWatching: () => void;
   readonly #stopWatchingForget: () => void;
   readonly #majority: MajorityWatch | null;
@@ -273,6 +275,7 @@ export class Tabring extends EventTarget {
     super();
     this.#options = options;
     this.#closed = closed;
+    this.#iceServers = iceServersOf(options.iceServers, error => this.#tellOnceJoined(error));
     this.#tuning = new Tunable(options.config ?? {}).tuning;
     this.#store = new OwnStore({
       network: this.#networkName,
@@ -834,7 +837,7 @@ export class Tabring extends EventTarget {
       degree: this.#options.degree,
       slotCount: SLOT_COUNT,
       clock: pageClock(),
-      iceServers: this.#options.iceServers,
+      iceServers: this.#iceServers,
       localLinks: this.#options.localLinks,
       config: {
         onLineageConflict: settleConflicts(
@@ -851,7 +854,7 @@ export class Tabring extends EventTarget {
       bootstrap: openBootstrap({
         network: this.#networkName,
         signaling: this.#options.signaling,
-        iceServers: this.#options.iceServers,
+        iceServers: this.#iceServers,
         localLinks: this.#options.localLinks,
         onTrace: text => this.#trace('bootstrap', text),
       }),
@@ -866,6 +869,7 @@ export class Tabring extends EventTarget {
       onFatal: error => this.#session === session && !this.#isOver() && this.#finish(error),
       onRestart: why => this.#session === session && !this.#isOver() && void this.#restart(why),
       onOtherRelease: error => this.#onOtherRelease(error),
+      onNoRoute: error => this.#hasJoined || this.#options.onObstacle?.(error),
       onTrace: (topic, text) => this.#trace(topic, text),
     });
     this.#formerSelf = this.#session?.driver?.peer.ring.state.self ?? this.#formerSelf;

@@ -1,6 +1,7 @@
 import { TabringError } from '../kernel/errors.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import type { Bootstrap, Contact } from './bootstrap/bootstrap.ts';
+import { NoRoute } from './bootstrap/no-route.ts';
 import { pause } from './wait.ts';
 import type { Clock } from './clock.ts';
 import type { PeerDriver } from './driver.ts';
@@ -33,6 +34,8 @@ export type ContactFinderOptions = {
   onRestart(why: string): void;
   /** A page was found whose protocol this one does not speak. */
   onOtherRelease(error: TabringError): void;
+  /** A member answers through the signaling server, but WebRTC finds no route to it. */
+  onNoRoute(error: TabringError): void;
   onTrace(text: string): void;
 };
 
@@ -46,7 +49,7 @@ export class ContactFinder {
     this.#options = options;
   }
 
-  /** Why the last page that answered cannot be a contact: mostly because of another release. */
+  /** Why the last page that answered cannot be a contact: it has another release, or there is no route to it. */
   get refusal(): TabringError | null {
     return this.#refusal;
   }
@@ -61,12 +64,16 @@ export class ContactFinder {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { onTrace } = this.#options;
+    let isMet = false;
     const connect = async (contact: Contact): Promise<PeerId> => {
-      const link = await contact.connect({ signal });
+      const link = await contact.connect({ signal }).catch((error: unknown) => {
+        if (error instanceof NoRoute && !isMet) this.#refuse(error, signal);
+        throw error;
+      });
       try {
         return await (await own).addLink(link);
       } catch (error) {
-        this.#refuse(error);
+        this.#refuse(error, signal);
         link.close();
         throw error;
       }
@@ -75,6 +82,8 @@ export class ContactFinder {
       signal.throwIfAborted();
       try {
         const peer = await Promise.any(contacts.slice(i, i + CONTACTS_AT_ONCE).map(connect));
+        isMet = true;
+        if (this.#refusal instanceof NoRoute) this.#refusal = null;
         onTrace(`met ${peer.slice(0, 6)}`);
         return true;
       } catch {
@@ -84,12 +93,13 @@ export class ContactFinder {
     return false;
   }
 
-  #refuse(thrown: unknown): void {
+  #refuse(thrown: unknown, signal: AbortSignal): void {
     const error = asUnreachable(thrown);
     const isNews = error.message !== this.#refusal?.message;
     this.#refusal = error;
     this.#options.onTrace(error.message);
     if (isNews && error.code === 'other-release') this.#options.onOtherRelease(error);
+    if (isNews && error instanceof NoRoute && !signal.aborted) this.#options.onNoRoute(error);
   }
 
   /** The peer reaches no member of its ring: rejoins through the bootstrap, or finds that no other member is left. */

@@ -32,7 +32,7 @@ export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> & {
   readonly degree: number;
   readonly slotCount: number;
   /** Used instead of those that the signaling server provides. */
-  readonly iceServers: readonly RTCIceServer[] | null;
+  readonly iceServers: IceServers | null;
   /** When links to tabs of this browser need no WebRTC; 'fallback' by default. */
   readonly localLinks?: LocalLinksChoice;
   /** Whether it may found the network if no member is found, and this browser has no store of it. */
@@ -59,6 +59,8 @@ export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> & {
   onRestart(why: string): void;
   /** A page was found whose protocol this one does not speak; called once. */
   onOtherRelease(error: TabringError): void;
+  /** A member answers through the signaling server, but WebRTC finds no route to it. */
+  onNoRoute?(error: TabringError): void;
   onTrace(topic: 'bootstrap' | 'store' | 'lifecycle', text: string): void;
 };
 
@@ -92,6 +94,7 @@ export class Session {
       own: () => this.#own?.driver ?? null,
       onRestart,
       onOtherRelease: error => options.onOtherRelease(error),
+      onNoRoute: error => options.onNoRoute?.(error),
       onTrace: text => options.onTrace('bootstrap', text),
     });
     this.#entry = new Entry({
@@ -149,8 +152,9 @@ export class Session {
 
   async #start(signal: AbortSignal): Promise<void> {
     const { bootstrap, iceServers } = this.#options;
-    this.#iceServers = iceServers ?? bootstrap.iceServers();
-    Promise.resolve(this.#iceServers).catch(() => {}); // Reported by the links that wait for them.
+    this.#iceServers = iceServers ?? { get: () => bootstrap.iceServers() };
+    // Fetched early, so that the first link need not wait. A failure is reported by the links.
+    if ('get' in this.#iceServers) this.#iceServers.get().catch(() => {});
     const hasFounded = await this.#entry.enter(signal);
     await unlessAborted(keepingPart.load(), signal); // A founder has its place only after that.
     const damagedCount = this.driver?.peer.counters.get('store.damaged') ?? 0;

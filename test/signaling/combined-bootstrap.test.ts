@@ -91,7 +91,7 @@ describe('The bootstrap of a page', () => {
         assert.deepEqual(await b!.tab.evaluate(() => pageLab.iceServers()), []);
         await scene.startServer();
         await untilTold(scene, ({ members }) => members === 2);
-        assert.deepEqual(await b!.tab.evaluate(() => pageLab.iceServersKept), iceServers);
+        assert.deepEqual(await b!.tab.evaluate(() => pageLab.iceServers()), iceServers);
       });
     },
   );

@@ -62,9 +62,15 @@ export class TabRing extends LitElement {
   /** Where replicas are stored: `indexeddb`, `memory`, or (as a property) a custom store. */
   @property() store?: NonNullable<JoinOptions['store']>;
 
-  /** ICE servers for WebRTC; the attribute is their JSON array. */
-  @property({ attribute: 'ice-servers', converter: { fromAttribute: parseIceServers } })
-  iceServers?: readonly RTCIceServer[];
+  /** ICE servers for WebRTC; the attribute is their JSON array, and the property may also be a function. */
+  @property({
+    attribute: 'ice-servers',
+    converter: { fromAttribute: parseIceServers },
+    // Templates make a new function at each render; that is no reason to join again.
+    hasChanged: (value, old) =>
+      value !== old && !(typeof value === 'function' && typeof old === 'function'),
+  })
+  iceServers?: NonNullable<JoinOptions['iceServers']>;
 
   /** The version of the page: other peers see it, and it decides whether an `outdated` event fires. */
   @property() version?: string;
@@ -176,14 +182,15 @@ export class TabRing extends LitElement {
     const { network, signaling, store, version, secret, mayFound } = this;
     // A removed attribute is null.
     const replicationDegree = this.replicationDegree ?? undefined;
-    const iceServers = this.iceServers ?? undefined;
+    const given = this.iceServers ?? undefined;
+    const iceServers = typeof given === 'function' ? () => this.#currentIceServers() : given;
     if (!network) {
       throw new TabringError(
         'invalid-argument',
         'Give <tab-ring> a "network" attribute: tabs with the same name form one ring.',
       );
     }
-    if (iceServers !== undefined && !Array.isArray(iceServers)) {
+    if (given !== undefined && typeof given !== 'function' && !Array.isArray(given)) {
       throw new TabringError('invalid-argument', 'The "ice-servers" attribute is no JSON array.');
     }
     return {
@@ -196,6 +203,10 @@ export class TabRing extends LitElement {
       ...(mayFound === undefined ? {} : { mayFound }),
       ...(iceServers === undefined ? {} : { iceServers }),
     };
+  }
+
+  #currentIceServers(): readonly RTCIceServer[] | Promise<readonly RTCIceServer[]> {
+    return typeof this.iceServers === 'function' ? this.iceServers() : (this.iceServers ?? []);
   }
 
   #arrive(ring: Tabring): void {

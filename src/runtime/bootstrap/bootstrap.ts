@@ -61,8 +61,8 @@ export interface Bootstrap {
   setMember(isMember: boolean): void;
 
   /**
-   * STUN and TURN servers that the signaling server provides; empty without one. Always returns the same array, which
-   * is filled later if the server was away.
+   * STUN and TURN servers that the signaling server provides; empty without one, or while it is away. Ask again for
+   * each link: credentials expire.
    */
   iceServers(): Promise<readonly RTCIceServer[]>;
 

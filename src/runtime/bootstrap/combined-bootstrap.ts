@@ -2,6 +2,7 @@ import { TabringError } from '../../kernel/errors.ts';
 import { pageClock, type Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
 import type { Contact, IntroduceOptions, Introduction } from './bootstrap.ts';
+import { NoRoute } from './no-route.ts';
 import type { PageBootstrap, PageContact, TabsBootstrap } from './page-bootstrap.ts';
 import { deadline, throwIfAborted, unlessAborted } from '../wait.ts';
 
@@ -139,14 +140,15 @@ export class CombinedBootstrap implements PageBootstrap {
         try {
           return await member.connect(options);
         } catch (error) {
-          throwIfAborted(options.signal);
-          failure = error;
+          if (!(failure instanceof NoRoute)) failure = error;
+          if (options.signal.aborted) break;
         }
       }
     } catch (error) {
-      throwIfAborted(options.signal);
       failure = error;
     }
+    if (failure instanceof NoRoute) throw failure;
+    throwIfAborted(options.signal);
     throw new TabringError('unreachable', 'nobody on the signaling server could be reached', {
       cause: failure,
     });

@@ -2,6 +2,7 @@ import type { LocalLinksChoice } from '../link/local-links.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import { BroadcastBootstrap } from './broadcast-bootstrap.ts';
 import { CombinedBootstrap } from './combined-bootstrap.ts';
+import type { IceCache } from './ice-cache.ts';
 import { LateServer } from './late-server.ts';
 import { newPageId } from './page-id.ts';
 import { parseSignalingAddress } from './signaling-address.ts';
@@ -11,7 +12,7 @@ export type OpenBootstrapOptions = {
   /** Null for tabs of this browser only. */
   readonly signaling: string | null;
   /** Used instead of those that the signaling server provides. */
-  readonly iceServers?: readonly RTCIceServer[] | null;
+  readonly iceServers?: readonly RTCIceServer[] | IceCache | null;
   /** When links to tabs of this browser need no WebRTC; 'fallback' by default. */
   readonly localLinks?: LocalLinksChoice;
   /** Called with a text for the log when the server is lost or found again. */

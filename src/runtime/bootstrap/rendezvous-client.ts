@@ -1,5 +1,6 @@
 import { TabringError } from '../../kernel/errors.ts';
 import type { Clock } from '../clock.ts';
+import type { IceLease } from './ice-cache.ts';
 import type { SignalingAddress } from './signaling-address.ts';
 import { invalid, parseAnswer, parseHello, type SignalingAnswer } from './signaling-answer.ts';
 import { aborted, deadline, throwIfAborted } from '../wait.ts';
@@ -39,7 +40,7 @@ export class RendezvousClient {
   async hello(
     signal: AbortSignal,
     { isThorough }: { readonly isThorough: boolean },
-  ): Promise<readonly RTCIceServer[]> {
+  ): Promise<IceLease> {
     const { status, body } = await this.#fetch({ method: 'GET' }, signal).catch(async error => {
       if (!isThorough || !(await this.#isAnythingThere(signal))) throw error;
       throw invalid('this page may not read what it answers');

@@ -2,6 +2,7 @@ import { TabringError } from '../../kernel/errors.ts';
 import { pageClock, type Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
 import type { IntroduceOptions, Introduction } from './bootstrap.ts';
+import { IceCache, type IceLease } from './ice-cache.ts';
 import type { PageBootstrap, PageContact } from './page-bootstrap.ts';
 import { newPageId, shortId } from './page-id.ts';
 import { RendezvousClient, type SignalingRequest } from './rendezvous-client.ts';
@@ -41,7 +42,7 @@ export type ServerBootstrapOptions = {
   /** Absolute, or relative to the page's own address. */
   readonly signaling: string;
   /** Used instead of those that the server provides. */
-  readonly iceServers?: readonly RTCIceServer[] | null;
+  readonly iceServers?: readonly RTCIceServer[] | IceCache | null;
   /** This page's id; random by default. */
   readonly page?: string;
   readonly clock?: Clock;
@@ -52,6 +53,9 @@ export type ServerBootstrapOptions = {
 
 /** Maximum number of failed contacts kept, and reported to the server in one request. */
 const FAILED_COUNT_MAX = 8;
+
+/** Timers overflow after 24 days. */
+const RENEW_MS_MAX = 86_400_000;
 
 type Standing = 'none' | 'founding' | 'member';
 
@@ -72,11 +76,12 @@ export class ServerBootstrap implements PageBootstrap {
   readonly #client: RendezvousClient;
   readonly #connection: ServerConnection;
   readonly #closed = new AbortController();
-  readonly #givenIceServers: readonly RTCIceServer[] | null;
   readonly #failed = new Set<string>();
-  /** The ICE servers that the server provides: one array for all callers. */
-  readonly #iceServers: RTCIceServer[] = [];
-  #isIceKnown = false;
+  /** The ICE servers that the server provides. */
+  readonly #issued: IceCache;
+  /** The ICE servers that links use: the application's, or else `#issued`. */
+  readonly #ice: readonly RTCIceServer[] | IceCache;
+  #cancelRenewal = (): void => {};
   #standing: Standing = 'none';
   /** Ends the activities of the current role; replaced when the role changes. */
   #standingEnd = new AbortController();
@@ -90,7 +95,9 @@ export class ServerBootstrap implements PageBootstrap {
     this.#config = { ...SERVER_BOOTSTRAP_CONFIG, ...options.config };
     this.#clock = clock;
     this.#onTrace = options.onTrace ?? (() => {});
-    this.#givenIceServers = iceServers ?? null;
+    const load = (): Promise<IceLease> => this.#hello(this.#closed.signal);
+    this.#issued = new IceCache({ load, clock, waitMs: this.#config.iceMs });
+    this.#ice = iceServers ?? this.#issued;
     const address = parseSignalingAddress(signaling);
     const { requestMs: timeoutMs } = this.#config;
     this.#client = new RendezvousClient({ address, network, clock, timeoutMs });
@@ -100,6 +107,8 @@ export class ServerBootstrap implements PageBootstrap {
       clock,
       config: this.#config,
       hello: (signal, isAwaited) => this.#hello(signal, isAwaited),
+      iceServers: () => this.iceServers(),
+      iceFailure: () => (this.#ice instanceof IceCache ? this.#ice.failure : undefined),
       mayAccept: () => this.#standing === 'member' && this.onLink !== null,
       onOpen: () => this.#onOpen(),
       onLost: () => this.#onTrace('the signaling server is lost'),
@@ -153,31 +162,27 @@ export class ServerBootstrap implements PageBootstrap {
   }
 
   async iceServers(): Promise<readonly RTCIceServer[]> {
-    if (this.#givenIceServers !== null) return this.#givenIceServers;
-    if (this.#isIceKnown) return this.#iceServers;
-    const late = deadline(this.#clock, this.#config.iceMs);
-    try {
-      await this.#hello(AbortSignal.any([late.signal, this.#closed.signal]));
-    } catch {
-      // Without the server there are no ICE servers yet.
-    } finally {
-      late.stop();
-    }
-    return this.#iceServers;
+    return this.#ice instanceof IceCache ? this.#ice.get() : this.#ice;
   }
 
   close(): void {
     this.#stand('none');
     this.#closed.abort();
+    this.#cancelRenewal();
     this.#connection.close(); // The server takes this as leaving.
     this.onLink = null;
   }
 
-  async #hello(signal: AbortSignal, isThorough = false): Promise<void> {
-    const iceServers = await this.#client.hello(signal, { isThorough });
-    this.#iceServers.splice(0, Infinity, ...iceServers);
-    this.#isIceKnown = true;
-    this.#connection.iceServers = this.#givenIceServers ?? iceServers;
+  async #hello(signal: AbortSignal, isThorough = false): Promise<IceLease> {
+    const lease = await this.#client.hello(signal, { isThorough });
+    this.#issued.set(lease);
+    // Renewed even while no link needs them: the server may be away when one does.
+    this.#cancelRenewal();
+    if (this.#ice === this.#issued && lease.renewMs < Infinity && !this.#closed.signal.aborted) {
+      const delayMs = Math.min(lease.renewMs, RENEW_MS_MAX);
+      this.#cancelRenewal = this.#clock.after(delayMs, () => this.#issued.renew());
+    }
+    return lease;
   }
 
   /** Limits how often a page asks again after the members that it was given turned out to be gone. */

@@ -5,6 +5,7 @@ import type { Link } from '../link/link.ts';
 import { linkFromDataConnection, PEERJS_LINK_OPTIONS } from '../link/peerjs-link.ts';
 import { newPageId } from './page-id.ts';
 import { parsePeerServerMessage, type PeerServerMessage } from './peer-server-message.ts';
+import { RouteWatch } from './route-watch.ts';
 import type { SignalingAddress } from './signaling-address.ts';
 import { aborted, deadline, pause, Deferred, throwIfAborted, unlessAborted } from '../wait.ts';
 
@@ -44,7 +45,11 @@ export type ServerConnectionOptions = {
    * Checks over HTTP that this is a signaling server, and gets its ICE servers. Rejects with `TabringError`; more
    * precisely if `isAwaited`, when a caller waits for the reason.
    */
-  readonly hello: (signal: AbortSignal, isAwaited: boolean) => Promise<void>;
+  readonly hello: (signal: AbortSignal, isAwaited: boolean) => Promise<unknown>;
+  /** The ICE servers for a connection that is made now. Never rejects. */
+  readonly iceServers: () => Promise<readonly RTCIceServer[]>;
+  /** Why they could not be renewed, if so. */
+  readonly iceFailure: () => unknown;
   /** Whether a newcomer's offer is to be answered. */
   readonly mayAccept: () => boolean;
   /** The websocket is open, for the first time or again. */
@@ -56,6 +61,9 @@ export type ServerConnectionOptions = {
 
 /** Disables peerjs' own heartbeat, which is throttled in hidden pages, and does not check for answers. */
 const PEERJS_PING_MS = 2 ** 31 - 1;
+
+/** Messages that wait for ICE servers; further ones are dropped, and newcomers try again. */
+const HELD_COUNT_MAX = 1_024;
 
 type Attempt = { readonly peer: Peer; readonly opened: Deferred<void> };
 
@@ -116,11 +124,6 @@ export class ServerConnection {
     return this.#malformedCount;
   }
 
-  /** ICE servers for future connections. */
-  set iceServers(iceServers: readonly RTCIceServer[]) {
-    this.#rtcConfig.iceServers = [...iceServers];
-  }
-
   /** Sets whether to reconnect after a loss even if no caller is waiting. */
   keep(isKept: boolean): void {
     this.#isKept = isKept;
@@ -161,16 +164,22 @@ export class ServerConnection {
   async connect(page: string, signal: AbortSignal): Promise<Link> {
     const both = AbortSignal.any([signal, this.#closed.signal]);
     await this.open(both);
+    await unlessAborted(this.#renewIceServers(), both);
     const call = new AbortController();
     const calls = this.#calls.get(page) ?? new Set();
     this.#calls.set(page, calls.add(call));
+    let watch: RouteWatch | undefined;
     try {
       const connection = this.#peer?.connect(page, PEERJS_LINK_OPTIONS);
+      watch = connection && new RouteWatch(connection.peerConnection, this.#options.clock);
       return await linkFromDataConnection(connection, {
         timeoutMs: this.#options.config.linkMs,
         signal: AbortSignal.any([both, call.signal]),
       });
     } catch (cause) {
+      // Also if the caller's deadline ended the attempt: its error then gives the reason.
+      const noRoute = call.signal.aborted ? null : watch?.explain(this.#options.iceFailure());
+      if (noRoute) throw noRoute;
       throwIfAborted(both);
       if (cause instanceof TabringError && cause.code !== 'aborted') throw cause;
       const why = call.signal.aborted ? 'it is not there any more' : String(cause);
@@ -189,6 +198,10 @@ export class ServerConnection {
     this.#peer?.disconnect();
     this.#peer?.removeAllListeners();
     this.#peer = null;
+  }
+
+  async #renewIceServers(): Promise<void> {
+    this.#rtcConfig.iceServers = [...(await this.#options.iceServers())];
   }
 
   get #isWanted(): boolean {
@@ -324,12 +337,24 @@ export class ServerConnection {
   #filterMessages(peer: Peer): void {
     const listeners = peer.socket.listeners('message');
     peer.socket.removeAllListeners('message');
-    peer.socket.on('message', (data: unknown) => {
-      const message = parsePeerServerMessage(data);
+    const take = (message: PeerServerMessage | null): void => {
       if (message === null || !this.#isExpected(peer, message)) this.#malformedCount++;
       else if (message.type === 'HEARTBEAT') this.#unansweredBeats = 0;
       else if (message.type === 'LEAVE' || message.type === 'EXPIRE') this.#onAbsent(message.src);
       else for (const listener of listeners) listener.call(peer.socket, message);
+    };
+    // peerjs answers an offer at once. So the offer waits for valid credentials, and later messages wait behind it.
+    let held: (PeerServerMessage | null)[] | null = null;
+    const hold = async (messages: (PeerServerMessage | null)[]): Promise<void> => {
+      held = messages;
+      await this.#renewIceServers();
+      held = null;
+      if (peer === this.#peer) messages.forEach(take);
+    };
+    peer.socket.on('message', (data: unknown) => {
+      const message = parsePeerServerMessage(data);
+      if (held === null) return message?.type === 'OFFER' ? void hold([message]) : take(message);
+      if (held.length < HELD_COUNT_MAX) held.push(message);
     });
   }
 

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { TabringError } from '../../kernel/errors.ts';
+import type { IceLease } from './ice-cache.ts';
 import { PAGE_ID_PATTERN } from './page-id.ts';
 
 /** The protocol that this page speaks, see `signaling/README.md`. */
@@ -33,6 +34,7 @@ const iceServer = v.pipe(
 const helloSchema = v.object({
   protocol: v.literal(PROTOCOL),
   iceServers: v.pipe(v.array(iceServer), v.maxLength(ICE_SERVERS_MAX)),
+  ttlSeconds: v.exactOptional(v.pipe(v.number(), v.minValue(1))),
 });
 
 const answerSchema = v.variant('type', [
@@ -60,8 +62,10 @@ export type SignalingAnswer = v.InferOutput<typeof answerSchema>;
 export class NotConnected extends Error {}
 
 /** Parses the server's description of itself. Throws `TabringError`. */
-export function parseHello(status: number, body: string): readonly RTCIceServer[] {
-  return parse(helloSchema, status, body).iceServers;
+export function parseHello(status: number, body: string): IceLease {
+  const { iceServers, ttlSeconds = Infinity } = parse(helloSchema, status, body);
+  // The last tenth is a margin for the link to open, and for the relay's clock.
+  return { iceServers, renewMs: ttlSeconds * 500, validMs: ttlSeconds * 900 };
 }
 
 /** Parses the answer to a request. Throws `NotConnected` or `TabringError`. */

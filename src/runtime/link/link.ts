@@ -65,8 +65,8 @@ export interface LinkNegotiation {
   cancel(): void;
 }
 
-/** ICE servers, which may not be known yet: only a WebRTC connection waits for them. */
-export type IceServers = readonly RTCIceServer[] | Promise<readonly RTCIceServer[]>;
+/** ICE servers, or a source that is asked for each WebRTC connection, because credentials expire. */
+export type IceServers = readonly RTCIceServer[] | { get(): Promise<readonly RTCIceServer[]> };
 
 export interface LinkNegotiationOptions {
   readonly isInitiator: boolean;

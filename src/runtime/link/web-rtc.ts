@@ -12,7 +12,7 @@ const EARLY_SIGNAL_COUNT_MAX = 64;
 export function negotiateWebRtc(options: LinkNegotiationOptions): LinkNegotiation {
   const { iceServers } = options;
   const part = webRtcPart.loaded;
-  if (part === null || !Array.isArray(iceServers)) return new EarlyNegotiation(options);
+  if (part === null || 'get' in iceServers) return new EarlyNegotiation(options);
   return part.negotiateSimplePeer({ ...options, iceServers });
 }
 
@@ -40,7 +40,8 @@ class EarlyNegotiation implements LinkNegotiation {
 
   async #negotiate(options: LinkNegotiationOptions): Promise<Link> {
     const late = AbortSignal.any([this.#cancelled.signal, AbortSignal.timeout(options.timeoutMs)]);
-    const needed = Promise.all([webRtcPart.load(), options.iceServers]);
+    const given = options.iceServers;
+    const needed = Promise.all([webRtcPart.load(), 'get' in given ? given.get() : given]);
     const [{ negotiateSimplePeer }, iceServers] = await unlessAborted(needed, late);
     throwIfAborted(late);
     this.#negotiation = negotiateSimplePeer({ ...options, iceServers });

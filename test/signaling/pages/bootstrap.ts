@@ -103,12 +103,8 @@ export class BootstrapLab {
     return this.#contacts.map(({ label }) => label);
   }
 
-  /** The list that was handed out last, as it is by now. */
-  iceServersKept: readonly RTCIceServer[] = [];
-
-  async iceServers(): Promise<readonly RTCIceServer[]> {
-    this.iceServersKept = await this.#opened.iceServers();
-    return this.iceServersKept;
+  iceServers(): Promise<readonly RTCIceServer[]> {
+    return this.#opened.iceServers();
   }
 
   close(): void {
