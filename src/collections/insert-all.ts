@@ -18,6 +18,8 @@ const PLANNED_BYTES_MAX = 2 ** 24;
 
 export interface InsertAllOptions extends StoreCallOptions {
   readonly replace?: boolean;
+  /** If false, the rows are taken as reads return them, and do not pass through the validator. Default true. */
+  readonly validate?: boolean;
   /** Hears how many rows are there, counted from the first one without a gap. */
   readonly onProgress?: (count: number) => void;
 }
@@ -58,7 +60,9 @@ export async function insertInBatches(
   try {
     let [rows, bytes]: [SizedRow[], number] = [[], 0];
     for (const input of inputs) {
-      const next = await validator.validate(input);
+      const next = await (options.validate === false
+        ? validator.accept(input)
+        : validator.validate(input));
       const byteCount = sizeOf(next.row) + indexes.length * sizeOf(entryOf(next.id, next.row));
       rows.push({ ...next, byteCount });
       bytes += byteCount;

@@ -22,11 +22,16 @@ export class RowValidator {
   async validate(input: unknown): Promise<{ readonly id: RowId; readonly row: StoredRow }> {
     const result = await this.#schema['~standard'].validate(input);
     if (result.issues) throw new CollectionError('invalid-row', describeIssues(result.issues));
-    if (typeof result.value !== 'object' || result.value === null) {
+    return this.accept(result.value);
+  }
+
+  /** Takes a row that is the validator's output already. */
+  async accept(output: unknown): Promise<{ readonly id: RowId; readonly row: StoredRow }> {
+    if (typeof output !== 'object' || output === null) {
       throw new CollectionError('invalid-row', 'a row is an object');
     }
     // What is undefined is not stored: it is the same as missing.
-    const fields = Object.entries(result.value).filter(([, value]) => value !== undefined);
+    const fields = Object.entries(output).filter(([, value]) => value !== undefined);
     const row: StoredRow = Object.fromEntries<Value>(fields);
     return { id: checkId(row[this.#key], this.#key), row };
   }
