@@ -9,9 +9,9 @@ interface Example {
   readonly expected: readonly string[];
 }
 
-async function examples(): Promise<Example[]> {
-  const response = await fetch('/docs/collections.md');
-  if (!response.ok) throw new Error(`docs/collections.md: ${response.status}`);
+async function examples(page: string): Promise<Example[]> {
+  const response = await fetch(`/${page}`);
+  if (!response.ok) throw new Error(`${page}: ${response.status}`);
   return Array.from((await response.text()).matchAll(/```js\n([^]*?)```/g), ([, code = '']) => {
     const printed = code.matchAll(/console\.log\(.*\/\/ (.*)$/gm);
     return { code, expected: Array.from(printed, ([, text = '']) => text) };
@@ -50,7 +50,10 @@ for (const lab of LABS) {
     afterEach(() => lab.close());
 
     it('has examples that print what their comments say', async () => {
-      const found = await examples();
+      const found = [
+        ...(await examples('docs/collections.md')),
+        ...(await examples('docs/sql.md')),
+      ];
       expect(found).to.have.length(3);
       for (const { code, expected } of found) {
         const ring = Object.assign(await lab.openTab(), { leave: async () => {} });

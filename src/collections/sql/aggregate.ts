@@ -1,22 +1,28 @@
-import type { Value } from '../../index.ts';
-import type { KeyPart } from '../sort-key.ts';
-import { asPart, compareParts } from './evaluate.ts';
 import type { AggregateName } from './syntax.ts';
+import { compare, finite, isInt64, toNumeric, ValueError, type Datum } from './values.ts';
 
-/** Nulls count for nothing; of nothing there is no sum, average, least or greatest, but null. */
-export function aggregate(name: AggregateName, values: readonly Value[]): KeyPart {
-  if (name === 'count') return values.filter(value => value !== null).length;
-  if (name === 'sum' || name === 'avg') {
-    const numbers = values.filter(value => typeof value === 'number');
-    if (numbers.length === 0) return null;
-    const sum = numbers.reduce((total, number) => total + number, 0);
-    return name === 'sum' ? sum : sum / numbers.length;
+/** `values` has no nulls. Without values, every aggregate except `count` is null. */
+export function aggregate(name: AggregateName, values: readonly Datum[]): Datum {
+  if (name === 'count') return BigInt(values.length);
+  if (values.length === 0) return null;
+  if (name === 'min' || name === 'max') {
+    const sign = name === 'min' ? 1 : -1;
+    return values.reduce((best, value) => (compare(value, best) * sign < 0 ? value : best));
   }
-  const sign = name === 'min' ? 1 : -1;
-  let best: KeyPart = null;
-  for (const value of values) {
-    const part = asPart(value);
-    if (part !== null && (best === null || compareParts(part, best) * sign < 0)) best = part;
+  const total = sum(values.map(toNumeric));
+  if (name === 'avg') return Number(total) / values.length;
+  if (typeof total === 'bigint' && !isInt64(total)) throw new ValueError('integer overflow');
+  return total;
+}
+
+/** Exact for integers. Otherwise compensated (Kahan-Babuška-Neumaier), as in SQLite. */
+function sum(numbers: readonly (bigint | number)[]): bigint | number {
+  if (numbers.every(number => typeof number === 'bigint')) return numbers.reduce((a, b) => a + b);
+  let [total, lost] = [0, 0];
+  for (const number of numbers.map(Number)) {
+    const next = total + number;
+    lost += Math.abs(total) > Math.abs(number) ? total - next + number : number - next + total;
+    total = next;
   }
-  return best;
+  return finite(total + lost);
 }

@@ -1,123 +1,218 @@
-import type { KeyPart } from '../sort-key.ts';
-import type { Column, Comparison, Expression } from './syntax.ts';
+import { FUNCTIONS } from './operations.ts';
+import { AGGREGATES, type AggregateName, type Expression } from './syntax.ts';
 import type { TokenReader } from './token-reader.ts';
+import type { Scalar } from './values.ts';
 
-const COMPARISONS = ['=', '<>', '!=', '<', '<=', '>', '>='] as const;
-const CONSTANTS = [
+/** Parentheses, calls and prefix operators inside each other. */
+const DEPTH_MAX = 100;
+
+/** SQLite's precedence, weakest first. */
+const [OR, AND, NOT, EQUALITY, ORDERING, SUM, PRODUCT, CONCATENATION, SIGN] = [
+  1, 2, 3, 4, 5, 6, 7, 8, 9,
+];
+const PRECEDENCE = new Map<string, number>(
+  Object.entries({
+    or: OR,
+    and: AND,
+    '= == <> != is in like ilike between not': EQUALITY,
+    '< <= > >=': ORDERING,
+    '+ -': SUM,
+    '* / %': PRODUCT,
+    '||': CONCATENATION,
+  }).flatMap(([operators, level]) => operators.split(' ').map(name => [name, level] as const)),
+);
+const SYNONYMS: Readonly<Record<string, string>> = { '==': '=', '!=': '<>' };
+const KEYWORD_VALUES = new Map([
   ['true', true],
   ['false', false],
   ['null', null],
-] as const;
+]);
 
-/** Parentheses and `NOT` within each other: more would only be there to exhaust the stack. */
-const DEPTH_MAX = 100;
-
-/** `OR` binds weakest, then `AND`, `NOT`, and comparisons. */
-export function parseExpression(tokens: TokenReader, depth = 0): Expression {
-  if (depth > DEPTH_MAX) throw tokens.error('the condition is nested too deep');
-  let left = parseAnd(tokens, depth);
-  while (tokens.takeWords('OR')) left = { type: 'or', left, right: parseAnd(tokens, depth) };
-  return left;
+export function parseExpression(tokens: TokenReader): Expression {
+  return new ExpressionParser(tokens).parse(OR);
 }
 
-function parseAnd(tokens: TokenReader, depth: number): Expression {
-  let left = parseNot(tokens, depth);
-  while (tokens.takeWords('AND')) left = { type: 'and', left, right: parseNot(tokens, depth) };
-  return left;
+/** Takes `DISTINCT` unless it is the name of a column. */
+export function takeDistinct(tokens: TokenReader): boolean {
+  return ![',', '.', ')', 'from', 'as'].includes(tokens.textAt(1)) && tokens.take('DISTINCT');
 }
 
-function parseNot(tokens: TokenReader, depth: number): Expression {
-  let notCount = 0;
-  while (tokens.takeWords('NOT')) notCount += 1;
-  if (notCount + depth > DEPTH_MAX) throw tokens.error('the condition is nested too deep');
-  let expression = parsePredicate(tokens, depth);
-  for (; notCount > 0; notCount--) expression = { type: 'not', of: expression };
-  return expression;
-}
+/** A precedence-climbing parser. */
+class ExpressionParser {
+  readonly #tokens: TokenReader;
+  #depth = 0;
 
-function parsePredicate(tokens: TokenReader, depth: number): Expression {
-  const left = parseOperand(tokens, depth);
-  const operator = tokens.takeSymbol(...COMPARISONS);
-  if (operator !== null) {
-    const right = parseOperand(tokens, depth);
-    return { type: 'compare', operator: comparison(operator), left, right };
+  constructor(tokens: TokenReader) {
+    this.#tokens = tokens;
   }
-  if (tokens.takeWords('IS NOT NULL')) return { type: 'not', of: { type: 'isNull', of: left } };
-  if (tokens.takeWords('IS NULL')) return { type: 'isNull', of: left };
-  const isNegated = tokens.takeWords('NOT');
-  const test = parseTest(tokens, left, depth);
-  if (test === null && isNegated) throw tokens.error('expected IN, LIKE or BETWEEN');
-  return test === null ? left : isNegated ? { type: 'not', of: test } : test;
-}
 
-function parseTest(tokens: TokenReader, of: Expression, depth: number): Expression | null {
-  if (tokens.takeWords('IN')) return { type: 'in', of, list: parseList(tokens, depth) };
-  if (tokens.takeWords('LIKE')) return { type: 'like', of, pattern: parseOperand(tokens, depth) };
-  if (!tokens.takeWords('BETWEEN')) return null;
-  const low = parseOperand(tokens, depth);
-  tokens.expectWords('AND');
-  const high = parseOperand(tokens, depth);
-  return {
-    type: 'and',
-    left: { type: 'compare', operator: '>=', left: of, right: low },
-    right: { type: 'compare', operator: '<=', left: of, right: high },
-  };
-}
+  /** Parses an expression whose operators have at least this precedence. */
+  parse(weakest: number): Expression {
+    const { at } = this.#tokens.next;
+    let left = this.#operand();
+    for (;;) {
+      const operator = this.#tokens.textAt(0);
+      const level = PRECEDENCE.get(operator);
+      if (level === undefined || level < weakest) return left;
+      const name = SYNONYMS[operator] ?? operator;
+      if (level === EQUALITY && /^\w/.test(name)) left = this.#predicate(left, at);
+      else {
+        this.#tokens.skip();
+        left = this.#operation(name, [left, this.parse(level + 1)], at);
+      }
+    }
+  }
 
-/** In parentheses, or an array of the template. */
-function parseList(tokens: TokenReader, depth: number): readonly Expression[] {
-  const token = tokens.next;
-  if (token.type === 'parameter' && Array.isArray(token.parameter.value)) {
-    tokens.take();
-    const values = token.parameter.value as readonly unknown[];
-    return values.map(value => ({ type: 'value', value: checkValue(tokens, value, token.at) }));
-  }
-  tokens.expectSymbol('(');
-  const list = tokens.list(() => parseOperand(tokens, depth));
-  tokens.expectSymbol(')');
-  return list;
-}
-
-function parseOperand(tokens: TokenReader, depth: number): Expression {
-  const token = tokens.next;
-  if (token.type === 'literal') {
-    tokens.take();
-    return { type: 'value', value: token.value };
-  }
-  if (token.type === 'parameter') {
-    tokens.take();
-    return { type: 'value', value: checkValue(tokens, token.parameter.value, token.at) };
-  }
-  if (tokens.takeSymbol('(') !== null) {
-    const expression = parseExpression(tokens, depth + 1);
-    tokens.expectSymbol(')');
+  #nested(weakest: number): Expression {
+    if (this.#depth === DEPTH_MAX) {
+      throw this.#tokens.error(`the expression is nested too deep (over ${DEPTH_MAX} levels)`);
+    }
+    this.#depth += 1;
+    const expression = this.parse(weakest);
+    this.#depth -= 1;
     return expression;
   }
-  for (const [word, value] of CONSTANTS) {
-    if (tokens.takeWords(word)) return { type: 'value', value };
+
+  #operation(name: string, operands: readonly Expression[], at: number): Expression {
+    return { type: 'operation', name, operands, ...this.#tokens.spanFrom(at) };
   }
-  return parseColumn(tokens);
-}
 
-export function parseColumn(tokens: TokenReader): Column {
-  const { at } = tokens.next;
-  const first = tokens.takeName();
-  if (first === null) throw tokens.error('expected a column or a value');
-  if (tokens.takeSymbol('.') === null) return { type: 'column', source: null, name: first, at };
-  const name = tokens.takeName();
-  if (name === null) throw tokens.error(`expected a column of ${first}`);
-  return { type: 'column', source: first, name, at };
-}
-
-function comparison(operator: string): Comparison {
-  return operator === '!=' ? '<>' : (operator as Comparison);
-}
-
-function checkValue(tokens: TokenReader, value: unknown, at: number): KeyPart {
-  const isNumber = typeof value === 'number' && Number.isFinite(value);
-  if (value === null || isNumber || typeof value === 'string' || typeof value === 'boolean') {
-    return value;
+  /** `IS`, `IN`, `LIKE`, `ILIKE` or `BETWEEN`, each with an optional `NOT`. */
+  #predicate(left: Expression, at: number): Expression {
+    const isIdentity = this.#tokens.take('IS');
+    const isNegated = this.#tokens.take('NOT');
+    const test = isIdentity ? this.#identity(left, at) : this.#test(left, at);
+    return isNegated ? this.#operation('not', [test], at) : test;
   }
-  const kind = typeof value === 'number' ? String(value) : typeof value;
-  throw tokens.error(`a value is null, a boolean, a finite number or a string, not ${kind}`, at);
+
+  #identity(left: Expression, at: number): Expression {
+    if (this.#tokens.textAt(0) === 'distinct') {
+      throw this.#tokens.error('IS DISTINCT FROM is not supported: use IS NOT or IS');
+    }
+    const right = this.parse(ORDERING);
+    if (right.type === 'constant') {
+      if (right.value === null) return this.#operation('isNull', [left], at);
+      if (right.isLiteral && typeof right.value === 'boolean') {
+        return this.#operation(right.value ? 'isTrue' : 'isFalse', [left], at);
+      }
+    }
+    return this.#operation('is', [left, right], at);
+  }
+
+  #test(left: Expression, at: number): Expression {
+    const tokens = this.#tokens;
+    const name = tokens.textAt(0);
+    if (tokens.take('IN')) return this.#membership(left, at);
+    if (tokens.take('BETWEEN')) {
+      const low = this.parse(ORDERING);
+      tokens.expect('AND');
+      return this.#operation(name, [left, low, this.parse(ORDERING)], at);
+    }
+    if (!tokens.take('LIKE') && !tokens.take('ILIKE')) {
+      throw tokens.unexpected('IN, LIKE, ILIKE or BETWEEN');
+    }
+    const pattern = this.parse(ORDERING);
+    const escape = tokens.take('ESCAPE') ? [this.parse(ORDERING)] : [];
+    return this.#operation(name, [left, pattern, ...escape], at);
+  }
+
+  /** A list in parentheses, or an array of the template with or without them. */
+  #membership(of: Expression, at: number): Expression {
+    const tokens = this.#tokens;
+    const hasParentheses = tokens.take('(');
+    const { next } = tokens;
+    let values: Scalar[] = [];
+    if (next.type === 'parameter' && Array.isArray(next.value)) {
+      values = Array.from(next.value, item => this.#scalarOf(item));
+      tokens.skip();
+    } else if (!hasParentheses) throw tokens.unexpected('a list in parentheses, or ${array}');
+    else if (tokens.textAt(0) !== ')') {
+      const list = tokens.list(() => this.#nested(OR));
+      values = list.flatMap(item => (item.type === 'constant' ? [item.value] : []));
+      if (values.length < list.length) {
+        tokens.expect(')');
+        return this.#operation('in', [of, ...list], at);
+      }
+    }
+    if (hasParentheses) tokens.expect(')');
+    return { type: 'membership', of, values, ...tokens.spanFrom(at) };
+  }
+
+  #operand(): Expression {
+    const tokens = this.#tokens;
+    const { next } = tokens;
+    const { at, end } = next;
+    const keywordValue = KEYWORD_VALUES.get(tokens.textAt(0));
+    const literal = next.type === 'literal' ? next.value : keywordValue;
+    if (next.type === 'parameter' || literal !== undefined) {
+      const value = next.type === 'parameter' ? this.#scalarOf(next.value) : (literal ?? null);
+      tokens.skip();
+      return { type: 'constant', value, isLiteral: next.type !== 'parameter', at, end };
+    }
+    if (tokens.take('NOT')) return this.#operation('not', [this.#nested(NOT)], at);
+    if (tokens.take('-')) return this.#operation('negate', [this.#nested(SIGN)], at);
+    if (tokens.take('+')) return this.#operation('plus', [this.#nested(SIGN)], at);
+    if (tokens.take('(')) {
+      const inner = this.#nested(OR);
+      tokens.expect(')');
+      return inner;
+    }
+    return next.type === 'word' && tokens.textAt(1) === '(' ? this.#call() : this.#column();
+  }
+
+  #column(): Expression {
+    const tokens = this.#tokens;
+    const { at, type } = tokens.next;
+    const isCase =
+      tokens.textAt(0) === 'case' && [1, 2, 4].some(to => tokens.textAt(to) === 'when');
+    const first = isCase ? null : tokens.takeName();
+    if (first === null) throw tokens.unexpected('a column or a value');
+    const [source, name] = tokens.take('.') ? [first, tokens.takeName()] : [null, first];
+    if (name === null) throw tokens.error(`expected a column of ${first}`);
+    return { type: 'column', source, name, isQuoted: type === 'name', ...tokens.spanFrom(at) };
+  }
+
+  #call(): Expression {
+    const tokens = this.#tokens;
+    const [{ at }, name] = [tokens.next, tokens.textAt(0)];
+    const aggregate = AGGREGATES.find(each => each === name);
+    if (aggregate !== undefined) return this.#aggregate(aggregate, at);
+    const [least, most] = FUNCTIONS.get(name) ?? [];
+    if (least === undefined || most === undefined) {
+      const known = [...AGGREGATES, ...FUNCTIONS.keys()].join(', ');
+      throw tokens.unexpected(`one of ${known}; the function ${name} is not supported`);
+    }
+    tokens.skip(2);
+    const operands = tokens.list(() => this.#nested(OR));
+    tokens.expect(')');
+    if (operands.length < least || operands.length > most) {
+      const expected = operands.length < least ? `at least ${least}` : `at most ${most}`;
+      throw tokens.error(`${name} got ${operands.length} arguments, expected ${expected}`, at);
+    }
+    return this.#operation(name, operands, at);
+  }
+
+  #aggregate(name: AggregateName, at: number): Expression {
+    const tokens = this.#tokens;
+    tokens.skip(2);
+    const isDistinct = takeDistinct(tokens);
+    const of = name === 'count' && !isDistinct && tokens.take('*') ? null : this.#nested(OR);
+    if (tokens.textAt(0) === ',') throw tokens.error(`${name} takes one argument`, at);
+    tokens.expect(')');
+    return { type: 'aggregate', name, of, isDistinct, ...tokens.spanFrom(at) };
+  }
+
+  /** Checks a value of the template. */
+  #scalarOf(value: unknown): Scalar {
+    if (value === null || typeof value === 'string' || typeof value === 'boolean') return value;
+    if (typeof value === 'number' && Number.isFinite(value)) {
+      return Number.isSafeInteger(value) ? BigInt(value) : value;
+    }
+    if (Array.isArray(value)) {
+      throw this.#tokens.error('an array must be the whole list of IN: IN ${array}');
+    }
+    const kind = typeof value === 'number' ? String(value) : typeof value;
+    const problem = `a value must be null, a boolean, a finite number or a string, got ${kind}`;
+    throw this.#tokens.error(problem);
+  }
 }

@@ -1,65 +1,79 @@
-import type { KeyPart } from '../sort-key.ts';
+import type { Span } from './tokens.ts';
+import type { Scalar } from './values.ts';
 
-/** `source` is the name before the dot, or null without one. */
-export interface Column {
+export interface Column extends Span {
   readonly type: 'column';
+  /** The name before the dot. */
   readonly source: string | null;
   readonly name: string;
-  readonly at: number;
+  readonly isQuoted: boolean;
 }
 
-export type Comparison = '=' | '<>' | '<' | '<=' | '>' | '>=';
+export interface Constant extends Span {
+  readonly type: 'constant';
+  readonly value: Scalar;
+  /** Written in the query, not passed as a value of the template. */
+  readonly isLiteral: boolean;
+}
 
-export type Expression =
-  | Column
-  | { readonly type: 'value'; readonly value: KeyPart }
-  | {
-      readonly type: 'compare';
-      readonly operator: Comparison;
-      readonly left: Expression;
-      readonly right: Expression;
-    }
-  | { readonly type: 'and' | 'or'; readonly left: Expression; readonly right: Expression }
-  | { readonly type: 'not' | 'isNull'; readonly of: Expression }
-  | { readonly type: 'in'; readonly of: Expression; readonly list: readonly Expression[] }
-  | { readonly type: 'like'; readonly of: Expression; readonly pattern: Expression };
+/** An operator or a scalar function, by its name in `OPERATIONS`. */
+export interface Operation extends Span {
+  readonly type: 'operation';
+  readonly name: string;
+  readonly operands: readonly Expression[];
+}
 
-export type AggregateName = 'count' | 'sum' | 'avg' | 'min' | 'max';
+/** `IN` with a list of constants, which may be as long as an array of the template. */
+export interface Membership extends Span {
+  readonly type: 'membership';
+  readonly of: Expression;
+  readonly values: readonly Scalar[];
+}
 
-/** Null of what: of all rows, `count(*)`. */
-export interface Aggregate {
+export const AGGREGATES = ['count', 'sum', 'avg', 'min', 'max'] as const;
+export type AggregateName = (typeof AGGREGATES)[number];
+
+export interface Aggregate extends Span {
   readonly type: 'aggregate';
   readonly name: AggregateName;
-  readonly of: Column | null;
+  /** Null for `count(*)`. */
+  readonly of: Expression | null;
+  readonly isDistinct: boolean;
 }
 
-/** A column of the result. */
-export interface Output {
-  readonly name: string;
-  readonly value: Column | Aggregate;
-  readonly at: number;
-}
+export type Expression = Column | Constant | Operation | Membership | Aggregate;
 
-/** A collection, as the template gives it, and what the query calls it. */
+/** An item of the `SELECT` list. */
+export type Output = Span &
+  (
+    | { readonly type: 'expression'; readonly value: Expression; readonly alias: string | null }
+    | { readonly type: 'star'; readonly source: string | null }
+  );
+
+/** A collection after `FROM` or `JOIN`. */
 export interface Source {
   readonly value: unknown;
-  readonly name: string | null;
+  readonly alias: string | null;
+  /** Null for the first source. */
+  readonly on: Expression | null;
+  readonly isLeftJoin: boolean;
   readonly at: number;
 }
 
 export interface Order {
-  readonly by: Column;
+  readonly by: Expression;
   readonly isDescending: boolean;
+  readonly areNullsFirst: boolean;
 }
 
 export interface Select {
-  /** Null for `*`. */
-  readonly outputs: readonly Output[] | null;
-  readonly from: Source;
-  readonly join: { readonly source: Source; readonly left: Column; readonly right: Column } | null;
+  readonly isDistinct: boolean;
+  readonly outputs: readonly Output[];
+  readonly sources: readonly Source[];
   readonly where: Expression | null;
-  readonly groupBy: readonly Column[];
+  readonly groupBy: readonly Expression[];
+  readonly having: Expression | null;
   readonly orderBy: readonly Order[];
-  readonly limit: number | null;
+  readonly limit: number;
   readonly offset: number;
 }

@@ -1,89 +1,108 @@
 import type { CollectionError } from '../errors.ts';
-import { readTokens, syntaxError, textOf, type Token } from './tokens.ts';
+import type { QueryText, Span, Token } from './tokens.ts';
+import { lowerAscii } from './values.ts';
 
-/** Words that are no names of columns or collections, unless in double quotes. */
-const RESERVED = new Set(
+const setOf = (words: string): ReadonlySet<string> => new Set(words.split(/\s+/));
+
+/** Words that are names only in double quotes. Do not add any: queries use `left` or `end` as columns. */
+const RESERVED = setOf(
   `select from inner join on where group by order limit offset and or not is null in like between as asc desc true
-  false`.split(/\s+/),
+  false`,
 );
 
-/** A condition is as deep as it is long, and is evaluated on the stack. */
-const TOKENS_MAX = 4_000;
+/** Keywords of SQLite that are refused by name. */
+const UNSUPPORTED = setOf(
+  `alter case cast collate create cross delete drop except exists filter full glob insert intersect isnull match
+  natural notnull over regexp right union update using window with`,
+);
 
-/** The tokens of a query, one after the other. */
+/** Supported keywords that are not reserved, but are never an alias without `AS`. */
+const CONTEXTUAL = setOf('distinct escape having ilike left outer');
+
+/** A cursor over the tokens of a query. */
 export class TokenReader {
-  readonly #text: string;
+  readonly #text: QueryText;
   readonly #tokens: readonly Token[];
   #next = 0;
 
-  constructor(strings: readonly string[], values: readonly unknown[]) {
-    this.#text = textOf(strings);
-    this.#tokens = readTokens(strings, values);
-    const excess = this.#tokens[TOKENS_MAX];
-    if (excess) throw this.error('the query is too long: give a long list as one value', excess.at);
+  constructor(text: QueryText) {
+    this.#text = text;
+    this.#tokens = text.tokens();
   }
 
   get next(): Token {
-    const token = this.#tokens[Math.min(this.#next, this.#tokens.length - 1)];
-    return token ?? { type: 'end', at: 0 };
+    return this.peek(0);
   }
 
-  /** Whether a word is next, and then a parenthesis. */
-  get isCallNext(): boolean {
-    const [word, symbol] = this.#tokens.slice(this.#next, this.#next + 2);
-    return word?.type === 'word' && symbol?.type === 'symbol' && symbol.text === '(';
+  peek(offset: number): Token {
+    const token = this.#tokens[Math.min(this.#next + offset, this.#tokens.length - 1)];
+    return token ?? { type: 'end', at: 0, end: 0 };
   }
 
-  take(): Token {
-    const token = this.next;
-    this.#next += 1;
-    return token;
+  /** The word, in lower case, or the symbol at an offset. Empty for other tokens. */
+  textAt(offset: number): string {
+    const token = this.peek(offset);
+    return token.type === 'word' || token.type === 'symbol' ? lowerAscii(token.text) : '';
   }
 
-  /** Takes these words if they are next, in upper or lower case. */
-  takeWords(words: string): boolean {
-    const expected = words.split(' ');
-    const isNext = expected.every((word, at) => {
-      const token = this.#tokens[this.#next + at];
-      return token?.type === 'word' && token.text.toLowerCase() === word.toLowerCase();
-    });
-    if (isNext) this.#next += expected.length;
+  /** The range from a position to the end of the last token taken. */
+  spanFrom(at: number): Span {
+    return { at, end: this.peek(-1).end };
+  }
+
+  skip(count = 1): void {
+    this.#next += count;
+  }
+
+  /** Takes these words or symbols, separated by spaces, if they are next. Ignores case. */
+  take(sequence: string): boolean {
+    const expected = sequence.toLowerCase().split(' ');
+    const isNext = expected.every((text, offset) => this.textAt(offset) === text);
+    if (isNext) this.skip(expected.length);
     return isNext;
   }
 
-  takeSymbol(...symbols: readonly string[]): string | null {
-    const token = this.next;
-    if (token.type !== 'symbol' || !symbols.includes(token.text)) return null;
-    this.#next += 1;
-    return token.text;
+  expect(sequence: string): void {
+    if (this.take(sequence)) return;
+    throw this.unexpected(/^\w/.test(sequence) ? sequence : `“${sequence}”`);
   }
 
   /** Takes a name if one is next. */
   takeName(): string | null {
     const token = this.next;
-    const isName =
-      token.type === 'name' || (token.type === 'word' && !RESERVED.has(token.text.toLowerCase()));
-    if (!isName) return null;
-    this.#next += 1;
+    if (token.type !== 'name' && token.type !== 'word') return null;
+    if (RESERVED.has(this.textAt(0))) return null;
+    this.skip();
     return token.text;
   }
 
-  expectWords(words: string): void {
-    if (!this.takeWords(words)) throw this.error(`expected ${words}`);
+  /** Takes an alias, with or without `AS`, if one is next. */
+  takeAlias(): string | null {
+    if (this.take('AS')) {
+      const name = this.takeName();
+      if (name === null) throw this.error('expected a name; put a keyword in double quotes');
+      return name;
+    }
+    const isKeyword = UNSUPPORTED.has(this.textAt(0)) || CONTEXTUAL.has(this.textAt(0));
+    return isKeyword ? null : this.takeName();
   }
 
-  expectSymbol(symbol: string): void {
-    if (this.takeSymbol(symbol) === null) throw this.error(`expected “${symbol}”`);
-  }
-
-  /** A list of one or more, with commas in between. */
+  /** One or more items, separated by commas. */
   list<T>(read: () => T): T[] {
     const items = [read()];
-    while (this.takeSymbol(',') !== null) items.push(read());
+    while (this.take(',')) items.push(read());
     return items;
   }
 
+  /** An error for the next token, which names it if it is a feature of SQL that is missing here. */
+  unexpected(expected: string): CollectionError {
+    const word = this.textAt(0);
+    if (UNSUPPORTED.has(word)) return this.error(`${word.toUpperCase()} is not supported`);
+    if (word === 'select') return this.error('subqueries and further statements are not supported');
+    return this.error(`expected ${expected}`);
+  }
+
   error(problem: string, at: number = this.next.at): CollectionError {
-    return syntaxError(this.#text, at, problem);
+    return this.#text.error(problem, at);
   }
 }

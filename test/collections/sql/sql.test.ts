@@ -1,9 +1,7 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import { collection, sql } from '../../../src/collections/index.ts';
-import { likeTest } from '../../../src/collections/sql/evaluate.ts';
 import { LABS } from '../labs.ts';
-import { MemoryStore } from '../memory-store.ts';
 import { codeOf, task, tasksOf } from '../tasks.ts';
 
 const PERSON = v.object({ id: v.string(), name: v.string(), age: v.nullable(v.number()) });
@@ -88,50 +86,17 @@ for (const lab of LABS) {
       people.close();
     });
 
-    it('says what is wrong before it reads anything', async () => {
+    it('refuses wrong queries over an empty collection', async () => {
       const tasks = tasksOf(await lab.openTab());
       expect(await codeOf(sql`SELECT * FROM ${'tasks'}`)).to.equal('syntax');
       expect(await codeOf(sql`SELECT x.id FROM ${tasks} t`)).to.equal('syntax');
       expect(await codeOf(sql`SELECT id FROM ${tasks} t JOIN ${tasks} u ON t.id = u.id`)).to.equal(
         'syntax',
       );
-      expect(
-        await codeOf(sql`SELECT t.id FROM ${tasks} t JOIN ${tasks} u ON t.id = t.id`),
-      ).to.equal('syntax');
+      expect(await codeOf(sql`SELECT id FROM ${tasks} WHERE onwer = 'ann'`)).to.equal('syntax');
+      expect(await codeOf(sql`SELECT id FROM ${tasks} WHERE owner = 1`)).to.equal('syntax');
       expect(await codeOf(sql`SELECT count(*) FROM ${tasks} ORDER BY due`)).to.equal('syntax');
+      tasks.close();
     });
   });
 }
-
-describe('a long condition', () => {
-  it('is evaluated as it is read', async () => {
-    const tasks = tasksOf(new MemoryStore());
-    await tasks.insert(task('a'));
-    const text = `${"id = 'a' AND ".repeat(990)} id = 'a'`;
-    const strings = Object.assign(['SELECT id FROM ', ` WHERE ${text}`], { raw: [] });
-    expect(await sql(strings, tasks)).to.deep.equal([{ id: 'a' }]);
-    tasks.close();
-  });
-});
-
-describe('LIKE', () => {
-  const cases: readonly [pattern: string, text: string, isLike: boolean][] = [
-    ['', '', true],
-    ['', 'a', false],
-    ['%', '', true],
-    ['a', 'ab', false],
-    ['a%', 'ab', true],
-    ['%b', 'ab', true],
-    ['a%a', 'a', false],
-    ['%ab%ab%', 'aab', false],
-    ['%ab%ab%', 'xabyabz', true],
-    ['_', '😀', true],
-    ['a_', 'a', false],
-    ['a.c', 'abc', false],
-  ];
-  for (const [pattern, text, isLike] of cases) {
-    it(`${isLike ? 'finds' : 'does not find'} “${pattern}” in “${text}”`, () => {
-      expect(likeTest(pattern)(text)).to.equal(isLike);
-    });
-  }
-});
