@@ -1,4 +1,4 @@
-import { importFile } from '../../src/collections/index.ts';
+import { importFile, type ImportFileOptions } from '../../src/collections/index.ts';
 import type { ImportRow, Wiki } from './collections.ts';
 import { linksOf } from './markup.ts';
 import { newSaveName, writePage, type Save } from './save.ts';
@@ -13,12 +13,17 @@ const CHARACTERS_MAX = 300_000;
 /** A page, its revision, the change with two entries in indexes, and the row that waited; some are in new runs. */
 const KEYS_PER_PAGE = 8;
 
+/** The wiki's own export has these too. An imported page gets new ones when it is saved. */
+const EXPORTED_ONLY = { id: null, revision: null, savedAt: null, author: null };
+
 /**
  * Reads a file with the columns or fields `title` and `text`. Its pages wait in a collection of their own: an import
  * that is interrupted can be finished later, in any tab. Returns how many there are.
  */
-export function readPages(wiki: Wiki, file: Blob): Promise<number> {
-  return importFile(wiki.imports, file, { replace: true });
+export function readPages(wiki: Wiki, file: Blob, options: ImportFileOptions): Promise<number> {
+  // Titles and texts are always checked, whatever the file says about itself.
+  const fixed = { columns: EXPORTED_ONLY, replace: true, stored: false };
+  return importFile(wiki.imports, file, { ...options, ...fixed });
 }
 
 /** Saves all pages that wait, each as a new revision if there is such a page. */
@@ -26,11 +31,13 @@ export async function saveImports(
   wiki: Wiki,
   author: string,
   onProgress: (leftCount: number) => void,
+  signal?: AbortSignal,
 ): Promise<void> {
   let leftCount = await wiki.imports.where({}).count();
   for (;;) {
     const { rows } = await wiki.imports.where({}).page({ size: PAGES_AT_ONCE });
     if (rows.length === 0) return;
+    signal?.throwIfAborted();
     leftCount = Math.max(0, leftCount - (await saveSome(wiki, author, rows)));
     onProgress(leftCount);
   }

@@ -29,7 +29,7 @@ export function explain(error: unknown): string {
   return `${title}. ${advice}`;
 }
 
-function sentenceOf(message: string): string {
+export function sentenceOf(message: string): string {
   const text = message.charAt(0).toUpperCase() + message.slice(1);
   return /[.!?]$/.test(text) ? text : `${text}.`;
 }

@@ -1,4 +1,5 @@
 import { CollectionError, invalid, isBusy } from './errors.ts';
+import { contexts } from './files/contexts.ts';
 import { buildIndexes } from './index-builder.ts';
 import { rowKey, type RowId } from './index-entry.ts';
 import { findIndex, Layout, type IndexDeclaration, type SchemaRecord } from './layout.ts';
@@ -149,6 +150,7 @@ export class Collection<Row, Input = Row> {
       open: () => this.#open({}),
       onWrite: written => this.#copy?.onWrite(written),
     };
+    contexts.set(this, this.#context);
     this.#takeOver = new TakeOver(this.#context, onConflict as OnRowConflict | undefined);
     this.#reunion = new Reunion(this.#layout, this.#takeOver);
   }

@@ -17,9 +17,15 @@ export { decodeKey, encodeKey, type KeyPart } from './sort-key.ts';
 export type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
 export type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
 export { sql } from './sql/sql.ts';
-export { exportFile, type ExportFileOptions } from './files/export-file.ts';
-export { importFile, type ImportFileOptions } from './files/import-file.ts';
-export type { FileContent } from './files/decode-text.ts';
+export { exportFile, importFile } from './files/on-demand.ts';
+export type { FileError } from './files/file-error.ts';
+export type {
+  ColumnOptions,
+  ColumnType,
+  ExportFileOptions,
+  FileContent,
+  ImportFileOptions,
+} from './files/options.ts';
 export type { InsertAllOptions } from './insert-all.ts';
 export { RowsController } from './rows-controller.ts';
 export { RowsSource, type RowsState } from './rows-source.ts';

@@ -253,6 +253,30 @@ describe('the wiki, in two tabs', () => {
     await goTo(tab, { title: 'Pear' });
     await untilShown(tab, 'Plum', '[aria-label="Pages that link here"]');
   });
+
+  it('names the control that a file needs, and imports its own table', async () => {
+    const { page } = ann;
+    await goTo(ann, { view: 'files' });
+    const submit = () => page.getByRole('button', { name: 'Import' }).click();
+    const buffer = Buffer.from('Title;Text;Shelf\r\nQuince;Gelée;3\r\n', 'latin1');
+    await page.getByLabel('File').setInputFiles({ name: 'a.csv', mimeType: 'text/csv', buffer });
+    await submit();
+    await untilShown(ann, 'Choose its encoding');
+    await page.getByLabel('Encoding').selectOption('windows-1252');
+    await submit();
+    await untilShown(ann, 'tick “Leave out other columns”');
+    await page.getByLabel('Leave out other columns').check();
+    await submit();
+    await untilShown(ann, '1 page imported.');
+    const downloading = page.waitForEvent('download');
+    await page.getByRole('button', { name: 'CSV for spreadsheets' }).click();
+    const path = await (await downloading).path();
+    assert.match(await readFile(path, 'utf8'), /Quince,Gelée/);
+    await page.getByLabel('Leave out other columns').uncheck();
+    await page.getByLabel('File').setInputFiles(path);
+    await submit();
+    await untilShown(ann, 'pages imported.');
+  });
 });
 
 /** Presses the Tab key until that element has the focus. */

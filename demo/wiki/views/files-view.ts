@@ -4,6 +4,7 @@ import { exportFile } from '../../../src/collections/index.ts';
 import { authorName } from '../author.ts';
 import { readPages, saveImports } from '../files.ts';
 import { explain, plural } from '../words.ts';
+import { explainImport, optionsOf, renderImportOptions } from './import-options.ts';
 import { WikiElement } from './wiki-element.ts';
 
 type Format = 'csv' | 'jsonl';
@@ -14,6 +15,8 @@ export class WikiFiles extends WikiElement {
   @state() leftCount = 0;
   @state() isBusy = false;
   @state() said = '';
+  /** Set while an import runs. */
+  @state() stopper: AbortController | undefined;
 
   override connectedCallback(): void {
     super.connectedCallback();
@@ -35,12 +38,16 @@ export class WikiFiles extends WikiElement {
         <code>{"title": "Garden", "text": "…"}</code> in each line. Pages that are there get a new
         revision.
       </p>
-      <form class="new" @submit=${this.#onImport}>
+      <form class="import" @submit=${this.#onImport}>
         <label
           >File
           <input name="file" type="file" required accept=".csv,.tsv,.txt,.jsonl,.ndjson,.json"
         /></label>
-        <button class="action primary" aria-disabled=${disabled}>Import</button>
+        ${renderImportOptions()}
+        <div class="buttons">
+          <button class="action primary" aria-disabled=${disabled}>Import</button>
+          ${this.stopper ? html`<button class="action" type="button" @click=${this.#onStop}>Stop</button>` : nothing}
+        </div>
       </form>
       ${this.leftCount > 0 && !this.isBusy ? this.#renderRest() : nothing}
       <p role="status">${this.said}</p>
@@ -58,7 +65,11 @@ export class WikiFiles extends WikiElement {
   #renderRest(): TemplateResult {
     return html`<p class="notice">
       ${plural(this.leftCount, 'page')} of an import still wait to be saved.
-      <button class="action" type="button" @click=${() => this.#run(() => this.#saveAll())}>
+      <button
+        class="action"
+        type="button"
+        @click=${() => this.#import(signal => this.#saveAll(signal))}
+      >
         Go on
       </button>
     </p>`;
@@ -68,19 +79,49 @@ export class WikiFiles extends WikiElement {
     event.preventDefault();
     const file = this.querySelector('input')?.files?.[0];
     if (!file) return;
-    void this.#run(async () => {
-      this.said = 'Reading the file…';
-      this.leftCount = await readPages(this.wiki, file);
-      await this.#saveAll();
+    const chosen = optionsOf(new FormData(event.target as HTMLFormElement));
+    void this.#import(async signal => {
+      this.said = 'Checking the file…';
+      await readPages(this.wiki, file, {
+        ...chosen,
+        signal,
+        // In steps of ten, because a screen reader announces each change.
+        onCheckProgress: ratio =>
+          (this.said = `Checking the file: ${10 * Math.floor(10 * ratio)} %…`),
+        onProgress: (count, total) => (this.said = `${plural(count, 'page')} of ${total} read…`),
+      });
+      await this.#saveAll(signal);
     });
   }
 
-  async #saveAll(): Promise<void> {
-    const count = this.leftCount;
-    await saveImports(this.wiki, authorName(this.wiki.ring), leftCount => {
+  #onStop(): void {
+    this.stopper?.abort();
+    // The button is about to disappear, and the focus with it.
+    this.querySelector<HTMLElement>('.primary')?.focus();
+  }
+
+  #import(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    return this.#run(async () => {
+      const { signal } = (this.stopper = new AbortController());
+      try {
+        await work(signal);
+      } catch (error) {
+        this.said = signal.aborted ? 'The import was stopped.' : explainImport(error);
+        if (signal.aborted) this.leftCount = await this.wiki.imports.where({}).count();
+      } finally {
+        this.stopper = undefined;
+      }
+    });
+  }
+
+  async #saveAll(signal: AbortSignal): Promise<void> {
+    const count = await this.wiki.imports.where({}).count();
+    const onProgress = (leftCount: number): void => {
       this.leftCount = leftCount;
       this.said = `${plural(count - leftCount, 'page')} of ${count} saved…`;
-    });
+    };
+    this.leftCount = count;
+    await saveImports(this.wiki, authorName(this.wiki.ring), onProgress, signal);
     this.leftCount = 0;
     this.said = `${plural(count, 'page')} imported.`;
   }

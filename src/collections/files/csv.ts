@@ -1,15 +1,27 @@
-import { CollectionError } from '../errors.ts';
+import { countLineEnds } from './decode-text.ts';
+import { FileError } from './file-error.ts';
 
-/** A line of a table, or several if its cells have line ends in them. */
+/** Room for a row of 1 MiB with any amount of escaping. Bounds the memory that one record takes. */
+export const RECORD_LENGTH_MAX = 8 * 2 ** 20;
+
+/** A line of a table, or several lines if its cells contain line ends. */
 export interface CsvRecord {
-  /** Where it begins, from 1. */
+  /** Its first line, from 1. */
   readonly line: number;
   readonly cells: readonly string[];
+  /** Whether an unquoted cell starts with a space, as the rest of a text does after an unquoted comma. */
+  readonly isSpaced: boolean;
+}
+
+interface Position {
+  readonly at: number;
+  readonly line: number;
 }
 
 interface CellPatterns {
-  /** In quotes a cell may have anything, quotes twice. Spaces around cells are no part of them. */
-  readonly quoted: RegExp;
+  /** Spaces around a cell are not part of it. */
+  readonly opening: RegExp;
+  readonly closing: RegExp;
   readonly plain: RegExp;
 }
 
@@ -17,50 +29,97 @@ function patternsFor(separator: string): CellPatterns {
   const escaped = separator === '|' ? '\\|' : separator;
   const space = separator === '\t' ? ' *' : '[ \\t]*';
   return {
-    quoted: new RegExp(`${space}"([^"]*(?:""[^"]*)*)"${space}(?=[${escaped}\\r\\n]|$)`, 'y'),
+    opening: new RegExp(`${space}"`, 'y'),
+    closing: new RegExp(`"${space}(?=[${escaped}\\r\\n]|$)`, 'y'),
     plain: new RegExp(`[^${escaped}\\r\\n]*`, 'y'),
   };
 }
 
 /**
- * Reads a table (RFC 4180) with any separator and any line ends, as far as its records are asked for. A quote
- * within a cell that does not begin with one is a character like others.
+ * Reads a table (RFC 4180) with any separator and any line ends. A quote inside an unquoted cell is an ordinary
+ * character. With `isPartial` it stops before a record that more text could continue, and returns that position.
  */
-export function* readCsv(text: string, separator: string): Generator<CsvRecord> {
+export function* readCsv(
+  text: string,
+  separator: string,
+  { firstLine = 1, isPartial = false } = {},
+): Generator<CsvRecord, Position> {
   const patterns = patternsFor(separator);
-  let [at, line] = [0, 1];
+  let [at, line] = [0, firstLine];
   while (at < text.length) {
-    const record = { line, cells: [] as string[] };
+    const start = { at, line };
+    const record = { line, cells: [] as string[], isSpaced: false };
     for (let isLast = false; !isLast; at += isLast ? 0 : 1) {
-      const { content, end } = readCell(text, at, { patterns, line });
-      record.cells.push(content);
-      line += content.match(/\r\n|\r|\n/g)?.length ?? 0;
-      at = end;
+      const cell = readCell(text, at, { patterns, line });
+      // The last character may be the first half of CR LF.
+      if (isPartial && (!cell || cell.end >= text.length - 1)) return start;
+      if (!cell) throw new FileError(line, 'a cell begins with a quote that is never closed');
+      record.cells.push(cell.content);
+      record.isSpaced ||= !cell.isQuoted && text[at] === ' ';
+      if (cell.isQuoted) line += countLineEnds(cell.content);
+      at = cell.end;
       isLast = text[at] !== separator;
+      if (record.cells.length > CELL_COUNT_MAX) {
+        throw new FileError(start.line, `a line may have at most ${CELL_COUNT_MAX} cells`);
+      }
     }
     yield record;
     at += text.startsWith('\r\n', at) ? 2 : 1;
     line += 1;
   }
+  return { at, line };
 }
 
+/** As many columns as a spreadsheet has. */
+const CELL_COUNT_MAX = 16_384;
+
+/** Returns null if the text ends inside quotes. */
 function readCell(
   text: string,
   at: number,
   { patterns, line }: { readonly patterns: CellPatterns; readonly line: number },
-): { readonly content: string; readonly end: number } {
-  const { quoted, plain } = patterns;
-  quoted.lastIndex = at;
-  const whole = quoted.exec(text);
-  if (whole) return { content: (whole[1] ?? '').replaceAll('""', '"'), end: quoted.lastIndex };
-  plain.lastIndex = at;
-  const content = plain.exec(text)?.[0] ?? '';
-  if (!/^[ \t]*"/.test(content)) return { content: content.trim(), end: plain.lastIndex };
-  const problem = 'a cell begins with a quote, and does not end with one';
-  throw new CollectionError('invalid-file', `line ${line}: ${problem}`, { line });
+): { readonly content: string; readonly end: number; readonly isQuoted: boolean } | null {
+  const { opening, closing, plain } = patterns;
+  opening.lastIndex = plain.lastIndex = at;
+  if (!opening.test(text)) {
+    const content = plain.exec(text)?.[0] ?? '';
+    return { content: content.trim(), end: plain.lastIndex, isQuoted: false };
+  }
+  // Not a regular expression: one overflows its stack on a cell with millions of quotes.
+  let end = text.indexOf('"', opening.lastIndex);
+  while (end >= 0 && text[end + 1] === '"') end = text.indexOf('"', end + 2);
+  if (end < 0) return null;
+  closing.lastIndex = end;
+  if (!closing.test(text)) {
+    throw new FileError(line, 'a cell begins with a quote and continues after the closing quote');
+  }
+  const content = text.slice(opening.lastIndex, end).replaceAll('""', '"');
+  return { content, end: closing.lastIndex, isQuoted: true };
 }
 
-/** What a spreadsheet takes for the beginning of a formula, in wide letters, too. */
+/** The same records from a text that arrives in chunks. */
+export async function* streamCsv(
+  chunks: AsyncIterable<string>,
+  separator: string,
+): AsyncGenerator<CsvRecord> {
+  let [text, firstLine, wantedLength] = ['', 1, 0];
+  for await (const chunk of chunks) {
+    text += chunk;
+    if (text.length < wantedLength) continue;
+    const records = readCsv(text, separator, { firstLine, isPartial: true });
+    let next = records.next();
+    for (; !next.done; next = records.next()) yield next.value;
+    [text, firstLine] = [text.slice(next.value.at), next.value.line];
+    if (text.length >= RECORD_LENGTH_MAX) {
+      throw new FileError(firstLine, 'the row is larger than 1 MiB, or a quote is never closed');
+    }
+    // A long record is read again only when its text has doubled, which keeps the time linear.
+    wantedLength = Math.min(2 * text.length, RECORD_LENGTH_MAX);
+  }
+  for (const record of readCsv(text, separator, { firstLine })) yield record;
+}
+
+/** The characters that start a formula in a spreadsheet, including their full-width forms. */
 const FORMULA = /^'*[=+\-@\t\r＝＋－＠]/;
 
 /**

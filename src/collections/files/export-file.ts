@@ -2,55 +2,100 @@ import type { Value } from '../../index.ts';
 import type { Collection } from '../collection.ts';
 import { invalid } from '../errors.ts';
 import type { StoredRow } from '../index-entry.ts';
-import type { StoreCallOptions } from '../store.ts';
+import { callOptions } from '../store.ts';
 import { writeCell } from './csv.ts';
+import { findMarks } from './export-marks.ts';
+import { jsonRecord } from './json-rows.ts';
+import type { ExportFileOptions } from './options.ts';
+import { Pacer } from './pacer.ts';
 import { toPlain } from './plain-value.ts';
+import { MARKS, NO_MARKS, type Marks } from './stored-marks.ts';
+import { TableRecords } from './table-rows.ts';
 
-export interface ExportFileOptions extends StoreCallOptions {
-  readonly format: 'csv' | 'jsonl';
-  /**
-   * Of CSV. Default a comma; a semicolon is for spreadsheets of countries with a decimal comma, which numbers have
-   * then, too.
-   */
-  readonly separator?: ',' | ';' | '\t';
-}
+type Job = Omit<Parameters<typeof findMarks>[1], 'rehearsal'>;
 
-/**
- * All rows as a file, in the order of their keys: a table in CSV for spreadsheets, or JSON Lines, which keeps
- * every value as it is. `importFile` reads both.
- */
-export async function exportFile<Row, Input>(
+/** Implements `exportFile`. */
+export async function exportRows<Row, Input>(
   collection: Collection<Row, Input>,
   options: ExportFileOptions,
 ): Promise<Blob> {
-  const { format, separator = ',' } = options;
-  if (format !== 'csv' && format !== 'jsonl') throw invalid("format is 'csv' or 'jsonl'");
-  if (![',', ';', '\t'].includes(separator)) {
-    throw invalid('separator is a comma, a semicolon or a tab');
+  if (options?.format !== 'csv' && options?.format !== 'jsonl') {
+    throw invalid("format must be 'csv' or 'jsonl'");
   }
-  const rows = (await collection.where({}).all(options)) as readonly StoredRow[];
-  if (format === 'csv') return writeTable(rows, collection.key, separator);
-  const lines = rows.map(row => `${JSON.stringify(toPlain(row))}\n`);
-  return new Blob(lines, { type: 'application/jsonl' });
+  const { format, separator = ',', signal } = options;
+  if (![',', ';', '\t'].includes(separator)) {
+    throw invalid('separator must be a comma, a semicolon or a tab');
+  }
+  const rows = (await collection.where({}).all(callOptions(options))) as readonly StoredRow[];
+  if (rows.some(row => MARKS in row)) throw invalid(`the field name ${MARKS} is reserved in files`);
+  const job = { schema: collection.row, key: collection.key, pacer: new Pacer(signal) };
+  return format === 'csv' ? writeTable(rows, separator, job) : writeLines(rows, job);
 }
 
-function writeTable(rows: readonly StoredRow[], key: string, separator: string): Blob {
-  const fields = [...new Set([key, ...rows.flatMap(row => Object.keys(row))])];
-  const header = fields.map(field => writeCell(field, separator));
-  const lines = rows.map(row => fields.map(field => cellOf(row[field] ?? null, separator)));
-  const table = [header, ...lines].map(cells => `${cells.join(separator)}\r\n`);
-  // Spreadsheets take a file without the mark for one in their country's former encoding.
-  return new Blob(['\uFEFF', ...table], { type: 'text/csv;charset=utf-8' });
+async function writeLines(rows: readonly StoredRow[], job: Job): Promise<Blob> {
+  const marked = (row: StoredRow, marks: Marks): StoredRow =>
+    marks.size === 0 ? row : { ...row, [MARKS]: Object.fromEntries(marks) };
+  const all = await findMarks(rows, {
+    ...job,
+    // A copy, because a transform may change its argument.
+    rehearsal: () => (row, marks) =>
+      jsonRecord({ line: 1, fields: structuredClone(marked(row, marks)) }, {}),
+  });
+  const lines: string[] = [];
+  for (const [at, row] of rows.entries()) {
+    lines.push(`${JSON.stringify(toPlain(marked(row, all[at] ?? NO_MARKS)))}\n`);
+    await job.pacer.pause();
+  }
+  return new Blob([lines.join('')], { type: 'application/jsonl' });
 }
 
-/** Only texts can be taken for formulas: a negative number is one. */
-function cellOf(value: Value, separator: string): string {
+async function writeTable(rows: readonly StoredRow[], separator: string, job: Job): Promise<Blob> {
+  const names = new Set([job.key]);
+  for (const row of rows) for (const name of Object.keys(row)) names.add(name);
+  const fields = [...names];
+  const valuesOf = (row: StoredRow): Value[] =>
+    fields.map(field => (Object.hasOwn(row, field) ? (row[field] ?? null) : null));
+  const textOfMarks = (marks: Marks): string =>
+    marks.size === 0 ? '' : JSON.stringify(Object.fromEntries(marks));
+  const all = await findMarks(rows, {
+    ...job,
+    rehearsal: () => {
+      const records = new TableRecords({ columns: [...fields, MARKS], separator }, [], {});
+      return (row, marks) =>
+        records.recordOf(1, [
+          ...valuesOf(row).map(value => textOf(value, separator)),
+          textOfMarks(marks),
+        ]);
+    },
+  });
+  // The extra column also shows the separator of a single column, and tells a row from a repeated header.
+  const hasMarks =
+    all.some(marks => marks.size > 0) ||
+    (fields.length === 1 && separator !== ',') ||
+    rows.some(row => fields.every(field => row[field] === field));
+  // Only texts can be taken for formulas: a negative number stays a number.
+  const lineOf = (values: readonly Value[], last: string): string =>
+    (hasMarks ? [...values, last] : values)
+      .map(value =>
+        typeof value === 'number'
+          ? textOf(value, separator)
+          : writeCell(textOf(value, separator), separator),
+      )
+      .join(separator);
+  const lines = [lineOf(fields, MARKS)];
+  for (const [at, row] of rows.entries()) {
+    lines.push(lineOf(valuesOf(row), textOfMarks(all[at] ?? NO_MARKS)));
+    await job.pacer.pause();
+  }
+  // Without the byte order mark, spreadsheets assume the legacy encoding of their country.
+  return new Blob(['\uFEFF', lines.join('\r\n'), '\r\n'], { type: 'text/csv;charset=utf-8' });
+}
+
+function textOf(value: Value, separator: string): string {
   if (value === null) return '';
-  if (typeof value === 'string') return writeCell(value, separator);
-  if (typeof value === 'object') return writeCell(JSON.stringify(toPlain(value)), separator);
-  if (typeof value === 'boolean') return String(value);
-  const decimal = separator === ';' ? ',' : '.';
-  // 1.234 might be read as thousands, and 1.2340 cannot.
-  const text = String(value).replace(/^(-?[1-9]\d{0,2}\.\d{3})$/, '$10');
-  return text.replace('.', decimal);
+  if (typeof value === 'object') return JSON.stringify(toPlain(value));
+  if (typeof value !== 'number') return String(value);
+  // 1.234 might be read as thousands; 1.2340 cannot.
+  const text = String(value).replace(/^-?[1-9]\d{0,2}\.\d{3}$/, '$&0');
+  return separator === ';' ? text.replace('.', ',') : text;
 }

@@ -1,116 +1,131 @@
 import type { Collection } from '../collection.ts';
 import { CollectionError, invalid } from '../errors.ts';
-import type { InsertAllOptions } from '../insert-all.ts';
-import { describeIssues } from '../standard-schema.ts';
-import { decodeText, type FileContent } from './decode-text.ts';
-import { readJsonRows } from './json-rows.ts';
-import { findTable } from './table-header.ts';
-import { fault, formatsOf, TableRows, type FileRow } from './table-rows.ts';
+import { callOptions } from '../store.ts';
+import { unlessAborted } from '../within.ts';
+import { contexts } from './contexts.ts';
+import { streamCsv, withoutMark, type CsvRecord } from './csv.ts';
+import { openText, type TextSource } from './decode-text.ts';
+import { FileError } from './file-error.ts';
+import { ImportPlan } from './import-plan.ts';
+import { jsonRecord, streamJson } from './json-rows.ts';
+import { checkOptions, type FileContent, type ImportFileOptions } from './options.ts';
+import { Pacer } from './pacer.ts';
+import { RowReader, type Fields } from './row-reader.ts';
+import { findTable, isBlank } from './table-header.ts';
+import { TableRecords } from './table-rows.ts';
+import { surveyTable } from './table-survey.ts';
 
-export interface ImportFileOptions extends InsertAllOptions {
-  /** Default: what the file looks like. `jsonl` is an object in each line, or one array of them. */
-  readonly format?: 'csv' | 'jsonl';
-  /** Of a file that is neither UTF-8 nor UTF-16: `windows-1252` in Western Europe, for example. */
-  readonly encoding?: string;
-  /** What is between the cells. Default: a comma, semicolon, tab or bar, whichever gives the most columns. */
-  readonly separator?: string;
-  /**
-   * Fields by the names of their columns, where these are not the same, and null for columns to leave out:
-   * `{ 'Due on': 'due', Total: null }`.
-   */
-  readonly columns?: Readonly<Record<string, string | null>>;
-  /** The decimal sign of numbers such as 1.234, which may be a fraction or thousands. */
-  readonly decimal?: '.' | ',';
-  /** Whether 1/2/2026 is in February. */
-  readonly dayFirst?: boolean;
+/** The share of the check that the first pass over a table takes. */
+const SURVEY_RATIO = 0.2;
+
+interface Job {
+  readonly text: TextSource;
+  readonly reader: RowReader;
+  readonly key: string;
+  readonly options: ImportFileOptions;
+  readonly pacer: Pacer;
 }
 
-/**
- * Adds the rows of a file: a table in CSV, as spreadsheets save it, or JSON Lines. All of them are checked before
- * the first is written. Returns how many there are.
- *
- * Throws `invalid-file`, with the line, for what the validator refuses and for what can be read in two ways.
- */
-export async function importFile<Row, Input>(
+type FileRows = AsyncGenerator<readonly [line: number, row: Fields]>;
+
+/** Implements `importFile`. */
+export async function importRows<Row, Input>(
   collection: Collection<Row, Input>,
   content: FileContent,
-  options: ImportFileOptions = {},
-): Promise<number> {
-  checkOptions(options);
-  const text = await decodeText(content, options.encoding);
-  const format = options.format ?? (/^\s*[[{]/.test(text) ? 'jsonl' : 'csv');
-  const rows =
-    format === 'csv'
-      ? await readTable(collection, text, options)
-      : await checkAll(collection, readJsonRows(text));
-  checkKeys(rows, collection.key);
-  let written = 0;
-  const onProgress = (count: number): void => {
-    written = count;
-    options.onProgress?.(count);
-  };
-  try {
-    const inputs = rows.map(({ input }) => input as Input);
-    return await collection.insertAll(inputs, { ...options, onProgress });
-  } catch (error) {
-    if (!(error instanceof CollectionError) || written === 0) throw error;
-    const text = `${error.message}; the ${written} rows before line ${rows[written]?.line} are there`;
-    throw new CollectionError(error.code, text, { cause: error });
-  }
-}
-
-async function readTable<Row, Input>(
-  { row, key }: Collection<Row, Input>,
-  text: string,
   options: ImportFileOptions,
-): Promise<FileRow[]> {
-  const { separator, columns = {}, decimal, dayFirst } = options;
-  const table = findTable(text, { key, separator, columns });
-  const records = [...table.records];
-  const found = formatsOf(records, table.separator);
-  const reader = new TableRows(row, table, {
-    decimal: decimal ?? found.decimal,
-    usualDecimal: found.usualDecimal,
-    isDayFirst: dayFirst ?? found.isDayFirst,
-  });
-  const rows: FileRow[] = [];
-  for (const record of records) {
-    const next = await reader.read(record);
-    if (next) rows.push(next);
+): Promise<number> {
+  const context = contexts.get(collection);
+  if (!context) throw invalid('the first argument of importFile must be a collection');
+  checkOptions(options);
+  const [pacer, call] = [new Pacer(options.signal), callOptions(options)];
+  const text = await openText(content, options.encoding, pacer);
+  await unlessAborted(context.open(), options.signal);
+  const plan = new ImportPlan(context, (await context.layout.readSchema(call)).indexes);
+  const { row, key } = collection;
+  const job = { text, reader: new RowReader(row, key, options), key, options, pacer };
+  const format = options.format ?? (await detectFormat(text));
+  for await (const [line, fields] of format === 'csv' ? tableRows(job) : jsonRows(job)) {
+    plan.add(line, fields);
+    await pacer.pause();
   }
-  return rows;
+  await plan.checkAgainstStored(options.replace ?? false, { call, pacer });
+  options.onCheckProgress?.(1);
+  await write(collection, plan, job);
+  return plan.count;
 }
 
-async function checkAll<Row, Input>(
-  { row }: Collection<Row, Input>,
-  rows: FileRow[],
-): Promise<FileRow[]> {
-  for (const { line, input } of rows) {
-    const result = await row['~standard'].validate(input);
-    if (result.issues) throw fault(line, describeIssues(result.issues));
-  }
-  return rows;
-}
-
-function checkKeys(rows: readonly FileRow[], key: string): void {
-  const lines = new Map<unknown, number>();
-  for (const { line, input } of rows) {
-    const before = lines.get(input[key]);
-    if (before !== undefined) {
-      throw fault(line, `the ${key} ${JSON.stringify(input[key])} is in line ${before}, too`);
+/** A table may start with a bracket too, as in the title `[Draft]`. */
+async function detectFormat(text: TextSource): Promise<'csv' | 'jsonl'> {
+  let start = '';
+  for await (const chunk of text()) {
+    // JSON below a comment is still JSON, and its refusal should say so.
+    if (start === '' && /^\s*(#|\/\/|```).*[\r\n]+\s*(\[\s*)?\{\s*"/.test(chunk.slice(0, 500))) {
+      return 'jsonl';
     }
-    lines.set(input[key], line);
+    start += chunk.replaceAll(/\s+/g, '').slice(0, 2);
+    if (start.length >= 2) break;
+  }
+  return /^(\{|\[(?!\p{L}))/u.test(start) ? 'jsonl' : 'csv';
+}
+
+async function* jsonRows({ text, reader, options }: Job): FileRows {
+  for await (const object of streamJson(text(options.onCheckProgress))) {
+    yield [object.line, await reader.read(jsonRecord(object, options))];
   }
 }
 
-function checkOptions({ format, separator, decimal }: ImportFileOptions): void {
-  if (format !== undefined && format !== 'csv' && format !== 'jsonl') {
-    throw invalid("format is 'csv' or 'jsonl'");
+/** Reads the table twice, because the last line of a column may decide how its first line is meant. */
+async function* tableRows({ text, reader, key, options, pacer }: Job): FileRows {
+  const required = (await reader.isRequired(key)) ? key : null;
+  const { separator, onCheckProgress } = options;
+  const table = await findTable(text, { names: reader.names, required, separator });
+  if (!table) return;
+  const body = async function* (from: number, share: number): AsyncGenerator<CsvRecord> {
+    const chunks = text(ratio => onCheckProgress?.(from + ratio * share));
+    for await (const record of streamCsv(chunks, table.separator)) {
+      if (record.line > table.header.line && !isBlank(record)) yield record;
+      await pacer.pause();
+    }
+  };
+  const facts = await surveyTable(body(0, SURVEY_RATIO), table, options);
+  const records = new TableRecords(table, facts, options);
+  for await (const { line, cells } of body(SURVEY_RATIO, 1 - SURVEY_RATIO)) {
+    const record = records.recordOf(line, cells.map(withoutMark));
+    const row = await reader.read(record);
+    if (row[key] === '' && !record.cells.some(cell => cell.column === key && cell.isStored)) {
+      throw new FileError(line, `${key}, the key of the row, is empty`);
+    }
+    yield [line, row];
   }
-  if (separator !== undefined && !/^[,;\t|:]$/.test(separator)) {
-    throw invalid('separator is a comma, a semicolon, a tab, a bar or a colon');
-  }
-  if (decimal !== undefined && decimal !== '.' && decimal !== ',') {
-    throw invalid("decimal is '.' or ','");
+}
+
+async function write<Row, Input>(
+  collection: Collection<Row, Input>,
+  plan: ImportPlan,
+  { options, pacer }: Job,
+): Promise<void> {
+  const { replace = false } = options;
+  let written = 0;
+  for (const part of plan.parts()) {
+    const before = written;
+    const onProgress = (count: number): void => {
+      written = before + count;
+      options.onProgress?.(written, plan.count);
+    };
+    try {
+      await pacer.pause();
+      const rows = part.map(({ row }) => row as Input);
+      await collection.insertAll(rows, {
+        ...callOptions(options),
+        replace,
+        validate: false,
+        onProgress,
+      });
+    } catch (cause) {
+      const line = part[written - before]?.line;
+      if (!(cause instanceof CollectionError) || line === undefined) throw cause;
+      const problem = `${cause.message}; the ${written} rows before this line are written`;
+      throw new FileError(line, problem, { code: cause.code, cause });
+    }
   }
 }

@@ -1,46 +1,101 @@
-import { CollectionError } from '../errors.ts';
-import { revive } from './plain-value.ts';
-import { fault, type FileRow } from './table-rows.ts';
+import { MISSING } from './cells.ts';
+import { RECORD_LENGTH_MAX } from './csv.ts';
+import { FileError, quote } from './file-error.ts';
+import type { ImportFileOptions } from './options.ts';
+import { parseJson } from './plain-value.ts';
+import type { Cell, Fields, FileRecord } from './row-reader.ts';
+import { MARKS, NO_MARKS, readMarks, storedTypeOf, WHOLE_ROW, type Marks } from './stored-marks.ts';
 
-/** Rows of JSON Lines, one in each line, or of one array of them. */
-export function readJsonRows(text: string): FileRow[] {
-  if (text.trimStart().startsWith('[')) return readArray(text);
-  const rows: FileRow[] = [];
-  for (const [index, content] of text.split(/\r\n|\r|\n/).entries()) {
-    const line = index + 1;
-    if (content.trim() !== '') rows.push({ line, input: readObject(content, line) });
-  }
-  return rows;
+export interface JsonObject {
+  /** The line of its opening brace. */
+  readonly line: number;
+  readonly fields: Fields;
 }
 
-function readObject(text: string, line: number): FileRow['input'] {
-  let value: unknown;
+/**
+ * Yields the objects of JSON Lines or of a JSON array. It only finds where each object starts and ends;
+ * `JSON.parse` reads it.
+ */
+export async function* streamJson(chunks: AsyncIterable<string>): AsyncGenerator<JsonObject> {
+  let [line, firstLine, depth, pending, previous] = [1, 1, 0, '', ''];
+  let [isInArray, isInString, isEscaped] = [false, false, false];
+  for await (const chunk of chunks) {
+    let start = 0;
+    for (let at = 0; at < chunk.length; at++) {
+      const character = chunk.charAt(at);
+      if (character === '\r' || (character === '\n' && previous !== '\r')) line += 1;
+      previous = character;
+      if (isInString) {
+        if (character < ' ') {
+          throw notJson(firstLine, 'a string is not closed, or has a raw line end or tab');
+        }
+        isInString = isEscaped || character !== '"';
+        isEscaped = !isEscaped && character === '\\';
+      } else if (character === '{') {
+        if (depth++ === 0) [start, firstLine] = [at, line];
+      } else if (depth > 0) {
+        isInString = character === '"';
+        if (character !== '}' || --depth > 0) continue;
+        yield parseObject(pending + chunk.slice(start, at + 1), firstLine);
+        pending = '';
+      } else if (character === (isInArray ? ']' : '[')) {
+        isInArray = !isInArray;
+      } else if (!/[\s,]/.test(character)) {
+        const [found = ''] = chunk.slice(at, at + 40).split(/[\r\n]/);
+        throw new FileError(line, `a row must be a JSON object, got ${quote(found)}`);
+      }
+    }
+    if (depth > 0) pending += chunk.slice(start);
+    if (pending.length > RECORD_LENGTH_MAX) {
+      throw new FileError(firstLine, 'the row is larger than 1 MiB, or a brace is never closed');
+    }
+  }
+  if (depth > 0) throw notJson(firstLine, 'the object is never closed');
+  if (isInArray) throw notJson(line, 'the array is never closed, so the file may be cut off');
+}
+
+function parseObject(text: string, line: number): JsonObject {
   try {
-    value = revive(JSON.parse(text));
+    return { line, fields: parseJson(text) as Fields };
   } catch (error) {
-    throw fault(line, `it is no JSON: ${error instanceof Error ? error.message : String(error)}`);
+    throw notJson(line, error instanceof Error ? error.message : String(error));
   }
-  return asObject(value, line);
 }
 
-function readArray(text: string): FileRow[] {
-  let values: unknown;
-  try {
-    values = revive(JSON.parse(text));
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new CollectionError('invalid-file', `the file is no JSON: ${why}`, { cause });
-  }
-  // Rows of an array have no lines of their own: they are counted.
-  return (values as readonly unknown[]).map((value, at) => ({
-    line: at + 1,
-    input: asObject(value, at + 1),
+function notJson(line: number, reason: string): FileError {
+  return new FileError(line, `invalid JSON: ${reason}`);
+}
+
+/** JSON values have their types already, so each has one reading. */
+export function jsonRecord(
+  { line, fields }: JsonObject,
+  { stored }: ImportFileOptions,
+): FileRecord {
+  const marks = stored === false ? NO_MARKS : readMarks(fields[MARKS], line);
+  const properties = Object.entries(fields).filter(([column]) => column !== MARKS);
+  const cells = properties.map(([column, value]): Cell => {
+    const [type, mark] = [storedTypeOf(value), marks.get(column)];
+    const isChanged = mark !== undefined && mark !== type;
+    const isTyped = isChanged && mark !== 'null' && mark !== 'missing' && value !== null;
+    const doubt = isTyped
+      ? { problem: `was exported as type ${mark}, and is now ${type}` }
+      : undefined;
+    const isStored = mark === type || stored === true;
+    return { column, isEmpty: value === null, isStored, readings: () => [{ type, value, doubt }] };
+  });
+  return { line, cells: [...cells, ...absentCells(marks, cells, stored)] };
+}
+
+/** Cells for the marks that say a field is absent, where the record has no cell of that name. */
+export function absentCells(marks: Marks, cells: readonly Cell[], stored?: boolean): Cell[] {
+  const absent = [...marks].flatMap(([column, type]) =>
+    type === 'missing' && !cells.some(cell => cell.column === column) ? column : [],
+  );
+  if (stored) absent.push(WHOLE_ROW);
+  return absent.map(column => ({
+    column,
+    isEmpty: true,
+    isStored: true,
+    readings: () => [MISSING],
   }));
-}
-
-function asObject(value: unknown, line: number): FileRow['input'] {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
-    return value as FileRow['input'];
-  }
-  throw fault(line, 'a row is an object: { "id": … }');
 }

@@ -1,4 +1,5 @@
 import type { Value } from '../../index.ts';
+import { isExact } from './numbers.ts';
 
 /** The only field of the object that stands for bytes, which JSON does not have. */
 const BYTES = '$bytes';
@@ -12,8 +13,18 @@ export function toPlain(value: Value): unknown {
   return Object.fromEntries(fields.map(([name, field]) => [name, toPlain(field)]));
 }
 
-/** What `toPlain` was given. */
-export function revive(plain: unknown): Value {
+/** Parses JSON and reverses `toPlain`. Throws where `JSON.parse` would silently round an integer. */
+export function parseJson(text: string): Value {
+  const value = revive(JSON.parse(text));
+  if (!/\d{16}/.test(text)) return value;
+  const withoutStrings = text.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '');
+  for (const [number] of withoutStrings.matchAll(/\d[\d.e+-]*/gi)) {
+    if (!isExact(number)) throw new RangeError(`${number} has more digits than a number can hold`);
+  }
+  return value;
+}
+
+function revive(plain: unknown): Value {
   if (typeof plain !== 'object' || plain === null) return plain as Value;
   if (Array.isArray(plain)) return plain.map(revive);
   const fields = Object.entries(plain);

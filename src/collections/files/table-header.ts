@@ -1,83 +1,86 @@
-import { CollectionError } from '../errors.ts';
-import { readCsv, withoutMark, type CsvRecord } from './csv.ts';
+import { streamCsv, withoutMark, type CsvRecord } from './csv.ts';
+import type { TextSource } from './decode-text.ts';
+import type { FieldNames } from './field-names.ts';
+import { FileError, quote } from './file-error.ts';
 
-/** Titles, notes and empty lines above the names of the columns. */
+/** Titles and notes may stand above the header. Empty lines do not count. */
 const HEADER_LINES_MAX = 20;
 const SEPARATORS = [',', ';', '\t', '|'] as const;
 
 export interface Table {
   readonly separator: string;
-  /** Fields by the places of their columns; undefined where a column has no name, or is left out. */
-  readonly fields: readonly (string | undefined)[];
   readonly header: CsvRecord;
-  /** What is below the names. */
-  readonly records: Iterable<CsvRecord>;
+  /** The names in the header; empty for a column without one. */
+  readonly columns: readonly string[];
 }
 
-export interface HeaderOptions {
-  /** The field that must be there. */
-  readonly key: string;
-  readonly separator?: string | undefined;
-  /** Fields by the names of their columns; null for those to leave out. */
-  readonly columns: Readonly<Record<string, string | null>>;
+interface HeaderOptions {
+  readonly names: FieldNames;
+  /** A field that the header must name. */
+  readonly required: string | null;
+  readonly separator: string | undefined;
 }
 
-/** How a name is written does not count: `Due date` is `dueDate`, and `due_date`. */
-export function fold(name: string): string {
-  return name
-    .normalize('NFKC')
-    .toLowerCase()
-    .replaceAll(/[^\p{L}\p{N}]/gu, '');
+interface Candidate extends Table {
+  readonly hasRequired: boolean;
+  readonly matchCount: number;
 }
 
-/** Finds the names of the columns, and the separator with which there are most of them. */
-export function findTable(text: string, options: HeaderOptions): Table {
-  const separators = options.separator === undefined ? SEPARATORS : [options.separator];
-  let best: Table | undefined;
-  let problem: unknown;
-  for (const separator of separators) {
+export function isBlank({ cells }: CsvRecord): boolean {
+  return cells.every(cell => cell.trim() === '');
+}
+
+/** Finds the line and the separator that name the most fields. Returns null for a blank file. */
+export async function findTable(text: TextSource, options: HeaderOptions): Promise<Table | null> {
+  const { names, required } = options;
+  let best: Candidate | undefined;
+  let problem: FileError | undefined;
+  for (const separator of options.separator === undefined ? SEPARATORS : [options.separator]) {
+    let count = 0;
     try {
-      const table = readHeader(text, separator, options);
-      if (table && table.fields.length > (best?.fields.length ?? 0)) best = table;
+      for await (const header of streamCsv(text(), separator)) {
+        if (isBlank(header)) continue;
+        const columns = header.cells.map(withoutMark);
+        const fields = new Set(columns.map(column => names.find(column)));
+        const hasRequired = required === null || fields.has(required);
+        const matchCount = [...fields].filter(field => field !== undefined).length;
+        const candidate = { separator, header, columns, hasRequired, matchCount };
+        if (!best || isBetter(candidate, best)) best = candidate;
+        if (++count === HEADER_LINES_MAX) break;
+      }
     } catch (error) {
-      problem ??= error; // With the wrong separator quotes are in wrong places, too.
+      if (!(error instanceof FileError) || error.option === 'encoding') throw error;
+      problem ??= error; // With a wrong separator, quotes are in wrong places too.
     }
   }
-  if (best) return best;
-  if (problem !== undefined) throw problem;
-  const message =
-    `none of the first lines names a column “${options.key}”: if it has another name, ` +
-    `say so, as in { columns: { 'No.': '${options.key}' } }`;
-  throw new CollectionError('invalid-file', message, { line: 1 });
-}
-
-function readHeader(text: string, separator: string, options: HeaderOptions): Table | null {
-  const records = readCsv(text, separator);
-  for (let count = 0; count < HEADER_LINES_MAX; count++) {
-    const next = records.next();
-    if (next.done) return null;
-    const fields = next.value.cells.map(name => fieldOf(withoutMark(name), options));
-    if (fields.includes(options.key)) {
-      checkNames(fields, next.value.line);
-      return { separator, fields, header: next.value, records };
-    }
+  if (problem && !(best?.hasRequired && best.matchCount > 0)) throw problem;
+  if (!best) return null;
+  if (!best.hasRequired) {
+    const found = `found ${quote(best.columns.join(', '))}`;
+    const advice = `if it has another name, map it: { columns: { 'No.': '${required}' } }`;
+    const message = `none of the first lines names a column “${required}” (${found})`;
+    throw new FileError(best.header.line, message, { advice: ['columns', advice] });
   }
-  return null;
+  checkNames(best, names);
+  return best;
 }
 
-function fieldOf(name: string, { key, columns }: HeaderOptions): string | undefined {
-  const folded = fold(name);
-  const renamed = Object.keys(columns).find(column => column === name || fold(column) === folded);
-  if (renamed !== undefined) return columns[renamed] ?? undefined;
-  if (folded === fold(key)) return key;
-  return name.trim() === '' ? undefined : name.trim();
+/** A later line wins only by naming more fields: a row of data must not pass for the header. */
+function isBetter(candidate: Candidate, best: Candidate): boolean {
+  if (candidate.hasRequired !== best.hasRequired) return candidate.hasRequired;
+  if (candidate.matchCount !== best.matchCount) return candidate.matchCount > best.matchCount;
+  return (
+    candidate.header.line === best.header.line && candidate.columns.length > best.columns.length
+  );
 }
 
-function checkNames(fields: readonly (string | undefined)[], line: number): void {
-  const names = fields.filter(field => field !== undefined);
-  const twice = names.find((name, at) => names.indexOf(name) !== at);
-  if (twice === undefined) return;
-  throw new CollectionError('invalid-file', `line ${line}: two columns are called “${twice}”`, {
-    line,
-  });
+function checkNames({ columns, header }: Table, names: FieldNames): void {
+  const seen = new Set<string>();
+  for (const column of columns) {
+    if (column === '' || names.find(column) === null) continue;
+    if (seen.has(column)) {
+      throw new FileError(header.line, `two columns are called ${quote(column)}`);
+    }
+    seen.add(column);
+  }
 }

@@ -99,7 +99,7 @@ describe('a file to import', () => {
       '2026-02-01',
     );
     expect(await problem(latin1(files['from a program']!))).to.match(
-      /^line 2 is not in UTF-8: .*“a,1234.5.*Müller/,
+      /^line 2: “a,1234.5.*Müller.* is not in UTF-8/,
     );
   });
 
@@ -113,13 +113,13 @@ describe('a file to import', () => {
       /^line 2: there are more cells/,
     );
     expect(await problem(`${header}a,5,2026-02-03,true\n"a",6,2026-02-03,true`)).to.match(
-      /^line 3: the id "a" is in line 2/,
+      /^line 3: the id “a” is in line 2/,
     );
     expect(await problem('name,amount\nx,5')).to.match(/names a column “id”.*columns/);
     expect(await problem('id,id\nx,5')).to.match(/^line 1: two columns are called “id”/);
-    expect(await problem('{"id":"a"}\n')).to.match(/^line 1: amount: /);
-    expect(await problem('{"id":"a",}\n')).to.match(/^line 1: it is no JSON/);
-    expect(await problem('')).to.match(/names a column/);
+    expect(await problem('{"id":"a"}\n')).to.match(/^line 1: amount is missing/);
+    expect(await problem('{"id":"a",}\n')).to.match(/^line 1: invalid JSON/);
+    expect(await imported('')).to.deep.equal([]);
     expect(await codeOf(imported(latin1('id'), { encoding: 'latin-99' }))).to.equal(
       'invalid-argument',
     );
@@ -171,13 +171,14 @@ describe('a file to import', () => {
     expect(await imported(text, { columns })).to.deep.equal([row]);
   });
 
-  it('replaces rows only if it may, and says how far it came', async () => {
+  it('replaces rows only if it may, and otherwise writes nothing', async () => {
     const invoices = newInvoices();
     await invoices.insert({ ...ROWS[0]!, id: 'k250' });
     const rows = Array.from({ length: 300 }, (_, at) => ({ ...ROWS[1]!, id: `k${at}` }));
     const text = rows.map(row => JSON.stringify(row)).join('\n');
     const message = await messageOf(importFile(invoices, text));
-    expect(message).to.match(/key "k250"; the 240 rows before line 241 are there/);
+    expect(message).to.match(/^line 251: a row with the id “k250” exists/);
+    expect(await invoices.where({}).count()).to.equal(1);
     expect(await importFile(invoices, text, { replace: true })).to.equal(300);
     expect(await invoices.get('k250')).to.deep.equal(rows[250]);
   });

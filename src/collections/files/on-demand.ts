@@ -1,0 +1,27 @@
+import type { Collection } from '../collection.ts';
+import type { ExportFileOptions, FileContent, ImportFileOptions } from './options.ts';
+
+/**
+ * Adds the rows of a CSV, JSON Lines or JSON file of up to 100 MiB, and returns their number. All rows are checked
+ * before the first is written. Rejects with a `FileError` that names the line. The code loads with the first call.
+ */
+export async function importFile<Row, Input>(
+  collection: Collection<Row, Input>,
+  content: FileContent,
+  options: ImportFileOptions = {},
+): Promise<number> {
+  const { importRows } = await import('./import-file.ts');
+  return importRows(collection, content, options);
+}
+
+/**
+ * Returns all rows, in key order, as CSV for spreadsheets or as JSON Lines. `importFile` restores the same rows from
+ * either. The code loads with the first call.
+ */
+export async function exportFile<Row, Input>(
+  collection: Collection<Row, Input>,
+  options: ExportFileOptions,
+): Promise<Blob> {
+  const { exportRows } = await import('./export-file.ts');
+  return exportRows(collection, options);
+}

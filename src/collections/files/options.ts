@@ -1,0 +1,108 @@
+import { invalid } from '../errors.ts';
+import type { StoreCallOptions } from '../store.ts';
+
+/** The content of a file. A `File` is a `Blob`. */
+export type FileContent = Blob | ArrayBuffer | Uint8Array | string;
+
+const COLUMN_TYPES = ['string', 'number', 'boolean', 'date', 'datetime', 'time', 'json'] as const;
+
+/** What the cells of a column become. Dates and times become strings in ISO 8601. */
+export type ColumnType = (typeof COLUMN_TYPES)[number];
+
+/** How numbers and dates are written, where the cells of a column do not show it. */
+export interface CellFormats {
+  /** The decimal sign: decides whether 1.234 is a fraction or over a thousand. */
+  readonly decimal?: '.' | ',';
+  /** Whether 1/2/2027 is in February. */
+  readonly dayFirst?: boolean;
+  /** The earliest year that two digits stand for: with 1950, 49 is 2049 and 50 is 1950. */
+  readonly yearsFrom?: number;
+}
+
+export interface ColumnOptions extends CellFormats {
+  readonly type?: ColumnType;
+}
+
+export interface ImportFileOptions extends StoreCallOptions, CellFormats {
+  /** Detected by default. `jsonl` is one object a line, or one array of objects. */
+  readonly format?: 'csv' | 'jsonl';
+  /** Needed if the file is neither UTF-8 nor UTF-16, for example `windows-1252`. */
+  readonly encoding?: string;
+  /** A comma, semicolon, tab, bar or colon. All but the colon are detected. */
+  readonly separator?: string;
+  /** Maps column names to fields; null leaves a column out: `{ 'Due on': 'due', Total: null }`. */
+  readonly columns?: Readonly<Record<string, string | null>>;
+  /** Types and formats by field. They take precedence over the validator's description. */
+  readonly fields?: Readonly<Record<string, ColumnType | ColumnOptions>>;
+  /** Leaves out columns that match no field. By default they are refused. */
+  readonly ignoreUnknown?: boolean;
+  /** Reads cells that are missing at the end of a line as empty. By default the line is refused. */
+  readonly allowShortLines?: boolean;
+  /**
+   * Whether values are in their stored form, so that transforms must not run again. By default only values that
+   * `exportFile` marked are. `false` passes every value through the validator.
+   */
+  readonly stored?: boolean;
+  /** Replaces existing rows with the same key. By default they are refused. */
+  readonly replace?: boolean;
+  /** Called while the file is read and checked, with a ratio from 0 to 1. Nothing is written yet. */
+  readonly onCheckProgress?: (ratio: number) => void;
+  /** Called while rows are written, with the number written so far, counted from the first without a gap. */
+  readonly onProgress?: (count: number, total: number) => void;
+}
+
+export interface ExportFileOptions extends StoreCallOptions {
+  readonly format: 'csv' | 'jsonl';
+  /** For CSV. Default a comma. With a semicolon, numbers get a decimal comma. */
+  readonly separator?: ',' | ';' | '\t';
+}
+
+/** The options of one field, with the formats of the whole file as defaults. */
+export function columnOptions(options: ImportFileOptions, field: string): ColumnOptions {
+  const own = options.fields && Object.hasOwn(options.fields, field) ? options.fields[field] : {};
+  return { ...options, ...(typeof own === 'string' ? { type: own } : own) };
+}
+
+export function checkOptions(options: ImportFileOptions): void {
+  if (typeof options !== 'object' || options === null) throw invalid('options must be an object');
+  const { format, separator, columns = {}, fields = {} } = options;
+  if (format !== undefined && format !== 'csv' && format !== 'jsonl') {
+    throw invalid("format must be 'csv' or 'jsonl'");
+  }
+  if (separator !== undefined && !/^[,;\t|:]$/.test(separator)) {
+    throw invalid('separator must be a comma, a semicolon, a tab, a bar or a colon');
+  }
+  const isTarget = (field: unknown): boolean => field === null || typeof field === 'string';
+  if (!isRecord(columns) || !Object.values(columns).every(isTarget)) {
+    throw invalid("columns must map column names to fields or null: { 'Due on': 'due' }");
+  }
+  const isColumn = (given: unknown): boolean => typeof given === 'string' || isRecord(given);
+  if (!isRecord(fields) || !Object.values(fields).every(isColumn)) {
+    throw invalid("fields must map fields to types: { age: 'number' }");
+  }
+  for (const name of ['ignoreUnknown', 'allowShortLines', 'stored'] as const) {
+    if (typeof (options[name] ?? false) !== 'boolean') throw invalid(`${name} must be a boolean`);
+  }
+  checkColumn(options);
+  for (const field of Object.keys(fields)) checkColumn(columnOptions(options, field));
+}
+
+function checkColumn({ type, decimal, dayFirst, yearsFrom }: ColumnOptions): void {
+  if (type !== undefined && !COLUMN_TYPES.includes(type)) {
+    throw invalid(`the type of a field must be one of ${COLUMN_TYPES.join(', ')}, got ${type}`);
+  }
+  if (decimal !== undefined && decimal !== '.' && decimal !== ',') {
+    throw invalid("decimal must be '.' or ','");
+  }
+  if (typeof (dayFirst ?? false) !== 'boolean') throw invalid('dayFirst must be a boolean');
+  if (
+    yearsFrom !== undefined &&
+    !(Number.isInteger(yearsFrom) && yearsFrom >= 1000 && yearsFrom <= 9900)
+  ) {
+    throw invalid('yearsFrom must be a year with four digits, such as 1950');
+  }
+}
+
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

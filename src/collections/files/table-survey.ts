@@ -1,0 +1,108 @@
+import type { CsvRecord } from './csv.ts';
+import { dayFirstOf } from './dates.ts';
+import { FileError, quote } from './file-error.ts';
+import { decimalOf, type Decimal, type Known } from './numbers.ts';
+import type { ImportFileOptions } from './options.ts';
+import { MARKS, readMarks, type StoredType } from './stored-marks.ts';
+import type { Table } from './table-header.ts';
+
+/** What the cells of one column prove. The first proof counts; a cell that contradicts it is refused later. */
+export interface ColumnFacts {
+  decimal: Known<Decimal> | null;
+  dayFirst: Known<boolean> | null;
+  /** The type that exported rows mark the column with. It also holds for rows that were added to the file. */
+  storedType: StoredType | undefined;
+}
+
+export function noFacts(): ColumnFacts {
+  return { decimal: null, dayFirst: null, storedType: undefined };
+}
+
+/** The first pass over a table: refuses lines that do not fit the header, and collects the facts of each column. */
+export async function surveyTable(
+  records: AsyncIterable<CsvRecord>,
+  { columns, header }: Table,
+  options: ImportFileOptions,
+): Promise<readonly ColumnFacts[]> {
+  const facts = columns.map(noFacts);
+  const widths = new Widths(header, options);
+  const marksAt = options.stored === false ? -1 : columns.indexOf(MARKS);
+  for await (const record of records) {
+    const { line, cells } = record;
+    if (
+      cells.every((cell, at) => cell === (header.cells[at] ?? '')) &&
+      cells.length >= columns.length
+    ) {
+      throw new FileError(
+        line,
+        'the header is repeated: remove it, or import each table by itself',
+      );
+    }
+    widths.add(record);
+    const marks = readMarks(cells[marksAt], line);
+    for (const [at, column] of facts.entries()) {
+      const text = cells[at] ?? '';
+      if (text === '') continue;
+      const mark = marks.get(columns[at] ?? '');
+      if (mark !== 'null' && mark !== 'missing' && text.trim() !== '') column.storedType ??= mark;
+      if (mark === 'string') continue;
+      column.decimal ??= known(decimalOf(text), text, line);
+      column.dayFirst ??= known(dayFirstOf(text), text, line);
+    }
+  }
+  widths.end();
+  return facts;
+}
+
+function known<T>(value: T | null, text: string, line: number): Known<T> | null {
+  return value === null ? null : { value, source: `${quote(text)} in line ${line}` };
+}
+
+/**
+ * A line with too many or too few cells may have its values in the wrong columns. Surplus empty cells are accepted
+ * only if every line has the same number, as when a program ends each line with a separator.
+ */
+class Widths {
+  readonly #header: CsvRecord;
+  readonly #namedCount: number;
+  readonly #isShortAllowed: boolean;
+  #first: CsvRecord | undefined;
+  #firstLong: CsvRecord | undefined;
+  #count = 0;
+  #isUniform = true;
+
+  constructor(header: CsvRecord, { allowShortLines = false }: ImportFileOptions) {
+    this.#header = header;
+    this.#namedCount = header.cells.findLastIndex(name => name !== '') + 1;
+    this.#isShortAllowed = allowShortLines;
+  }
+
+  add(record: CsvRecord): void {
+    const { line, cells, isSpaced } = record;
+    const width = this.#header.cells.length;
+    if (cells.length < this.#namedCount && !this.#isShortAllowed) {
+      const problem = `there are fewer cells (${cells.length}) than columns (${this.#namedCount})`;
+      const advice = 'if only empty cells at the end are missing, set { allowShortLines: true }';
+      throw new FileError(line, problem, { advice: ['allowShortLines', advice] });
+    }
+    this.#first ??= record;
+    this.#count += 1;
+    if (cells.length !== this.#first.cells.length) this.#isUniform = false;
+    if (cells.length <= width) return;
+    if (cells.slice(width).some(cell => cell !== '')) throw this.#tooLong(record);
+    if (isSpaced && !this.#header.isSpaced) this.#isUniform = false;
+    // Where lines differ, the longest is the most likely to be shifted.
+    if (cells.length > (this.#firstLong?.cells.length ?? 0)) this.#firstLong = record;
+  }
+
+  end(): void {
+    if (this.#firstLong && (!this.#isUniform || this.#count < 2)) {
+      throw this.#tooLong(this.#firstLong);
+    }
+  }
+
+  #tooLong({ line, cells }: CsvRecord): FileError {
+    const counts = `there are more cells (${cells.length}) than columns (${this.#header.cells.length})`;
+    return new FileError(line, `${counts}; a text that contains the separator must be in quotes`);
+  }
+}
