@@ -513,11 +513,13 @@ export class Peer {
         this.roster.onLinkChanged(event.peer);
         this.#versions.onLinksChanged(out);
         this.lineages.onLinkDown(event.peer);
+        this.keeper?.parts.doubt(event.peer, out);
         return this.#lostLinks.onDown(event.peer, event.incarnation, event.isCertain);
       case 'link.failed':
         this.fingers.onLinkFailed(event.peer, out);
         return this.ring.onLinkFailed(event.peer, out);
       case 'detector.suspect':
+        this.keeper?.parts.doubt(event.peer, out);
         return this.#lostLinks.onSuspect(event.peer, event.isCertain);
       case 'detector.alive':
         this.#lostLinks.onAlive(event.peer);

@@ -64,6 +64,8 @@ export type ReplicaConfig = {
    * there are no requests for the slot: a reloaded page is back by then.
    */
   readonly returnMs: number;
+  /** How long half of a group must have been absent without a goodbye before the senior's half goes on. */
+  readonly halfMs: number;
   /** The approximate pause before a failed view change is retried. */
   readonly pauseMs: number;
   /** After this time a frozen owner that hears nothing ends the view change itself. */
@@ -85,6 +87,7 @@ export const REPLICA_CONFIG: ReplicaConfig = {
   requestTimeoutMs: 1_500,
   takeoverMs: 1_500,
   returnMs: 5_000,
+  halfMs: 3_000,
   pauseMs: 250,
   frozenMs: 1_500,
   waitingMs: 5_000,

@@ -7,6 +7,7 @@ import { Copier } from './content/copier.ts';
 import { Dissolver } from './lineage/dissolver.ts';
 import { ItemTable } from './content/item-table.ts';
 import type { LastWordsMessage, LastWordsRecord } from './views/last-words-message.ts';
+import { Confirmations } from './views/confirmations.ts';
 import { LastWords } from './views/last-words.ts';
 import { Learner } from './content/learner.ts';
 import { LineageHost } from './lineage/lineage-host.ts';
@@ -38,6 +39,7 @@ import { isForgotten, type ReplicaParts, type KeeperPorts } from './replica-part
 import { Retainer } from './views/retainer.ts';
 import { deletionOf, type SlotRecord } from './views/slot-records.ts';
 import { PartitionReader } from './content/partition-reader.ts';
+import { SeniorsHalf } from './views/seniors-half.ts';
 import { SlotTable } from './views/slot-table.ts';
 import { Steward } from './views/steward.ts';
 import { ViewChanger } from './views/view-changer.ts';
@@ -99,6 +101,7 @@ export class ReplicaKeeper {
   readonly #content: ContentServer;
   readonly #reader: ManyReader;
   readonly #changer: ViewChanger;
+  readonly #half: SeniorsHalf;
   readonly #steward: Steward;
   readonly #learner: Learner;
   readonly #retainer: Retainer;
@@ -159,6 +162,7 @@ export class ReplicaKeeper {
         records.lastWords ?? null,
         go => this.#whenKept(go),
       ),
+      confirmations: new Confirmations(() => this.parts),
       router,
       post,
       config,
@@ -170,6 +174,7 @@ export class ReplicaKeeper {
       empty: (slots, out) => this.#empty(slots, out),
       wake: out => this.#wake(out),
       whenKept: go => this.#whenKept(go),
+      doubt: (owner, out) => this.#half.doubt(owner, out),
       need: (slot, out) => this.#steward.orphans.need(slot, out),
     };
     const copier = new Copier(this.parts);
@@ -179,6 +184,7 @@ export class ReplicaKeeper {
     this.#views = new ViewServer(this.parts);
     this.#content = new ContentServer(this.parts);
     this.#changer = new ViewChanger(this.parts);
+    this.#half = new SeniorsHalf(this.parts, this.#changer);
     this.#steward = new Steward(this.parts, this.#changer, copier, finder);
     this.#learner = new Learner(this.parts, copier, finder, ports);
     this.#retainer = new Retainer(this.parts);
@@ -251,6 +257,7 @@ export class ReplicaKeeper {
       if (view.owners.length - away.length >= this.placement.majority) continue;
       const remaining = lastWords.remaining(slot, view)?.replicas;
       if (remaining?.every(replica => !isAway(view.owners[replica] as PeerId))) continue;
+      if (this.#half.canDoWithout(slot, view, away)) continue;
       stuckCount += 1;
       for (const owner of away) awaited.add(owner);
     }
@@ -314,6 +321,8 @@ export class ReplicaKeeper {
   /** There is a link to this run of the peer. */
   onLinkUp(peer: PeerId, incarnation: number, out: ReplicaOut): void {
     this.parts.lastWords.onMet(peer, incarnation, out);
+    this.parts.confirmations.onLinkUp(peer, out);
+    this.#half.trust(peer);
   }
 
   /** The peer ends on purpose: the remaining owners may go on without it. */
@@ -355,6 +364,10 @@ export class ReplicaKeeper {
         this.#retainer.hurry();
         this.#wake(out);
         return this.parts.router.answer({ ...delivery, payload: { type: 'view.chosenOk' } });
+      case 'view.confirm': {
+        const answer = this.parts.confirmations.onConfirm(payload, out);
+        return this.parts.router.answer({ ...delivery, payload: answer });
+      }
       case 'view.keep':
         return this.parts.router.answer({ ...delivery, payload: { type: 'view.kept' } });
       case 'replica.pull':
@@ -401,6 +414,7 @@ export class ReplicaKeeper {
         this.#repair.start(out);
         this.#steward.lookAround(out);
         this.parts.lastWords.tidy(out);
+        this.parts.confirmations.tidy();
         this.#sweep(out);
         this.#collector.start(out);
         return this.#wake(out);
@@ -446,6 +460,9 @@ export class ReplicaKeeper {
   #tick(out: ReplicaOut): void {
     this.#forgetDamaged(out);
     this.#changer.expire(out);
+    const isAsking = this.parts.confirmations.advance(out);
+    const isDoubting = this.#half.advance(out);
+    if (isAsking || isDoubting) this.#wake(out, this.#config.tickMs);
     const isMoving = this.#steward.advance(out);
     const isFrozen = this.#steward.finish(out);
     this.#learner.advance(out);

@@ -13,6 +13,12 @@ import {
   type ObserveRequest,
 } from './observation/observe-message.ts';
 import { pending, transactionId } from './locks/plan.ts';
+import {
+  viewConfirm,
+  viewConfirmOk,
+  type ViewConfirm,
+  type ViewConfirmOk,
+} from './views/confirmation-message.ts';
 import { groups, slotRuns } from './views/slot-runs.ts';
 import { elementRange } from './content/partition-key.ts';
 import { version } from './content/version.ts';
@@ -345,6 +351,8 @@ export const replicaRoutedSchemas = [
   viewActive,
   viewKeep,
   viewKept,
+  viewConfirm,
+  viewConfirmOk,
   replicaPull,
   replicaPullOk,
   replicaFetch,
@@ -406,6 +414,7 @@ export type ReplicaRequest =
   | ViewAccept
   | ViewChosen
   | ViewActive
+  | ViewConfirm
   | v.InferOutput<typeof viewKeep>
   | ReplicaPull
   | ReplicaFetch
@@ -424,6 +433,7 @@ export type ReplicaAnswer =
   | ViewAskOk
   | ViewPrepareOk
   | ViewAcceptOk
+  | ViewConfirmOk
   | v.InferOutput<typeof viewChosenOk>
   | v.InferOutput<typeof viewKept>
   | ReplicaPullOk
@@ -460,6 +470,7 @@ const UNPROMISED: ReadonlySet<string> = new Set([
 /** What a message waits for before it leaves. */
 export function replicaHold(payload: ReplicaRouted, isAnswer: boolean): Hold {
   if (isAnswer) return UNPROMISED.has(payload.type) ? 'none' : 'durable';
+  if (payload.type === 'view.confirm') return 'durable';
   // A version stays committed whatever happens to this peer, but its cells may be lost if their view is not durable.
   const isOfView = payload.type === 'observe.changes' && payload.changes.some(isMove);
   return isOfView ? 'durable' : 'none';

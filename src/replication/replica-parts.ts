@@ -3,6 +3,7 @@ import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { ItemTable } from './content/item-table.ts';
 import type { Version } from './content/version.ts';
+import type { Confirmations } from './views/confirmations.ts';
 import type { LastWords } from './views/last-words.ts';
 import type { LockTable } from './locks/lock-table.ts';
 import type { OwnerPost } from './views/owner-post.ts';
@@ -20,6 +21,7 @@ export type ReplicaParts = {
   readonly items: ItemTable;
   readonly slots: SlotTable;
   readonly lastWords: LastWords;
+  readonly confirmations: Confirmations;
   readonly router: ReplicaRouter;
   readonly post: OwnerPost<ReplicaRequest, ReplicaRouted>;
   readonly locks: LockTable;
@@ -43,6 +45,8 @@ export type ReplicaParts = {
   whenKept(go: () => void): void;
   /** There is a request for the slot: if goodbyes have cost it its majority, it is taken over at once. */
   need(slot: number, out: ReplicaOut): void;
+  /** The owner may have vanished: if so, the senior's half may have to replace it. */
+  doubt(owner: PeerId, out: ReplicaOut): void;
 };
 
 /** What the keeper needs besides messages: from the transactions, which build on it, and from the links. */

@@ -321,6 +321,7 @@ export class ExploredReplica implements ExploredNode {
 
   #ask(to: number, payload: ReplicaRequest, onAnswer: (answer: ReplicaRouted | null) => void) {
     if (this.#troupe.lost.has(payload.type)) return;
+    if (payload.type === 'view.confirm') return onAnswer(null);
     const run = this.#run;
     if (payload.type === 'view.keep') {
       // A write that is not durable now never will be.

@@ -1,5 +1,6 @@
 import type { PeerId } from '../kernel/machine.ts';
 import { ItemTable } from '../replication/content/item-table.ts';
+import { Confirmations } from '../replication/views/confirmations.ts';
 import { LastWords } from '../replication/views/last-words.ts';
 import { LockTable } from '../replication/locks/lock-table.ts';
 import { OwnerPost } from '../replication/views/owner-post.ts';
@@ -75,6 +76,7 @@ export class ExploredWriter implements ExploredNode {
       ring,
       placement,
       lastWords: new LastWords({ ring, slots, placement }, null, () => undefined),
+      confirmations: new Confirmations(() => parts),
       items: new ItemTable(placement),
       slots,
       locks: new LockTable(placement),
@@ -89,6 +91,7 @@ export class ExploredWriter implements ExploredNode {
       wake: () => undefined,
       whenKept: () => undefined,
       need: () => undefined,
+      doubt: () => undefined,
     };
     this.#out = newOut(() => this.#nowMs, {
       setTimer: () => undefined,

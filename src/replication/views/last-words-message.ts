@@ -13,7 +13,7 @@ const said = {
   /** The run that has ended. */
   incarnation: count,
   lineage,
-  /** The newest epochs that the peer knew of the slots in which it had a part. */
+  /** The newest epochs that the peer knew; 0 for slots in which it never had a part. Damaged slots are left out. */
   epochs: groups(v.object({ slots: slotRuns, epoch: count })),
   /** The highest ballot that it promised in any of them. */
   promised: v.nullable(ballot),

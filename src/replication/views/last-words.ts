@@ -39,7 +39,7 @@ export class LastWords {
   readonly #placement: Placement;
   readonly #whenKept: (go: () => void) => void;
   readonly #notes = new Map<PeerId, Note>();
-  /** The latest run of each peer that this one had a link to. */
+  /** The latest run of each peer that this one has met. */
   readonly #met = new Map<PeerId, number>();
   /** Peers whose former last words are forgotten, but may still be on disk; each with its newly linked run. */
   readonly #fading = new Map<PeerId, number>();
@@ -66,16 +66,22 @@ export class LastWords {
     return (this.#notes.get(peer)?.incarnation ?? -1) >= incarnation;
   }
 
+  /** The latest run of the peer that this one has met; null if none. */
+  runOf(peer: PeerId): number | null {
+    return this.#met.get(peer) ?? null;
+  }
+
   /** The message to another peer when this one ends; null if it must not be sent. */
   to(peer: PeerId, incarnation: number): LastWordsMessage | null {
     const { terms, self } = this.#ring;
     if (!terms || this.#fading.has(peer)) return null;
     const epochs = new SlotGroups<number>();
     let promised: Ballot | null = null;
-    for (const slot of this.#slots.parts()) {
-      const epoch = this.#slots.latestEpoch(slot.slot);
-      epochs.add(String(epoch), slot.slot, epoch);
-      promised = higher(promised, slot.promised);
+    // All slots: a view that is being chosen may give this peer cells that it does not know of yet.
+    for (let slot = 0; slot < this.#placement.slotCount; slot++) {
+      const epoch = this.#slots.votingEpoch(slot);
+      if (epoch !== null) epochs.add(String(epoch), slot, epoch);
+      promised = higher(promised, this.#slots.get(slot)?.promised ?? null);
     }
     return {
       type: 'view.lastWords',
@@ -98,7 +104,7 @@ export class LastWords {
     this.#keep(out);
   }
 
-  /** There is a link to this run of the peer. */
+  /** There is a link to this run of the peer, or an exchange of confirmations. */
   onMet(peer: PeerId, incarnation: number, out: ReplicaOut): void {
     this.#met.set(peer, Math.max(incarnation, this.#met.get(peer) ?? 0));
     const note = this.#notes.get(peer);
@@ -140,8 +146,7 @@ export class LastWords {
   /** Forgets peers that share no slots with this one any more. */
   tidy(out: ReplicaOut): void {
     if (this.isEmpty) return;
-    const owners = new Set<PeerId>();
-    for (const { view } of this.#slots.parts()) for (const owner of view.owners) owners.add(owner);
+    const owners = this.#slots.partners();
     const over = [...this.#notes.keys()].filter(peer => !owners.has(peer));
     for (const peer of over) this.#notes.delete(peer);
     if (over.length > 0) this.#keep(out);

@@ -37,6 +37,11 @@ export class Placement {
     return Math.floor(this.degree / 2) + 1;
   }
 
+  /** Whether exactly half of a slot's replicas can be present. */
+  get hasHalf(): boolean {
+    return this.degree % 2 === 0;
+  }
+
   /** The least number of replicas that overlaps with every majority. */
   get recoveryQuorum(): number {
     return this.degree - this.majority + 1;

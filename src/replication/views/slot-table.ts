@@ -148,6 +148,26 @@ export class SlotTable {
     return known?.epoch ?? 0;
   }
 
+  /**
+   * The newest epoch of the slot in which this peer may have voted, or may come back with; 0 if it never had a part in
+   * the slot. Null if it has lost that knowledge.
+   */
+  votingEpoch(slot: number): number | null {
+    const known = this.#slots.get(slot);
+    if (this.#forgotten.has(slot) || (known && hasLostCell(known))) return null;
+    return known && (this.#stored.has(slot) || isPartOf(known)) ? this.latestEpoch(slot) : 0;
+  }
+
+  /** The owners of the slots in which this peer has a part, and those of the views that it has accepted for them. */
+  partners(): Set<PeerId> {
+    const partners = new Set<PeerId>();
+    for (const { view, accepted } of this.parts()) {
+      for (const owner of view.owners) partners.add(owner);
+      for (const owner of accepted?.proposal.owners ?? []) partners.add(owner);
+    }
+    return partners;
+  }
+
   /** Whether this peer may have made promises for the slot that it does not know any more. */
   isForgotten(slot: number): boolean {
     return this.#forgotten.has(slot);
@@ -356,6 +376,10 @@ export class SlotTable {
     const value = kept.size > 0 ? packForgotten(kept) : undefined;
     out.persist([{ table: 'meta', key: FORGOTTEN_KEY, value }], 'strict');
   }
+}
+
+function hasLostCell({ cells }: Slot): boolean {
+  return [...cells.values()].includes('lost');
 }
 
 function isOpen({ cells, accepted, retained }: Slot): boolean {

@@ -8,6 +8,7 @@ import type {
 } from '../replica-message.ts';
 import { patience } from './owner-post.ts';
 import { viewKey, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
+import type { Remaining } from './last-words.ts';
 import { SharedPauses } from './shared-pauses.ts';
 import { SlotGroups, slotsOf } from './slot-runs.ts';
 import { holdingReplicas } from './slot-table.ts';
@@ -44,6 +45,8 @@ type Change = {
   readonly ballot: Ballot;
   /** The proposal of this peer; in the end it may have to propose another peer's. */
   readonly wanted: Proposal;
+  /** The senior's half, if it may choose the view. */
+  readonly half: readonly number[] | null;
   readonly promises: Map<number, Accepted | null>;
   proposal: Proposal | null;
   readonly accepts: Set<number>;
@@ -63,7 +66,7 @@ type Change = {
  * Where all other owners have said goodbye, the remaining ones need no majority: all of them promise and accept, with a
  * ballot above all promises of the others. When those come back, they have an older view, and every majority that they
  * may ask includes a cell that remained. A view chosen this way is durable here before any peer hears of it: else this
- * peer could say goodbye itself without knowing of it.
+ * peer could say goodbye itself without knowing of it. The senior's half (`SeniorsHalf`) chooses in the same way.
  */
 export class ViewChanger {
   readonly #parts: ReplicaParts;
@@ -113,9 +116,19 @@ export class ViewChanger {
     return this.#pauses.get(slot)?.failureCount ?? 0;
   }
 
-  /** Proposes owners for the epoch after the one known of each slot. */
-  start(wanted: ReadonlyMap<number, Proposal>, out: ReplicaOut): void {
-    const { slots, ring } = this.#parts;
+  /** Gives up the slot's attempt, unless its view is being written, and ends the pause after earlier ones. */
+  abandon(slot: number): void {
+    if (this.#changes.get(slot)?.untilMs !== Infinity) this.#changes.delete(slot);
+    this.#pauses.delete(slot);
+  }
+
+  /** Proposes owners for the epoch after the one known of each slot. `halves`: by slot, cells that suffice to choose. */
+  start(
+    wanted: ReadonlyMap<number, Proposal>,
+    out: ReplicaOut,
+    halves?: ReadonlyMap<number, readonly number[]>,
+  ): void {
+    const { slots, ring, confirmations } = this.#parts;
     const begun: Change[] = [];
     const alone: Change[] = [];
     for (const [slot] of wanted) {
@@ -139,6 +152,7 @@ export class ViewChanger {
         base,
         ballot,
         wanted: proposal,
+        half: halves?.get(slot) ?? null,
         promises: new Map(),
         proposal: null,
         accepts: new Set(),
@@ -147,6 +161,7 @@ export class ViewChanger {
         untilMs: out.now + requestTimeoutMs,
       };
       this.#changes.set(slot, change);
+      confirmations.introduce(slot, proposal, out);
       if (this.#isAlone(change)) alone.push(change);
       else begun.push(change);
     }
@@ -208,7 +223,12 @@ export class ViewChanger {
         ready.push(change);
       }
     }
-    this.#accept(ready, ballot, out);
+    const proposals = ready.flatMap(({ proposal }) => proposal ?? []);
+    this.#parts.confirmations.whenIntroduced(proposals, () => {
+      const open = ready.filter(change => this.#current(change.slot, ballot) === change);
+      for (const change of open) change.untilMs = out.now + change.requestTimeoutMs;
+      this.#accept(open, ballot, out);
+    });
     // These are retried once the note is durable.
     if (noted.length > 0) slots.flush(out);
     for (const change of noted) this.#fail(change, out);
@@ -254,18 +274,24 @@ export class ViewChanger {
     this.#keep(ofRemaining, out);
   }
 
-  /** Whether these replicas are a majority, or all that remain of those that have not said goodbye. */
-  #isEnough({ slot, base, ballot }: Change, votes: Votes): boolean {
+  /** The cells that may choose without a majority: the senior's half, or all whose owners have not said goodbye. */
+  #remaining({ slot, base, half }: Change): Remaining | null {
+    return half ? { replicas: half, above: null } : this.#parts.lastWords.remaining(slot, base);
+  }
+
+  /** Whether these replicas are a majority, or all that remain. */
+  #isEnough(change: Change, votes: Votes): boolean {
     if (votes.size >= this.#parts.placement.majority) return true;
-    const remaining = this.#parts.lastWords.remaining(slot, base);
+    const { ballot } = change;
+    const remaining = this.#remaining(change);
     if (!remaining || compareBallots(ballot, remaining.above) <= 0) return false;
     return remaining.replicas.every(replica => votes.has(replica));
   }
 
   /** Whether this peer has all cells that remain, and their data. */
-  #isAlone({ slot, base }: Change): boolean {
-    const known = this.#parts.slots.get(slot);
-    const remaining = known && this.#parts.lastWords.remaining(slot, base);
+  #isAlone(change: Change): boolean {
+    const known = this.#parts.slots.get(change.slot);
+    const remaining = known && this.#remaining(change);
     if (!remaining) return false;
     const holding = holdingReplicas(known);
     return remaining.replicas.every(replica => holding.includes(replica));
@@ -316,7 +342,7 @@ export class ViewChanger {
         if (!votes(change).has(replica)) change.mute.add(replica);
       }
       if (degree - change.mute.size >= majority || change.untilMs === Infinity) continue;
-      const remaining = this.#parts.lastWords.remaining(change.slot, change.base);
+      const remaining = this.#remaining(change);
       const isHopeless = !remaining || remaining.replicas.some(replica => change.mute.has(replica));
       if (isHopeless) this.#fail(change, out);
     }

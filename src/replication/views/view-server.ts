@@ -67,6 +67,10 @@ export class ViewServer {
           refused.add(ballotKey(known.promised), slot, known.promised);
           continue;
         }
+        // An earlier attempt has failed: owners that this peer has no link to may have vanished.
+        if (known.promised && compareBallots(ballot, known.promised) > 0) {
+          for (const owner of view.owners) this.#parts.doubt(owner, out);
+        }
         known.promised = ballot;
         slots.touch(slot);
         const { accepted } = known;

@@ -85,8 +85,8 @@ describe('LastWords', () => {
     expect(written(world, 'A')).to.equal('written');
   });
 
-  it('changes nothing for who vanished without a word', () => {
-    const world = worldOf('AABB');
+  it('changes nothing for the junior if the senior vanished without a word', () => {
+    const world = worldOf('BBAA');
     world.crash('B');
     expect(written(world, 'A')).to.equal('noMajority');
     world.run(20_000);
@@ -94,7 +94,7 @@ describe('LastWords', () => {
   });
 
   it('says who is waited for, and does not wait for those who said goodbye', () => {
-    const world = worldOf('AABB');
+    const world = worldOf('BBAA'); // B is the senior.
     expect(world.keeper('A').awaited().peers).to.deep.equal([]);
     world.crash('B');
     expect(world.keeper('A').awaited().peers).to.deep.equal(['B']);
@@ -166,11 +166,11 @@ describe('LastWords', () => {
   });
 
   it('lets nobody propose who owns nothing of the slot', () => {
-    const world = worldOf('AABB');
-    const view = viewOf(3, 'A A B B');
+    const world = worldOf('BBAA'); // B is the senior.
+    const view = viewOf(3, 'B B A A');
     world.add('D', { slots: SLOTS.map(slot => slotRecord(slot, view)) });
     leave(world, 'B', ['D']);
-    world.place('D', [8, 15]);
+    world.place('D', [0, 7]);
     world.run(10_000);
     const tried = world.answered.filter(({ request }) => request.type === 'view.prepare');
     expect(tried.length).to.be.above(0);
