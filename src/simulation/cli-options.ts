@@ -138,6 +138,8 @@ Explore views
   --crashes N       crashes of owners, all together, 0 to 15 (default: 0 with these, else 1)
   --goodbyes N      ends of owners on purpose, with last words, all together, 0 to 15 (default: 2
                     with pair, guest and trio, else 0)
+  --suspicions N    times that an owner takes half of the cells for vanished, 0 to 2 (default 0);
+                    with --degree 4 and the scenarios junior or juniors
   --claims N        attempts of each candidate on its own, 1 or 2 (default 1)
   --late N          ends of a peer's patience, which finishes what others began: 0 to 2 (default 0)
   --timeouts N      questions of new owners that are given up (default 0)
@@ -218,6 +220,7 @@ export function parse(args: readonly string[]) {
         lost: text,
         claims: text,
         goodbyes: text,
+        suspicions: text,
         late: text,
         timeouts: text,
         duplicates: text,
@@ -335,6 +338,7 @@ const MEANT = {
       'degree',
       'crashes',
       'goodbyes',
+      'suspicions',
       'claims',
       'late',
       'timeouts',

@@ -1,4 +1,5 @@
 import { integer, UsageError, type Values } from './cli-options.ts';
+import { isShared } from './view-explorer-cast.ts';
 import {
   exploreViews,
   VIEW_SCENARIOS,
@@ -14,13 +15,14 @@ export function viewOptionsOf(values: Values): ViewExploreOptions {
     throw new UsageError(`--explore-views is one of ${VIEW_SCENARIOS.join(', ')}, not "${name}"`);
   }
   const hasWriter = values.writer === true;
-  const isOfPeople = scenario === 'pair' || scenario === 'guest' || scenario === 'trio';
+  const isOfPeople = isShared(scenario);
   return {
     scenario,
     degree: integer('degree', values.degree, [2, 5]) ?? 3,
     claimCount: integer('claims', values.claims, [1, 2]) ?? 1,
     crashCount: integer('crashes', values.crashes, [0, 15]) ?? (isOfPeople ? 0 : 1),
     goodbyeCount: integer('goodbyes', values.goodbyes, [0, 15]) ?? (isOfPeople ? 2 : 0),
+    suspicionCount: integer('suspicions', values.suspicions, [0, 2]) ?? 0,
     lateCount: integer('late', values.late, [0, 2]) ?? 0,
     timeoutCount: integer('timeouts', values.timeouts, [0, 15]) ?? 0,
     duplicateCount: integer('duplicates', values.duplicates, [0, 15]) ?? 0,

@@ -13,6 +13,7 @@ import type { Cast, Troupe, ViewExploreOptions, ViewScenario } from './view-expl
 /** The initial peers, and the content of their stores. */
 export function troupeOf(options: ViewExploreOptions): Troupe {
   const { scenario, degree, hasLearners, hasRelease, hasWriter, lateCount, claimCount } = options;
+  const hasConfirmations = (options.suspicionCount ?? 0) > 0;
   const view = viewOf(scenario, degree);
   const claims = OWNERS_CLAIMS[scenario] ?? [];
   const parts: Pick<Cast, 'peer' | 'slot' | 'claim'>[] = distinctOwners(view).map((peer, i) => {
@@ -39,6 +40,7 @@ export function troupeOf(options: ViewExploreOptions): Troupe {
     peer === WRITER ||
     lateCount > 0 ||
     options.goodbyeCount > 0 ||
+    hasConfirmations ||
     (hasRelease && slot !== null) ||
     (hasLearners && slot?.cells.some(({ state }) => state === 'learning') === true);
   const lost = new Set<ReplicaRequest['type']>();
@@ -53,6 +55,7 @@ export function troupeOf(options: ViewExploreOptions): Troupe {
       value: null,
     },
     defect: options.defect ?? {},
+    hasConfirmations,
     lost,
   };
 }
@@ -65,6 +68,8 @@ const OWNERS_CLAIMS: Readonly<
   pair: ['last', 0],
   guest: ['last'],
   trio: ['last', undefined, 0],
+  junior: [undefined, 0],
+  juniors: [undefined, undefined, 0],
 };
 
 /** The cells that peers without cells claim. */
@@ -77,6 +82,8 @@ const CANDIDATES_CLAIMS: Readonly<Record<ViewScenario, readonly number[]>> = {
   pair: [],
   guest: [0],
   trio: [],
+  junior: [],
+  juniors: [],
 };
 
 const FORMER = 'former-owner' as PeerId;
@@ -89,14 +96,15 @@ function viewOf(scenario: ViewScenario, degree: number): View {
   const half = degree / 2;
   const owners = view.owners.map((_, i) => {
     if (scenario === 'trio') return i >= half ? three : i === 0 ? one : two;
+    if (scenario === 'juniors' && i === degree - 1) return three;
     return i < half ? one : two;
   });
   return isShared(scenario) ? { ...view, owners } : view;
 }
 
 /** Whether there are fewer owners than cells. */
-function isShared(scenario: ViewScenario): boolean {
-  return scenario === 'pair' || scenario === 'guest' || scenario === 'trio';
+export function isShared(scenario: ViewScenario): boolean {
+  return ['pair', 'guest', 'trio', 'junior', 'juniors'].includes(scenario);
 }
 
 /** The first view, with another owner for each cell. */

@@ -12,11 +12,13 @@ import type { Ballot, View } from '../replication/views/view.ts';
  * - `one`: a single candidate claims a cell;
  * - `pair`: two peers own half of the cells each, and each claims one of the other's;
  * - `guest`: the same, and a newcomer claims a cell of one of them;
- * - `trio`: one peer owns half of the cells, two the others; the first and the last claim one of each other's.
+ * - `trio`: one peer owns half of the cells, two the others; the first and the last claim one of each other's;
+ * - `junior`: two peers own half of the cells each, and the junior claims one of the senior's;
+ * - `juniors`: the senior owns half of the cells, two the others; the last claims one of the senior's.
  */
 export const VIEW_SCENARIOS = [
   ...(['same', 'different', 'newcomer', 'owner', 'one'] as const),
-  ...(['pair', 'guest', 'trio'] as const),
+  ...(['pair', 'guest', 'trio', 'junior', 'juniors'] as const),
 ] as const;
 
 export type ViewScenario = (typeof VIEW_SCENARIOS)[number];
@@ -39,6 +41,8 @@ export type ViewDefect = {
   readonly isTalkative?: boolean;
   /** Last words to a former run of a peer are treated as words to the current one. */
   readonly areWordsForAnyRun?: boolean;
+  /** Confirmations of a former run of a peer count for the current one. */
+  readonly areConfirmationsForAnyRun?: boolean;
 };
 
 export type ViewExploreOptions = {
@@ -51,6 +55,8 @@ export type ViewExploreOptions = {
   readonly crashCount: number;
   /** Total number of times that an owner leaves with last words; it may return afterwards. */
   readonly goodbyeCount: number;
+  /** Total number of times that an owner takes half of the cells for vanished: at most 2. With 0 no peer confirms. */
+  readonly suspicionCount?: number;
   /** Total number of times that all timeouts of a peer expire: at most 2. */
   readonly lateCount: number;
   /** Total number of timeouts of single requests of learners. */
@@ -96,6 +102,8 @@ export type Troupe = {
   readonly view: View;
   readonly item: Item;
   readonly defect: ViewDefect;
+  /** Whether owners confirm each other when they meet. */
+  readonly hasConfirmations: boolean;
   /** Types of requests that get lost. */
   readonly lost: ReadonlySet<ReplicaRequest['type']>;
 };
@@ -120,6 +128,8 @@ export type NodeInput =
   | { readonly type: 'claim' }
   /** So much time passes that all its open requests time out and are repeated. */
   | { readonly type: 'late' }
+  /** The same, while these peers seem to be gone; `peers` has a bit for each. */
+  | { readonly type: 'suspect'; readonly peers: number }
   /** One of its requests times out. */
   | { readonly type: 'giveUp'; readonly message: number }
   /** The writer begins. */

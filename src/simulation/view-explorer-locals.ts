@@ -13,6 +13,7 @@ const INPUTS = [
   'return',
   'meet',
   'kept',
+  'suspect',
 ] as const satisfies readonly NodeInput['type'][];
 
 /** Encodes an input as a number. The subject of `meet` is the peer plus sixteen times its incarnation. */
@@ -25,6 +26,7 @@ export function decodeInput(code: number): NodeInput {
   if (!type) throw new RangeError(`no input ${code}`);
   const subject = Math.floor(code / 16);
   if (type === 'stall') return { type, writeCount: subject };
+  if (type === 'suspect') return { type, peers: subject };
   if (type === 'meet') return { type, peer: subject % 16, incarnation: Math.floor(subject / 16) };
   return type === 'deliver' || type === 'giveUp' ? { type, message: subject } : { type };
 }

@@ -1,4 +1,4 @@
-import type { Change } from '../kernel/machine.ts';
+import type { Change, PeerId } from '../kernel/machine.ts';
 import { parseItem } from '../replication/content/item-table.ts';
 import { Placement } from '../replication/views/placement.ts';
 import type { ReplicaOut, ReplicaRouter, SlotView } from '../replication/replica-contract.ts';
@@ -99,6 +99,10 @@ export class ExploredReplica implements ExploredNode {
   #nowMs = 0;
   /** Whether all other peers are suspected: a claim is made when the owner seems to be gone. */
   #isSuspicious = false;
+  /** The peers that seem to be gone in this step. */
+  #gone: readonly PeerId[] = [];
+  /** The peer to which a link opens in this step. */
+  #meeting: number | null = null;
   /** Whether sent messages get lost. */
   #isMuted = false;
   #delivered: { readonly request: ReplicaRequest; readonly at: SlotView | null } | null = null;
@@ -125,6 +129,7 @@ export class ExploredReplica implements ExploredNode {
   step(input: NodeInput): NodeEffects {
     this.#effects = { sent: [], dropped: [], writeCount: 0 };
     this.#delivered = null;
+    this.#meeting = input.type === 'meet' ? input.peer : null;
     this.#isBooted = input.type === 'restart' || input.type === 'return';
     const was = this.#slot()?.view ?? null;
     this.#take(input);
@@ -148,7 +153,7 @@ export class ExploredReplica implements ExploredNode {
       run.keeper.items.get(this.#troupe.item.key),
       [...run.waiting.keys()].sort((a, b) => a - b),
       run.durableCount,
-      run.timers.has('replica.tick'),
+      this.#confirmations(),
       run.words,
       inOrder(run.met).map(([peer, run]) => [peer, run, this.#wordsTo(peer)]),
       inOrder(run.forgotten),
@@ -244,6 +249,8 @@ export class ExploredReplica implements ExploredNode {
         return this.#leap(true);
       case 'late':
         return this.#leap(false);
+      case 'suspect':
+        return this.#suspect(input.peers);
       case 'giveUp':
         this.#conclude(input.message, null);
         return this.#tick();
@@ -257,7 +264,7 @@ export class ExploredReplica implements ExploredNode {
     const ring = newRing(this.#cast, this.#incarnation, this.#troupe.view, this.#placement);
     const whereabouts = {
       isSuspected: () => this.#isSuspicious,
-      isGone: () => false,
+      isGone: (peer: PeerId) => this.#gone.includes(peer),
       locate: (_: unknown, onFound: (position: null) => void) => onFound(null),
     };
     const keeper = new ReplicaKeeper(
@@ -321,7 +328,12 @@ export class ExploredReplica implements ExploredNode {
 
   #ask(to: number, payload: ReplicaRequest, onAnswer: (answer: ReplicaRouted | null) => void) {
     if (this.#troupe.lost.has(payload.type)) return;
-    if (payload.type === 'view.confirm') return onAnswer(null);
+    if (payload.type === 'view.ask' && payload.slots.length === 0) return; // A suspected peer gets no probe.
+    if (payload.type === 'view.confirm') {
+      // It waits for earlier writes. Requests at other times than a meeting fail at once, to keep the states few.
+      const isSent = this.#troupe.hasConfirmations && this.#meeting === to;
+      if (!isSent || this.#run.durableCount === 0) return onAnswer(null);
+    }
     const run = this.#run;
     if (payload.type === 'view.keep') {
       // A write that is not durable now never will be.
@@ -390,6 +402,17 @@ export class ExploredReplica implements ExploredNode {
     return id ? keeper.parts.lastWords.to(id, met.get(peer) ?? 0) : null;
   }
 
+  /** For each peer: its latest known run, and the first epoch for which it has confirmed this one. */
+  #confirmations(): unknown {
+    if (!this.#troupe.hasConfirmations) return null;
+    const { lastWords, confirmations } = this.#run.keeper.parts;
+    return this.#troupe.cast.map(({ peer }) => [
+      lastWords.runOf(peer),
+      confirmations.firstEpoch(0, [peer]),
+      lastWords.to(peer, 0) === null,
+    ]);
+  }
+
   /** The epoch of a chosen view that the peer uses only when it is durable. */
   #coming(): number {
     return this.#run.keeper.parts.slots.latestEpoch(0);
@@ -400,7 +423,11 @@ export class ExploredReplica implements ExploredNode {
     const outer = this.#delivered;
     this.#delivered = { request, at: this.#slot() };
     if (request.type === 'view.active') run.memory.onHurry();
-    const payload = this.#troupe.defect.deliver?.(request, this.#delivered.at) ?? request;
+    let payload = this.#troupe.defect.deliver?.(request, this.#delivered.at) ?? request;
+    const isForThisRun = this.#troupe.defect.areConfirmationsForAnyRun === true;
+    if (isForThisRun && payload.type === 'view.confirm' && payload.confirmation) {
+      payload = { ...payload, confirmation: { ...payload.confirmation, to: this.#incarnation } };
+    }
     const to = { key: this.#placement.anchor(0), trail: [], request: id, incarnation: 1 };
     const delivery = { ...to, payload };
     run.keeper.onDelivery(delivery, this.#out);
@@ -459,13 +486,26 @@ export class ExploredReplica implements ExploredNode {
 
   /** Lets all timeouts expire. For a claim, the cell is in this peer's range for a moment. */
   #leap(isClaim: boolean): void {
-    if (this.#run.memory.attempt) {
-      // A failed attempt is followed by a pause, so nothing new begins in this round.
-      this.#isMuted = true;
-      this.#pass(false);
-      this.#isMuted = false;
-    }
+    this.#endAttempt();
     this.#pass(isClaim);
+  }
+
+  /** Lets all timeouts expire while these peers seem to be gone. */
+  #suspect(peers: number): void {
+    this.#endAttempt();
+    this.#gone = this.#troupe.cast.flatMap(({ index, peer }) => (peers & (1 << index) ? peer : []));
+    for (const peer of this.#gone) this.#run.keeper.parts.doubt(peer, this.#out);
+    this.#tick();
+    this.#pass(false);
+    this.#gone = [];
+  }
+
+  #endAttempt(): void {
+    if (!this.#run.memory.attempt) return;
+    // A failed attempt is followed by a pause, so nothing new begins in this round.
+    this.#isMuted = true;
+    this.#pass(false);
+    this.#isMuted = false;
   }
 
   #pass(isClaim: boolean): void {
@@ -481,6 +521,7 @@ export class ExploredReplica implements ExploredNode {
       run.memory.onClaim(this.#slot());
       keeper.onRangeChanged(change, this.#out);
     }
+    run.timers.set('replica.tick', this.#nowMs);
     this.#tick();
     ring.standing = 'isolated';
     this.#isSuspicious = false;

@@ -14,7 +14,7 @@ import { detailOf } from './view-explorer-text.ts';
 import { ExploredWriter } from './view-explorer-writer.ts';
 
 /** The remaining external events, in this order, with four bits each in one number of a state. */
-const BUDGETS = ['restart', 'late', 'giveUp', 'twice', 'goodbye'] as const;
+const BUDGETS = ['restart', 'late', 'giveUp', 'twice', 'goodbye', 'suspect'] as const;
 type Budget = (typeof BUDGETS)[number];
 const BUDGET_MAX = 15;
 
@@ -76,12 +76,19 @@ export class ViewWorld {
 
   first(): number[] {
     const { crashCount, lateCount, timeoutCount, duplicateCount, claimCount } = this.#options;
-    const { goodbyeCount } = this.#options;
-    if (Math.max(lateCount, claimCount) > LEAP_COUNT_MAX) {
+    const { goodbyeCount, suspicionCount = 0 } = this.#options;
+    if (Math.max(lateCount, claimCount, suspicionCount) > LEAP_COUNT_MAX) {
       throw new RangeError(`at most ${LEAP_COUNT_MAX} claims, and ends of patience`);
     }
     let budget = 0;
-    const counts = [crashCount, lateCount, timeoutCount, duplicateCount, goodbyeCount];
+    const counts = [
+      crashCount,
+      lateCount,
+      timeoutCount,
+      duplicateCount,
+      goodbyeCount,
+      suspicionCount,
+    ];
     for (const [i, count] of counts.entries()) {
       if (count > BUDGET_MAX) throw new RangeError(`at most ${BUDGET_MAX} of anything`);
       budget += count * 16 ** i;
@@ -128,7 +135,9 @@ export class ViewWorld {
       }
       if (may.kept) add(index, encodeInput('kept'));
       if (may.goodbye && this.#left(state, 'goodbye') > 0) add(index, encodeInput('goodbye'));
-      if (this.#options.goodbyeCount > 0) this.#addMeetings(add, state, index);
+      const { goodbyeCount, suspicionCount = 0 } = this.#options;
+      if (goodbyeCount + suspicionCount > 0) this.#addMeetings(add, state, index);
+      if (this.#left(state, 'suspect') > 0) this.#addSuspicions(add, state, index);
       if (may.claim) add(index, encodeInput('claim'));
       if (may.retry) add(index, encodeInput('retry'));
       if (may.late && this.#left(state, 'late') > 0) add(index, encodeInput('late'));
@@ -154,6 +163,23 @@ export class ViewWorld {
       const isPeer = slot !== null || claim !== null; // Excludes the writer.
       if (index === node || !isPeer || isGone || met.get(index) === incarnation) continue;
       add(node, encodeInput('meet', index + 16 * incarnation));
+    }
+  }
+
+  /** Adds suspicions of all sets of other owners that have half of the cells, whether or not the peer is the senior. */
+  #addSuspicions(
+    add: (node: number, input: number) => void,
+    state: readonly number[],
+    node: number,
+  ): void {
+    const { view } = this.#local(state, node).state;
+    const peerOf = (index: number) => this.#cast[index]?.peer;
+    if (!view?.owners.some(owner => owner === peerOf(node))) return;
+    const bits = view.owners.map(owner => 1 << this.#cast.findIndex(({ peer }) => peer === owner));
+    const others = bits.reduce((all, bit) => all | bit, 0) & ~(1 << node);
+    for (let peers = others; peers > 0; peers = (peers - 1) & others) {
+      const cellCount = bits.filter(bit => bit & peers).length;
+      if (2 * cellCount === bits.length) add(node, encodeInput('suspect', peers));
     }
   }
 

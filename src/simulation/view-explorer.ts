@@ -52,6 +52,7 @@ const FOUND_COUNT_MAX = 3;
  *   step. No data is copied in advance: claims are made as if the former owner were gone;
  * - equal messages on their way are one; answers to finished attempts get lost, and so do the requests of learners
  *   and of former owners unless the options enable them;
+ * - owners ask each other for confirmations only when a link opens; a suspicion of half of the cells is a leap;
  * - there is one item, written once, by a writer that uses its known view until it learns of a newer one.
  *
  * States are distinguished by inputs and outputs (`ReplicaMemory`), and stored as fingerprints (`StateSet`). Throws

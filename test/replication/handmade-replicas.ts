@@ -316,6 +316,11 @@ export class HandmadeReplicas {
     this.keeper(name).onLinkUp(peer as PeerId, incarnation, this.#out(name));
   }
 
+  /** The link to a peer has ended, or is silent. */
+  doubt(name: Name, peer: PeerId): void {
+    this.keeper(name).parts.doubt(peer, this.#out(name));
+  }
+
   /** Last words come over the link to a peer. */
   hear(name: Name, peer: Name, words: LastWordsMessage): void {
     const copy = v.parse(lastWords, structuredClone(words));

@@ -128,18 +128,6 @@ describe("the senior's half (simulated)", function () {
     expectBlocked(sim, founder, junior);
   });
 
-  it('chooses the same owners again if a promise prevents the confirmation', () => {
-    const { sim, founder } = founded(5);
-    const junior = join(sim);
-    sim.crash(founder);
-    sim.run(8_000);
-    expect(junior.peer?.keeper?.slot(0)?.promised, 'the junior tried').to.not.equal(null);
-    sim.restart(founder);
-    sim.run(15_000);
-    sim.crash(junior);
-    expectToGoOn(sim, founder);
-  });
-
   it('sends no confirmations at rest', () => {
     const { sim } = founded(6);
     for (let i = 0; i < 3; i++) join(sim);

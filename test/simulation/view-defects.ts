@@ -76,6 +76,18 @@ export const ONE_SOURCE: ViewDefect = {
       : answer,
 };
 
+/** A peer confirms the senior for an epoch in which it has promised. */
+export const CONFIRMS_AFTER_PROMISE: ViewDefect = {
+  answer: (answer, _to, at) => {
+    if (answer.type !== 'view.confirmOk' || !answer.confirmation || !at) return answer;
+    const epochs = answer.confirmation.epochs.map(group => ({ ...group, epoch: at.view.epoch }));
+    return { ...answer, confirmation: { ...answer.confirmation, epochs } };
+  },
+};
+
+/** A confirmation outlasts the run of the senior that it was for. */
+export const CONFIRMATION_SURVIVES: ViewDefect = { areConfirmationsForAnyRun: true };
+
 function learningIn(
   at: SlotView | null,
   { groups }: Extract<ReplicaRequest, { type: 'view.prepare' | 'view.accept' }>,
