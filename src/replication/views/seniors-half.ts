@@ -80,8 +80,8 @@ export class SeniorsHalf {
       if (epoch === Infinity) continue;
       if (epoch > view.epoch) {
         isWaiting = true;
-        if (this.#mustRenew(known, out.now))
-          proposals.set(slot, { owners: view.owners, since: view.since });
+        const { owners, since } = view;
+        if (this.#mustRenew(known, out.now)) proposals.set(slot, { owners, since });
         continue;
       }
       if (!this.#probe(known, out)) continue;
