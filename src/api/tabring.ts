@@ -86,7 +86,12 @@ import { checkRole } from './roles.ts';
 import { Services } from './services.ts';
 import { RingPartition, type Partition } from './partition.ts';
 import { RingSet } from './sets.ts';
-import { runTransaction, type Transaction, type TransactionOptions } from './transaction.ts';
+import {
+  isInTransaction,
+  runTransaction,
+  type Transaction,
+  type TransactionOptions,
+} from './transaction.ts';
 import { parseTransactionName } from './transaction-name.ts';
 import type { ReplicaSnapshot, RingMember, RingSnapshot, RingStatus } from './snapshot.ts';
 
@@ -366,6 +371,14 @@ export class Tabring extends EventTarget {
     options: TransactionOptions = {},
   ): Promise<T> {
     return runTransaction(this.#calls, work, options);
+  }
+
+  /**
+   * Whether the calling code is part of a transaction's function. After the function's first `await`, only engines with
+   * asynchronous stack traces (Chromium, Node) can tell; others answer false.
+   */
+  get isInTransaction(): boolean {
+    return isInTransaction();
   }
 
   /**

@@ -94,6 +94,27 @@ export interface TransactionPorts {
 /** True while a transaction's function is running synchronously: a transaction begun then is nested in it. */
 let isInside = false;
 
+/** Functions of transactions that have not returned yet. */
+let runningCount = 0;
+
+/** The name of the stack frame that awaits a transaction's function; a property name, so that minifiers keep it. */
+const FRAME = 'tabring transaction function';
+const frames = {
+  async 'tabring transaction function'<T>(running: Promise<T> | T): Promise<T> {
+    runningCount += 1;
+    try {
+      return await running;
+    } finally {
+      runningCount -= 1;
+    }
+  },
+};
+
+/** Whether the caller is part of a transaction's function. After an `await`, only asynchronous stack traces tell. */
+export function isInTransaction(): boolean {
+  return isInside || (runningCount > 0 && (new Error().stack?.includes(FRAME) ?? false));
+}
+
 /**
  * Runs the function, and commits what it has written if what it has read is still unchanged; otherwise runs it again.
  */
@@ -192,7 +213,7 @@ class TransactionRun implements Transaction {
       } finally {
         isInside = false;
       }
-      const value = await running;
+      const value = await frames[FRAME](running);
       if (this.#aborted) return this.#aborted;
       if (this.#openCount > 0) throw invalid('a transaction must wait for all that it reads');
       return { value };

@@ -1,18 +1,28 @@
-import { CollectionError, invalid, isBusy } from './errors.ts';
+import { CollectionError, invalid } from './errors.ts';
 import { contexts } from './files/contexts.ts';
-import { buildIndexes } from './index-builder.ts';
-import { rowKey, type RowId } from './index-entry.ts';
-import { findIndex, Layout, type IndexDeclaration, type SchemaRecord } from './layout.ts';
+import type { Folded } from './folded.ts';
+import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
+import { IndexUpkeep } from './index-upkeep.ts';
+import { Layout, type IndexDeclaration } from './layout.ts';
 import { insertInBatches, type InsertAllOptions } from './insert-all.ts';
 import { LiveSearch } from './live-search.ts';
 import { LocalCopy } from './local-copy.ts';
 import { observePart } from './observed-runs.ts';
-import { Query } from './query.ts';
+import { Query, type QueryContext } from './query.ts';
 import { readConditions, type ValueRange } from './query-plan.ts';
 import type { OperationContext } from './operation-context.ts';
 import { Reunion } from './reunion.ts';
-import { RowOperations, type RowUpdate } from './row-operations.ts';
-import { checkId, RowValidator } from './row-validator.ts';
+import {
+  applySteps,
+  deleteStep,
+  insertStep,
+  putStep,
+  RowOperations,
+  updateStep,
+  type RowStep,
+  type RowUpdate,
+} from './row-operations.ts';
+import { checkId, RowValidator, type Versioning } from './row-validator.ts';
 import type { SearchIndex } from './search-index.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
 import type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
@@ -24,6 +34,7 @@ import {
 } from './store.ts';
 import { TakeOver, type OnRowConflict } from './take-over.ts';
 import { unlessAborted, within } from './within.ts';
+import { WriteQueue, type RowWrite } from './write-queue.ts';
 
 const HITS_MAX = 20;
 /** How long a search waits for what it has not read yet, before it answers with what is here. */
@@ -31,6 +42,7 @@ const SEARCH_WAIT_MS = 5_000;
 const LOCAL_TIMEOUT_MS = 10_000;
 
 type FieldOf<Row> = keyof Row & string;
+type IndexField<Row> = FieldOf<Row> | Folded<FieldOf<Row>>;
 
 export interface CollectionOptions<Schema extends StandardSchema> {
   /** Checks each row before it is stored: any validator of Standard Schema. */
@@ -38,9 +50,16 @@ export interface CollectionOptions<Schema extends StandardSchema> {
   /** The field that is the key of the rows: a string or a number. Default `id`. */
   readonly key?: FieldOf<OutputOf<Schema>>;
   /** Fields whose rows are kept side by side, in their order, under names of your choice. */
-  readonly indexes?: Readonly<Record<string, readonly FieldOf<OutputOf<Schema>>[]>>;
+  readonly indexes?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
   /** The same for fields whose values no two rows share. Null, or a missing field, equals nothing. */
-  readonly unique?: Readonly<Record<string, readonly FieldOf<OutputOf<Schema>>[]>>;
+  readonly unique?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
+  /** The version of the rows that this page stores, a whole number. Default 0. */
+  readonly version?: number;
+  /**
+   * Converts a row that was stored with a lower `version`. Returns the row as it is to be stored: the result does not
+   * pass through the validator. May be called more than once for a row.
+   */
+  upgrade?(stored: Record<string, unknown>, version: number): object | Promise<object>;
   /** Fields with the words that `search` finds. */
   readonly search?: readonly FieldOf<OutputOf<Schema>>[];
   /**
@@ -55,7 +74,7 @@ export interface CollectionOptions<Schema extends StandardSchema> {
 }
 
 /** The same without types of fields. */
-interface UntypedOptions {
+interface UntypedOptions extends Versioning {
   readonly row: StandardSchema;
   readonly key?: string;
   readonly indexes?: Readonly<Record<string, readonly string[]>>;
@@ -68,7 +87,7 @@ interface UntypedOptions {
 export type Conditions<Row> = {
   readonly [Field in FieldOf<Row>]?:
     Extract<Row[Field], string | number | boolean | null> | ValueRange;
-};
+} & { readonly [Field in Folded<FieldOf<Row>>]?: string | null | ValueRange };
 
 export interface WhereOptions {
   /** Allows to read all rows when no index serves the query. */
@@ -115,6 +134,8 @@ export class Collection<Row, Input = Row> {
   readonly #indexes: readonly IndexDeclaration[];
   readonly #searchFields: readonly string[];
   readonly #searches = new Set<LiveSearch<SearchResult<Row>>>();
+  readonly #upkeep: IndexUpkeep;
+  readonly #queue: WriteQueue<RowStep>;
   readonly #takeOver: TakeOver;
   readonly #reunion: Reunion;
   /** Stops hearing of changes of the schema. */
@@ -122,7 +143,7 @@ export class Collection<Row, Input = Row> {
   #copy: LocalCopy | undefined;
   #searching: Promise<SearchIndex> | undefined;
   #opening: Promise<void> | undefined;
-  #building: Promise<void> | undefined;
+  #hasWarned = false;
 
   constructor(ring: PartitionStore, name: string, options: UntypedOptions) {
     if (typeof ring?.partition !== 'function' || typeof ring.transaction !== 'function') {
@@ -145,12 +166,14 @@ export class Collection<Row, Input = Row> {
     this.#context = {
       name,
       layout: this.#layout,
-      validator: new RowValidator(row, key),
+      validator: new RowValidator(row, key, options),
       key,
       open: () => this.#open({}),
       onWrite: written => this.#copy?.onWrite(written),
     };
     contexts.set(this, this.#context);
+    this.#upkeep = new IndexUpkeep(this.#context, this.#indexes);
+    this.#queue = WriteQueue.of(ring, name);
     this.#takeOver = new TakeOver(this.#context, onConflict as OnRowConflict | undefined);
     this.#reunion = new Reunion(this.#layout, this.#takeOver);
   }
@@ -158,18 +181,27 @@ export class Collection<Row, Input = Row> {
   /** The row with this key, or undefined. */
   async get(id: RowId, options: StoreCallOptions = {}): Promise<Row | undefined> {
     const key = rowKey(checkId(id, this.#context.key));
+    if (!this.#hasWarned && this.#layout.store.isInTransaction) {
+      this.#hasWarned = true;
+      console.warn(
+        `tabring: this get is not part of the transaction around it: use ${this.name}.in(tx).get`,
+      );
+    }
     await this.#open(options);
-    return (await this.#layout.rows.get(key, callOptions(options))) as Row | undefined;
+    const stored = await this.#layout.rows.get(key, callOptions(options));
+    return stored === undefined
+      ? undefined
+      : ((await this.#context.validator.read(stored as StoredRow)) as Row);
   }
 
   /** Adds a row. Throws `duplicate` when its key, or the value of a unique index, is taken. */
   insert(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#transaction(rows => rows.insert(row), options);
+    return this.#write(() => insertStep(this.#context, row), options);
   }
 
   /** Adds a row, or replaces the one with its key. */
   put(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#transaction(rows => rows.put(row), options);
+    return this.#write(() => putStep(this.#context, row), options);
   }
 
   /**
@@ -177,22 +209,44 @@ export class Collection<Row, Input = Row> {
    * `onProgress` tells. With `replace` those that are there are replaced.
    */
   async insertAll(rows: Iterable<Input>, options: InsertAllOptions = {}): Promise<number> {
-    await this.#open(options);
-    const context = { layout: this.#layout, validator: this.#context.validator };
-    return insertInBatches(rows, context, {
-      ...options,
-      onWrite: this.#context.onWrite,
-    });
+    this.#checkOutside();
+    const work = async (): Promise<number> => {
+      await this.#open(options);
+      return insertInBatches(rows, this.#context, { ...options, onWrite: this.#context.onWrite });
+    };
+    // Other iterables can be read only once, so their keys are not known in advance.
+    const ids: unknown[] = Array.isArray(rows)
+      ? rows.map((row: StoredRow | null) => row?.[this.key])
+      : [];
+    return this.#queue.bulk(new Set(ids.map(id => JSON.stringify(id))), work, callOptions(options));
   }
 
-  /** Changes a row that is there. Throws `not-found` when it is not. */
+  /** Changes the named fields of a row. Throws `not-found` when there is no such row. */
   update(id: RowId, update: RowUpdate<Row, Input>, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#transaction(rows => rows.update(id, update), options);
+    return this.#write(() => updateStep(this.#context, id, update), options, true);
   }
 
   /** Returns whether there was such a row. */
   delete(id: RowId, options: StoreCallOptions = {}): Promise<boolean> {
-    return this.#transaction(rows => rows.delete(id), options);
+    return this.#write(() => deleteStep(this.#context, id), options);
+  }
+
+  /** Deletes all rows, some in each transaction. Returns how many. */
+  clear(options: StoreCallOptions = {}): Promise<number> {
+    return this.where({}).delete(options);
+  }
+
+  /**
+   * Removes the index with these fields, and its entries, for all tabs. Returns whether there was one. A page that still
+   * declares it builds it again when it is loaded.
+   */
+  async dropIndex(
+    fields: readonly IndexField<Row>[] | readonly string[],
+    { unique = false }: { readonly unique?: boolean } = {},
+  ): Promise<boolean> {
+    const [index] = declarations({ 'to drop': fields }, unique) as [IndexDeclaration];
+    await this.#open({});
+    return this.#upkeep.drop(index);
   }
 
   /** The collection within a transaction of the ring: `ring.transaction(tx => tasks.in(tx).insert(…))`. */
@@ -205,13 +259,15 @@ export class Collection<Row, Input = Row> {
 
   /** Rows by the values of their fields; all of them for `{}`. */
   where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): Query<Row> {
-    const { key, layout } = this.#context;
-    const context = {
-      layout,
-      key,
-      name: this.name,
+    const context: QueryContext = {
+      ...this.#context,
       indexes: this.#indexes,
-      open: (call: StoreCallOptions) => this.#open(call),
+      open: (call = {}) => this.#open(call),
+      catchUp: (index, call, onRun) => this.#upkeep.catchUp(index, call, onRun),
+      inTurn: (work, call) => {
+        this.#checkOutside();
+        return this.#queue.bulk(null, work, call);
+      },
     };
     const spec = readConditions(conditions);
     return new Query(context, { ...spec, order: [], isReversed: false, isScanAllowed: scan });
@@ -223,8 +279,7 @@ export class Collection<Row, Input = Row> {
    */
   async ready(): Promise<void> {
     await this.#open({});
-    if (this.#isComplete(await this.#layout.readSchema())) return;
-    await this.#build();
+    await this.#upkeep.ready();
   }
 
   /**
@@ -310,19 +365,38 @@ export class Collection<Row, Input = Row> {
   }
 
   #openCopy(): LocalCopy {
-    const open = (): Promise<void> => this.#open({});
-    this.#copy ??= new LocalCopy(this.#layout, open, () => {
+    this.#copy ??= new LocalCopy(this.#context, () => {
       for (const search of this.#searches) void search.refresh();
     });
     return this.#copy;
   }
 
-  async #transaction<T>(
-    work: (rows: RowOperations<Row, Input>) => Promise<T>,
+  async #write<Result>(
+    prepare: () => Promise<RowStep>,
     options: StoreCallOptions,
-  ): Promise<T> {
+    isMergeable = false,
+  ): Promise<Result> {
+    this.#checkOutside();
+    const write = prepare().then(step => ({
+      key: JSON.stringify(step.id),
+      step,
+      commit: this.#commit,
+      isMergeable,
+    }));
+    return (await this.#queue.write(write, callOptions(options))) as Result;
+  }
+
+  readonly #commit: RowWrite<RowStep>['commit'] = async (steps, options) => {
     await this.#open(options);
-    return this.#layout.store.transaction(tx => work(this.in(tx)), callOptions(options));
+    return this.#layout.store.transaction(tx => applySteps(this.#context, tx, steps), options);
+  };
+
+  /** A write of its own would be repeated with each attempt of the transaction around it. */
+  #checkOutside(): void {
+    if (!this.#layout.store.isInTransaction) return;
+    throw invalid(
+      `inside a transaction, write with ${this.name}.in(tx): other writes are not part of it, and are repeated when it runs again`,
+    );
   }
 
   /** Many calls share this, so none of them ends it early; they only stop waiting. */
@@ -336,13 +410,9 @@ export class Collection<Row, Input = Row> {
 
   async #declare(): Promise<void> {
     this.#unfollow ??= this.#follow();
-    const schema = await this.#layout.declare(this.#indexes);
+    // If the ring was away while indexes were built, the next call goes on with them.
+    await this.#upkeep.open(() => (this.#opening = undefined));
     this.#reunion.start();
-    if (this.#isComplete(schema)) return;
-    // A failure is not lost: queries reject with `index-building`, and `ready` tries again and says why.
-    this.#build().catch((error: unknown) => {
-      if (isBusy(error)) this.#opening = undefined; // The ring was away: the next call goes on with it.
-    });
   }
 
   /** Another network may have become part of this one, or this one of another, with a schema of its own. */
@@ -352,17 +422,6 @@ export class Collection<Row, Input = Row> {
       this.#opening = undefined;
       for (const search of this.#searches) void search.refresh();
     });
-  }
-
-  #isComplete(schema: SchemaRecord): boolean {
-    return this.#indexes.every(index => findIndex(schema, index)?.isReady);
-  }
-
-  #build(): Promise<void> {
-    this.#building ??= buildIndexes(this.#layout).finally(() => {
-      this.#building = undefined;
-    });
-    return this.#building;
   }
 }
 

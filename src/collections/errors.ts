@@ -7,6 +7,8 @@
  * - `duplicate`: thrown when another row has this key, or this value of a unique index.
  * - `not-found`: thrown when the row to update is not there.
  * - `changed`: thrown when a row that is to be undone is another one by now, so that it would be overwritten.
+ * - `outdated`: thrown when a later `version` of the page has stored the row, and this one cannot make the change.
+ * - `timeout`: thrown when a write waited for earlier ones until its `timeoutMs` was over.
  * - `no-index`: thrown when no index serves a query: the message names the one to declare.
  * - `index-building`: thrown when the index that a query needs is not complete yet.
  * - `incomplete`: thrown when the local copy that a query reads was not complete in time.
@@ -21,6 +23,8 @@ export type CollectionErrorCode =
   | 'duplicate'
   | 'not-found'
   | 'changed'
+  | 'outdated'
+  | 'timeout'
   | 'no-index'
   | 'index-building'
   | 'incomplete'

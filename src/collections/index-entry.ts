@@ -1,11 +1,30 @@
 import type { Value } from '../index.ts';
 import { CollectionError } from './errors.ts';
-import type { IndexDeclaration } from './layout.ts';
+import type { IndexDeclaration, RowShape } from './layout.ts';
 import { encodeKey, type KeyPart } from './sort-key.ts';
 import { sizeOf, utf8Length } from './value-size.ts';
 
 /** A row as it is stored. */
 export type StoredRow = { readonly [field: string]: Value };
+
+/** The field of a stored row that holds its version, unless that is 0. */
+export const VERSION = '~version';
+
+export function versionOf(row: StoredRow): number {
+  const version = row[VERSION];
+  return typeof version === 'number' ? version : 0;
+}
+
+/** Whether a page that expects this shape has to rewrite the row. */
+export function isBehind(row: StoredRow, { version, fields }: RowShape): boolean {
+  if (versionOf(row) !== version) return versionOf(row) < version;
+  return !fields.every(field => Object.hasOwn(row, field));
+}
+
+/** An index has an entry of every row, a backlog only of those that are behind. */
+export function hasEntry({ wants }: IndexDeclaration, row: StoredRow): boolean {
+  return !wants || isBehind(row, wants);
+}
 
 /** What a row is called by. */
 export type RowId = string | number;

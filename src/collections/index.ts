@@ -9,6 +9,8 @@ export {
   type WhereOptions,
 } from './collection.ts';
 export { CollectionError, type CollectionErrorCode } from './errors.ts';
+export type { Folded } from './folded.ts';
+export { keepIdentity } from './keep-identity.ts';
 export type { RowId } from './index-entry.ts';
 export type { ObserveRowsOptions, Page, PageOptions, Query } from './query.ts';
 export type { ValueRange } from './query-plan.ts';

@@ -1,7 +1,8 @@
 import { Batches } from './batches.ts';
 import { CollectionError } from './errors.ts';
+import { withFolded } from './folded.ts';
 import { inParts } from './in-parts.ts';
-import { entryOf, rowKey } from './index-entry.ts';
+import { entryOf, hasEntry, rowKey } from './index-entry.ts';
 import type { Layout } from './layout.ts';
 import type { RowValidator } from './row-validator.ts';
 import { makeRoomFor, prepareRows, writeRow, type NewRow } from './row-writer.ts';
@@ -44,17 +45,20 @@ export async function insertInBatches(
   options: BatchOptions,
 ): Promise<number> {
   const { indexes } = await layout.schema(1);
-  // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
-  const keysPerRow = 2 + indexes.length * (options.replace ? 4 : 2);
-  const rowsMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
   const batches = new Batches(written => options.onProgress?.(written));
   let count = 0;
   const write = async (rows: readonly SizedRow[]): Promise<void> => {
     count += rows.length;
+    const used = indexes.filter(index =>
+      rows.some(({ row }) => hasEntry(index, withFolded(indexes, row))),
+    );
+    // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
+    const keysPerRow = 2 + used.length * (options.replace ? 4 : 2);
+    const rowsMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
     await makeRoomFor(layout, rows);
     for (const batch of inParts(rows, { countMax: rowsMax, bytesMax: BYTES_MAX })) {
       const keys = batch.map(({ id }) => rowKey(id));
-      await batches.add(keys, () => writeBatch(layout, batch, options));
+      await batches.add(keys, () => writeBatch({ layout, validator }, batch, options));
     }
   };
   try {
@@ -78,17 +82,17 @@ export async function insertInBatches(
 }
 
 async function writeBatch(
-  layout: Layout,
+  context: Context,
   rows: readonly NewRow[],
   options: BatchOptions,
 ): Promise<void> {
   for (const { id } of rows) options.onWrite(rowKey(id));
-  const work = (tx: StoreTransaction): Promise<void> => writeRows(layout, tx, rows, options);
-  await layout.store.transaction(work, callOptions(options));
+  const work = (tx: StoreTransaction): Promise<void> => writeRows(context, tx, rows, options);
+  await context.layout.store.transaction(work, callOptions(options));
 }
 
 async function writeRows(
-  layout: Layout,
+  { layout, validator }: Context,
   tx: StoreTransaction,
   rows: readonly NewRow[],
   { replace = false }: InsertAllOptions,
@@ -96,7 +100,7 @@ async function writeRows(
   await prepareRows(layout, tx, rows);
   for (const { id, row } of rows) {
     await writeRow(layout, tx, id, before => {
-      if (!before || replace) return row;
+      if (!before || replace) return validator.replace(before, row);
       throw new CollectionError('duplicate', `there is a row with the key ${JSON.stringify(id)}`);
     });
   }

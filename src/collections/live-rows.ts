@@ -1,8 +1,7 @@
 import { codeOf } from './errors.ts';
 import { observePart } from './observed-runs.ts';
 import type { PartitionStore } from './store.ts';
-import type { MapRange, OnRun } from './sorted-map.ts';
-import type { StoredRow } from './index-entry.ts';
+import { WHOLE, type MapRange, type OnRun } from './sorted-map.ts';
 import { isSameValue } from './same-value.ts';
 
 /** Pause before rows are read again that could not be. */
@@ -11,14 +10,14 @@ const RETRY_MS = 1_000;
 /** Readings of rows from several runs after which they are told though they still change. */
 const READINGS_MAX = 4;
 
-export interface LiveRowsPorts {
+export interface LiveRowsPorts<Rows> {
   /** The partition of the schema: with another schema the rows are elsewhere. */
   readonly schema: string;
   /** What is outside of it does not matter. */
   readonly range: Pick<MapRange, 'from' | 'to'>;
-  /** Reads the rows, and names the runs that they were looked for in. */
-  read(onRun: OnRun): Promise<readonly StoredRow[]>;
-  tell(rows: readonly StoredRow[]): void;
+  /** Reads the rows, and names the runs that they were looked for in, and those of the backlog. */
+  read(onRun: OnRun, onBacklog: OnRun): Promise<Rows>;
+  tell(rows: Rows): void;
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
@@ -26,17 +25,17 @@ export interface LiveRowsPorts {
  * Rows that are read again whenever something changes in their range, in the runs that they come from. A run that is
  * split or dropped changes, too, so no change is missed.
  */
-export class LiveRows {
+export class LiveRows<Rows> {
   readonly #store: PartitionStore;
-  readonly #ports: LiveRowsPorts;
+  readonly #ports: LiveRowsPorts<Rows>;
   /** What stops the observation of each run, by its name. */
   readonly #observed = new Map<string, () => void>();
-  #told: readonly StoredRow[] | undefined;
+  #told: Rows | undefined;
   #isReading = false;
   #isStale = false;
   #isOver = false;
 
-  constructor(store: PartitionStore, ports: LiveRowsPorts) {
+  constructor(store: PartitionStore, ports: LiveRowsPorts<Rows>) {
     this.#store = store;
     this.#ports = ports;
   }
@@ -76,28 +75,32 @@ export class LiveRows {
    * Runs are read one after the other, and a commit in between would show in part: a row that moves would be missing.
    * So rows of several runs are read until two readings agree, which takes no lock that writers would wait for.
    */
-  async #readSteady(): Promise<{ rows: readonly StoredRow[]; runs: Set<string> }> {
-    let before: readonly StoredRow[] | undefined;
+  async #readSteady(): Promise<{ rows: Rows; runs: Set<string>; backlog: Set<string> }> {
+    let before: Rows | undefined;
     for (let count = 1; ; count++) {
-      const runs = new Set<string>();
+      const [runs, backlog] = [new Set<string>(), new Set<string>()];
       this.#isStale = false;
-      const rows = await this.#ports.read(({ name }) => runs.add(name));
+      const rows = await this.#ports.read(
+        ({ name }) => runs.add(name),
+        ({ name }) => backlog.add(name),
+      );
       const known = before ?? this.#told;
       const isSteady = runs.size <= 1 || (known !== undefined && isSameValue(rows, known));
-      if (isSteady || this.#isOver || count === READINGS_MAX) return { rows, runs };
+      if (isSteady || this.#isOver || count === READINGS_MAX) return { rows, runs, backlog };
       before = rows;
     }
   }
 
   async #readOnce(): Promise<void> {
-    const { rows, runs } = await this.#readSteady();
+    const { rows, runs, backlog } = await this.#readSteady();
+    for (const run of backlog) runs.add(run);
     runs.add(this.#ports.schema);
     if (this.#isOver) return;
     // A new observation begins with what is there, which has the rows read again: so nothing that
     // happens in between is missed.
     for (const run of runs) {
       if (this.#observed.has(run)) continue;
-      const { from, to } = this.#ports.range;
+      const { from, to } = backlog.has(run) ? WHOLE : this.#ports.range;
       const stop = observePart(this.#store, { run, from, to }, () => void this.#refresh());
       this.#observed.set(run, stop);
     }

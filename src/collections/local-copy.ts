@@ -1,6 +1,7 @@
 import { CollectionError } from './errors.ts';
 import type { StoredRow } from './index-entry.ts';
 import type { Layout } from './layout.ts';
+import type { OperationContext } from './operation-context.ts';
 import { isWithin, type RunEntry } from './run-directory.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
 import { isSameValue } from './same-value.ts';
@@ -46,6 +47,7 @@ interface Part extends Observed {
 export class LocalCopy {
   readonly #layout: Layout;
   readonly #open: () => Promise<void>;
+  readonly #validator: OperationContext['validator'];
   readonly #onStale: () => void;
   readonly #listeners = new Set<(changes: CopyChanges) => void>();
   readonly #parts = new Map<string, Part>();
@@ -57,8 +59,9 @@ export class LocalCopy {
   #refreshing: Promise<void> | undefined;
   #isStopped = false;
 
-  /** `open` resolves when the layout is known; `onStale` is called whenever there is something to read again. */
-  constructor(layout: Layout, open: () => Promise<void>, onStale: () => void) {
+  /** `onStale` is called whenever there is something to read again. */
+  constructor({ layout, open, validator }: OperationContext, onStale: () => void) {
+    this.#validator = validator;
     this.#layout = layout;
     this.#open = open;
     this.#onStale = onStale;
@@ -208,10 +211,11 @@ export class LocalCopy {
       const { low, high } = part.run;
       const range = { from: low, to: high, limit: Infinity };
       const { entries } = await this.#layout.rows.page(range, {});
-      this.#apply(
-        part,
-        entries.map(([key, row]) => ({ key, row: row as StoredRow })),
-      );
+      const rows = entries.map(async ([key, row]) => ({
+        key,
+        row: await this.#validator.read(row as StoredRow),
+      }));
+      this.#apply(part, await Promise.all(rows));
     } catch (error) {
       part.isStale = true;
       throw error;

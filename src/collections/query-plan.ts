@@ -1,4 +1,5 @@
 import { CollectionError, invalid } from './errors.ts';
+import { fold, isFolded, sourceOf } from './folded.ts';
 import type { IndexDeclaration } from './layout.ts';
 import {
   behindAll,
@@ -43,10 +44,12 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
       throw invalid(`the condition for ${field} is undefined: leave it out, or ask for null`);
     }
     if (typeof condition === 'object' && condition !== null) {
-      ranges.set(field, checkRange(field, condition));
+      const range = checkRange(field, condition);
+      const folded = Object.entries(range).map(([name, bound]) => [name, fold(bound)]);
+      ranges.set(field, isFolded(field) ? (Object.fromEntries(folded) as ValueRange) : range);
     } else {
       encodeKey([condition as KeyPart]); // Throws for what no row can have.
-      equal.set(field, condition as KeyPart);
+      equal.set(field, (isFolded(field) ? fold(condition) : condition) as KeyPart);
     }
   }
   return { equal, ranges };
@@ -121,7 +124,7 @@ function span(fields: readonly string[], { equal, ranges }: QuerySpec): Omit<Pla
 /** Says which index to declare. */
 export function noIndex(collection: string, spec: QuerySpec): CollectionError {
   const fields = [...new Set([...spec.equal.keys(), ...spec.ranges.keys(), ...orderOf(spec)])];
-  const [first = '', ...others] = fields;
+  const [first = '', ...others] = fields.map(sourceOf);
   const name = first + others.map(each => each.charAt(0).toUpperCase() + each.slice(1)).join('');
   const list = fields.map(field => `'${field}'`).join(', ');
   const isEnough =

@@ -1,8 +1,18 @@
 import type { Value } from '../index.ts';
+import { deleteInBatches } from './delete-all.ts';
 import { CollectionError, invalid } from './errors.ts';
-import { indexKey, partOf, rowKey, type IndexEntry, type StoredRow } from './index-entry.ts';
-import { findIndex, type IndexDeclaration, type Layout } from './layout.ts';
+import { withFolded, type Folded } from './folded.ts';
+import {
+  indexKey,
+  partOf,
+  rowKey,
+  type IndexEntry,
+  type RowId,
+  type StoredRow,
+} from './index-entry.ts';
+import { findIndex, type IndexDeclaration } from './layout.ts';
 import { LiveRows } from './live-rows.ts';
+import type { OperationContext } from './operation-context.ts';
 import {
   intervalOf,
   noIndex,
@@ -11,6 +21,7 @@ import {
   type Plan,
   type QuerySpec,
 } from './query-plan.ts';
+import type { NewRow } from './row-writer.ts';
 import { behind, compareKeys, encodeKey, type KeyPart } from './sort-key.ts';
 import { WHOLE, type MapEntry, type OnRun, type SortedMap } from './sorted-map.ts';
 import { isSameValue } from './same-value.ts';
@@ -41,16 +52,20 @@ export interface ObserveRowsOptions {
   readonly onError?: (error: unknown) => void;
 }
 
-export interface QueryContext {
-  readonly layout: Layout;
-  /** The name of the collection, for messages. */
-  readonly name: string;
-  /** The field that is the key of the rows. */
-  readonly key: string;
+export interface QueryContext extends OperationContext {
   readonly indexes: readonly IndexDeclaration[];
   /** Resolves when the collection is there, with the indexes that the code declares. */
-  open(options: StoreCallOptions): Promise<void>;
+  open(options?: StoreCallOptions): Promise<void>;
+  /** Resolves when rows that older pages have written are in their place in this index. */
+  catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<void>;
+  /** Runs a write of any rows in its turn among this tab's writes. */
+  inTurn<T>(work: () => Promise<T>, options: StoreCallOptions): Promise<T>;
 }
+
+type OrderField<Row> = (keyof Row & string) | Folded<keyof Row & string>;
+
+/** Hear of the runs that a reading depends on. */
+type Watch = { readonly onRun?: OnRun; readonly onBacklog?: OnRun };
 
 export interface QueryOptions extends QuerySpec {
   readonly isReversed: boolean;
@@ -75,6 +90,11 @@ export class Query<Row> {
     this.#options = options;
   }
 
+  /** The field that is the key of the rows. */
+  get key(): string {
+    return this.#context.key;
+  }
+
   /** Whether this asks the same collection for the same rows in the same order. */
   isSameAs(other: Query<Row>): boolean {
     const isOneCollection = this.#context.layout === other.#context.layout;
@@ -83,7 +103,7 @@ export class Query<Row> {
 
   /** The same rows in the order of a field or several; the last ones first with `reverse`. */
   orderBy(
-    fields: (keyof Row & string) | readonly (keyof Row & string)[],
+    fields: OrderField<Row> | readonly OrderField<Row>[],
     { reverse = false }: { readonly reverse?: boolean } = {},
   ): Query<Row> {
     const order = typeof fields === 'string' ? [fields] : fields;
@@ -102,14 +122,14 @@ export class Query<Row> {
     checkSize(size);
     if (after === null) return { rows: [], end: null };
     const { found, end } = await this.#read(size, after, callOptions(options));
-    return { rows: this.#eachOnce(found) as Row[], end };
+    return { rows: await this.#present(found), end };
   }
 
   /** All rows. */
   async all(options: StoreCallOptions = {}): Promise<Row[]> {
     const parts: (readonly Found[])[] = [];
     for await (const found of this.#readAll(callOptions(options))) parts.push(found);
-    const rows = this.#eachOnce(parts.flat()) as Row[];
+    const rows = await this.#present(parts.flat());
     return this.#options.isReversed ? rows.reverse() : rows;
   }
 
@@ -128,10 +148,27 @@ export class Query<Row> {
   }
 
   /**
+   * Deletes the rows, some in each transaction, and returns how many. A row that no longer meets the conditions when its
+   * turn comes is kept. If the call fails, some rows may be deleted.
+   */
+  async delete(options: StoreCallOptions = {}): Promise<number> {
+    const call = callOptions(options);
+    const { equal, ranges } = this.#options;
+    const matches = async (stored: StoredRow): Promise<boolean> =>
+      equal.size + ranges.size === 0 || meets(await this.#comparable(stored), this.#options);
+    const work = (): Promise<number> =>
+      deleteInBatches(this.#context, { found: this.#stored(call), matches }, call);
+    return this.#context.inTurn(work, call);
+  }
+
+  /**
    * Tells the first rows now and whenever they are others, as long as it is not stopped. Changes that follow
    * fast on each other may be told as one.
    */
-  observe(observer: (rows: readonly Row[]) => void, options: ObserveRowsOptions = {}): () => void {
+  observe(
+    observer: (rows: readonly Row[], more: { readonly hasMore: boolean }) => void,
+    options: ObserveRowsOptions = {},
+  ): () => void {
     const { size = PAGE_SIZE } = options;
     checkSize(size);
     if (typeof observer !== 'function') throw invalid('observe is given a function');
@@ -139,14 +176,32 @@ export class Query<Row> {
     const live = new LiveRows(this.#context.layout.store, {
       schema: this.#context.layout.name,
       range: { from, to },
-      read: async onRun => {
-        const { found } = await this.#read(size, undefined, {}, onRun);
-        return this.#eachOnce(found);
+      read: async (onRun, onBacklog) => {
+        const { found, end } = await this.#read(size, undefined, {}, { onRun, onBacklog });
+        return { rows: await this.#present(found), hasMore: end !== null };
       },
-      tell: rows => observer(rows as readonly Row[]),
+      tell: ({ rows, hasMore }) => observer(rows, { hasMore }),
       onError: options.onError,
     });
     return live.start(options.signal);
+  }
+
+  async *#stored(options: StoreCallOptions): AsyncGenerator<readonly NewRow[]> {
+    for await (const found of this.#readAll(options)) {
+      yield found.map(({ row }) => ({ id: row[this.key] as RowId, row }));
+    }
+  }
+
+  async #present(found: readonly Found[]): Promise<Row[]> {
+    const rows = this.#eachOnce(found).map(row => this.#context.validator.read(row));
+    return (await Promise.all(rows)) as Row[];
+  }
+
+  /** A stored row with all that the conditions and the order refer to. */
+  async #comparable(stored: StoredRow): Promise<StoredRow> {
+    const { equal, ranges, order } = this.#options;
+    const fields = [...equal.keys(), ...ranges.keys(), ...order];
+    return withFolded([{ fields }], await this.#context.validator.current(stored));
   }
 
   /** A row that moves to another run while both are read is found twice. */
@@ -164,14 +219,24 @@ export class Query<Row> {
     return plan;
   }
 
-  async #open(plan: Plan, options: StoreCallOptions): Promise<SortedMap> {
+  async #open(plan: Plan, options: StoreCallOptions, onBacklog?: OnRun): Promise<SortedMap> {
     const { layout, open, name } = this.#context;
     await open(options);
     if (plan.index === null) return layout.rows;
     const known = findIndex(await layout.schema(1, options), plan.index);
     // Another tab may have completed it.
     const index = known?.isReady ? known : findIndex(await layout.readSchema(options), plan.index);
-    if (index?.isReady) return layout.entries(index);
+    if (index?.isReady) {
+      await this.#context.catchUp(index, options, onBacklog);
+      return layout.entries(index);
+    }
+    if (!index) {
+      const text = `the index of ${name} by ${plan.index.fields.join(', ')} was dropped, or has failed`;
+      throw new CollectionError(
+        'no-index',
+        `${text}: ready() builds it again, or says why it cannot`,
+      );
+    }
     const text = `the index of ${name} by ${plan.index.fields.join(', ')} is not complete yet: await ready()`;
     throw new CollectionError('index-building', text);
   }
@@ -180,12 +245,12 @@ export class Query<Row> {
     size: number,
     after: string | undefined,
     options: StoreCallOptions,
-    onRun?: OnRun,
+    { onRun, onBacklog }: Watch = {},
   ): Promise<FoundPage> {
     const plan = this.#plan();
     if (plan === null) return this.#scanPage(size, after, options, onRun);
     const { isReversed: reverse } = this.#options;
-    const map = await this.#open(plan, options);
+    const map = await this.#open(plan, options, onBacklog);
     let rest: Rest | null = after === undefined ? plan : cut(plan, after, reverse);
     const found: Found[] = [];
     while (rest !== null && found.length <= size) {
@@ -240,8 +305,9 @@ export class Query<Row> {
     for await (const entries of layout.rows.pages(WHOLE, options, onRun)) {
       for (const [, value] of entries as readonly (readonly [string, Value])[]) {
         const row = value as StoredRow;
-        if (!meets(row, this.#options)) continue;
-        found.push({ key: encodeKey(order.map(field => partOf(row, field))), row });
+        const current = await this.#comparable(row);
+        if (!meets(current, this.#options)) continue;
+        found.push({ key: encodeKey(order.map(field => partOf(current, field))), row });
       }
     }
     return found.sort((a, b) => compareKeys(a.key, b.key));

@@ -1,14 +1,103 @@
-import type { Value } from '../index.ts';
 import { CollectionError, invalid } from './errors.ts';
 import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
 import type { OperationContext } from './operation-context.ts';
-import { checkId } from './row-validator.ts';
-import { keepRoomFor, prepareRow, writeRow, type NewRow } from './row-writer.ts';
+import { checkId, visible } from './row-validator.ts';
+import { keepRoomFor, prepareRow, writeRow } from './row-writer.ts';
 import type { StoreTransaction } from './store.ts';
 import { changesOf } from './undo/row-changes.ts';
 
 /** New values of some fields, or a function that makes the new row of the old one. */
 export type RowUpdate<Row, Input> = Partial<Input> | ((row: Row) => Input | Promise<Input>);
+
+/** One call's change of a row. */
+export interface RowStep {
+  readonly id: RowId;
+  /** The new row, if it is known before the old one is read. */
+  readonly row?: StoredRow;
+  /** Returns undefined to delete the row. */
+  change(before: StoredRow | undefined): Promise<StoredRow | undefined>;
+}
+
+export async function insertStep(
+  { validator, key }: OperationContext,
+  input: unknown,
+): Promise<RowStep> {
+  const { id, row } = await validator.validate(input);
+  const change: RowStep['change'] = async before => {
+    if (!before) return row;
+    throw new CollectionError('duplicate', `there is a row with the ${key} ${JSON.stringify(id)}`);
+  };
+  return { id, row, change };
+}
+
+export async function putStep({ validator }: OperationContext, input: unknown): Promise<RowStep> {
+  const { id, row } = await validator.validate(input);
+  return { id, row, change: before => validator.replace(before, row) };
+}
+
+export async function updateStep(
+  { validator, key }: OperationContext,
+  id: RowId,
+  update: unknown,
+): Promise<RowStep> {
+  if (typeof update !== 'function' && (typeof update !== 'object' || update === null)) {
+    throw invalid('update is given the new values of some fields, or a function');
+  }
+  // The caller may reuse its object while this call waits.
+  const own = typeof update === 'function' ? update : { ...update };
+  const change: RowStep['change'] = async before => {
+    if (before) return validator.update(before, own);
+    throw new CollectionError('not-found', `no row has the ${key} ${JSON.stringify(id)}`);
+  };
+  return { id: checkId(id, key), change };
+}
+
+export async function deleteStep({ key }: OperationContext, id: RowId): Promise<RowStep> {
+  return { id: checkId(id, key), change: async () => undefined };
+}
+
+/**
+ * Applies steps to one row in their order, with one write. A step that throws is skipped. The result of a step is the
+ * row after it, or for a deletion whether there was a row.
+ */
+export async function applySteps(
+  context: OperationContext,
+  tx: StoreTransaction,
+  steps: readonly RowStep[],
+): Promise<readonly PromiseSettledResult<unknown>[]> {
+  const { layout, validator } = context;
+  const [{ id, row: known }] = steps as [RowStep];
+  await context.open();
+  if (known) {
+    await keepRoomFor(layout, { id, row: known });
+    await prepareRow(layout, tx, { id, row: known });
+  }
+  context.onWrite(rowKey(id));
+  const recorded = changesOf(tx);
+  let results: PromiseSettledResult<unknown>[] = [];
+  let before: StoredRow | undefined;
+  const after = await writeRow(layout, tx, id, async found => {
+    // Undo takes back the user's change, not the upgrade that is written with it.
+    before = recorded && found ? await validator.current(found) : found;
+    results = [];
+    let row = before;
+    for (const step of steps) {
+      try {
+        const next = await step.change(row);
+        results.push({ status: 'fulfilled', value: next ? visible(next) : row !== undefined });
+        row = next;
+      } catch (reason) {
+        if (steps.length === 1) throw reason;
+        results.push({ status: 'rejected', reason });
+      }
+    }
+    if (row && !known) await keepRoomFor(layout, { id, row });
+    return row;
+  });
+  // Copies, as the caller may write to what it has given or is given.
+  recorded?.push({ context, ...structuredClone({ id, before, after }) });
+  return results;
+}
 
 /** The rows of a collection within a transaction: all that is done there takes effect together, or not at all. */
 export class RowOperations<Row, Input> {
@@ -23,87 +112,35 @@ export class RowOperations<Row, Input> {
 
   /** The row with this key, or undefined. */
   async get(id: RowId): Promise<Row | undefined> {
-    const key = rowKey(checkId(id, this.#context.key));
+    const { layout, validator, key: field } = this.#context;
+    const key = rowKey(checkId(id, field));
     await this.#context.open();
-    return (await this.#context.layout.rows.locate(this.#tx, key)).value as Row | undefined;
+    const { value } = await layout.rows.locate(this.#tx, key);
+    return value === undefined ? undefined : ((await validator.read(value as StoredRow)) as Row);
   }
 
   /** Adds a row. Throws `duplicate` when its key, or the value of a unique index, is taken. */
-  async insert(input: Input): Promise<Row> {
-    const { id, row } = await this.#prepare(input);
-    return this.#write(id, before => {
-      if (!before) return row;
-      const text = `there is a row with the ${this.#context.key} ${JSON.stringify(id)}`;
-      throw new CollectionError('duplicate', text);
-    });
+  insert(input: Input): Promise<Row> {
+    return this.#apply(insertStep(this.#context, input));
   }
 
   /** Adds a row, or replaces the one with its key. */
-  async put(input: Input): Promise<Row> {
-    const { id, row } = await this.#prepare(input);
-    return this.#write(id, () => row);
+  put(input: Input): Promise<Row> {
+    return this.#apply(putStep(this.#context, input));
   }
 
-  /** Changes a row that is there. Throws `not-found` when it is not. */
-  async update(id: RowId, update: RowUpdate<Row, Input>): Promise<Row> {
-    const { key } = this.#context;
-    if (typeof update !== 'function' && (typeof update !== 'object' || update === null)) {
-      throw invalid('update is given the new values of some fields, or a function');
-    }
-    return this.#write(checkId(id, key), async before => {
-      if (!before) {
-        throw new CollectionError('not-found', `no row has the ${key} ${JSON.stringify(id)}`);
-      }
-      // A copy, as the function may write to it: the entries of the old row are found by what it was.
-      const input =
-        typeof update === 'function'
-          ? await update(structuredClone(before) as Row)
-          : { ...before, ...update };
-      const after = await this.#validate(input);
-      if (after.id === id) return after.row;
-      throw invalid(`the ${key} of a row stays: delete the row and insert another one`);
-    });
+  /** Changes the named fields of a row. Throws `not-found` when there is no such row. */
+  update(id: RowId, update: RowUpdate<Row, Input>): Promise<Row> {
+    return this.#apply(updateStep(this.#context, id, update));
   }
 
   /** Returns whether there was such a row. */
-  async delete(id: RowId): Promise<boolean> {
-    let isThere = false;
-    const remove = (before: StoredRow | undefined): undefined =>
-      void (isThere = before !== undefined);
-    await this.#write(checkId(id, this.#context.key), remove);
-    return isThere;
+  delete(id: RowId): Promise<boolean> {
+    return this.#apply(deleteStep(this.#context, id));
   }
 
-  async #prepare(input: unknown): Promise<NewRow> {
-    const row = await this.#validate(input);
-    await prepareRow(this.#context.layout, this.#tx, row);
-    return row;
-  }
-
-  async #validate(input: unknown): Promise<NewRow> {
-    const { layout, validator, open } = this.#context;
-    const row = await validator.validate(input);
-    await open();
-    await keepRoomFor(layout, row);
-    return row;
-  }
-
-  async #write(
-    id: RowId,
-    change: (before: StoredRow | undefined) => StoredRow | undefined | Promise<StoredRow>,
-  ): Promise<Row> {
-    await this.#context.open();
-    this.#context.onWrite(rowKey(id));
-    let before: StoredRow | undefined;
-    const after = await writeRow(this.#context.layout, this.#tx, id, found => {
-      before = found;
-      return change(found);
-    });
-    // Copies, as the caller may write to what it has given or is given.
-    changesOf(this.#tx)?.push({
-      context: this.#context,
-      ...structuredClone({ id, before, after }),
-    });
-    return after as Value as Row;
+  async #apply<Result>(step: Promise<RowStep>): Promise<Result> {
+    const [result] = await applySteps(this.#context, this.#tx, [await step]);
+    return (result as PromiseFulfilledResult<Result>).value;
   }
 }

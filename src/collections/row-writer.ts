@@ -1,6 +1,8 @@
 import { CollectionError, invalid } from './errors.ts';
+import { withFolded } from './folded.ts';
 import {
   entryOf,
+  hasEntry,
   indexKey,
   rowKey,
   type IndexEntry,
@@ -30,7 +32,10 @@ export interface NewRow {
 /** What becomes of a row: undefined when it is to be deleted. */
 export type RowChange = (
   before: StoredRow | undefined,
-) => StoredRow | undefined | Promise<StoredRow>;
+) => StoredRow | undefined | Promise<StoredRow | undefined>;
+
+/** The indexes that rows were refused by, by the error. */
+export const refusedBy = new WeakMap<object, IndexRecord>();
 
 /**
  * Splits runs that are too large for these rows and their entries, now and then. Before a transaction reads them, as
@@ -38,10 +43,16 @@ export type RowChange = (
  */
 export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Promise<void> {
   const { indexes } = await layout.schema(1);
-  const entries = rows.map(({ id, row }) => ({ id, row, byteCount: sizeOf(entryOf(id, row)) }));
+  const entries = rows.map(({ id, row }) => ({
+    id,
+    row: withFolded(indexes, row),
+    byteCount: sizeOf(entryOf(id, row)),
+  }));
   // All keys before the first call: what cannot be indexed is refused here.
   const writes = indexes.map(index =>
-    entries.map(({ id, row, byteCount }) => ({ key: indexKey(index, row, id), byteCount })),
+    entries
+      .filter(({ row }) => hasEntry(index, row))
+      .map(({ id, row, byteCount }) => ({ key: indexKey(index, row, id), byteCount })),
   );
   const own = rows.map(({ id, row }) => ({ key: rowKey(id), byteCount: sizeOf(row) }));
   await Promise.all([
@@ -73,12 +84,15 @@ export async function writeRow(
     const takeTurn = RowTurns.of(tx).begin();
     const place = await layout.rows.locate(tx, key);
     const before = place.value as StoredRow | undefined;
-    const after = await change(before);
+    const changed = await change(before);
     // Another tab may have added an index that this one has not heard of.
     const { indexes } = await layout.schema(place.bounds.schema);
+    const after = changed && withFolded(indexes, changed);
     // A row is refused before the first write: a caller may catch that, and commit the rest.
     const writes = await Promise.all(
-      indexes.map(index => planEntry({ layout, tx, index, id }, before, after)),
+      indexes.map(index =>
+        blaming(index, () => planEntry({ layout, tx, index, id }, before, after)),
+      ),
     );
     const uniques = indexes.flatMap(index =>
       after && index.isUnique ? `${index.id} ${indexKey(index, after, id)}` : [],
@@ -96,6 +110,26 @@ export async function writeRow(
   throw invalid(`the row ${JSON.stringify(id)} is changed again and again while it is updated`);
 }
 
+/** Notes the index of an error in `refusedBy`. */
+export async function blaming<T>(index: IndexRecord, work: () => T | Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (error instanceof CollectionError) refusedBy.set(error, index);
+    throw error;
+  }
+}
+
+/** The entries that rows need. Throws for what cannot be indexed. */
+function entriesOf(indexes: readonly IndexRecord[], rows: readonly NewRow[]) {
+  return rows.flatMap(({ id, row: given }) => {
+    const row = withFolded(indexes, given);
+    return indexes
+      .filter(index => hasEntry(index, row))
+      .map(index => ({ index, key: indexKey(index, row, id) }));
+  });
+}
+
 interface EntryContext {
   readonly layout: Layout;
   readonly tx: StoreTransaction;
@@ -110,10 +144,14 @@ async function planEntry(
   after: StoredRow | undefined,
 ): Promise<() => void> {
   const { layout, tx, index, id } = context;
-  const keyBefore = before && indexKey(index, before, id);
-  const keyAfter = after && indexKey(index, after, id);
+  // Entries of a backlog stay until it is drained.
+  const keyBefore = before && !index.wants ? indexKey(index, before, id) : undefined;
+  const keyAfter = after && hasEntry(index, after) ? indexKey(index, after, id) : undefined;
   let remove = (): void => {};
-  if (keyBefore !== undefined && keyBefore !== keyAfter) {
+  if (keyBefore !== undefined && keyBefore !== keyAfter && !index.isUnique) {
+    const { run } = await layout.entries(index).runOf(tx, keyBefore);
+    remove = () => run.delete(keyBefore);
+  } else if (keyBefore !== undefined && keyBefore !== keyAfter) {
     const { run, value } = await layout.entries(index).locate(tx, keyBefore);
     // While a unique index is built the entry may be missing, or another row's.
     if ((value as IndexEntry | undefined)?.id === id) remove = () => run.delete(keyBefore);
@@ -137,7 +175,7 @@ async function planPut(
   row: StoredRow,
 ): Promise<() => void> {
   const entries = layout.entries(index);
-  const entry = entryOf(id, row);
+  const entry = index.wants ? { id } : entryOf(id, row);
   if (!index.isUnique) {
     const { run } = await entries.runOf(tx, key); // The key has that of the row: no other row can be there.
     return () => run.put(key, entry);
@@ -159,7 +197,7 @@ export async function prepareRow(
 ): Promise<void> {
   const { indexes } = await layout.schema(1);
   // All keys before the first read: what cannot be indexed is refused here.
-  const entries = indexes.map(index => ({ index, key: indexKey(index, row, id) }));
+  const entries = entriesOf(indexes, [{ id, row }]);
   await Promise.all([
     layout.rows.locate(tx, rowKey(id)),
     ...entries.map(({ index, key }) =>
@@ -180,10 +218,7 @@ export async function prepareRows(
   // First the bounds: a run that was split meanwhile costs the transaction one key, not one for each row.
   const places = await Promise.all(rows.map(({ id }) => layout.rows.runOf(tx, rowKey(id))));
   const { indexes } = await layout.schema(Math.max(...places.map(({ bounds }) => bounds.schema)));
-  const entries = rows.flatMap(({ id, row }) =>
-    indexes.map(index => ({ index, key: indexKey(index, row, id) })),
-  );
-  await prepareEntries(layout, tx, entries);
+  await prepareEntries(layout, tx, entriesOf(indexes, rows));
   await Promise.all(rows.map(({ id }) => layout.rows.locate(tx, rowKey(id))));
 }
 

@@ -30,7 +30,7 @@ export class RowsController<Row> implements ReactiveController {
   }
 
   get state(): RowsState<Row> {
-    return this.#source?.state ?? { rows: [], isLoading: true, error: null };
+    return this.#source?.state ?? { rows: [], isLoading: true, hasMore: false, error: null };
   }
 
   get rows(): readonly Row[] {

@@ -1,3 +1,4 @@
+import { keepIdentity } from './keep-identity.ts';
 import type { Query } from './query.ts';
 
 /** What is known of the rows of a query. Another object whenever that changes. */
@@ -5,6 +6,8 @@ export interface RowsState<Row> {
   /** The newest ones; none before the first have been read. */
   readonly rows: readonly Row[];
   readonly isLoading: boolean;
+  /** Whether there are rows after these, which a larger size would show. */
+  readonly hasMore: boolean;
   /** Why the rows cannot be read at the moment; those of before are still there. */
   readonly error: unknown;
 }
@@ -13,9 +16,20 @@ export interface RowsState<Row> {
 export class RowsSource<Row> {
   readonly #query: Query<Row>;
   readonly #size: number | undefined;
-  #state: RowsState<Row> = { rows: [], isLoading: true, error: null };
+  #state: RowsState<Row> = { rows: [], isLoading: true, hasMore: false, error: null };
 
-  constructor(query: Query<Row>, size?: number) {
+  /** If `former` is for the same query with another size, its rows are shown until the new ones are read. */
+  constructor(query: Query<Row>, size?: number, former?: RowsSource<Row> | null) {
+    if (former && former.#query.isSameAs(query)) {
+      const { rows, hasMore } = former.state;
+      const isCut = size !== undefined && size < rows.length;
+      this.#state = {
+        rows: isCut ? rows.slice(0, size) : rows,
+        isLoading: true,
+        hasMore: hasMore || isCut,
+        error: null,
+      };
+    }
     this.#query = query;
     this.#size = size;
   }
@@ -38,10 +52,13 @@ export class RowsSource<Row> {
     const onError = (error: unknown): void => change({ ...this.#state, isLoading: false, error });
     const size = this.#size === undefined ? {} : { size: this.#size };
     try {
-      return this.#query.observe(rows => change({ rows, isLoading: false, error: null }), {
-        ...size,
-        onError,
-      });
+      return this.#query.observe(
+        (found, { hasMore }) => {
+          const rows = keepIdentity(this.#state.rows, found, this.#query.key);
+          change({ rows, isLoading: false, hasMore, error: null });
+        },
+        { ...size, onError },
+      );
     } catch (error) {
       onError(error); // No index serves the query: a view shows that as other errors.
       return () => {};

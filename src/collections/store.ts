@@ -59,6 +59,8 @@ export interface StoreTransaction {
 }
 
 export interface PartitionStore {
+  /** Whether the calling code is part of a transaction's function, where the store can tell. */
+  readonly isInTransaction?: boolean;
   partition(name: string): StorePartition;
   /** Runs the function again when others have changed what it has read. */
   transaction<T>(

@@ -1,5 +1,6 @@
 import type { Value } from '../index.ts';
 import { invalid } from './errors.ts';
+import { sourceOf, withFolded } from './folded.ts';
 import { inParts } from './in-parts.ts';
 import { indexKey, rowKey, type IndexEntry, type RowId, type StoredRow } from './index-entry.ts';
 import { asSchema, SCHEMA, type Founding, type Layout } from './layout.ts';
@@ -119,12 +120,21 @@ export class TakeOver {
   async #decide(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
     if (!this.#onConflict || isSameValue(mine, theirs)) return undefined;
     try {
-      const decided = await this.#onConflict(structuredClone(mine), structuredClone(theirs));
+      const { validator } = this.#context;
+      const [own, other] = await Promise.all([validator.read(mine), validator.read(theirs)]);
+      const decided = await this.#onConflict(structuredClone(own), structuredClone(other));
       if (decided === undefined) return undefined;
-      const { validator, key } = this.#context;
-      const next = await validator.validate(decided);
-      if (next.id === id) return next.row;
-      throw invalid(`onConflict is to return a row with the ${key} ${JSON.stringify(id)}`);
+      // Values that are taken from either row are stored ones, and must not be transformed again.
+      const taken = Object.entries(other).filter(
+        ([field, value]) =>
+          field !== this.#context.key && isSameValue((decided as StoredRow)[field], value),
+      );
+      const base = { ...(await validator.current(mine)), ...Object.fromEntries(taken) };
+      if ((decided as StoredRow)[this.#context.key] === id)
+        return await validator.update(base, () => decided);
+      throw invalid(
+        `onConflict is to return a row with the ${this.#context.key} ${JSON.stringify(id)}`,
+      );
     } catch (error) {
       reportError(error); // The rows are not to wait until somebody has mended that.
       return undefined;
@@ -140,11 +150,13 @@ export class TakeOver {
     const { indexes } = await this.#layout.schema(1);
     for (const index of indexes) {
       if (!index.isUnique) continue;
-      const { value } = await this.#layout.entries(index).locate(tx, indexKey(index, row, id));
+      const { value } = await this.#layout
+        .entries(index)
+        .locate(tx, indexKey(index, withFolded(indexes, row), id));
       const other = (value as IndexEntry | undefined)?.id ?? id;
       if (other === id) continue;
       const by = (await this.#layout.rows.locate(tx, rowKey(other))).value;
-      taken.push({ field: index.fields.at(-1) ?? '', by: by as StoredRow });
+      taken.push({ field: sourceOf(index.fields.at(-1) ?? ''), by: by as StoredRow });
     }
     return taken;
   }

@@ -1,3 +1,5 @@
+'use client';
+
 export { usePresence } from './use-presence.ts';
 export { useRing, type RingState } from './use-ring.ts';
 export { useRow, useRows, type RowState } from './use-rows.ts';

@@ -1,4 +1,4 @@
-import { useCallback, useSyncExternalStore } from 'react';
+import { useCallback, useEffect, useSyncExternalStore } from 'react';
 import { Tabring, type JoinOptions } from '../index.ts';
 
 export interface RingState {
@@ -19,6 +19,8 @@ const LEAVE_AFTER_MS = 1_000;
 /** One network, which all components of the page share. */
 interface Membership {
   state: RingState;
+  /** The options of the latest rendering, for their callbacks. */
+  options: JoinOptions;
   readonly listeners: Set<() => void>;
   leaving: ReturnType<typeof setTimeout> | undefined;
 }
@@ -29,46 +31,75 @@ const shared = globalThis as { [REGISTRY]?: Map<string, Membership> };
 const memberships = (shared[REGISTRY] ??= new Map<string, Membership>());
 
 /**
- * Joins a network, and leaves it after the last component that uses it is unmounted. Components with the same network
- * share one ring, with the options of the first.
+ * Joins a network, and leaves it after the last component that uses it is unmounted. Components with equal options
+ * share one ring; other options give another ring. Callbacks and `signal` are not compared, and a `store` object is
+ * compared by identity.
  */
 export function useRing(options: JoinOptions): RingState {
-  const { network } = options;
-  const listen = useCallback(
-    (listener: () => void) => enter(options, listener),
-    [network], // The first component's other options apply.
-  );
-  const state = (): RingState => memberships.get(network)?.state ?? JOINING;
+  const key = keyOf(options);
+  const listen = useCallback((listener: () => void) => enter(key, options, listener), [key]);
+  const state = (): RingState => memberships.get(key)?.state ?? JOINING;
+  useEffect(() => {
+    const membership = memberships.get(key);
+    if (membership) membership.options = options;
+  });
   return useSyncExternalStore(listen, state, () => JOINING);
 }
 
+const storeIds = new WeakMap<object, number>();
+
+function keyOf({ signal: _, store, ...others }: JoinOptions): string {
+  const isOwn = typeof store === 'object' && store !== null;
+  if (isOwn && !storeIds.has(store)) storeIds.set(store, Math.random());
+  return JSON.stringify(
+    { ...others, store: isOwn ? storeIds.get(store) : store },
+    (_name, value: unknown) => {
+      if (typeof value === 'function') return true;
+      if (value instanceof Uint8Array) return [...value];
+      if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+      return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+    },
+  );
+}
+
+/** The options, with callbacks that call those of the latest rendering. */
+function withLatestCallbacks(membership: Membership): JoinOptions {
+  type Callbacks = Record<string, (...values: unknown[]) => unknown>;
+  const callbacks = Object.entries(membership.options)
+    .filter(([, value]) => typeof value === 'function')
+    .map(([name]) => [
+      name,
+      (...values: unknown[]) => (membership.options as unknown as Callbacks)[name]?.(...values),
+    ]);
+  return { ...membership.options, ...Object.fromEntries(callbacks) };
+}
+
 /** Adds a component. Returns a function for its unmounting; the last component also leaves the ring. */
-function enter(options: JoinOptions, listener: () => void): () => void {
-  const { network } = options;
-  const known = memberships.get(network);
+function enter(key: string, options: JoinOptions, listener: () => void): () => void {
+  const known = memberships.get(key);
   // A failed join is repeated, for all components that wait for it.
-  const membership = known?.state.error === null ? known : join(options, known?.listeners);
+  const membership = known?.state.error === null ? known : join(key, options, known?.listeners);
   clearTimeout(membership.leaving);
   membership.listeners.add(listener);
   return () => {
     membership.listeners.delete(listener);
     if (membership.listeners.size > 0) return;
     // A component that was mounted later may have joined anew, after a failure.
-    const current = memberships.get(network) ?? membership;
-    current.leaving = setTimeout(() => leave(network, current), LEAVE_AFTER_MS);
+    const current = memberships.get(key) ?? membership;
+    current.leaving = setTimeout(() => leave(key, current), LEAVE_AFTER_MS);
   };
 }
 
-function join(options: JoinOptions, listeners = new Set<() => void>()): Membership {
-  const membership: Membership = { state: JOINING, listeners, leaving: undefined };
-  memberships.set(options.network, membership);
+function join(key: string, options: JoinOptions, listeners = new Set<() => void>()): Membership {
+  const membership: Membership = { state: JOINING, options, listeners, leaving: undefined };
+  memberships.set(key, membership);
   const change = (state: RingState): void => {
     membership.state = state;
     for (const listener of membership.listeners) listener();
   };
-  Tabring.join(options).then(
+  Tabring.join(withLatestCallbacks(membership)).then(
     ring => {
-      if (memberships.get(options.network) === membership) return change({ ring, error: null });
+      if (memberships.get(key) === membership) return change({ ring, error: null });
       void ring.leave(); // All components were unmounted before it had joined.
     },
     (error: unknown) => change({ ring: null, error }),
@@ -76,7 +107,7 @@ function join(options: JoinOptions, listeners = new Set<() => void>()): Membersh
   return membership;
 }
 
-function leave(network: string, membership: Membership): void {
-  if (memberships.get(network) === membership) memberships.delete(network);
+function leave(key: string, membership: Membership): void {
+  if (memberships.get(key) === membership) memberships.delete(key);
   void membership.state.ring?.leave();
 }

@@ -7,7 +7,7 @@ import {
   type RowsState,
 } from '../collections/index.ts';
 
-const LOADING: RowsState<never> = { rows: [], isLoading: true, error: null };
+const LOADING: RowsState<never> = { rows: [], isLoading: true, hasMore: false, error: null };
 
 /**
  * The first rows of a query; renders again when they change. The query may be created at each rendering. Pass null
@@ -24,7 +24,7 @@ export function useRows<Row>(
   const [known, setKnown] = useState<RowsSource<Row> | null>(null);
   let source = known;
   if (query === null ? known !== null : !known?.isFor(query, size)) {
-    source = query && new RowsSource(query, size);
+    source = query && new RowsSource(query, size, known);
     setKnown(source);
   }
   const listen = useCallback(
@@ -35,17 +35,21 @@ export function useRows<Row>(
   return useSyncExternalStore(listen, state, state);
 }
 
-export interface RowState<Row> extends Omit<RowsState<Row>, 'rows'> {
+export interface RowState<Row> extends Omit<RowsState<Row>, 'rows' | 'hasMore'> {
   /** The row; undefined while it is being read, and when there is none. */
   readonly row: Row | undefined;
 }
 
-/** The row with this key; renders again when it changes. Pass null as the collection while there is no ring. */
+/**
+ * The row with this key; renders again when it changes. Pass null as the collection while there is no ring.
+ * Without an id there is no row, and nothing is loading.
+ */
 export function useRow<Row, Input>(
   collection: Collection<Row, Input> | null,
-  id: string | number,
+  id: string | number | null | undefined,
 ): RowState<Row> {
-  const query = collection?.where({ [collection.key]: id } as Conditions<Row>) ?? null;
-  const { rows, ...others } = useRows(query, { size: 1 });
-  return { ...others, row: rows[0] };
+  const hasId = id !== undefined && id !== null;
+  const query = hasId ? collection?.where({ [collection.key]: id } as Conditions<Row>) : null;
+  const { rows, isLoading, error } = useRows(query ?? null, { size: 1 });
+  return { row: rows[0], isLoading: hasId && isLoading, error };
 }

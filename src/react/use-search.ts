@@ -1,31 +1,51 @@
 import { useEffect, useState } from 'react';
-import type { Collection, RowsState } from '../collections/index.ts';
+import { keepIdentity, type Collection, type RowsState } from '../collections/index.ts';
 
-const NOTHING: RowsState<never> = { rows: [], isLoading: false, error: null };
+const NOTHING: RowsState<never> = { rows: [], isLoading: false, hasMore: false, error: null };
+const LOADING: RowsState<never> = { ...NOTHING, isLoading: true };
+
+const HITS_MAX = 20;
 
 /**
- * The rows that `search` finds, the best first; renders again when they change. During a new search the former
- * results stay. A blank text finds nothing. Pass null as the collection while there is no ring.
+ * The rows that `search` finds, the best first; renders again when they change. During a new search in the same
+ * collection the former results stay. A blank text finds nothing. Pass null as the collection while there is no ring.
  */
 export function useSearch<Row, Input>(
   collection: Collection<Row, Input> | null,
   text: string,
-  { limit }: { readonly limit?: number } = {},
+  { limit = HITS_MAX }: { readonly limit?: number } = {},
 ): RowsState<Row> {
-  const [state, setState] = useState<RowsState<Row>>(NOTHING);
+  const [found, setFound] = useState<{
+    readonly of: unknown;
+    readonly state: RowsState<Row>;
+  } | null>(null);
   const isBlank = text.trim() === '';
   useEffect(() => {
-    if (!collection || isBlank) return setState(NOTHING);
-    setState(({ rows }) => ({ rows, isLoading: true, error: null }));
+    if (!collection || isBlank) return setFound(null);
+    const change = (next: (state: RowsState<Row>) => RowsState<Row>): void =>
+      setFound(former => ({
+        of: collection,
+        state: next(former?.of === collection ? former.state : LOADING),
+      }));
+    change(state => ({ ...state, isLoading: true, error: null }));
     return collection.observeSearch(
       text,
-      ({ hits, isComplete }) =>
-        setState({ rows: hits.map(({ row }) => row), isLoading: !isComplete, error: null }),
+      ({ hits, isComplete }) => {
+        const rows = hits.slice(0, limit).map(({ row }) => row);
+        change(state => ({
+          rows: keepIdentity(state.rows, rows, collection.key),
+          isLoading: !isComplete,
+          hasMore: hits.length > limit,
+          error: null,
+        }));
+      },
       {
-        ...(limit !== undefined && { limit }),
-        onError: error => setState(({ rows }) => ({ rows, isLoading: false, error })),
+        limit: limit + 1,
+        onError: error => change(state => ({ ...state, isLoading: false, error })),
       },
     );
   }, [collection, text, isBlank, limit]);
-  return state;
+  // Decided while rendering: an effect would come after the former collection's rows were drawn.
+  if (!collection || isBlank) return NOTHING;
+  return found?.of === collection ? found.state : LOADING;
 }

@@ -1,12 +1,14 @@
 import { CollectionError } from '../errors.ts';
-import { rowKey, type StoredRow } from '../index-entry.ts';
+import { rowKey, versionOf, type StoredRow } from '../index-entry.ts';
+import { visible } from '../row-validator.ts';
 import { makeRoomFor, writeRow } from '../row-writer.ts';
 import { isSameValue } from '../same-value.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from '../store.ts';
+import { changedFields } from '../update-fields.ts';
 import type { RowChange } from './row-changes.ts';
 
 /**
- * Makes changes that were recorded, in one transaction. Throws `changed` when a row is not as it was before them. When
+ * Makes changes that were recorded, in one transaction. Throws `changed` when a field of theirs is not as it was before them. When
  * all rows are as they are to be, nothing is written: an attempt whose outcome was unknown had succeeded.
  */
 export async function applyChanges(
@@ -28,7 +30,15 @@ async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Prom
   const rows = await Promise.all(
     Array.from(last.values(), async ({ context, id, after }) => {
       const { value } = await context.layout.rows.locate(tx, rowKey(id));
-      return isSameValue(value, after);
+      if (value === undefined || !after) return value === after;
+      const found = visible(await context.validator.current(value as StoredRow));
+      const own = changes.filter(change => nameOf(change) === nameOf({ context, id }));
+      const fields = own.flatMap(change =>
+        change.before && change.after
+          ? fieldsOf(change)
+          : Object.keys({ ...found, ...visible(after) }),
+      );
+      return fields.every(field => isSameValue(found[field], after[field]));
     }),
   );
   return rows.every(isSame => isSame);
@@ -37,13 +47,36 @@ async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Prom
 async function applyChange(tx: StoreTransaction, change: RowChange): Promise<void> {
   const { context, id, before, after } = change;
   context.onWrite(rowKey(id));
-  await writeRow(context.layout, tx, id, (found): StoredRow | undefined => {
-    if (isSameValue(found, before)) return after;
-    const what = `the row ${JSON.stringify(id)} of ${context.name}`;
-    throw new CollectionError('changed', `${what} has been changed since`);
+  const changed = (why = ''): CollectionError =>
+    new CollectionError(
+      'changed',
+      `the row ${JSON.stringify(id)} of ${context.name} has been changed since${why}`,
+    );
+  await writeRow(context.layout, tx, id, async stored => {
+    const found = stored && (await context.validator.current(stored));
+    if (!found || !before || !after) {
+      if (isSameValue(found && visible(found), before && visible(before))) return after;
+      throw changed();
+    }
+    const fields = fieldsOf(change);
+    const isIntact = fields.every(field => isSameValue(found[field], before[field]));
+    if (!isIntact || versionOf(found) !== versionOf(before)) throw changed();
+    const row = Object.fromEntries([
+      ...Object.entries(found).filter(([field]) => !fields.includes(field)),
+      ...Object.entries(after).filter(([field]) => fields.includes(field)),
+    ]);
+    // Together with the fields that others have changed, the old values may break a rule of the whole row.
+    const isMixed = !isSameValue(visible(row), visible(after));
+    const objection = isMixed ? await context.validator.objection(row) : null;
+    if (objection !== null) throw changed(`: ${objection}`);
+    return row;
   });
 }
 
-function nameOf({ context, id }: RowChange): string {
+function fieldsOf({ before = {}, after = {} }: RowChange): string[] {
+  return changedFields(visible(before), visible(after));
+}
+
+function nameOf({ context, id }: Pick<RowChange, 'context' | 'id'>): string {
   return JSON.stringify([context.name, id]);
 }

@@ -31,7 +31,7 @@ type Step = readonly RowChange[];
  * Takes back what the user of this tab has done to rows of collections, and does it again. One transaction is one
  * step. Undoing is a new write: others see it as any other, and whatever they have changed since stays.
  *
- * Calls take effect in their order: `undo` waits for the transactions that were begun before it.
+ * Calls take effect in their order: each waits for those that were made before it.
  */
 export class UndoManager {
   readonly #store: PartitionStore;
@@ -65,15 +65,17 @@ export class UndoManager {
     work: (transaction: StoreTransaction) => Promise<T>,
     options: StoreCallOptions = {},
   ): Promise<T> {
-    const transaction = this.#moves.then(() => this.#record(work, callOptions(options)));
+    const transaction = Promise.all([this.#moves, this.#transactions]).then(() =>
+      this.#record(work, callOptions(options)),
+    );
     // Without their results, which would have those of all before in them.
     this.#transactions = Promise.allSettled([this.#transactions, transaction]).then(() => {});
     return transaction;
   }
 
   /**
-   * Takes the last step back that is not undone yet; false when there is none. Throws `changed` when one of its rows
-   * is another one by now, and writes nothing then; the step is forgotten, and the next call takes the one before it.
+   * Takes the last step back that is not undone yet; false when there is none. Throws `changed` when a field that
+   * it has set holds another value by now, and writes nothing then; the step is forgotten, and the next call takes the one before it.
    */
   undo(options: StoreCallOptions = {}): Promise<boolean> {
     return this.#move(this.#done, this.#undone, inverse, options);

@@ -1,7 +1,7 @@
 import { Calls } from '../../../src/api/calls.ts';
 import { Observations } from '../../../src/api/observation.ts';
 import { RingPartition } from '../../../src/api/partition.ts';
-import { runTransaction } from '../../../src/api/transaction.ts';
+import { isInTransaction, runTransaction } from '../../../src/api/transaction.ts';
 import type { PartitionStore } from '../../../src/collections/store.ts';
 import { TabringError } from '../../../src/kernel/errors.ts';
 import type { PeerOp, PeerResult } from '../../../src/peer/contract.ts';
@@ -51,6 +51,10 @@ export class SimulatedTab implements PartitionStore {
       this.isGone = true;
       this.#observations.onLeft();
     });
+  }
+
+  get isInTransaction(): boolean {
+    return isInTransaction();
   }
 
   partition(name: string): RingPartition {

@@ -1,0 +1,17 @@
+import { isSameValue } from './same-value.ts';
+
+/** The new rows, with the former object for each that has not changed: views compare rows by identity. */
+export function keepIdentity<Row>(
+  former: readonly Row[],
+  rows: readonly Row[],
+  key: string,
+): readonly Row[] {
+  const idOf = (row: Row): unknown => (row as Record<string, unknown>)[key];
+  const known = new Map(former.map(row => [idOf(row), row]));
+  const kept = rows.map(row => {
+    const old = known.get(idOf(row));
+    return old !== undefined && isSameValue(old, row) ? old : row;
+  });
+  const isSame = kept.length === former.length && kept.every((row, at) => row === former[at]);
+  return isSame ? former : kept;
+}
