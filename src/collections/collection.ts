@@ -183,6 +183,7 @@ export class Collection<Row, Input = Row> {
     const key = rowKey(checkId(id, this.#context.key));
     if (!this.#hasWarned && this.#layout.store.isInTransaction) {
       this.#hasWarned = true;
+      // oxlint-disable-next-line no-console -- The read itself does no harm, so it is not refused.
       console.warn(
         `tabring: this get is not part of the transaction around it: use ${this.name}.in(tx).get`,
       );

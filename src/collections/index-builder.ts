@@ -121,8 +121,9 @@ async function buildSome(
     try {
       await migrateRow(context, tx, key);
     } catch (error) {
-      if (!(error instanceof CollectionError) || failureOf(error) || error.code === 'busy')
+      if (!(error instanceof CollectionError) || failureOf(error) || error.code === 'busy') {
         throw error;
+      }
       // The backlog keeps the row, and draining it reports the error.
     }
     const { value } = await layout.rows.locate(tx, key);

@@ -99,16 +99,16 @@ export class IndexUpkeep {
 
   /** Why a declared index could not be built. */
   #refusal(schema: SchemaRecord): CollectionError | undefined {
-    const ids = this.#indexes
-      .filter(each => !findIndex(schema, each))
-      .map(each => this.#ids.get(each));
-    const reason = schema.dropped?.find(each => each.reason && ids.includes(each.id))?.reason;
+    const gone = this.#indexes.filter(each => !findIndex(schema, each));
+    const ids = new Set(gone.map(each => this.#ids.get(each)));
+    const reason = schema.dropped?.find(each => each.reason && ids.has(each.id))?.reason;
     return reason && new CollectionError(reason.code, reason.message);
   }
 
   #warn(error: unknown): void {
     if (!(error instanceof Error) || this.#warned.has(error.message)) return;
     this.#warned.add(error.message);
+    // oxlint-disable-next-line no-console -- No call is there to reject.
     console.warn(
       `tabring: an index of ${this.#context.name} cannot take all rows: ${error.message}`,
     );

@@ -209,7 +209,7 @@ export class Layout {
   }
 
   #otherKey(stored: string | undefined, declared: string): Error {
-    const text = `the key field of ${this.name} is ${stored}, and cannot become ${declared}`;
+    const text = `the key field of ${this.name.slice(this.name.indexOf('/') + 1)} is ${stored}, and cannot become ${declared}`;
     return invalid(`${text}: copy the rows into a collection of another name`);
   }
 }

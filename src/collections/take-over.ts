@@ -130,8 +130,9 @@ export class TakeOver {
           field !== this.#context.key && isSameValue((decided as StoredRow)[field], value),
       );
       const base = { ...(await validator.current(mine)), ...Object.fromEntries(taken) };
-      if ((decided as StoredRow)[this.#context.key] === id)
+      if ((decided as StoredRow)[this.#context.key] === id) {
         return await validator.update(base, () => decided);
+      }
       throw invalid(
         `onConflict is to return a row with the ${this.#context.key} ${JSON.stringify(id)}`,
       );

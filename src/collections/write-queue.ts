@@ -98,8 +98,9 @@ export class WriteQueue<Step> {
   #admit(call: Call<Step>): void {
     const { key, options, calledMs } = call;
     const last = this.#turns.get(key);
-    if (last?.isOpen && last.calls[0] && canMerge(last.calls[0], call))
+    if (last?.isOpen && last.calls[0] && canMerge(last.calls[0], call)) {
       return void last.calls.push(call);
+    }
     const bulks = [...this.#bulks].filter(({ keys }) => !keys || keys.has(key));
     const earlier = Promise.all([last?.done, ...bulks.map(({ done }) => done)]);
     const turn: Turn<Step> = { calls: [call], isOpen: true, done: earlier };
@@ -157,8 +158,8 @@ async function commit<Step>(calls: readonly Call<Step>[]): Promise<void> {
       else calls[at]?.reject(result.reason);
     }
   } catch (error) {
-    if (calls.length > 1 && REFUSALS.has(codeOf(error)))
+    if (calls.length > 1 && REFUSALS.has(codeOf(error))) {
       for (const call of calls) await commit([call]);
-    else for (const call of calls) call.reject(error);
+    } else for (const call of calls) call.reject(error);
   }
 }

@@ -48,11 +48,11 @@ export function useRing(options: JoinOptions): RingState {
 
 const storeIds = new WeakMap<object, number>();
 
-function keyOf({ signal: _, store, ...others }: JoinOptions): string {
+function keyOf({ store, ...others }: JoinOptions): string {
   const isOwn = typeof store === 'object' && store !== null;
   if (isOwn && !storeIds.has(store)) storeIds.set(store, Math.random());
   return JSON.stringify(
-    { ...others, store: isOwn ? storeIds.get(store) : store },
+    { ...others, signal: undefined, store: isOwn ? storeIds.get(store) : store },
     (_name, value: unknown) => {
       if (typeof value === 'function') return true;
       if (value instanceof Uint8Array) return [...value];

@@ -13,6 +13,7 @@ const ROOT = new URL('../..', import.meta.url);
 const PAGE = 'test/bench/pages/collections.html';
 
 const SAMPLES = 200;
+const DELETED = 5_000;
 const WATCHED = 'watched';
 
 async function measure(tabs: readonly Tab[], rowCount: number): Promise<string[][]> {
@@ -42,6 +43,10 @@ async function measure(tabs: readonly Tab[], rowCount: number): Promise<string[]
   // Changes that follow each other at once are shown as one.
   const delays = changed.flatMap((beganMs, i) => (seen[i] ? [seen[i] - beganMs] : []));
   const [first = NaN, ...searches] = await b.evaluate(count => window.rows!.searches(count), 50);
+  const [insertMs = NaN, deleteMs = NaN] = await a.evaluate(
+    count => window.rows!.insertAndDelete(count),
+    DELETED,
+  );
   return [
     ['`put` of such a value', spread(puts), 'in the same run'],
     ['`get`', spread(gets), 'in the same run'],
@@ -49,6 +54,11 @@ async function measure(tabs: readonly Tab[], rowCount: number): Promise<string[]
       `\`insertAll\` of ${rowCount.toLocaleString('en')} rows, two indexes`,
       `${(filledMs / 1_000).toFixed(0)} s`,
       `${Math.round((1_000 * rowCount) / filledMs)} rows a second`,
+    ],
+    [
+      `deleting ${DELETED.toLocaleString('en')} rows by a query`,
+      ms(deleteMs),
+      `${(deleteMs / insertMs).toFixed(2)} times inserting them`,
     ],
     ['`insert` of one row', spread(inserts), times(inserts, puts, 'put')],
     ['`get` of a row', spread(reads), times(reads, gets, 'get')],

@@ -63,6 +63,48 @@ describe('the hooks for React', () => {
     expect(store.observerCount, 'the collection goes on hearing of its schema').to.equal(1);
   });
 
+  it('keep rows and their identity while a larger page loads', async () => {
+    const tasks = tasksOf(new MemoryStore());
+    await tasks.insertAll(['a', 'b', 'c'].map(id => task(id)));
+    let setSize: (size: number) => void = () => {};
+    const firsts: unknown[] = [];
+    show(() => {
+      const [size, set] = useState(2);
+      setSize = set;
+      const { rows, hasMore } = useRows(tasks.where({}), { size });
+      if (firsts.length + rows.length > 0) firsts.push(rows[0]);
+      return `${rows.map(({ done }) => done).join()} ${hasMore} ${useRow(tasks, undefined).isLoading}`;
+    });
+    await isShown('false,false true false');
+    setSize(3);
+    await isShown('false,false,false false false');
+    await tasks.update('b', { done: true });
+    await isShown('false,true,false false false');
+    expect(new Set(firsts).size).to.equal(1);
+  });
+
+  it('never show the ring or the hits of another secret', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    const accounts = { ann: tasksOf(new MemoryStore()), bob: tasksOf(new MemoryStore()) };
+    await accounts.ann.insert(task('a'));
+    const secrets = new Map<Tabring, string>();
+    const drawn = new Set<string>();
+    let signIn: (secret: 'bob') => void = () => {};
+    show(() => {
+      const [secret, set] = useState<'ann' | 'bob'>('ann');
+      signIn = set;
+      const { ring } = useRing({ network, secret, store: 'memory', onObstacle: () => {} });
+      if (ring && !secrets.has(ring)) secrets.set(ring, secret);
+      const { rows } = useSearch(accounts[secret], 'task');
+      drawn.add(`${secret} ${rows.length}`);
+      return `${ring && secrets.get(ring)} ${rows.length}`;
+    });
+    await isShown('ann 1');
+    signIn('bob');
+    await isShown('bob 0');
+    expect(drawn).not.to.include('bob 1');
+  });
+
   it('show why there are no rows', async () => {
     const tasks = tasksOf(new MemoryStore());
     show(() => String(useRows(tasks.where({ title: 'x' })).error));

@@ -52,14 +52,11 @@ for (const lab of LABS) {
         await tasks.in(tx).update('a', { title: 'Second' });
         await tasks.in(tx).update('b', { title: 'Second' });
       });
-      await tasksOf(yours).update('b', { done: true });
+      await tasksOf(yours).update('b', { title: 'Yours' });
       const refused = undo.undo();
       expect(await codeOf(refused)).to.equal('changed');
       expect(await messageOf(refused)).to.equal('the row "b" of tasks has been changed since');
-      const now = [
-        task('a', { title: 'Second' }),
-        task('b', { title: 'Second', done: true }),
-      ] as const;
+      const now = [task('a', { title: 'Second' }), task('b', { title: 'Yours' })] as const;
       expect(await tasks.where({}).all()).to.deep.equal(now);
       // Nor is “a” as the first step has left it.
       expect(await codeOf(undo.undo())).to.equal('changed');

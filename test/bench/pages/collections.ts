@@ -19,6 +19,19 @@ const rows = {
     return (await timed(1, () => tasks.insertAll(all, { timeoutMs: 600_000 })))[0] ?? NaN;
   },
 
+  /** Inserts rows into a new collection, then deletes them by a query; how long each took. */
+  async insertAndDelete(count: number): Promise<number[]> {
+    const [own, all] = [taskCollection(ring, 'deleted'), tasksOf(count)];
+    const options = { timeoutMs: 600_000 };
+    await own.ready();
+    const inserted = await timed(1, () => own.insertAll(all, options));
+    const deleted = await timed(1, async () => {
+      const found = await own.where({ owner: { prefix: '' } }).delete(options);
+      if (found !== count) throw new Error(`${found} of ${count} rows were deleted`);
+    });
+    return [...inserted, ...deleted];
+  },
+
   puts: (count: number) => timed(count, i => ring.put(`bench ${i}`, taskOf(i))),
   gets: (count: number) => timed(count, i => ring.get(`bench ${i}`)),
 

@@ -3,8 +3,8 @@ import { collection } from '../../../../../src/collections/index.ts';
 import type { Tabring } from '../../../../../src/index.ts';
 
 /** The tasks as a collection of tabring, with two indexes and a search. */
-export const taskCollection = (ring: Tabring) =>
-  collection(ring, 'tasks', {
+export const taskCollection = (ring: Tabring, name = 'tasks') =>
+  collection(ring, name, {
     row: v.object({
       id: v.string(),
       owner: v.string(),
