@@ -3,6 +3,7 @@ import { NOTES_KEY } from '../replication/lineage/lineage-notes.ts';
 import {
   REPLICA_CONFIG,
   type OnLineageConflict,
+  type PlacementPorts,
   type ReplicaConfig,
   type Whereabouts,
 } from '../replication/replica-contract.ts';
@@ -24,6 +25,7 @@ type Parts = {
   readonly ring: Ring;
   readonly links: LinkTable;
   readonly whereabouts: Whereabouts;
+  readonly placing: PlacementPorts;
   readonly replicaRouter: ReturnType<typeof moduleRouterOf<ReplicaRouted>>;
   readonly transactionRouter: ReturnType<typeof moduleRouterOf<TransactionRouted>>;
 };
@@ -67,11 +69,11 @@ export class Holdings {
 
   /** Called when the peer has its place. `isNew`: it never had one before. */
   start(isNew: boolean): void {
-    const { ring, links, whereabouts, replicaRouter, transactionRouter } = this.#parts;
+    const { ring, links, whereabouts, placing, replicaRouter, transactionRouter } = this.#parts;
     const out = this.#out;
     const { ReplicaKeeper, Transactions } = this.#environment.keeping();
     const keeper = new ReplicaKeeper(
-      { ring: ring.state, router: replicaRouter, whereabouts },
+      { ring: ring.state, router: replicaRouter, whereabouts, placing },
       this.#records.replicas,
       {
         write: (item, deadlineMs, onDone) => this.transactions?.write(item, deadlineMs, onDone),

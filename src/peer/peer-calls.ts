@@ -190,7 +190,7 @@ export class PeerCalls {
       case 'outcome':
         return transactions.outcome(op.id, op.managers, done);
       case 'inspect':
-        return register.inspect(op.key, timeoutMs, done);
+        return register.inspect(op.key, timeoutMs, out, done);
       case 'observe': {
         const { observation, key, after } = op;
         const isAccepted = observing.observe(observation, key, after, out);

@@ -142,7 +142,10 @@ export class Peer {
     const lookup = (key: Id, timeoutMs: number, onAnswer: Parameters<typeof lookUp>[3]): void =>
       lookUp(routing, key, timeoutMs, onAnswer);
     this.fingers = new FingerTable({ ring: state, links, lookup }, config.fingers);
-    const isNeeded = (peer: PeerId) => this.fingers.needs(peer) || this.lineages.needs(peer);
+    const isNeeded = (peer: PeerId) =>
+      this.fingers.needs(peer) ||
+      this.lineages.needs(peer) ||
+      this.keeper?.needsLink(peer) === true;
     this.linkKeeper = new LinkKeeper({ ring: state, links, isNeeded }, tunable.linkKeeper);
     this.router = new Router<RoutedPayload>({
       ring: state,
@@ -202,8 +205,12 @@ export class Peer {
         whereabouts: {
           isSuspected: peer => detector.isSuspected(peer),
           isGone: peer => !links.isOpen(peer) || detector.isSuspected(peer),
-          locate: (peer, onFound) =>
-            this.directory.locate(peer, ref => onFound(ref?.position ?? null), out),
+          positionOf: peer => this.roster.positionOf(peer),
+          locate: (peer, onFound) => this.#locate(peer, onFound),
+        },
+        placing: {
+          roster: this.roster,
+          connect: ({ peer, ...where }) => links.connect(peer, { path: [], ...where }, out),
         },
         replicaRouter: moduleRouterOf<ReplicaRouted>(routing),
         transactionRouter: moduleRouterOf<TransactionRouted>(routing),
@@ -513,15 +520,20 @@ export class Peer {
         this.roster.onLinkChanged(event.peer);
         this.#versions.onLinksChanged(out);
         this.lineages.onLinkDown(event.peer);
-        this.keeper?.parts.doubt(event.peer, out);
+        this.keeper?.onPeerLost(event.peer, event.isCertain, out);
         return this.#lostLinks.onDown(event.peer, event.incarnation, event.isCertain);
       case 'link.failed':
         this.fingers.onLinkFailed(event.peer, out);
         return this.ring.onLinkFailed(event.peer, out);
+      case 'roster.changed':
+        return this.keeper?.onRosterChanged(event.dropped, out);
+      case 'roster.heard':
+        return this.keeper?.onPeerHeard(event.peer, out);
       case 'detector.suspect':
-        this.keeper?.parts.doubt(event.peer, out);
+        this.keeper?.onPeerLost(event.peer, event.isCertain, out);
         return this.#lostLinks.onSuspect(event.peer, event.isCertain);
       case 'detector.alive':
+        this.keeper?.onPeerHeard(event.peer, out);
         this.#lostLinks.onAlive(event.peer);
         this.messaging.onAlive(out);
         return this.ring.onAlive(event.peer, out);
@@ -573,6 +585,15 @@ export class Peer {
     this.messaging.onJoined(out);
     this.router.onJoined(out);
     this.lineages.onJoined(out);
+  }
+
+  /** Looks a peer up in the directory, and remembers its position for later requests. */
+  #locate(peer: PeerId, onFound: (position: Id | null) => void): void {
+    const onAnswer = (ref: PeerRef | null): void => {
+      if (ref) this.roster.onLocated(peer, ref.position);
+      onFound(ref?.position ?? null);
+    };
+    this.directory.locate(peer, onAnswer, this.#out);
   }
 
   #makeLineages(): Lineages {

@@ -1,5 +1,6 @@
 import type { Id } from '../kernel/identifier.ts';
-import type { Outbox, PeerId } from '../kernel/machine.ts';
+import type { Outbox, PeerId, PeerRef } from '../kernel/machine.ts';
+import type { Roster } from '../ring/roster.ts';
 import type { Reply, RequestOptions } from '../routing/router.ts';
 import type { ObserveEvent } from './observation/observe-contract.ts';
 import type { Item, ReplicaRequest, ReplicaRouted } from './replica-message.ts';
@@ -132,6 +133,8 @@ export type ReplicaRouter = NameRouter<ReplicaRequest, ReplicaRouted>;
 /** Finds peers that are not in the ring's tables, and tells which ones seem to be gone. */
 export interface Whereabouts {
   locate(peer: PeerId, onFound: (position: Id | null) => void): void;
+  /** The last known position of the peer, without asking; null if there is none. */
+  positionOf?(peer: PeerId): Id | null;
   isSuspected(peer: PeerId): boolean;
   isGone(peer: PeerId): boolean;
 }
@@ -157,6 +160,13 @@ export type SlotView = {
   readonly promised: Ballot | null;
   readonly accepted: Accepted | null;
   readonly collected: number;
+};
+
+/** What placement needs of the peer. */
+export type PlacementPorts = {
+  readonly roster: Roster;
+  /** Opens a link to the peer, if there is none. */
+  connect(ref: PeerRef): void;
 };
 
 export type ReplicaOut = Outbox<never, ReplicaEvent>;

@@ -1,5 +1,6 @@
 import type { Change, PeerId, PeerRef } from '../kernel/machine.ts';
 import type { Delivery } from '../routing/router.ts';
+import type { Roster } from '../ring/roster.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import { Collector } from './content/collector.ts';
 import { ContentServer } from './content/content-server.ts';
@@ -28,6 +29,7 @@ import {
   type Absence,
   type CellState,
   type OnLineageConflict,
+  type PlacementPorts,
   type ReplicaConfig,
   type ReplicaOut,
   type ReplicaRouter,
@@ -41,6 +43,8 @@ import { deletionOf, type SlotRecord } from './views/slot-records.ts';
 import { PartitionReader } from './content/partition-reader.ts';
 import { SeniorsHalf } from './views/seniors-half.ts';
 import { SlotTable } from './views/slot-table.ts';
+import { OwnerLinks } from './views/owner-links.ts';
+import { Planner } from './views/planner.ts';
 import { Steward } from './views/steward.ts';
 import { ViewChanger } from './views/view-changer.ts';
 import { ViewFinder } from './views/view-finder.ts';
@@ -71,7 +75,7 @@ export type ReplicaRecords = {
 };
 
 /**
- * The replicas that a peer holds. The views, which the groups themselves change, name the owners of the cells; the ring
+ * The replicas that a peer holds. The views, which the groups themselves change, name the owners of the cells; placement
  * only says which peers should own them.
  *
  * Invariants: 1. a cell answers only in the epoch in which it is active; 2. nothing is dropped
@@ -103,6 +107,10 @@ export class ReplicaKeeper {
   readonly #changer: ViewChanger;
   readonly #half: SeniorsHalf;
   readonly #steward: Steward;
+  /** These three are null where the ring alone places the cells, as in the explorers. */
+  readonly #roster: Roster | null;
+  readonly #planner: Planner | null;
+  readonly #ownerLinks: OwnerLinks | null;
   readonly #learner: Learner;
   readonly #retainer: Retainer;
   readonly #copier: Copier;
@@ -123,7 +131,12 @@ export class ReplicaKeeper {
   #isWaiting = false;
 
   constructor(
-    parts: { ring: RingState; router: ReplicaRouter; whereabouts: Whereabouts },
+    parts: {
+      ring: RingState;
+      router: ReplicaRouter;
+      whereabouts: Whereabouts;
+      placing?: PlacementPorts;
+    },
     records: ReplicaRecords,
     ports: KeeperPorts,
     config: ReplicaConfig = REPLICA_CONFIG,
@@ -185,7 +198,11 @@ export class ReplicaKeeper {
     this.#content = new ContentServer(this.parts);
     this.#changer = new ViewChanger(this.parts);
     this.#half = new SeniorsHalf(this.parts, this.#changer);
-    this.#steward = new Steward(this.parts, this.#changer, copier, finder);
+    const { placing } = parts;
+    this.#roster = placing?.roster ?? null;
+    this.#planner = placing ? new Planner(this.parts, placing.roster) : null;
+    this.#ownerLinks = placing ? new OwnerLinks(this.parts, placing) : null;
+    this.#steward = new Steward(this.parts, this.#changer, copier, finder, this.#planner);
     this.#learner = new Learner(this.parts, copier, finder, ports);
     this.#retainer = new Retainer(this.parts);
     this.#repair = new Repair(this.parts, copier);
@@ -264,6 +281,16 @@ export class ReplicaKeeper {
     return { peers: [...awaited].sort(), share: stuckCount / Math.max(1, ownCount) };
   }
 
+  /** Whether this peer's cells are active, and no view change is due for them or for the cells of its range. */
+  get isSettled(): boolean {
+    return this.#steward.isSettled && this.#changer.isIdle && this.#inactiveCount() === 0;
+  }
+
+  /** Whether the link to this peer must stay open. */
+  needsLink(peer: PeerId): boolean {
+    return this.#ownerLinks?.needs(peer) ?? false;
+  }
+
   /** Whether this peer is proposing views now. */
   get isChanging(): boolean {
     return !this.#changer.isIdle;
@@ -325,6 +352,26 @@ export class ReplicaKeeper {
     this.#half.trust(peer);
   }
 
+  /** The link to the peer has ended, or is silent. `hasEnded`: its run is over for certain, so it may be reloading. */
+  onPeerLost(peer: PeerId, hasEnded: boolean, out: ReplicaOut): void {
+    const { returnMs, takeoverMs } = this.#config;
+    this.parts.doubt(peer, out);
+    this.#planner?.census.doubt(peer, hasEnded ? returnMs : takeoverMs, out.now);
+    this.#wake(out);
+  }
+
+  /** The peer has described itself, or is not suspected any more. */
+  onPeerHeard(peer: PeerId, out: ReplicaOut): void {
+    this.#planner?.census.onHeard(peer);
+    this.#wake(out);
+  }
+
+  /** The candidates for cells have changed. `dropped`: former ones, which may have left. */
+  onRosterChanged(dropped: readonly PeerId[], out: ReplicaOut): void {
+    this.#planner?.onRosterChanged(dropped, out.now);
+    this.#wake(out);
+  }
+
   /** The peer ends on purpose: the remaining owners may go on without it. */
   onLastWords(peer: PeerId, words: LastWordsMessage, out: ReplicaOut): void {
     this.parts.lastWords.onHeard(peer, words, out);
@@ -340,6 +387,7 @@ export class ReplicaKeeper {
   onSlotsChanged(slots: readonly number[], out: ReplicaOut): void {
     this.parts.locks.wakeSlots(slots);
     this.#quorums.onSlotsChanged(slots, out);
+    if (this.#planner?.isOutdated(slots)) this.#wake(out);
     this.observed.onSlotsChanged(slots, out);
     this.observing.onSlotsChanged(slots, out);
   }
@@ -353,12 +401,17 @@ export class ReplicaKeeper {
     const { payload } = delivery;
     switch (payload.type) {
       case 'view.ask':
-        return this.#views.onAsk(payload, delivery);
+        return this.#views.onAsk(payload, delivery, this.#roster?.own);
+      case 'view.offer':
+        this.#planner?.onOffer(payload, out);
+        return this.#views.onAsk(payload, delivery, this.#roster?.own);
       case 'view.prepare':
         return this.#views.onPrepare(payload, delivery, out);
       case 'view.accept':
         return this.#views.onAccept(payload, delivery, out);
       case 'view.chosen':
+        // A leaving peer sends this to the hosts of its cells.
+        this.#planner?.census.refresh(delivery.trail.slice(0, 1));
         return this.#views.onChosen(payload, delivery, out);
       case 'view.active':
         this.#retainer.hurry();
@@ -413,6 +466,7 @@ export class ReplicaKeeper {
         out.setTimer('replica.repair', this.#config.repairMs * (0.75 + out.random() / 2));
         this.#repair.start(out);
         this.#steward.lookAround(out);
+        this.#planner?.refresh();
         this.parts.lastWords.tidy(out);
         this.parts.confirmations.tidy();
         this.#sweep(out);
@@ -463,11 +517,13 @@ export class ReplicaKeeper {
     const isAsking = this.parts.confirmations.advance(out);
     const isDoubting = this.#half.advance(out);
     if (isAsking || isDoubting) this.#wake(out, this.#config.tickMs);
-    const isMoving = this.#steward.advance(out);
+    const isPlanning = this.#steward.advance(out);
+    const isMoving = this.#steward.openCount > 0;
     const isFrozen = this.#steward.finish(out);
+    this.#ownerLinks?.advance(out.now);
     this.#learner.advance(out);
     const isKeeping = this.#retainer.advance(out);
-    const isBusy = isMoving || isFrozen || isKeeping || !this.#learner.isIdle;
+    const isBusy = isPlanning || isFrozen || isKeeping || !this.#learner.isIdle;
     this.#tellWaiting(isMoving || isFrozen || !this.#learner.isIdle, out);
     this.#checkDrained(out);
     if (isBusy || !this.#changer.isIdle) this.#wake(out, this.#config.tickMs);
@@ -499,7 +555,7 @@ export class ReplicaKeeper {
     if (gone.length > 0) out.persist(gone, 'relaxed');
   }
 
-  /** Reports when cells of the range have been without a majority for long, and when they have one again. */
+  /** Reports when own or wanted cells have been without a majority for long, and when they have one again. */
   #tellWaiting(isBusy: boolean, out: ReplicaOut): void {
     if (!isBusy) {
       this.#stuckMs = null;
@@ -509,13 +565,20 @@ export class ReplicaKeeper {
     }
     this.#stuckMs ??= out.now;
     if (this.#isWaiting || out.now - this.#stuckMs < this.#config.waitingMs) return;
-    const run = this.placement.cellsIn(this.#ring.pred.position, this.#ring.self.position);
-    if (!run || this.#ring.standing !== 'member') return;
-    let cellCount = 0;
-    for (const cell of this.placement.each(run)) if (this.state(cell) !== 'active') cellCount += 1;
+    if (this.#ring.standing !== 'member') return;
+    const cellCount = Math.max(this.#steward.openCount, this.#inactiveCount());
     if (cellCount === 0) return;
     this.#isWaiting = true;
     out.emit({ type: 'replica.waiting', cellCount });
+  }
+
+  #inactiveCount(): number {
+    let count = 0;
+    for (const { slot, cells } of this.#slots.open()) {
+      for (const replica of cells.keys())
+        if (this.#slots.state(slot, replica) !== 'active') count += 1;
+    }
+    return count;
   }
 
   #checkDrained(out: ReplicaOut): void {

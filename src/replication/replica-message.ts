@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { Hold } from '../kernel/machine.ts';
 import { count, key, peerRef, valueBytes } from '../kernel/schema.ts';
+import { card } from '../ring/traits.ts';
 import {
   lineageRoutedSchemas,
   type LineageAnswer,
@@ -59,6 +60,15 @@ export const viewAskOk = v.object({
   groups: groups(
     v.object({ slots: slotRuns, view, holding: replicas, before: v.exactOptional(view) }),
   ),
+  /** Missing from peers of earlier releases. */
+  card: v.exactOptional(card),
+});
+
+/** Take these replicas in the epoch after each view, and renew those. Answered like `view.ask` for `slots`. */
+export const viewOffer = v.object({
+  type: v.literal('view.offer'),
+  slots: slotRuns,
+  groups: groups(v.object({ slots: slotRuns, view, replicas, renewed: replicas })),
 });
 
 /** Phase 1: promise not to accept anything lower than the ballot in these epochs. */
@@ -342,6 +352,7 @@ export const collectDropOk = v.object({ type: v.literal('collect.dropOk') });
 export const replicaRoutedSchemas = [
   viewAsk,
   viewAskOk,
+  viewOffer,
   viewPrepare,
   viewPrepareOk,
   viewAccept,
@@ -381,6 +392,7 @@ export const replicaRoutedSchemas = [
 export type Item = v.InferOutput<typeof item>;
 export type ViewAsk = v.InferOutput<typeof viewAsk>;
 export type ViewAskOk = v.InferOutput<typeof viewAskOk>;
+export type ViewOffer = v.InferOutput<typeof viewOffer>;
 export type ViewPrepare = v.InferOutput<typeof viewPrepare>;
 export type ViewPrepareOk = v.InferOutput<typeof viewPrepareOk>;
 export type ViewAccept = v.InferOutput<typeof viewAccept>;
@@ -410,6 +422,7 @@ export type CollectDrop = v.InferOutput<typeof collectDrop>;
 
 export type ReplicaRequest =
   | ViewAsk
+  | ViewOffer
   | ViewPrepare
   | ViewAccept
   | ViewChosen

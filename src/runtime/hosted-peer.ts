@@ -97,18 +97,11 @@ export class HostedPeer {
     return standing !== 'idle' && standing !== 'joining';
   }
 
-  /**
-   * Whether the peer owns exactly the cells of its range, and all of them are active: then no view change is due
-   * because of it.
-   */
+  /** Whether all cells of the peer are active, and no view change is due because of it. */
   get isSettled(): boolean {
     const { ring, keeper } = this.driver.peer;
-    const { pred, self, standing, isPredSuspected } = ring.state;
-    if (!keeper || standing !== 'member' || isPredSuspected) return false;
-    const run = keeper.placement.cellsIn(pred.position, self.position);
-    const wanted = run ? [...keeper.placement.each(run)] : [];
-    if (wanted.some(cell => keeper.state(cell) !== 'active')) return false;
-    return keeper.cellsIn('active').length === wanted.length;
+    const { standing, isPredSuspected } = ring.state;
+    return standing === 'member' && !isPredSuspected && keeper?.isSettled === true;
   }
 
   /** Fires when the run has ended. */

@@ -1,6 +1,7 @@
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import { isSameEpoch, type View } from '../replication/views/view.ts';
-import { OwnerIndex, sortedMembers } from './checks.ts';
+import { sortedMembers } from './checks.ts';
+import { PlacementCheck } from './placement-checks.ts';
 import type { SimulatedPeer, Simulation } from './simulation.ts';
 
 /** Maximum number of faults described; further ones are only counted. */
@@ -10,8 +11,8 @@ const FAULT_COUNT_MAX = 20;
 type Holder = { readonly host: SimulatedPeer; readonly keeper: ReplicaKeeper };
 
 /**
- * Describes the faults of the cells in calm: a cell without an owner, one that is not active, one that is not at the
- * peer that is responsible for it by the ring, or also at another one; and owners of one slot with different views.
+ * Describes the faults of the cells in calm: a cell without an owner, one that is not active, one that is about to
+ * move; a view that breaks a rule of placement; and owners of one slot with different views.
  */
 export function cellFaults(sim: Simulation): string[] {
   const faults = new Faults();
@@ -41,10 +42,10 @@ function holdersOf(sim: Simulation): Holder[] {
 function findCellFaults(sim: Simulation, holders: readonly Holder[], faults: Faults): void {
   const placement = holders[0]?.keeper.placement;
   if (!placement) return; // Only an overlay, without any replicas.
-  const owners = new OwnerIndex(sortedMembers(sim));
   const active = new Set<number>();
   const views = new Map<number, View>();
   for (const { host, keeper } of holders) {
+    if (!keeper.isSettled) faults.add(`${host.id} has cells to take or to give`);
     for (const { slot, view, cells } of keeper.slots()) {
       if (cells.size === 0) continue;
       const known = views.get(slot) ?? view;
@@ -56,13 +57,17 @@ function findCellFaults(sim: Simulation, holders: readonly Holder[], faults: Fau
       }
       for (const [replica, state] of cells) {
         const cell = replica * placement.slotCount + slot;
-        const owner = owners.of(placement.anchor(cell));
         if (state !== 'active') faults.add(`cell ${cell} is ${state} at ${host.id}`);
         else active.add(cell);
-        if (owner === host) continue;
-        faults.add(`cell ${cell} is ${owner?.id ?? 'nobody'}’s, and ${host.id} has it`);
       }
     }
+  }
+  const check = new PlacementCheck(
+    sortedMembers(sim).flatMap(({ peer }) => peer?.roster.own ?? []),
+  );
+  for (const [slot, view] of views) {
+    const fault = check.faultOf(view);
+    if (fault) faults.add(`slot ${slot} of ${view.owners.join(', ')}: ${fault}`);
   }
   const missing = placement.cellCount - active.size;
   if (missing > 0) faults.add(`${missing} of ${placement.cellCount} cells are nowhere active`);

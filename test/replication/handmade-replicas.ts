@@ -471,7 +471,12 @@ export class HandmadeReplicas {
 
   inspect(name: Name, key: string, timeoutMs = 3_000): { result: RegisterResult | null } {
     const call: { result: RegisterResult | null } = { result: null };
-    this.keeper(name).register.inspect(key, timeoutMs, result => (call.result = result));
+    this.keeper(name).register.inspect(
+      key,
+      timeoutMs,
+      this.#out(name),
+      result => (call.result = result),
+    );
     return call;
   }
 

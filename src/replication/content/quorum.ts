@@ -52,8 +52,8 @@ const LOOK_MS_MAX = 4_000;
  * answers that it has.
  */
 export class Quorums {
+  readonly finder: ViewFinder;
   readonly #parts: ReplicaParts;
-  readonly #finder: ViewFinder;
   readonly #pauses = new Set<Pause>();
   /** When the timer fires that was set last; Infinity when it has fired. */
   #timerMs = Infinity;
@@ -61,11 +61,11 @@ export class Quorums {
 
   constructor(parts: ReplicaParts, finder: ViewFinder) {
     this.#parts = parts;
-    this.#finder = finder;
+    this.finder = finder;
   }
 
   ask(question: QuorumQuestion, out: ReplicaOut, onDone: (answers: QuorumAnswers) => void): void {
-    const asking = new Asking(this.#parts, this.#finder, question, this, answers => {
+    const asking = new Asking(this.#parts, this.finder, question, this, answers => {
       this.#open.delete(asking);
       onDone(answers);
     });

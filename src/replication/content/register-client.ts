@@ -2,6 +2,7 @@ import type { PeerRef } from '../../kernel/machine.ts';
 import { VALUE_BYTES_MAX } from '../../kernel/schema.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item, ReplicaInspectOk, ReplicaReadOk } from '../replica-message.ts';
+import type { View } from '../views/view.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import type { QuorumAnswer, Quorums } from './quorum.ts';
 import { compareVersions, type Version } from './version.ts';
@@ -104,19 +105,31 @@ export class RegisterClient {
     });
   }
 
-  /** Reports the state of the key at each replica. */
-  inspect(key: string, timeoutMs: number, onResult: OnResult): void {
-    const { placement, post } = this.#parts;
-    const cells = placement.cellsOf(placement.slotOf(key));
-    const replicas: (ReplicaReport | null)[] = cells.map(() => null);
-    let openCount = cells.length;
-    cells.forEach((cell, replica) => {
-      post.askAnchor(cell, { type: 'replica.inspect', cell, key }, timeoutMs, answer => {
-        if (answer?.type === 'replica.inspectOk') replicas[replica] = answer;
-        openCount -= 1;
-        if (openCount === 0) onResult({ type: 'replicas', replicas });
+  /** Reports the state of the key at each replica, as the owners in the latest view that can be found tell it. */
+  inspect(key: string, timeoutMs: number, out: Out, onResult: OnResult): void {
+    const { placement, post, slots } = this.#parts;
+    const slot = placement.slotOf(key);
+    const untilMs = out.now + timeoutMs;
+    const replicas: (ReplicaReport | null)[] = placement.cellsOf(slot).map(() => null);
+    const askOwners = (view: View | null): void => {
+      if (!view) return onResult({ type: 'replicas', replicas });
+      let openCount = view.owners.length;
+      view.owners.forEach((owner, replica) => {
+        const cell = placement.cell(slot, replica);
+        const leftMs = Math.max(1, untilMs - out.now);
+        post.ask(owner, cell, { type: 'replica.inspect', cell, key }, leftMs, answer => {
+          if (answer?.type === 'replica.inspectOk') replicas[replica] = answer;
+          openCount -= 1;
+          if (openCount === 0) onResult({ type: 'replicas', replicas });
+        });
       });
-    });
+    };
+    // Only an owner hears of every change of the view.
+    if (slots.get(slot)?.cells.size) return askOwners(slots.view(slot));
+    const findMs = out.now + timeoutMs / 2;
+    this.#quorums.finder.find(slot, slots.view(slot), findMs, out, () =>
+      askOwners(slots.view(slot)),
+    );
   }
 
   /** Writes the item to replicas that lack it. */

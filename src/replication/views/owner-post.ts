@@ -14,8 +14,8 @@ export function patience(baseMs: number, failureCount: number): number {
 }
 
 /**
- * Sends requests to owners by name. The owner of a cell is mostly responsible for the cell's anchor, or next to it, so
- * requests are routed to the anchor first; an owner that does not answer there is looked up.
+ * Sends requests to owners by name. Requests are routed to the owner's last known position, else to the cell's anchor,
+ * where most owners stand; an owner that does not answer there is looked up.
  */
 export class OwnerPost<Request, Routed> {
   readonly #router: NameRouter<Request, Routed>;
@@ -45,7 +45,7 @@ export class OwnerPost<Request, Routed> {
     timeoutMs: number,
     onAnswer: (answer: Routed | null) => void,
   ): void {
-    const anchor = this.#placement.anchor(near);
+    const anchor = this.#whereabouts.positionOf?.(owner) ?? this.#placement.anchor(near);
     if (!this.isGone(owner) || timeoutMs <= ANCHOR_MS) {
       return this.#router.request(anchor, payload, { timeoutMs, only: owner }, onAnswer);
     }
@@ -87,7 +87,7 @@ export class OwnerPost<Request, Routed> {
 
   /** Sends to this peer once, without an answer: the message may get lost. */
   tell(owner: PeerId, near: Cell, payload: Request, isAgain = false): void {
-    const anchor = this.#placement.anchor(near);
+    const anchor = this.#whereabouts.positionOf?.(owner) ?? this.#placement.anchor(near);
     if (!isAgain || !this.isGone(owner)) return this.#router.send(anchor, payload, owner);
     // The first message seems to have missed it there.
     this.#whereabouts.locate(owner, position => {

@@ -2,6 +2,7 @@ import { anyOf, type PeerId } from '../../kernel/machine.ts';
 import type { Copier } from '../content/copier.ts';
 import { Orphans } from './orphans.ts';
 import type { Cell } from './placement.ts';
+import type { Planner, Wish } from './planner.ts';
 import { patience } from './owner-post.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRouted } from '../replica-message.ts';
@@ -28,13 +29,16 @@ type Stray = { readonly known: Slot; readonly cell: Cell };
 type Contest = { readonly epoch: number; readonly count: number; readonly untilMs: number };
 
 /**
- * Brings the views in line with the ring: the ring says for which cells this peer is responsible, the views say which
- * it owns. For cells of its range that another peer owns, it first copies the data ahead from that peer, if it is
- * there, while it still answers; then it has the view changed to own them.
+ * Takes the cells that placement gives to this peer. It first copies the data ahead from the present owner, if that
+ * peer is there, while it still answers; then it has the view changed. It also knows the views of all cells of its
+ * range, because other peers look for them there.
  */
 export class Steward {
   readonly orphans: Orphans;
+  /** Cells that this peer has yet to take, or whose views it has yet to find. */
+  openCount = 0;
   readonly #parts: ReplicaParts;
+  readonly #planner: Planner | null;
   readonly #changer: ViewChanger;
   readonly #copier: Copier;
   /** Slots that are or were copied ahead, each with its epoch. */
@@ -61,7 +65,14 @@ export class Steward {
   readonly #lookMs = new Map<number, number>();
   readonly #finder: ViewFinder;
 
-  constructor(parts: ReplicaParts, changer: ViewChanger, copier: Copier, finder: ViewFinder) {
+  constructor(
+    parts: ReplicaParts,
+    changer: ViewChanger,
+    copier: Copier,
+    finder: ViewFinder,
+    planner: Planner | null,
+  ) {
+    this.#planner = planner;
     this.orphans = new Orphans(parts);
     this.#finder = finder;
     this.#parts = parts;
@@ -81,33 +92,63 @@ export class Steward {
     this.#findCount = 0;
   }
 
-  /** Starts the next steps, if any. Returns whether the range and the views differ. */
+  /** Whether the last `advance` found nothing to take or to move, and this peer owns no cell against its role. */
+  get isSettled(): boolean {
+    const { slots } = this.#parts;
+    if (this.openCount > 0 || this.#planner?.isSettled === false) return false;
+    return (
+      this.#planner?.isEligible !== false || [...slots.all()].every(({ cells }) => !cells.size)
+    );
+  }
+
+  /** Starts the next steps, if any. Returns whether there is work in progress. */
   advance(out: ReplicaOut): boolean {
-    const { slots, ring } = this.#parts;
+    const { slots, placement } = this.#parts;
     const unknown: Cell[] = [];
-    const wanted = new Map<number, number[]>();
+    const hosted = new Map<number, number[]>();
     for (const cell of this.#range()) {
-      const slot = this.#parts.placement.slotOfCell(cell);
-      const replica = this.#parts.placement.replicaOf(cell);
-      const known = slots.get(slot);
-      if (!known) {
-        unknown.push(cell);
-        continue;
-      }
-      if (known.view.isClosed) continue; // Its owners stay until the slot is dissolved.
-      const isOwn = known.view.owners[replica] === ring.self.peer;
-      if (isOwn && known.cells.get(replica) !== 'lost') continue;
-      const replicas = wanted.get(slot);
-      if (replicas) replicas.push(replica);
-      else wanted.set(slot, [replica]);
+      const slot = placement.slotOfCell(cell);
+      if (!slots.get(slot)) unknown.push(cell);
+      const replicas = hosted.get(slot);
+      if (replicas) replicas.push(placement.replicaOf(cell));
+      else hosted.set(slot, [placement.replicaOf(cell)]);
     }
-    for (const { slot, replicas } of this.orphans.all()) {
-      wanted.set(slot, [...new Set([...(wanted.get(slot) ?? []), ...replicas])]);
+    const { wishes, isBusy } = this.#planner?.plan(hosted, out) ?? this.#wishRange(hosted);
+    for (const { slot, replicas } of [...this.#lost(), ...this.orphans.all()]) {
+      const all = new Set([...(wishes.get(slot)?.replicas ?? []), ...replicas]);
+      wishes.set(slot, { replicas: [...all], renewed: [] });
     }
     if (unknown.length > 0) this.#find(unknown, out);
     else this.#hints.clear();
-    this.#take(wanted, out);
-    return unknown.length > 0 || wanted.size > 0;
+    this.#take(wishes, out);
+    this.openCount = unknown.length;
+    for (const { replicas, renewed } of wishes.values()) {
+      this.openCount += replicas.length + renewed.length;
+    }
+    return isBusy || this.openCount > 0;
+  }
+
+  /** Without a planner this peer wants every cell of its range. */
+  #wishRange(hosted: ReadonlyMap<number, readonly number[]>): ReturnType<Planner['plan']> {
+    const { slots, ring } = this.#parts;
+    const wishes = new Map<number, Wish>();
+    for (const [slot, all] of hosted) {
+      const view = slots.view(slot);
+      const replicas = all.filter(replica => view?.owners[replica] !== ring.self.peer);
+      if (view && !view.isClosed && replicas.length > 0)
+        wishes.set(slot, { replicas, renewed: [] });
+    }
+    return { wishes, isBusy: false };
+  }
+
+  /** Own cells whose promises were lost: they can only come back with a new view. */
+  *#lost(): Iterable<{ readonly slot: number; readonly replicas: readonly number[] }> {
+    const { slots, ring } = this.#parts;
+    if (ring.standing !== 'member' || this.#planner?.isEligible === false) return;
+    for (const { slot, view, cells } of slots.open()) {
+      const replicas = [...cells.keys()].filter(replica => cells.get(replica) === 'lost');
+      if (replicas.length > 0 && !view.isClosed) yield { slot, replicas };
+    }
   }
 
   /** Finishes view changes that froze this peer's cells and have not ended. Returns whether any cell is frozen. */
@@ -157,7 +198,7 @@ export class Steward {
   }
 
   /** Proposes the views that are ready, and copies ahead for the rest. */
-  #take(wanted: ReadonlyMap<number, readonly number[]>, out: ReplicaOut): void {
+  #take(wanted: ReadonlyMap<number, Wish>, out: ReplicaOut): void {
     const { slots, ring } = this.#parts;
     const proposals = new Map<number, Proposal>();
     const ahead = new Map<PeerId, number[]>();
@@ -165,10 +206,11 @@ export class Steward {
     for (const slot of this.#goneMs.keys()) if (!wanted.has(slot)) this.#goneMs.delete(slot);
     this.#endContests(out.now);
     const doubtful: number[] = [];
-    for (const [slot, replicas] of wanted) {
+    for (const [slot, { replicas, renewed, isPlanned }] of wanted) {
       const known = slots.get(slot);
       if (!known || !this.#changer.isFree(slot, out.now)) continue;
-      const isGone = this.#mayComeBack(slot, replicas, out.now);
+      // The planner has waited for absent owners already.
+      const isGone = !isPlanned && this.#mayComeBack(slot, replicas, out.now);
       // The view may be outdated.
       if (isGone || this.#changer.failureCount(slot) > 0) doubtful.push(slot);
       if (isGone) continue;
@@ -177,7 +219,9 @@ export class Steward {
       const copy = this.#ahead.get(slot);
       const isBegun = copy?.epoch === known.view.epoch;
       if (source === null || (isBegun && copy.isDone)) {
-        proposals.set(slot, replaceOwner(known.view, replicas, ring.self.peer));
+        const { owners, since } = replaceOwner(known.view, replicas, ring.self.peer);
+        for (const replica of renewed) since[replica] = known.view.epoch + 1;
+        proposals.set(slot, { owners, since });
       } else if (!isBegun) {
         this.#ahead.set(slot, { epoch: known.view.epoch, isDone: false });
         const from = ahead.get(source);
@@ -225,8 +269,8 @@ export class Steward {
   }
 
   /**
-   * Handles cells that their view gives to this peer, and the ring to another one, which should take them over. That
-   * peer may know no views of them, or only old ones whose other owners are gone, so it is told. Or this peer's view is
+   * Handles own cells in the range of another peer, which decides where they belong. That peer may know no views of
+   * them, or only old ones whose other owners are gone, so it is told. Or this peer's view is
    * the old one, so it asks for newer ones, too.
    */
   seekHeirs(out: ReplicaOut): void {
@@ -369,7 +413,9 @@ export class Steward {
       this.#parts.wake(out);
     };
     const wanted = toRuns(cells.map(cell => placement.slotOfCell(cell)));
-    for (const peer of this.#hints) {
+    // A range full of guests may know no views, but the peers that take replicas do.
+    const owners = this.#findCount > 1 ? (this.#planner?.hints ?? []) : [];
+    for (const peer of new Set([...this.#hints, ...owners])) {
       openCount += 1;
       const message = { type: 'view.ask', slots: wanted } as const;
       post.ask(

@@ -1,3 +1,4 @@
+import type { Card } from '../../ring/traits.ts';
 import type { Delivery } from '../../routing/router.ts';
 import { answer, ViewGroups, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
@@ -33,7 +34,7 @@ export class ViewServer {
     this.#parts = parts;
   }
 
-  onAsk(ask: ViewAsk, from: From): void {
+  onAsk(ask: Omit<ViewAsk, 'type'>, from: From, card?: Card): void {
     const { slots, router } = this.#parts;
     const groups = new SlotGroups<{ view: View; holding: number[]; before?: View }>();
     for (const slot of slotsOf(ask.slots)) {
@@ -48,6 +49,7 @@ export class ViewServer {
     answer(router, from, {
       type: 'view.askOk',
       groups: groups.map((of, runs) => ({ slots: runs, ...of })),
+      ...(card && { card }),
     });
   }
 

@@ -1,0 +1,234 @@
+import type { PeerId } from '../../kernel/machine.ts';
+import type { Traits } from '../../ring/traits.ts';
+
+/** One cell of a slot, as placement sees it. */
+export type Seat = {
+  readonly owner: PeerId;
+  readonly since: number;
+  /** Null for a vacant cell: its owner is absent, leaving, or a guest. */
+  readonly traits: Traits | null;
+  /** `'nobody'`: the cell is not ours to move. `'members'`: peers on probation may not take it. */
+  readonly openTo: 'all' | 'members' | 'nobody';
+};
+
+export type Candidate = {
+  readonly peer: PeerId;
+  readonly traits: Traits;
+  /** The replica whose position is the nearest before the candidate on the ring. */
+  readonly home: number;
+};
+
+/** One view change: `peer` takes `replicas`, and the cells `renewed` keep their owners but get a new `since`. */
+export type Move = {
+  readonly peer: PeerId;
+  readonly replicas: readonly number[];
+  readonly renewed: readonly number[];
+  /** It fills a vacant cell or gives always-on peers their majority, so it does not wait for the other owners. */
+  readonly isUrgent: boolean;
+};
+
+export type Situation = {
+  readonly seats: readonly Seat[];
+  /** The `since` of a cell that moves now. */
+  readonly nextEpoch: number;
+  /** The replicas that the deciding peer is responsible for on the ring. */
+  readonly hosted: readonly number[];
+  /** Peers that take replicas, the present owners among them, clockwise from the hosted cells. */
+  readonly candidates: readonly Candidate[];
+};
+
+/** The faults of an assignment, the worst kind first; compared item by item. */
+type Cost = readonly number[];
+
+/** The first items of a cost are urgent: vacant cells, and cells that always-on peers lack for a majority. */
+const URGENT_COUNT = 2;
+
+/**
+ * The next move that concerns a hosted cell; null if these cells are where they belong.
+ *
+ * Every move lowers the cost of the slot, or keeps it and hands seniority to a more dependable owner, or keeps it and
+ * brings a cell nearer to its position. The cost depends on the view and its owners' traits only. So peers that decide
+ * about different cells of a slot cannot undo each other's moves, whichever candidates each of them knows.
+ */
+export function nextMove(situation: Situation): Move | null {
+  const { hosted, candidates } = situation;
+  for (const candidate of candidates) {
+    const replicas = improvements(situation, candidate);
+    if (replicas.some(one => hosted.includes(one))) return moveOf(situation, candidate, replicas);
+  }
+  return renewal(situation) ?? homecoming(situation);
+}
+
+/** Whether a known candidate could lower the cost with any cell: then another peer is about to change the view. */
+export function isImprovable(situation: Situation): boolean {
+  return situation.candidates.some(one => improvements(situation, one).length > 0);
+}
+
+function costOf(seats: readonly Seat[]): Cost {
+  const degree = seats.length;
+  const majority = Math.floor(degree / 2) + 1;
+  const countOf = (role: Traits['role'] | undefined): number =>
+    seats.filter(({ traits }) => traits?.role === role).length;
+  const [vacant, alwaysOn, onProbation] = [
+    countOf(undefined),
+    countOf('always-on'),
+    countOf('probation'),
+  ];
+  const probationMax = alwaysOn > 0 ? 0 : Math.floor(degree / 2);
+  const senior = seats[seniorSeat(seats, dependability(seats))]?.traits?.browser;
+  let [browserPairs, tabPairs, seniorCount, spareAgeMs] = [0, 0, 0, 0];
+  seats.forEach(({ owner, traits }, replica) => {
+    if (!traits) return;
+    const earlier = seats.slice(0, replica).filter(one => one.traits?.browser === traits.browser);
+    browserPairs += earlier.length;
+    tabPairs += earlier.filter(one => one.owner === owner).length;
+    if (earlier.length > 0) spareAgeMs += traits.sinceMs;
+    if (traits.browser === senior) seniorCount += 1;
+  });
+  // With an even degree the senior's half outlives any other browser, so spare cells are safest away from the senior.
+  const isEven = degree % 2 === 0;
+  return [
+    vacant,
+    Math.max(0, majority - alwaysOn),
+    // A vacant cell counts here, so that members fill it before visitors do.
+    Math.max(0, onProbation + vacant - probationMax),
+    Math.max(0, alwaysOn - majority),
+    browserPairs,
+    onProbation,
+    isEven ? seniorCount : 0,
+    isEven ? spareAgeMs : 0,
+    tabPairs,
+  ];
+}
+
+/** Below 0 if `a` is better. */
+function compareCosts(a: Cost, b: Cost): number {
+  const differing = a.findIndex((item, i) => item !== b[i]);
+  return differing < 0 ? 0 : (a[differing] ?? 0) - (b[differing] ?? 0);
+}
+
+/** How safely a peer can be the senior, whose silent end blocks a slot. */
+function rankOf({ traits }: Pick<Seat, 'traits'>): number {
+  if (!traits) return -1;
+  return traits.role === 'probation' ? 0 : traits.isReliable ? 2 : 1;
+}
+
+function dependability(seats: readonly Seat[]): number {
+  return Math.max(...seats.map(rankOf));
+}
+
+/** The oldest cell among those of at least this rank. */
+function seniorSeat(seats: readonly Seat[], rankMin = -1): number {
+  const ages = seats.map(seat => (rankOf(seat) >= rankMin ? seat.since : Infinity));
+  return ages.indexOf(Math.min(...ages));
+}
+
+function given(seats: readonly Seat[], replica: number, to: Candidate, since: number): Seat[] {
+  return seats.with(replica, { owner: to.peer, since, traits: to.traits, openTo: 'nobody' });
+}
+
+/** A browser gives up its youngest cell first, and so does a tab within it: else newcomers would become senior. */
+function mayTake(seats: readonly Seat[], replica: number, { peer, traits }: Candidate): boolean {
+  const seat = seats[replica];
+  if (!seat || seat.openTo === 'nobody') return false;
+  if (seat.openTo === 'members' && traits.role === 'probation') return false;
+  if (!seat.traits) return true;
+  if (seat.owner === peer) return false;
+  const { browser, role } = seat.traits;
+  const isOfDonor = (other: Seat): boolean =>
+    browser === traits.browser
+      ? other.owner === seat.owner
+      : other.traits?.browser === browser && other.traits.role === role;
+  return seats.every(other => !isOfDonor(other) || other.since <= seat.since);
+}
+
+/** The cells that the candidate should take, one by one, as long as that helps and no other candidate helps more. */
+function improvements({ seats: first, nextEpoch, candidates }: Situation, to: Candidate): number[] {
+  const degree = first.length;
+  const taken: number[] = [];
+  for (let seats = first; ;) {
+    let best = { replica: -1, cost: costOf(seats) };
+    // Among equally good cells, the nearest before the candidate comes first.
+    for (let back = 0; back < degree; back++) {
+      const replica = (to.home - back + degree) % degree;
+      if (!mayTake(seats, replica, to)) continue;
+      const cost = costOf(given(seats, replica, to, nextEpoch));
+      if (compareCosts(cost, best.cost) < 0) best = { replica, cost };
+    }
+    const { replica, cost } = best;
+    const isBetter = (other: Candidate): boolean =>
+      mayTake(seats, replica, other) &&
+      compareCosts(costOf(given(seats, replica, other, nextEpoch)), cost) < 0;
+    if (replica < 0 || candidates.some(isBetter)) return taken;
+    taken.push(replica);
+    seats = given(seats, replica, to, nextEpoch);
+  }
+}
+
+/** The cells that are older than the oldest cell of the most dependable owners, if renewing them makes it senior. */
+function usurpers(seats: readonly Seat[], nextEpoch: number): number[] {
+  const rank = dependability(seats);
+  const senior = seniorSeat(seats, rank);
+  const since = seats[senior]?.since ?? nextEpoch;
+  if (since === nextEpoch) return [];
+  const isOlder = (seat: Seat, replica: number): boolean =>
+    seat.traits !== null && (seat.since < since || (seat.since === since && replica < senior));
+  return seats.flatMap((seat, replica) => (isOlder(seat, replica) ? [replica] : []));
+}
+
+/** Completes a move so that it never hands seniority to a peer on probation, not even for one epoch. */
+function moveOf(situation: Situation, to: Candidate, taken: readonly number[]): Move {
+  const { seats: before, nextEpoch } = situation;
+  const replicas = [...taken];
+  let seats = taken.reduce((all, one) => given(all, one, to, nextEpoch), before);
+  const [old, now] = [before, seats].map(all => costOf(all).slice(0, URGENT_COUNT));
+  const isUrgent = compareCosts(now ?? [], old ?? []) < 0;
+  const isOnProbation = (all: readonly Seat[]): boolean =>
+    all[seniorSeat(all)]?.traits?.role === 'probation';
+  const isProtected = !isOnProbation(before) && to.traits.role !== 'probation';
+  // Renewing does not help if all cells of members are new, too. The peers on probation get their cells back later.
+  while (isProtected && isOnProbation(seats) && usurpers(seats, nextEpoch).length === 0) {
+    replicas.push(seniorSeat(seats));
+    seats = given(seats, seniorSeat(seats), to, nextEpoch);
+  }
+  const renewed = isOnProbation(seats) && !hasFixed(before) ? usurpers(seats, nextEpoch) : [];
+  return { peer: to.peer, replicas: replicas.sort((a, b) => a - b), renewed, isUrgent };
+}
+
+/** An owner of an earlier release confirms no senior, so seniority does not matter in its slots. */
+function hasFixed(seats: readonly Seat[]): boolean {
+  return seats.some(({ openTo }) => openTo === 'nobody');
+}
+
+/** The senior gives its seniority away if a more dependable peer owns a cell. */
+function renewal({ seats, nextEpoch, hosted }: Situation): Move | null {
+  const senior = seniorSeat(seats);
+  const renewed = usurpers(seats, nextEpoch);
+  const peer = seats[senior]?.owner;
+  const isDue = seats.length % 2 === 0 && hosted.includes(senior) && renewed.includes(senior);
+  return peer && isDue && !hasFixed(seats)
+    ? { peer, replicas: [], renewed, isUrgent: false }
+    : null;
+}
+
+/**
+ * Gives a hosted cell to the first peer clockwise that is as good as its owner. This spreads the data over a large
+ * ring. A peer that has a cell of the slot never changes to another one, and the search ends at it.
+ */
+function homecoming({ seats, nextEpoch, hosted, candidates }: Situation): Move | null {
+  const cost = costOf(seats);
+  const seniorRank = (all: readonly Seat[]): number =>
+    rankOf(all[seniorSeat(all)] ?? { traits: null });
+  for (const to of candidates) {
+    if (seats.some(({ owner }) => owner === to.peer)) return null;
+    for (const replica of hosted) {
+      const isSibling = seats[replica]?.traits?.browser === to.traits.browser;
+      if (!mayTake(seats, replica, to) || (to.traits.role === 'probation' && !isSibling)) continue;
+      const next = given(seats, replica, to, nextEpoch);
+      if (compareCosts(costOf(next), cost) !== 0) continue;
+      if (seniorRank(next) < seniorRank(seats)) continue;
+      return { peer: to.peer, replicas: [replica], renewed: [], isUrgent: false };
+    }
+  }
+  return null;
+}

@@ -1,0 +1,190 @@
+import { remember, type PeerId } from '../../kernel/machine.ts';
+import type { Roster } from '../../ring/roster.ts';
+import type { ReplicaOut } from '../replica-contract.ts';
+import type { ReplicaRouted, ViewAskOk } from '../replica-message.ts';
+import { viewKey, type ReplicaParts } from '../replica-parts.ts';
+import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
+import { holdingReplicas } from './slot-table.ts';
+import { isNewer, isSameEpoch, type View } from './view.ts';
+
+/** The first and the longest pause between two questions to one peer that bring no news. */
+const PAUSE_MS = 100;
+const PAUSE_MS_MAX = 3_200;
+
+const PEER_COUNT_MAX = 1_024;
+
+/** `unsure`: the peer has not answered yet, or is gone but may come back in time. */
+export type Presence = 'present' | 'unsure' | 'absent';
+
+/** A peer that may be gone. `isSilent`: it has not answered a question since. */
+type Doubt = { readonly untilMs: number; isSilent: boolean };
+
+/** `nextMs` is Infinity while a question is open. */
+type Pace = { nextMs: number; pauseMs: number };
+
+/**
+ * Finds out for placement which owners and candidates are present, what their traits are, and whether they have the
+ * data of their cells. One `view.ask` answers all of that, and also brings newer views.
+ */
+export class Census {
+  readonly #parts: ReplicaParts;
+  readonly #roster: Roster;
+  readonly #doubts = new Map<PeerId, Doubt>();
+  readonly #paces = new Map<PeerId, Pace>();
+  /** By slot, the replicas whose owners have reported that they have the data of that epoch. */
+  readonly #holding = new Map<number, { readonly epoch: number; readonly replicas: Set<number> }>();
+  /** Peers that are to be asked once, although they count as present. */
+  readonly #stale = new Set<PeerId>();
+
+  constructor(parts: ReplicaParts, roster: Roster) {
+    this.#parts = parts;
+    this.#roster = roster;
+  }
+
+  presenceOf(peer: PeerId, nowMs: number): Presence {
+    const doubt = this.#doubts.get(peer);
+    if (doubt) return doubt.isSilent && doubt.untilMs <= nowMs ? 'absent' : 'unsure';
+    return this.#roster.cardOf(peer) || this.#roster.isOlder(peer) ? 'present' : 'unsure';
+  }
+
+  /** The peer may be gone. It keeps its cells for `graceMs`: a reloaded page is back by then. */
+  doubt(peer: PeerId, graceMs: number, nowMs: number): void {
+    const known = this.#doubts.get(peer);
+    const untilMs = nowMs + graceMs;
+    if (peer === this.#parts.ring.self.peer) return;
+    if (known && (known.isSilent || known.untilMs >= untilMs)) return;
+    remember(this.#doubts, peer, { untilMs, isSilent: false }, PEER_COUNT_MAX);
+    this.#hurry(peer);
+  }
+
+  /** The peer has given a sign of life. */
+  onHeard(peer: PeerId): void {
+    // It may have restarted without its views.
+    if (this.#doubts.delete(peer)) this.#stale.add(peer);
+    this.#hurry(peer);
+  }
+
+  /** Has these peers asked again, if they own a cell of a hosted slot. */
+  refresh(peers: Iterable<PeerId>): void {
+    for (const peer of peers) if (this.#stale.size < PEER_COUNT_MAX) this.#stale.add(peer);
+  }
+
+  isStale(peer: PeerId): boolean {
+    return this.#stale.has(peer);
+  }
+
+  /** Drops the wishes of `refresh` except for these peers. */
+  keepStale(peers: { has(peer: PeerId): boolean }): void {
+    for (const peer of this.#stale) if (!peers.has(peer)) this.#stale.delete(peer);
+  }
+
+  /** Whether the owner of this cell is known to have its data in the slot's present view. */
+  isHolding(slot: number, replica: number): boolean {
+    const known = this.#parts.slots.get(slot);
+    if (known?.cells.has(replica)) return holdingReplicas(known).includes(replica);
+    const reported = this.#holding.get(slot);
+    return reported?.epoch === known?.view.epoch && reported?.replicas.has(replica) === true;
+  }
+
+  /** Asks a peer about these slots, unless it was asked a short while ago. */
+  ask(peer: PeerId, asked: readonly number[], out: ReplicaOut): void {
+    this.request(peer, asked, () => ({ type: 'view.ask', slots: toRuns(asked) }), out);
+  }
+
+  /** Like `ask`, with any request that is answered by `view.askOk`. */
+  request(
+    peer: PeerId,
+    asked: readonly number[],
+    message: () => Parameters<ReplicaParts['post']['askByName']>[1],
+    out: ReplicaOut,
+  ): void {
+    const { post, config } = this.#parts;
+    const pace = this.#paces.get(peer) ?? { nextMs: 0, pauseMs: PAUSE_MS };
+    if (pace.nextMs > out.now) return;
+    if (out.now - pace.nextMs > PAUSE_MS_MAX) pace.pauseMs = PAUSE_MS;
+    pace.nextMs = Infinity;
+    remember(this.#paces, peer, pace, PEER_COUNT_MAX);
+    this.#stale.delete(peer);
+    const doubt = this.#doubts.get(peer);
+    const onAnswer = (answer: ReplicaRouted | null): void => {
+      const hasNews = answer?.type === 'view.askOk' && this.#onAnswer(peer, asked, answer, out);
+      if (!answer) this.#onSilence(peer, doubt, out);
+      pace.pauseMs = hasNews ? PAUSE_MS : Math.min(2 * pace.pauseMs, PAUSE_MS_MAX);
+      pace.nextMs = hasNews ? out.now : out.now + pace.pauseMs;
+      this.#parts.wake(out);
+    };
+    post.ask(peer, this.#nearCell(peer, asked), message(), config.requestTimeoutMs, onAnswer);
+  }
+
+  #nearCell(peer: PeerId, [slot = 0]: readonly number[]): number {
+    const { slots, placement } = this.#parts;
+    return placement.cell(slot, Math.max(0, slots.view(slot)?.owners.indexOf(peer) ?? 0));
+  }
+
+  #hurry(peer: PeerId): void {
+    const pace = this.#paces.get(peer);
+    if (!pace) return;
+    pace.pauseMs = PAUSE_MS;
+    if (pace.nextMs < Infinity) pace.nextMs = 0;
+  }
+
+  /** `before`: the doubt when the question left. */
+  #onSilence(peer: PeerId, before: Doubt | undefined, out: ReplicaOut): void {
+    // A linked peer that gives signs of life is only busy, and gets a second question.
+    if (before) before.isSilent = true;
+    else this.doubt(peer, this.#parts.config.takeoverMs, out.now);
+    const doubt = this.#doubts.get(peer);
+    if (doubt && !before && this.#parts.post.isGone(peer)) doubt.isSilent = true;
+  }
+
+  /** Returns whether the answer has changed what is known here. */
+  #onAnswer(peer: PeerId, asked: readonly number[], answer: ViewAskOk, out: ReplicaOut): boolean {
+    const { slots, placement } = this.#parts;
+    const card = answer.card?.ref.peer === peer ? answer.card : null;
+    let hasNews = this.#roster.learn(peer, card);
+    if (this.#doubts.delete(peer)) hasNews = true;
+    const behind = new Set(asked);
+    for (const { slots: runs, view, holding } of answer.groups) {
+      if (view.owners.length !== placement.degree) continue;
+      for (const slot of slotsOf(runs)) {
+        if (!behind.has(slot)) continue;
+        if (slots.adopt(slot, view, null)) hasNews = true;
+        const known = slots.view(slot);
+        if (known && isNewer(known, view)) continue;
+        behind.delete(slot);
+        const own = holding.filter(replica => view.owners[replica] === peer);
+        if (isSameEpoch(view, known) && this.#noteHolding(slot, view, own)) hasNews = true;
+      }
+    }
+    slots.flush(out);
+    this.#teach(peer, behind);
+    return hasNews;
+  }
+
+  #noteHolding(slot: number, { epoch }: View, replicas: readonly number[]): boolean {
+    const known = this.#holding.get(slot);
+    const entry = known?.epoch === epoch ? known : { epoch, replicas: new Set<number>() };
+    const { size } = entry.replicas;
+    for (const replica of replicas) entry.replicas.add(replica);
+    this.#holding.set(slot, entry);
+    return entry.replicas.size > size;
+  }
+
+  /** An owner that has missed or lost a view would never fill its cell. */
+  #teach(peer: PeerId, behind: Iterable<number>): void {
+    const { slots, post, config } = this.#parts;
+    const groups = new SlotGroups<{ view: View; before: View | null }>();
+    for (const slot of behind) {
+      const known = slots.get(slot);
+      if (!known?.view.owners.includes(peer)) continue;
+      const { view, before } = known;
+      groups.add(`${viewKey(view)} ${before ? viewKey(before) : ''}`, slot, { view, before });
+    }
+    if (groups.isEmpty) return;
+    const said = groups.map((of, runs) => ({ slots: runs, ...of }));
+    const message = { type: 'view.chosen', groups: said } as const;
+    post.askByName(peer, message, config.requestTimeoutMs, () => {
+      // The next answer of the peer shows whether it is still behind.
+    });
+  }
+}

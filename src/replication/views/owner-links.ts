@@ -1,0 +1,51 @@
+import type { PeerId, PeerRef } from '../../kernel/machine.ts';
+import type { Roster } from '../../ring/roster.ts';
+import type { PlacementPorts } from '../replica-contract.ts';
+import type { ReplicaParts } from '../replica-parts.ts';
+
+/** The pause before a link that could not be made is tried again. */
+const RETRY_MS = 10_000;
+
+/**
+ * Keeps links to the other owners of this peer's slots while the network has few members. One browser may then hold
+ * half of a slot, and the remaining owners go on only if its goodbye or its silence reaches them over a link. The ring
+ * alone does not link them when many guests stand in between.
+ */
+export class OwnerLinks {
+  readonly #parts: ReplicaParts;
+  readonly #roster: Roster;
+  readonly #connect: (ref: PeerRef) => void;
+  /** The peers to keep links to, each with the time before which it is not dialed again. */
+  #wanted = new Map<PeerId, number>();
+
+  constructor(parts: ReplicaParts, { roster, connect }: PlacementPorts) {
+    this.#parts = parts;
+    this.#roster = roster;
+    this.#connect = connect;
+  }
+
+  needs(peer: PeerId): boolean {
+    return this.#wanted.has(peer);
+  }
+
+  advance(nowMs: number): void {
+    const { slots, placement, post, ring } = this.#parts;
+    const { candidates, own } = this.#roster;
+    const members = [own, ...candidates].filter(({ traits }) => traits.role === 'member');
+    const isFew = new Set(members.map(({ traits }) => traits.browser)).size <= placement.degree;
+    const former = this.#wanted;
+    this.#wanted = new Map();
+    if (!isFew || candidates.length === 0 || ring.standing !== 'member') return;
+    const owners = new Set<PeerId>();
+    for (const { view, cells } of slots.all()) {
+      if (cells.size > 0) for (const owner of view.owners) owners.add(owner);
+    }
+    for (const { ref } of candidates) {
+      if (!owners.has(ref.peer)) continue;
+      const nextMs = former.get(ref.peer) ?? 0;
+      const isDue = nextMs <= nowMs && post.isGone(ref.peer);
+      this.#wanted.set(ref.peer, isDue ? nowMs + RETRY_MS : nextMs);
+      if (isDue) this.#connect(ref);
+    }
+  }
+}

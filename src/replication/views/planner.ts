@@ -1,0 +1,300 @@
+import { distance, SPACE } from '../../kernel/identifier.ts';
+import type { PeerId } from '../../kernel/machine.ts';
+import type { Roster } from '../../ring/roster.ts';
+import { isEligible, type Card, type Traits } from '../../ring/traits.ts';
+import type { ReplicaOut } from '../replica-contract.ts';
+import type { ViewOffer } from '../replica-message.ts';
+import { viewKey, type ReplicaParts } from '../replica-parts.ts';
+import { isImprovable, nextMove, type Candidate, type Move, type Seat } from './balance.ts';
+import { Census } from './census.ts';
+import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
+import { isSameEpoch, type View } from './view.ts';
+
+/** An offer that is not repeated within this time is void. Its sender repeats it at least twice as often. */
+const OFFER_MS = 8_000;
+
+/** Cells that this peer should take in the slot's next view, and cells that get a new `since` there. */
+export type Wish = Pick<Move, 'replicas' | 'renewed'> & { readonly isPlanned?: true };
+
+/** What the planner has concluded about a slot. Neighbouring slots mostly share one verdict. */
+type Verdict = {
+  readonly view: View;
+  readonly hosted: readonly number[];
+  readonly slot: number;
+  /** The verdict holds for slots up to this one: the candidates' nearest replicas change after it. */
+  readonly lastSlot: number;
+  readonly move: Move | null;
+  /** Owners that are not known to be present. */
+  readonly doubted: readonly PeerId[];
+  readonly isUnsure: boolean;
+  /** The view is about to be changed by another peer. */
+  readonly isImprovable: boolean;
+};
+
+type Offer = { readonly view: View } & Wish;
+
+/**
+ * Decides which peers should own the cells of this peer's range, by the rules of `balance.ts`. Each cell has one such
+ * host, which need not own it, and may be a guest. The host offers the cell to the chosen peer, whose `Steward` has the
+ * view changed. A peer of an earlier release takes every cell of its own range, and is never asked to give one up.
+ */
+export class Planner {
+  readonly census: Census;
+  readonly #parts: ReplicaParts;
+  readonly #roster: Roster;
+  /** Offers of other hosts, by slot. */
+  readonly #offered = new Map<number, Offer & { readonly untilMs: number }>();
+  /** The epochs of the hosted slots in the last plan. */
+  readonly #planned = new Map<number, number>();
+  #hosted: ReadonlyMap<number, readonly number[]> = new Map();
+  #isSettled = false;
+
+  constructor(parts: ReplicaParts, roster: Roster) {
+    this.#parts = parts;
+    this.#roster = roster;
+    this.census = new Census(parts, roster);
+  }
+
+  /** Whether the last plan found no hosted cell that has to move, or whose owner is in doubt. */
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
+  /** Peers that are likely to know the views of the hosted slots. */
+  get hints(): PeerId[] {
+    return this.#roster.candidates.slice(0, 2).map(({ ref }) => ref.peer);
+  }
+
+  get isEligible(): boolean {
+    return isEligible(this.#roster.own.traits);
+  }
+
+  /** Whether any of these slots is hosted, and has another view than in the last plan. */
+  isOutdated(changed: readonly number[]): boolean {
+    return changed.some(slot => {
+      const epoch = this.#planned.get(slot);
+      return epoch !== undefined && epoch !== this.#parts.slots.view(slot)?.epoch;
+    });
+  }
+
+  onRosterChanged(dropped: readonly PeerId[], nowMs: number): void {
+    const { post, config } = this.#parts;
+    for (const peer of dropped) {
+      if (post.isGone(peer)) this.census.doubt(peer, config.takeoverMs, nowMs);
+    }
+    this.refresh();
+  }
+
+  /**
+   * Has the owners asked again about which this peer may have missed news: a host without a cell hears of no view
+   * changes, and an owner without a link tells no changes of its traits.
+   */
+  refresh(): void {
+    const { slots, post } = this.#parts;
+    const owners = new Set<PeerId>();
+    for (const [slot, hosted] of this.#hosted) {
+      const known = slots.get(slot);
+      known?.view.owners.forEach((owner, replica) => {
+        const isFar = post.isGone(owner);
+        const mayChange = isFar && this.#roster.cardOf(owner)?.traits.role !== 'member';
+        const isUnheard = hosted.includes(replica) && (isFar || known.cells.size === 0);
+        if (mayChange || isUnheard) owners.add(owner);
+      });
+    }
+    this.census.refresh(owners);
+  }
+
+  onOffer({ groups }: ViewOffer, out: ReplicaOut): void {
+    const { slots, placement } = this.#parts;
+    for (const { slots: runs, ...offer } of groups) {
+      const isFit = [...offer.replicas, ...offer.renewed].every(one => one < placement.degree);
+      if (!isFit || offer.view.owners.length !== placement.degree) continue;
+      for (const slot of slotsOf(runs)) {
+        if (slot >= placement.slotCount) break;
+        slots.adopt(slot, offer.view, null);
+        this.#offered.set(slot, { ...offer, isPlanned: true, untilMs: out.now + OFFER_MS });
+      }
+    }
+    slots.flush(out);
+    this.#parts.wake(out);
+  }
+
+  /**
+   * Plans the next move of each hosted slot, and makes the offers and asks the questions that are due. Returns what
+   * this peer should take itself, and whether to plan again soon.
+   */
+  plan(
+    hostedBySlot: ReadonlyMap<number, readonly number[]>,
+    out: ReplicaOut,
+  ): { readonly wishes: Map<number, Wish>; readonly isBusy: boolean } {
+    const { slots, ring } = this.#parts;
+    const wishes = this.#validOffers(out.now);
+    const questions = new Map<PeerId, number[]>();
+    const offers = new Map<PeerId, SlotGroups<Offer>>();
+    const addQuestion = (peer: PeerId, slot: number): void => {
+      const asked = questions.get(peer);
+      if (!asked) questions.set(peer, [slot]);
+      else if (asked.at(-1) !== slot) asked.push(slot);
+    };
+    let verdict: Verdict | null = null;
+    this.#isSettled = true;
+    this.#hosted = hostedBySlot;
+    this.#planned.clear();
+    for (const [slot, hosted] of hostedBySlot) {
+      const view = slots.view(slot);
+      this.#planned.set(slot, view?.epoch ?? 0);
+      if (!view || view.isClosed) continue; // The owners of a closed view stay until the slot is dissolved.
+      if (!verdict || !fits(verdict, slot, view, hosted)) {
+        verdict = this.#judge(slot, view, hosted, out.now);
+      }
+      const { move } = verdict;
+      if (move || verdict.isUnsure) this.#isSettled = false;
+      const awaited = move && !move.isUrgent ? this.#unready(slot, verdict) : [];
+      for (const peer of [...awaited, ...this.#toAsk(slot, verdict)]) addQuestion(peer, slot);
+      if (!move || awaited.length > 0) continue;
+      const { peer, replicas, renewed } = move;
+      if (peer === ring.self.peer) wishes.set(slot, { replicas, renewed, isPlanned: true });
+      else {
+        const groups = offers.get(peer) ?? new SlotGroups<Offer>();
+        const key = `${viewKey(view)} ${replicas.join()} ${renewed.join()}`;
+        groups.add(key, slot, { view, replicas, renewed });
+        offers.set(peer, groups);
+        addQuestion(peer, slot);
+      }
+    }
+    // A candidate in doubt is offered nothing until it has answered.
+    for (const { ref } of this.#roster.candidates) {
+      const isInDoubt = this.census.presenceOf(ref.peer, out.now) !== 'present';
+      if (isInDoubt && !questions.has(ref.peer)) questions.set(ref.peer, []);
+    }
+    questions.delete(ring.self.peer);
+    this.census.keepStale(questions);
+    for (const [peer, asked] of questions) this.#send(peer, asked, offers.get(peer), out);
+    return { wishes, isBusy: !this.#isSettled || questions.size > 0 };
+  }
+
+  #validOffers(nowMs: number): Map<number, Wish> {
+    const wishes = new Map<number, Wish>();
+    const isWilling = this.isEligible && this.#parts.ring.standing === 'member';
+    for (const [slot, offer] of this.#offered) {
+      const isCurrent = isSameEpoch(offer.view, this.#parts.slots.view(slot));
+      if (isWilling && isCurrent && offer.untilMs > nowMs) wishes.set(slot, offer);
+      else this.#offered.delete(slot);
+    }
+    return wishes;
+  }
+
+  #send(peer: PeerId, asked: number[], offers: SlotGroups<Offer> | undefined, out: ReplicaOut) {
+    if (!offers) return this.census.ask(peer, asked, out);
+    const message = (): ViewOffer => ({
+      type: 'view.offer',
+      slots: toRuns(asked),
+      groups: offers.map(({ view, replicas, renewed }, slots) => ({
+        slots,
+        view,
+        replicas: [...replicas],
+        renewed: [...renewed],
+      })),
+    });
+    this.census.request(peer, asked, message, out);
+  }
+
+  /**
+   * Owners that a move which can wait does wait for: they are in doubt, or still lack their data. If a second change
+   * overtook a learning owner, the owners that it has to learn from could vanish with it.
+   */
+  #unready(slot: number, { view, doubted, isUnsure }: Verdict): readonly PeerId[] {
+    if (isUnsure) return doubted;
+    return view.owners.filter(
+      (owner, replica) => !doubted.includes(owner) && !this.census.isHolding(slot, replica),
+    );
+  }
+
+  /** An owner hears of every change of its slot. Any other host asks the owners of its cells when it has a reason. */
+  #toAsk(slot: number, { view, hosted, doubted, isUnsure, isImprovable, move }: Verdict): PeerId[] {
+    const isOwner = (this.#parts.slots.get(slot)?.cells.size ?? 0) > 0;
+    const isCurious = !isOwner && (isImprovable || doubted.length > 0);
+    return view.owners.filter((owner, replica) => {
+      if (doubted.includes(owner)) return isUnsure || move !== null || hosted.includes(replica);
+      return this.census.isStale(owner) || isCurious;
+    });
+  }
+
+  #judge(slot: number, view: View, hosted: readonly number[], nowMs: number): Verdict {
+    const { ring } = this.#parts;
+    const presences = view.owners.map(owner => this.census.presenceOf(owner, nowMs));
+    const seats = view.owners.map((owner, replica): Seat => {
+      const seat = { owner, since: view.since[replica] ?? view.epoch };
+      // By its own rule such a peer has no cell in another peer's range, and it never says that it is leaving.
+      if (
+        this.#roster.isOlder(owner) &&
+        hosted.includes(replica) &&
+        presences[replica] !== 'unsure'
+      ) {
+        return { ...seat, traits: null, openTo: 'all' };
+      }
+      return { ...seat, ...this.#standingOf(owner, presences[replica] === 'absent') };
+    });
+    const cards = [this.#roster.own, ...this.#roster.candidates];
+    for (const owner of view.owners) {
+      const card = this.#roster.cardOf(owner);
+      if (card && !cards.some(({ ref }) => ref.peer === owner)) cards.push(card);
+    }
+    const away = ({ ref }: Card): number => distance(ring.self.position, ref.position);
+    const present = cards
+      .map(card => this.#roster.cardOf(card.ref.peer) ?? card)
+      .filter(({ ref }) => this.census.presenceOf(ref.peer, nowMs) === 'present')
+      .filter(({ traits }) => isEligible(traits))
+      .sort((a, b) => away(a) - away(b));
+    const situation = { seats, nextEpoch: view.epoch + 1, hosted, ...this.#homes(slot, present) };
+    const move = nextMove(situation);
+    return {
+      view,
+      hosted,
+      slot,
+      lastSlot: situation.lastSlot,
+      move,
+      doubted: view.owners.filter((_, replica) => presences[replica] !== 'present'),
+      isUnsure: presences.includes('unsure'),
+      isImprovable: move === null && isImprovable(situation),
+    };
+  }
+
+  #standingOf(owner: PeerId, isAbsent: boolean): Pick<Seat, 'traits' | 'openTo'> {
+    if (this.#roster.isOlder(owner)) return { traits: unknownTraits(owner), openTo: 'nobody' };
+    const traits = this.#roster.cardOf(owner)?.traits ?? unknownTraits(owner);
+    if (!isAbsent && isEligible(traits)) return { traits, openTo: 'all' };
+    // An always-on peer that stops keeps its data rather than leave it to a visitor.
+    return { traits: null, openTo: !isAbsent && traits.role === 'always-on' ? 'members' : 'all' };
+  }
+
+  #homes(slot: number, cards: readonly Card[]): { candidates: Candidate[]; lastSlot: number } {
+    const { placement } = this.#parts;
+    const arc = SPACE / placement.degree;
+    let lastSlot = placement.slotCount;
+    const candidates = cards.map(({ ref, traits }) => {
+      const offset = distance(placement.anchor(slot), ref.position);
+      lastSlot = Math.min(
+        lastSlot,
+        slot + Math.floor((offset % arc) / (arc / placement.slotCount)),
+      );
+      return { peer: ref.peer, traits, home: Math.floor(offset / arc) };
+    });
+    return { candidates, lastSlot };
+  }
+}
+
+function fits(verdict: Verdict, slot: number, view: View, hosted: readonly number[]): boolean {
+  return (
+    slot >= verdict.slot &&
+    slot <= verdict.lastSlot &&
+    viewKey(view) === viewKey(verdict.view) &&
+    hosted.length === verdict.hosted.length &&
+    hosted.every((replica, i) => replica === verdict.hosted[i])
+  );
+}
+
+/** An owner without a card counts as a member with a browser of its own. */
+function unknownTraits(owner: PeerId): Traits {
+  return { browser: owner, sinceMs: 0, role: 'member', isReliable: true };
+}
