@@ -142,6 +142,8 @@ export class RowReader {
     let shape = this.#shapes.get(field);
     if (shape) return shape;
     shape = this.#shape?.fields.get(field) ?? UNDECLARED;
+    const output = this.#options.stored ? describeSchema(this.#schema, 'output') : null;
+    shape = { ...shape, types: output?.fields.get(field)?.types ?? shape.types };
     const { type } = columnOptions(this.#options, field);
     const isNullable = shape.types?.includes('null') ?? true;
     if (type) shape = { ...shape, types: isNullable ? [type, 'null'] : [type] };
@@ -153,7 +155,10 @@ export class RowReader {
   #isExcused(issue: StandardIssue, slots: Slots, { cells }: FileRecord): boolean {
     const field = fieldOf(issue);
     const slot = slots.get(field);
-    if (slot) return slot.isStored;
+    // Without a mark that gives its type, a cell that could only be read as text has to be of a text field.
+    const isText = slot?.shape.types?.some(type => /string|date|time/.test(type)) ?? true;
+    const isMistyped = this.#options.stored && slot?.cell.text !== undefined && !isText;
+    if (slot) return slot.isStored && !(isMistyped && slot.reading.type === 'string');
     const shapes = [...(this.#shape?.fields.values() ?? [UNDECLARED])];
     if (field !== WHOLE_ROW || !shapes.some(shape => shape.mayTransform)) return false;
     return cells.some(cell => cell.column === WHOLE_ROW && cell.isStored);

@@ -153,6 +153,8 @@ describe('an import', () => {
     expect(await imported(row, 'id,price\na,350', { stored: true })).to.deep.equal([
       { id: 'a', price: 350 },
     ]);
+    const unmarked = imported(row, 'id,price\na,free', { stored: true });
+    expect(await messageOf(unmarked)).to.match(/^line 2: price/);
     expect(await messageOf(imported(row, `${file}bb,400,`))).to.match(/^line 3: id/);
     expect(await messageOf(imported(row, `${file}b,free,`))).to.match(/^line 3: “free”/);
   });
