@@ -1,4 +1,5 @@
 import { CollectionError } from '../errors.ts';
+import { sourceOf, withFolded } from '../folded.ts';
 import { indexKey, rowKey, type IndexEntry, type RowId, type StoredRow } from '../index-entry.ts';
 import type { IndexRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -39,7 +40,8 @@ export class ImportPlan {
   /** `indexes` are the stored ones: writes obey those that only other tabs declare, too. */
   constructor(context: OperationContext, indexes: readonly IndexRecord[]) {
     this.#context = context;
-    this.#indexes = indexes.map(index => ({ index, rows: new Map() }));
+    const real = indexes.filter(index => !index.wants);
+    this.#indexes = real.map(index => ({ index, rows: new Map() }));
   }
 
   get count(): number {
@@ -50,8 +52,9 @@ export class ImportPlan {
     if (this.count === ROW_COUNT_MAX) {
       throw new FileError(line, 'a file may have at most 1,000,000 rows');
     }
-    const byteCount = checkStorable(fields, line);
+    const indexes = this.#indexes.map(({ index }) => index);
     const row = fields as StoredRow;
+    const byteCount = checkStorable(withFolded(indexes, row), line);
     try {
       const id = checkId(row[this.#context.key], this.#context.key);
       this.#add({ line, id, row, byteCount, mustWait: false });
@@ -71,7 +74,7 @@ export class ImportPlan {
     }
     this.#rows.set(key, planned);
     for (const { index, rows } of this.#indexes) {
-      const entryKey = indexKey(index, row, id); // Throws for a value that cannot be indexed.
+      const entryKey = indexKey(index, withFolded([index], row), id); // Throws if it cannot be indexed.
       if (!index.isUnique) continue;
       const other = rows.get(entryKey);
       if (other) {
@@ -131,7 +134,10 @@ export class ImportPlan {
 function valuesOf(row: StoredRow, fields: readonly string[]): string {
   const show = (value: unknown): string =>
     typeof value === 'string' ? quote(value) : JSON.stringify(value);
-  return fields.map(field => (field in row ? `${field} ${show(row[field])}` : field)).join(', ');
+  return fields
+    .map(sourceOf)
+    .map(field => `${field} ${show(row[field])}`)
+    .join(', ');
 }
 
 interface Reading {

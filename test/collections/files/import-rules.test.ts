@@ -123,6 +123,15 @@ describe('an import', () => {
     expect(await replace('a,y\nb,x')).to.equal(2);
   });
 
+  it('checks unique values that ignore case', async () => {
+    const row = v.object({ id: text, mail: text });
+    const unique = { mail: ['folded(mail)'] } as const;
+    const people = collection(new MemoryStore(), 'people', { row, unique });
+    const refusal = await messageOf(importFile(people, 'id,mail\na,x\nb,X'));
+    expect(refusal).to.match(/^line 3: the mail “X” must be unique, and is in line 2/);
+    expect(await people.where({}).count()).to.equal(0);
+  });
+
   it('stops on a signal while it checks, and refuses a file that is too large', async () => {
     const rows = collection(new MemoryStore(), 'rows', { row: rowOf({}) });
     const stopper = new AbortController();
