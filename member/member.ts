@@ -1,237 +1,181 @@
-import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
-import { extname, join, normalize, sep } from 'node:path';
-import { chromium, type BrowserContext, type Page, type Route } from 'playwright-core';
-import { build } from 'vite';
+import { setMaxListeners } from 'node:events';
+import { mkdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { shortName } from '../src/elements/shared/names.ts';
-import { cachedBuild } from '../test/build/cached-build.ts';
-import { inBuild } from '../test/build/config.ts';
-import { CHROMIUM_FLAGS, findChromium } from '../test/chromium.ts';
-import { ROOT } from '../test/runner/files.ts';
-import { REPORT_NAME, SECRET_NAME, type Report } from './page/report.ts';
+import { settlesWithin } from './bounded.ts';
+import { BrowserTab } from './browser-tab.ts';
+import { Browser } from './browser.ts';
+import { CONTROL_NAME, type Report } from './page/report.ts';
+import type { Site } from './site.ts';
 
-/**
- * Where the browser takes the pages to be from, whatever is or is not served there: its stores belong to
- * this address. Browsers trust names below localhost as they do https, and look none of them up.
- */
-const ORIGIN = 'http://member.localhost';
-
-const TYPES: Readonly<Record<string, string>> = { '.html': 'text/html', '.js': 'text/javascript' };
-
-/** Between the end of a tab, or of the browser, and the next one. */
+/** Pause before a tab, or the browser, is started again; it doubles while they keep ending. */
 const RESTART_MS = 1_000;
 const RESTART_MS_MAX = 60_000;
-/** A tab that was well for so long may be restarted at once again. */
-const WELL_MS = 60_000;
+/** After this long without trouble the pause is the shortest again. */
+const WELL_MS = 120_000;
 
-/** How long tabs may take to say goodbye. */
-const CLOSE_TIMEOUT_MS = 5_000;
+/** How long a page may take to call `Tabring.join`. */
+const BEGIN_TIMEOUT_MS = 60_000;
+/** How long a tab may take to answer the command, beyond the work it was asked for. */
+const ANSWER_TIMEOUT_MS = 3_000;
 
 export interface MemberOptions {
-  readonly network: string;
-  /** Of a closed network. */
-  readonly secret?: string;
+  readonly site: Site;
   readonly tabCount: number;
-  readonly signaling: string;
   /** The folder of the browser's profile, with the replicas in it. */
   readonly data: string;
-  /** Replicas of each item, if it founds the network. */
-  readonly degree?: number;
-  /** Takes a line for whoever reads along. */
+  /** The path of Chromium or Chrome. */
+  readonly executable: string;
+  readonly browserFlags: readonly string[];
+  /** How long `stop` lets the tabs hand their replicas over; 0 skips that. */
+  readonly leaveMs: number;
+  /** Takes a line for the log. */
   readonly report: (line: string) => void;
 }
 
-/**
- * Headless tabs that keep replicas of a network until they are told to end. One that crashes, or whose
- * peer has ended, is opened again, and so is the browser.
- */
+/** Headless tabs that keep replicas of a network. A tab that crashes or ends is opened again, and so is the browser. */
 export class Member {
   readonly #options: MemberOptions;
-  readonly #address: string;
-  readonly #executablePath: string;
-  readonly #pages: string;
   /** By the number of the tab. */
-  readonly #tabs = new Map<number, Page>();
-  readonly #restartMs = new Map<number, number>();
-  readonly #wake = new AbortController();
-  #context: BrowserContext | null = null;
+  readonly #tabs = new Map<number, BrowserTab>();
+  readonly #stopping = new AbortController();
+  #browser: Browser | null = null;
+  #supervising: Promise<void> = Promise.resolve();
 
-  private constructor(options: MemberOptions, executablePath: string, pages: string) {
+  private constructor(options: MemberOptions) {
     this.#options = options;
-    this.#executablePath = executablePath;
-    this.#pages = pages;
-    const { network, signaling, degree } = options;
-    const query = new URLSearchParams({ network, signaling });
-    if (degree !== undefined) query.set('degree', String(degree));
-    this.#address = `${ORIGIN}/member/page/index.html?${query}`;
   }
 
-  /** Resolves when all tabs are open; they join, and go on trying, by themselves. */
+  /** Resolves when the browser runs; its tabs open and join by themselves. */
   static async start(options: MemberOptions): Promise<Member> {
     prepareFolder(options.data);
-    const [executablePath, pages] = await Promise.all([
-      findChromium({ report: options.report }),
-      builtMemberPage(),
-    ]);
-    const member = new Member(options, executablePath, pages);
-    await member.#launch();
+    const member = new Member(options);
+    member.#supervising = member.#supervise(await member.#launch());
     return member;
   }
 
-  /** Its tabs now, for tests. */
-  get tabs(): readonly Page[] {
+  /** The open tabs, for tests. */
+  get tabs(): readonly BrowserTab[] {
     return [...this.#tabs.values()];
   }
 
-  /** Has the tabs say goodbye, and ends the browser. The folder keeps what they held. */
+  /** Hands the replicas to other members, if any are present, and ends the browser. */
   async stop(): Promise<void> {
-    this.#wake.abort();
-    const closed = this.tabs.map(async page => {
-      const closing = new Promise(resolve => page.once('close', resolve));
-      await page.close({ runBeforeUnload: true });
-      await closing;
-    });
-    const late = new Promise(resolve => setTimeout(resolve, CLOSE_TIMEOUT_MS).unref());
-    await Promise.race([Promise.allSettled(closed), late]);
-    await this.#context?.close();
+    const { tabs } = this;
+    this.#stopping.abort();
+    await this.#handOver(tabs);
+    await Promise.all(tabs.map(tab => tab.close()));
+    await this.#browser?.close();
+    await this.#supervising;
   }
 
-  get #isEnding(): boolean {
-    return this.#wake.signal.aborted;
+  get #isStopping(): boolean {
+    return this.#stopping.signal.aborted;
   }
 
-  async #launch(): Promise<void> {
-    const context = await this.#openBrowser();
-    this.#context = context;
-    // For the browser a page that came from no server is from far away: the signaling server may be near.
-    await context.grantPermissions(['local-network-access'], { origin: ORIGIN });
-    await context.route(`${ORIGIN}/**`, route => this.#serve(route));
-    await context.exposeBinding(REPORT_NAME, ({ page }, report: Report) =>
-      this.#onReport(page, report),
-    );
-    const { secret } = this.#options;
-    if (secret !== undefined) {
-      await context.addInitScript(`window.${SECRET_NAME} = ${JSON.stringify(secret)};`);
+  /**
+   * Leaving removes a tab's store, so it needs a lasting heir. Tabs of this browser would only hand over to each other,
+   * and a visitor on probation may take the only copy away.
+   */
+  async #handOver(tabs: readonly BrowserTab[]): Promise<void> {
+    const { leaveMs, report } = this.#options;
+    if (leaveMs === 0) return;
+    if (!(await askAll(tabs, 'hasOtherMembers()', 0)).includes(true)) {
+      return report('no other member is present: the data stays in the folder');
     }
-    context.on('close', () => void this.#onBrowserGone());
-    const [blank] = context.pages(); // A profile opens with a tab.
-    const numbers = Array.from({ length: this.#options.tabCount }, (_, i) => i + 1);
-    await Promise.all(numbers.map(number => this.#open(number)));
-    await blank?.close();
+    report('handing the replicas to the members present');
+    const results = await askAll(tabs, `leave(${leaveMs})`, leaveMs);
+    if (results.every(isDone => isDone)) return report('the tabs have left');
+    report(`the hand-over did not finish within ${leaveMs} ms: the rest stays in the folder`);
   }
 
-  async #openBrowser(): Promise<BrowserContext> {
-    const isRoot = process.getuid?.() === 0;
-    const { data } = this.#options;
-    try {
-      return await chromium.launchPersistentContext(data, {
-        executablePath: this.#executablePath,
-        args: [...CHROMIUM_FLAGS],
-        chromiumSandbox: !isRoot, // It refuses to start as root.
-        // This command ends it, after the tabs have said goodbye.
-        handleSIGINT: false,
-        handleSIGTERM: false,
-        handleSIGHUP: false,
-      });
-    } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
-      if (!/ProcessSingleton|existing browser session|profile is already in use/i.test(text)) {
-        throw error;
+  async #launch(): Promise<Browser> {
+    const { executable, data, browserFlags: flags, site } = this.#options;
+    this.#browser = await Browser.launch({ executable, data, flags, origin: site.origin });
+    return this.#browser;
+  }
+
+  async #supervise(first: Browser): Promise<void> {
+    const { report, tabCount } = this.#options;
+    const backOff = new BackOff();
+    for (let browser: Browser | null = first; ;) {
+      if (this.#isStopping) return browser?.close();
+      if (browser) {
+        const gone = new AbortController();
+        const signal = AbortSignal.any([gone.signal, this.#stopping.signal]);
+        setMaxListeners(tabCount + 1, signal);
+        for (let number = 1; number <= tabCount; number++) {
+          void this.#keepOpen(number, browser, signal);
+        }
+        await browser.ended;
+        gone.abort();
+        if (this.#isStopping) return;
       }
-      throw new Error(`${data} is in use by another member: name another folder with --data.`, {
-        cause: error,
+      const waitMs = backOff.next();
+      report(`the browser has ended; it is started again in ${waitMs / 1_000} s`);
+      await pause(waitMs, this.#stopping.signal);
+      if (this.#isStopping) return;
+      browser = await this.#launch().catch((error: unknown) => {
+        report(messageOf(error));
+        return null;
       });
     }
   }
 
-  /** Answers in place of a server. */
-  async #serve(route: Route): Promise<void> {
-    const path = join(this.#pages, normalize(new URL(route.request().url()).pathname));
-    const isThere = path.startsWith(this.#pages + sep) && existsSync(path);
-    if (!isThere || !statSync(path).isFile()) return route.fulfill({ status: 404 });
-    const contentType = TYPES[extname(path)] ?? 'application/octet-stream';
-    return route.fulfill({ contentType, body: readFileSync(path) });
-  }
-
-  async #open(number: number): Promise<void> {
-    const context = this.#context;
-    if (!context || this.#isEnding) return;
-    const page = await context.newPage();
-    this.#tabs.set(number, page);
-    const openedMs = performance.now();
-    const again = (why: string): void => {
-      if (this.#tabs.get(number) !== page || this.#isEnding) return;
-      this.#tabs.delete(number);
-      if (performance.now() - openedMs > WELL_MS) this.#restartMs.delete(number);
-      void this.#reopen(number, page, why);
-    };
-    page.on('crash', () => again('has crashed'));
-    page.on('close', () => again('was closed'));
-    await page.goto(this.#address);
-  }
-
-  /** Less and less often, if it does not last. */
-  async #reopen(number: number, former: Page, why: string): Promise<void> {
-    const waitMs = this.#restartMs.get(number) ?? RESTART_MS;
-    this.#restartMs.set(number, Math.min(2 * waitMs, RESTART_MS_MAX));
-    this.#say(number, `${why}; it is opened again in ${waitMs / 1_000} s`);
-    const context = this.#context;
-    await former.close().catch(() => {}); // A crashed one need not answer.
-    await this.#pause(waitMs);
-    if (context !== this.#context) return; // All tabs are opened with the next browser.
-    try {
-      await this.#open(number);
-    } catch (error) {
-      if (context === this.#context && !this.#isEnding) this.#say(number, String(error));
-    }
-  }
-
-  async #onBrowserGone(): Promise<void> {
-    this.#context = null;
-    this.#tabs.clear();
-    for (let waitMs = RESTART_MS; !this.#isEnding; waitMs = Math.min(2 * waitMs, RESTART_MS_MAX)) {
-      this.#options.report(`the browser has ended; it is started again in ${waitMs / 1_000} s`);
-      await this.#pause(waitMs);
-      if (this.#isEnding) return;
+  /** Keeps one tab open until the signal fires. */
+  async #keepOpen(number: number, browser: Browser, signal: AbortSignal): Promise<void> {
+    const backOff = new BackOff();
+    while (!signal.aborted) {
+      let tab: BrowserTab | undefined;
+      let why: string;
       try {
-        return await this.#launch();
+        tab = await BrowserTab.open(browser.devTools);
+        if (signal.aborted) return;
+        this.#tabs.set(number, tab);
+        why = await this.#run(number, tab, signal);
       } catch (error) {
-        this.#options.report(error instanceof Error ? error.message : String(error));
+        why = messageOf(error);
       }
+      if (this.#tabs.get(number) === tab) this.#tabs.delete(number);
+      if (signal.aborted) return;
+      const waitMs = backOff.next();
+      this.#say(number, `${why}; it is opened again in ${waitMs / 1_000} s`);
+      await tab?.close();
+      await pause(waitMs, signal);
     }
   }
 
-  /** Ends early when the member does. */
-  #pause(waitMs: number): Promise<void> {
-    return new Promise(resolve => {
-      const timer = setTimeout(resolve, waitMs);
-      const end = (): void => {
-        clearTimeout(timer);
-        resolve();
-      };
-      this.#wake.signal.addEventListener('abort', end, { once: true });
-    });
-  }
-
-  #onReport(page: Page, report: Report): void {
-    const number = [...this.#tabs].find(([, each]) => each === page)?.[0];
-    if (number === undefined || this.#isEnding) return;
-    switch (report.type) {
-      case 'status':
-        return this.#say(number, `${STATUS_TEXTS[report.status]} (${shortName(report.id)})`);
-      case 'problem':
-        return this.#say(number, report.text);
-      case 'failed':
-        return this.#say(number, `could not join, and tries again: ${report.text}`);
-      case 'ended':
-        this.#tabs.delete(number);
-        return void this.#reopen(number, page, `has ended: ${report.text}`);
+  /** Loads the page; resolves to the reason when the tab must be replaced, or when the signal fires. */
+  async #run(number: number, tab: BrowserTab, signal: AbortSignal): Promise<string> {
+    const over = new AbortController();
+    let timer: NodeJS.Timeout | undefined;
+    try {
+      return await new Promise<string>((onEnd, reject) => {
+        signal.addEventListener('abort', () => onEnd('is no longer needed'), {
+          signal: over.signal,
+        });
+        timer = setTimeout(onEnd, BEGIN_TIMEOUT_MS, NOT_BEGUN);
+        const onReport = (report: Report): void => {
+          if (report.type === 'began') clearTimeout(timer);
+          else if (report.type === 'ended') onEnd(`has ended: ${report.text}`);
+          else if (!over.signal.aborted) this.#say(number, describe(report));
+        };
+        tab.load(this.#options.site, { onReport, onEnd }).catch(reject);
+      });
+    } finally {
+      clearTimeout(timer);
+      over.abort();
     }
   }
 
+  /** The text may come from other peers: it must not control the terminal, or pass for another line. */
   #say(number: number, text: string): void {
-    this.#options.report(`tab ${number}: ${text}`);
+    const lines = text.split('\n').map(line => line.replaceAll(/\p{Cc}/gu, ' '));
+    this.#options.report(`tab ${number}: ${lines.join('\n    ')}`);
   }
 }
+
+const NOT_BEGUN = `has not joined the network within ${BEGIN_TIMEOUT_MS / 1_000} s: its page must call Tabring.join without a user, and use this release of tabring`;
 
 const STATUS_TEXTS: Readonly<Record<string, string>> = {
   joining: 'is joining',
@@ -241,22 +185,46 @@ const STATUS_TEXTS: Readonly<Record<string, string>> = {
   paused: 'is paused',
 };
 
-function prepareFolder(data: string): void {
-  try {
-    mkdirSync(data, { recursive: true });
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new Error(`No data can be kept in ${data}: ${why}`, { cause });
+function describe(report: Exclude<Report, { type: 'began' | 'ended' }>): string {
+  if (report.type === 'status') return `${STATUS_TEXTS[report.status]} (${shortName(report.id)})`;
+  return report.type === 'failed' ? `could not join, and tries again: ${report.text}` : report.text;
+}
+
+/** Calls a method of each tab's `Control`. A tab that fails or hangs counts as false. */
+function askAll(tabs: readonly BrowserTab[], call: string, workMs: number): Promise<boolean[]> {
+  const ask = async (tab: BrowserTab): Promise<boolean> => {
+    const answer = tab.evaluate(`window.${CONTROL_NAME}.${call}`).catch(() => false);
+    return (await settlesWithin(workMs + ANSWER_TIMEOUT_MS, answer)) && (await answer) === true;
+  };
+  return Promise.all(tabs.map(ask));
+}
+
+/** Pauses that double while something keeps ending soon after its start. */
+class BackOff {
+  #waitMs = RESTART_MS / 2;
+  #startedAtMs = performance.now();
+
+  next(): number {
+    const wasWell = performance.now() - this.#startedAtMs > WELL_MS;
+    this.#waitMs = wasWell ? RESTART_MS : Math.min(2 * this.#waitMs, RESTART_MS_MAX);
+    this.#startedAtMs = performance.now() + this.#waitMs;
+    return this.#waitMs;
   }
 }
 
-function builtMemberPage(): Promise<string> {
-  const input = join(ROOT, 'member/page/index.html');
-  return cachedBuild({
-    name: 'member',
-    sources: ['member'],
-    build: async outDir => {
-      await build(inBuild(outDir, { build: { rolldownOptions: { input } } }));
-    },
-  });
+/** Ends early when the signal fires. */
+async function pause(waitMs: number, signal: AbortSignal): Promise<void> {
+  await sleep(waitMs, undefined, { signal }).catch(() => {});
+}
+
+function prepareFolder(data: string): void {
+  try {
+    mkdirSync(data, { recursive: true, mode: 0o700 });
+  } catch (cause) {
+    throw new Error(`No data can be kept in ${data}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

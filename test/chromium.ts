@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
-import { accessSync, constants, existsSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { chromium } from 'playwright-core';
+import { found, installedChromium, run, versionOf } from '../member/installed-chromium.ts';
 
 /**
  * Features that tests switch off. Chromium heeds only the last `--disable-features`, so ours must
@@ -45,8 +44,6 @@ export const CHROMIUM_FLAGS: readonly string[] = [
 export const ONLY_THIS_MACHINE =
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost, EXCLUDE *.local';
 
-/** `--version` starts no browser; half a minute is for a cold disk. */
-const VERSION_TIMEOUT_MS = 30_000;
 /** 170 MB on a slow line; where the download is blocked it fails within seconds. */
 const DOWNLOAD_TIMEOUT_MS = 5 * 60_000;
 /** Some 100 packages on a bare Debian. */
@@ -62,74 +59,15 @@ export interface FindOptions {
  * Playwright's, downloaded now if need be; as root on Debian the `chromium` package.
  */
 export async function findChromium({ report = line => console.log(line) }: FindOptions = {}) {
-  const asked = process.env['CHROME_PATH'];
-  if (asked) return askedFor(asked, report);
-  for (const path of systemPaths()) {
-    const version = existsSync(path) ? await versionOf(path) : undefined;
-    if (version !== undefined) return found(path, version, 'found on this system', report);
-  }
-  const path = (await fromPlaywright(report)) ?? (await fromDebian(report));
+  const path =
+    (await installedChromium(report)) ??
+    (await fromPlaywright(report)) ??
+    (await fromDebian(report));
   if (path !== undefined) return path;
   throw new Error(
     'No Chromium or Chrome found, and none could be installed. Install one, or set CHROME_PATH to ' +
       'the path of its executable.',
   );
-}
-
-async function askedFor(path: string, report: (line: string) => void): Promise<string> {
-  if (!existsSync(path)) throw new Error(`CHROME_PATH is set to ${path}, which does not exist.`);
-  const version = await versionOf(path);
-  if (version === undefined) {
-    throw new Error(`CHROME_PATH is set to ${path}, which does not start as Chromium or Chrome.`);
-  }
-  return found(path, version, 'from CHROME_PATH', report);
-}
-
-function found(path: string, version: string, how: string, report: (line: string) => void): string {
-  report(`chromium: ${path} (${version}), ${how}`);
-  return path;
-}
-
-function systemPaths(): string[] {
-  const folders = (process.env['PATH'] ?? '').split(delimiter).filter(folder => folder !== '');
-  if (process.platform === 'darwin') {
-    const roots = ['/Applications', join(homedir(), 'Applications')];
-    return roots.flatMap(root => [
-      join(root, 'Google Chrome.app/Contents/MacOS/Google Chrome'),
-      join(root, 'Chromium.app/Contents/MacOS/Chromium'),
-    ]);
-  }
-  if (process.platform === 'win32') {
-    const roots = ['PROGRAMFILES', 'PROGRAMFILES(X86)', 'LOCALAPPDATA'].flatMap(
-      name => process.env[name] ?? [],
-    );
-    return [
-      ...roots.map(root => join(root, 'Google/Chrome/Application/chrome.exe')),
-      ...roots.map(root => join(root, 'Chromium/Application/chrome.exe')),
-      ...folders.map(folder => join(folder, 'chrome.exe')),
-    ];
-  }
-  const names = ['chromium', 'google-chrome-stable', 'google-chrome', 'chrome', 'chromium-browser'];
-  const usual = ['/usr/bin', '/usr/local/bin', '/opt/google/chrome', '/snap/bin'];
-  // A snap cannot see every folder; it is the last resort wherever PATH has it.
-  const inOrder = [...folders, ...usual].filter(folder => folder !== '/snap/bin');
-  return [...new Set([...inOrder, '/snap/bin'])].flatMap(folder =>
-    names.map(name => join(folder, name)),
-  );
-}
-
-/** What the executable says of itself; undefined if it does not start (a stub, a missing library). */
-async function versionOf(path: string): Promise<string | undefined> {
-  try {
-    accessSync(path, constants.X_OK);
-  } catch {
-    return undefined; // Not a program: the same as not there.
-  }
-  // Chrome on Windows opens a window instead of telling its version.
-  if (process.platform === 'win32') return 'version not asked on Windows';
-  const { code, output } = await run(path, ['--version'], { timeoutMs: VERSION_TIMEOUT_MS });
-  const version = /\bChrom(?:e|ium)\b[^\d\n]*[\d.]+/.exec(output)?.[0];
-  return code === 0 ? version : undefined;
 }
 
 async function fromPlaywright(report: (line: string) => void): Promise<string | undefined> {
@@ -184,30 +122,6 @@ async function fromDebian(report: (line: string) => void): Promise<string | unde
 function reason(output: string): string {
   const lines = output.split('\n').filter(line => line.trim() !== '' && !/^\s+at /.test(line));
   return lines.slice(-3).join(' | ') || 'it said nothing';
-}
-
-/** Runs a program to its end or its deadline; collects what it printed. Never rejects. */
-function run(
-  program: string,
-  args: readonly string[],
-  { timeoutMs, env = process.env }: { timeoutMs: number; env?: NodeJS.ProcessEnv },
-): Promise<{ code: number; output: string }> {
-  return new Promise(resolve => {
-    let output = '';
-    const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
-    const timer = setTimeout(() => {
-      output += `\nstopped after ${timeoutMs / 1000} s`;
-      child.kill('SIGKILL');
-    }, timeoutMs);
-    const collect = (chunk: Buffer): void => void (output += chunk.toString());
-    child.stdout.on('data', collect);
-    child.stderr.on('data', collect);
-    child.on('error', error => (output += `\n${error.message}`));
-    child.on('close', code => {
-      clearTimeout(timer);
-      resolve({ code: code ?? 1, output });
-    });
-  });
 }
 
 // Run as a program it only makes sure that there is a Chromium, for instance before the network goes.

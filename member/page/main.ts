@@ -1,59 +1,31 @@
-import { Tabring } from '../../src/index.ts';
-import { REPORT_NAME, SECRET_NAME, type Report } from './report.ts';
+import { Tabring, type JoinOptions } from '../../src/index.ts';
+import { CONTROL_NAME, type Control } from './report.ts';
 
-/** Between two attempts to join: the signaling server, or the network, may be away for long. */
-const RETRY_MS = 2_000;
-const RETRY_MS_MAX = 30_000;
+/** The exports of a module given with `--module`. */
+type ApplicationModule = {
+  readonly options?: Partial<JoinOptions>;
+  readonly default?: (ring: Tabring) => unknown;
+};
 
-declare global {
-  interface Window {
-    /** For tests. */
-    ring: Tabring | undefined;
-    [REPORT_NAME]: (report: Report) => Promise<void>;
-    [SECRET_NAME]: string | undefined;
+const control = Reflect.get(window, CONTROL_NAME) as Control;
+
+/** The host script completes the options, and repeats the join until it succeeds. */
+async function run(): Promise<void> {
+  const { network, module: url } = control;
+  const application = (
+    url === null ? {} : await import(/* @vite-ignore */ url)
+  ) as ApplicationModule;
+  const { options, default: start } = application;
+  if (url !== null && typeof start !== 'function' && (start !== undefined || !options)) {
+    throw new Error(
+      'it must export a default function, which is called with the ring, or `options`',
+    );
   }
+  const ring = await Tabring.join({ ...options, network });
+  // A failure of the application's code is logged, and does not take the replicas away.
+  Promise.resolve(ring).then(start).catch(reportError);
 }
 
-const tell = (report: Report): void => void window[REPORT_NAME](report);
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
-function watch(ring: Tabring): void {
-  let problem: string | null = null;
-  ring.on('problem', ({ error }) => {
-    problem = error.message;
-    tell({ type: 'problem', text: problem });
-  });
-  ring.on('memoryonly', () => {
-    tell({ type: 'problem', text: 'this browser keeps nothing on disk' });
-  });
-  ring.on('statuschange', ({ status }) => {
-    if (status === 'left') tell({ type: 'ended', text: problem ?? 'it has left the ring' });
-    else tell({ type: 'status', status, id: ring.id });
-  });
-  tell({ type: 'status', status: ring.status, id: ring.id });
-}
-
-/** `?network=…&signaling=…&degree=…` */
-async function join(): Promise<void> {
-  const query = new URLSearchParams(location.search);
-  const degree = query.get('degree');
-  for (let retryMs = RETRY_MS; ; retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
-    try {
-      window.ring = await Tabring.join({
-        network: query.get('network') ?? '',
-        secret: window[SECRET_NAME],
-        signaling: query.get('signaling') ?? undefined,
-        replicationDegree: degree === null ? undefined : Number(degree),
-      });
-      return watch(window.ring);
-    } catch (error) {
-      tell({ type: 'failed', text: textOf(error) });
-      await new Promise(resolve => setTimeout(resolve, retryMs));
-    }
-  }
-}
-
-void join();
+run().catch((error: unknown) => {
+  control.report({ type: 'ended', text: `the module cannot be used: ${String(error)}` });
+});

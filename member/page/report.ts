@@ -1,17 +1,45 @@
 import type { RingStatus } from '../../src/api/snapshot.ts';
 
-/** What the page of a member tells the command that has opened it. */
+/** What a tab tells the command that has opened it. */
 export type Report =
+  /** The page has called `Tabring.join` for the network. */
+  | { readonly type: 'began' }
   | { readonly type: 'status'; readonly status: RingStatus; readonly id: string }
-  /** Something went wrong that the peer goes on from. */
+  /** A line for the log; the peer goes on. */
   | { readonly type: 'problem'; readonly text: string }
   /** Joining failed; the page tries again. */
   | { readonly type: 'failed'; readonly text: string }
   /** The peer has ended for good: the page must be opened again. */
   | { readonly type: 'ended'; readonly text: string };
 
-/** Where the page finds the secret of a closed network: an address would tell it to whoever sees the process. */
-export const SECRET_NAME = 'tabringSecret';
+/** What the command tells a tab. It is passed in a script: in a URL the secret would reach logs and histories. */
+export type Settings = {
+  readonly network: string;
+  /** Replaces the page's own address. */
+  readonly signaling: string | undefined;
+  /** Used if neither the command nor the page names a signaling server. */
+  readonly defaultSignaling: string;
+  readonly secret: string | undefined;
+  readonly degree: number | undefined;
+  /** The URL of the application's module. */
+  readonly module: string | null;
+};
 
-/** The function that the page finds in its window. */
+/** What the host script offers to the command and to its page, as `window[CONTROL_NAME]`. */
+export interface Control {
+  readonly network: string;
+  readonly module: string | null;
+  report(report: Report): void;
+  /** Whether another browser is present that keeps replicas and is past its probation. */
+  hasOtherMembers(): boolean;
+  /** Hands this tab's replicas over. Resolves to false if the time ran out. */
+  leave(timeoutMs: number): Promise<boolean>;
+}
+
+export const CONTROL_NAME = 'tabringMember';
+
+/** The constant in which the host script finds its `Settings`. */
+export const SETTINGS_NAME = 'tabringSettings';
+
+/** The function of the window that takes a `Report` as JSON. */
 export const REPORT_NAME = 'tabringReport';

@@ -9,6 +9,7 @@ import { Tunable, type Tuning } from '../peer/tuning.ts';
 import type { Absence } from '../replication/replica-contract.ts';
 import type { Role } from '../ring/traits.ts';
 import { openBootstrap } from '../runtime/bootstrap/open-bootstrap.ts';
+import { keepProcessForGoodbye } from '../runtime/keep-process.ts';
 import { loadToJoin } from '../runtime/load-to-join.ts';
 import { keepingPart } from '../runtime/driver.ts';
 import { PageProfile } from '../runtime/page-profile.ts';
@@ -66,6 +67,7 @@ import { checkForget, type ForgetOptions } from './forget.ts';
 import type { Group } from './group.ts';
 import { joinedPart } from './joined-part.ts';
 import { settleConflicts } from './lineage-conflicts.ts';
+import { hasOtherMembers, memberHost } from './member-host.ts';
 import { tellMemoryOnly } from './memory-only.ts';
 import type { Interceptor } from './interceptors.ts';
 import type {
@@ -205,6 +207,15 @@ export class Tabring extends EventTarget {
    *   network; `aborted`.
    */
   static async join(options: JoinOptions): Promise<Tabring> {
+    const host = memberHost();
+    if (!host) return Tabring.#join(options);
+    return host(options, async given => {
+      const ring = await Tabring.#join(given);
+      return { ring, hasOtherMembers: () => hasOtherMembers(ring.#session?.driver?.peer) };
+    });
+  }
+
+  static async #join(options: JoinOptions): Promise<Tabring> {
     checkBrowser();
     const checked = checkOptions(options);
     const timeoutMs = checkTimeout(options.timeoutMs, JOIN_TIMEOUT_MS);
@@ -290,6 +301,7 @@ export class Tabring extends EventTarget {
     const { role, label } = options;
     const hasDisk = this.#store.isOnDisk || typeof options.store === 'object';
     this.#profile = new PageProfile({ network: this.#networkName, role, label, hasDisk });
+    keepProcessForGoodbye();
     this.#stopWatching = watchPageLifecycle({
       onPause: why => this.#pause(why),
       onResume: () => this.#resume(),

@@ -7,6 +7,7 @@ import { parseArguments, UsageError } from '../arguments.ts';
 import { ROOT } from '../runner/files.ts';
 import { inBuild } from './config.ts';
 import { buildDemo } from './demo.ts';
+import { buildMemberPage } from './member.ts';
 import { describeSizes, overBudget, sizeOf } from './sizes.ts';
 import { WHOLE_PARTS } from './whole-parts.ts';
 
@@ -20,6 +21,7 @@ Builds into dist/ (or FOLDER):
   tabring-elements.js                    all in one file, for a page without a bundler;
                                          the licenses of what is in it are beside it
   tabring-signaling.js                   the signaling server, a command that needs nothing but Node
+  tabring-member.js, member/             the always-on peer, which also needs a Chromium, and its page
   demo/                                  the demo, for any static host
   sizes.json                             bytes of the library alone, and with elements
 Fails when an entry point is larger than its budget, unless told that any size will do.`;
@@ -127,18 +129,18 @@ async function bundleAtStart(name: string, path: string): Promise<string[]> {
 }
 
 /**
- * The signaling server with all that it needs in one file: as dependencies, Express and the like would be
+ * A command with all that it needs in one file: as dependencies, Express and the like would be
  * four times as many packages as the library has, for all who install it.
  */
-async function buildSignaling(out: string): Promise<void> {
+async function buildCommand(name: string, source: string, out: string): Promise<void> {
   await build(
     inBuild(out, {
       ssr: { noExternal: true },
       build: {
-        ssr: join(ROOT, 'signaling/cli.ts'),
+        ssr: join(ROOT, source),
         target: 'node20',
-        license: { fileName: 'tabring-signaling.licenses.md' },
-        rolldownOptions: { output: { entryFileNames: 'tabring-signaling.js' } },
+        license: { fileName: `${name}.licenses.md` },
+        rolldownOptions: { output: { entryFileNames: `${name}.js` } },
       },
     }),
   );
@@ -179,7 +181,9 @@ async function main({ out, isAnySizeFine }: Options): Promise<void> {
   buildTypes(out);
   await buildForBundlers(out);
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
-  await buildSignaling(out);
+  await buildCommand('tabring-signaling', 'signaling/cli.ts', out);
+  await buildCommand('tabring-member', 'member/bin.ts', out);
+  await buildMemberPage(join(out, 'member'));
   await buildDemo(join(out, 'demo'));
   const sizes = {
     library: sizeOf(await bundleAsOne('library', ENTRIES.index)),

@@ -28,7 +28,7 @@ const PATIENT = /^test\/(signaling|simulation)\//;
 const FLOODING = /^test\/signaling\/server\.test\.ts$/;
 
 /** Files that use the package as it is installed. */
-const OF_PACKAGE = /^test\/(tabs\/(embed|policy)|application\/.*)\.test\.ts$/;
+const OF_PACKAGE = /^test\/(tabs\/(embed|member|policy)|application\/.*)\.test\.ts$/;
 
 const total = { passed: 0, failed: 0, skipped: 0 };
 const all = longestFirst(files).map(file => resolve(ROOT, file));

@@ -14,7 +14,7 @@ const BUILD_MS = 5 * 60_000;
  */
 export function buildPackage(): void {
   const built = statSync(join(DIST, 'sizes.json'), { throwIfNoEntry: false });
-  const isFresh = ['src', 'signaling', 'package.json'].every(path => {
+  const isFresh = ['src', 'signaling', 'member', 'package.json'].every(path => {
     const modifiedMs = lastModifiedMs(join(ROOT, path));
     return built !== undefined && modifiedMs < built.mtimeMs;
   });

@@ -1,111 +1,240 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { after, describe, it } from 'node:test';
-import { ONLY_LONG } from '../scale.ts';
+import { after, before, describe, it } from 'node:test';
 import { Member } from '../../member/member.ts';
+import { Site } from '../../member/site.ts';
+import { findChromium, ONLY_THIS_MACHINE } from '../chromium.ts';
 import { ROOT } from '../runner/files.ts';
+import { buildPackage, DIST } from '../runner/package.ts';
+import { ONLY_LONG } from '../scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
 import { untilTrue, within } from './processes.ts';
-import { get, openRing, put, withServer } from './rings.ts';
+import { get, put, ringPath, withServer } from './rings.ts';
 
-const COMMAND = ['--import', 'tsx', 'member/cli.ts'];
 const START_MS = 90_000;
-const END_MS = 30_000;
+const END_MS = 45_000;
 const SECRET = 'for members';
+const SIGNALING = { signaling: ['--grace-ms', '0'] };
+const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
-/** Runs `npm run member` without npm while the test does, then ends it as Ctrl+C would. */
-async function withMember(args: readonly string[], count: number, test: () => Promise<void>) {
-  const child = spawn(process.execPath, [...COMMAND, '--tabs', `${count}`, ...args], {
-    cwd: ROOT,
-    env: { ...process.env, TABRING_SECRET: SECRET },
+/** An application's module: it uses both entries that the command provides, and a file of its own. */
+const MODULE = `import { Tabring } from 'tabring';
+import * as collections from 'tabring/collections';
+import { greeting } from './lib/greeting.js';
+export const options = { version: '7' };
+export default ring => ring.handle(() =>
+  [greeting, ring.role, ring instanceof Tabring, Object.keys(collections).length > 0]);`;
+
+/** The output of a running member. */
+type Run = {
+  readonly lines: readonly string[];
+  /** Waits for lines that match, and returns them. */
+  readonly said: (pattern: RegExp, count?: number) => Promise<string[]>;
+};
+
+/** Runs the command, then sends the signal to its whole process group, as a terminal does. Returns its output. */
+async function withMember(
+  command: readonly string[],
+  { cwd, signal }: { readonly cwd: string; readonly signal: NodeJS.Signals },
+  test: (run: Run) => Promise<unknown>,
+): Promise<string> {
+  const child = spawn(process.execPath, [...command, `--browser-flag=${ONLY_THIS_MACHINE}`], {
+    cwd,
+    env: { ...process.env, TABRING_SECRET: SECRET, npm_command: 'test' },
     stdio: ['ignore', 'pipe', 'inherit'],
+    detached: true,
   });
-  const exited = once(child, 'exit') as Promise<[number | null]>;
+  const closed = once(child, 'close') as Promise<[number | null]>;
   const lines: string[] = [];
   createInterface({ input: child.stdout }).on('line', line => lines.push(line));
-  const joined = () => new Set(lines.flatMap(line => /^tab \d+(?=: is on the ring)/.exec(line)));
   try {
-    const isEverybody = (tabs: ReadonlySet<unknown>): boolean => tabs.size === count;
-    const found = await untilTrue(joined, isEverybody, START_MS);
-    assert.ok(isEverybody(found), lines.join('\n'));
-    await test();
-    child.kill('SIGINT');
-    const [code] = await within('its end', END_MS, exited);
-    assert.equal(code, 0, lines.join('\n'));
-    assert.equal(lines.at(-1), 'ended');
+    await test({ lines, said: (pattern, count) => untilSaid(lines, pattern, count) });
+    process.kill(-child.pid!, signal);
+    const [code] = await within('its end', END_MS, closed);
+    assert.deepEqual([code, lines.at(-1)], [0, 'ended'], lines.join('\n'));
+    return lines.join('\n');
   } finally {
     child.kill('SIGKILL');
-    await exited;
+    await closed;
   }
 }
 
-/** A visitor from another browser, who hands over what it holds when it goes. */
-async function visit(lab: Lab, run: (tab: Tab) => Promise<void>) {
-  const browser = await lab.launch();
-  const [tab] = (await openRing(browser, 1, { ...withServer(lab), secret: SECRET })) as [Tab];
-  await tab.waitFor(() => window.ring?.status === 'joined', { timeoutMs: START_MS });
-  await run(tab);
-  await tab.evaluate(() => window.ring?.leave());
-  await browser.close();
+async function untilSaid(lines: readonly string[], pattern: RegExp, count = 1): Promise<string[]> {
+  const matching = (): string[] => lines.filter(line => pattern.test(line));
+  const found = await untilTrue(matching, all => all.length >= count, START_MS);
+  assert.ok(found.length >= count, `no line ${pattern} in:\n${lines.join('\n')}`);
+  return found;
 }
 
-describe('npm run member', () => {
-  const data = mkdtempSync(join(tmpdir(), 'tabring-member-'));
-  after(() => rmSync(data, { recursive: true, force: true, maxRetries: 5, retryDelay: 200 }));
+/** A person in another browser. */
+async function visit(lab: Lab, signaling: string, role: 'member' | 'guest'): Promise<Tab> {
+  const browser = lab.browsers[0] ?? (await lab.launch());
+  const tab = await browser.openTab(ringPath({ wait: '1' }), await browser.newContext());
+  await tab.evaluate(async options => void (window.ring = await window.Tabring.join(options)), {
+    network: 'test',
+    signaling,
+    secret: SECRET,
+    role,
+    mayFound: false,
+  });
+  return tab;
+}
 
-  it('keeps what visitors leave, also while it is not running itself', ONLY_LONG, () =>
-    withLab({ signaling: ['--grace-ms', '0'] }, async lab => {
-      const args = ['--network', 'test', '--signaling', lab.signaling.url, '--data', data];
-      await withMember(args, 2, () => visit(lab, tab => put(tab, 'greeting', 'hello')));
-      await withMember(args, 2, () =>
-        visit(lab, async tab => assert.equal(await get(tab, 'greeting'), 'hello')),
+async function assertKeys(tab: Tab): Promise<void> {
+  assert.deepEqual(await Promise.all(KEYS.map(key => get(tab, key))), KEYS);
+}
+
+describe('tabring-member', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-member-'));
+  let bin = '';
+  const command = (...args: string[]): string[] => [bin, '--network', 'test', ...args];
+
+  // The packed package alone, with no dependency and no clone within reach.
+  before(() => {
+    buildPackage();
+    const pack = ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder];
+    const packed = spawnSync('npm', pack, { cwd: ROOT, encoding: 'utf8' }).stdout.trim();
+    assert.equal(spawnSync('tar', ['-xf', packed], { cwd: folder }).status, 0, packed);
+    const manifest = readFileSync(join(folder, 'package/package.json'), 'utf8');
+    const bins = (JSON.parse(manifest) as { bin: Record<string, string> }).bin;
+    bin = join(folder, 'package', bins['tabring-member']!);
+    mkdirSync(join(folder, 'app/lib'), { recursive: true });
+    writeFileSync(join(folder, 'app/my module.js'), MODULE);
+    writeFileSync(join(folder, 'app/lib/greeting.js'), `export const greeting = 'hello';`);
+  });
+  after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 200 }));
+
+  it('keeps its data if only a guest is present, and hands it to a member', () =>
+    withLab(SIGNALING, async lab => {
+      const { url } = lab.signaling;
+      const args = command('--signaling', url, '--tabs', '2');
+      const first = await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
+        await said(/^tab 1: is on the ring, with others/);
+        await said(/^tab 2: is on the ring, with others/);
+        const guest = await visit(lab, url, 'guest');
+        await Promise.all(KEYS.map(key => put(guest, key, key)));
+      });
+      assert.match(first, /no other member is present/);
+      await lab.browsers[0]!.tabs[0]!.close();
+
+      let person!: Tab;
+      const second = await withMember(
+        args,
+        { cwd: folder, signal: 'SIGTERM' },
+        async ({ said }) => {
+          await said(/^tab 1: is on the ring/);
+          await said(/^tab 2: is on the ring/);
+          person = await visit(lab, url, 'member');
+          await assertKeys(person);
+          await person.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
+        },
       );
-    }),
-  );
+      assert.match(second, /the tabs have left/);
+      await assertKeys(person);
+      await put(person, 'afterwards', 'written alone');
+    }));
 
-  it('opens a tab that has crashed again', () =>
-    withLab({ signaling: ['--grace-ms', '0'] }, async lab => {
+  it('runs the signaling server and a module of the application', () =>
+    withLab({}, async lab => {
+      const args = command('--serve-signaling', '0', '--module', 'app/my module.js', '--data', 'b');
+      await withMember(args, { cwd: folder, signal: 'SIGTERM' }, async ({ said }) => {
+        const [line] = await said(/^tabring signaling server: /);
+        await said(/^tab 1: is on the ring/);
+        const guest = await visit(lab, /http:\S+/.exec(line!)![0], 'guest');
+        const answer = await guest.evaluate(async () => {
+          const other = (await window.ring!.survey()).find(({ version }) => version === '7');
+          return window.ring!.request(other!.ref.peer, null);
+        });
+        assert.deepEqual(answer, ['hello', 'always-on', true, true]);
+      });
+    }));
+
+  it('makes the join of an unchanged page its peer, whatever dialogs the page opens', () => {
+    const page = `<script type="module">
+      import { Tabring } from '/tabring-elements.js';
+      alert('Welcome');
+      const ring = await Tabring.join({ network: 'test', role: 'guest', store: 'memory' });
+      ring.setRole('guest');
+      console.log(ring.role, ring.snapshot().store.kind);</script>`;
+    return withLab({ ...SIGNALING, folder: DIST, pages: { '/app': page } }, async lab => {
+      const args = command(
+        '--signaling',
+        lab.signaling.url,
+        '--page',
+        `${lab.url}app`,
+        '--data',
+        'c',
+      );
+      await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
+        assert.deepEqual(await said(/console/), ['tab 1: console.log: always-on indexeddb']);
+        const again = spawnSync(process.execPath, args, {
+          cwd: folder,
+          encoding: 'utf8',
+          timeout: START_MS,
+        });
+        assert.match(again.stderr, /is in use by another member/);
+      });
+    });
+  });
+
+  it('opens a crashed tab again, and starts an ended browser again', () =>
+    withLab(SIGNALING, async lab => {
       const lines: string[] = [];
+      const settings = { network: 'test', ...withServer(lab), defaultSignaling: '' };
       const member = await Member.start({
-        network: 'test',
+        site: new Site(join(DIST, 'member'), null, { ...settings, secret: undefined, degree: 4 }),
         tabCount: 1,
-        signaling: lab.signaling.url,
-        data: join(data, 'crashing'),
+        data: join(folder, 'crashing'),
+        executable: await findChromium({ report: () => {} }),
+        browserFlags: [ONLY_THIS_MACHINE],
+        leaveMs: 0,
         report: line => lines.push(line),
       });
       try {
-        const joins = () => lines.filter(line => line.startsWith('tab 1: is on the ring')).length;
-        assert.ok(await untilTrue(joins, count => count > 0, START_MS), lines.join('\n'));
-        const before = joins();
-        const [page] = member.tabs;
-        const session = await page!.context().newCDPSession(page!);
-        session.send('Page.crash').catch(() => {}); // Never answered: the page is dead.
-        const after = await untilTrue(joins, count => count > before, START_MS);
-        assert.ok(after > before, lines.join('\n'));
-        assert.ok(lines.some(line => line.startsWith('tab 1: has crashed; it is opened again')));
-        assert.notEqual(member.tabs[0], page);
+        for (const [method, line] of [
+          ['Page.crash', /^tab 1: has crashed; it is opened again/],
+          ['Browser.crash', /^the browser has ended; it is started again/],
+        ] as const) {
+          await untilSaid(lines, /^tab 1: is on the ring/);
+          lines.length = 0;
+          member.tabs[0]!.send(method).catch(() => {}); // Never answered.
+          await untilSaid(lines, line);
+        }
+        await untilSaid(lines, /^tab 1: is on the ring/);
       } finally {
         await member.stop();
       }
     }));
 
-  writeFileSync(join(data, 'a file'), '');
+  it('runs from the sources as `npm run member`', ONLY_LONG, async () => {
+    const args = ['--network', 'test', '--serve-signaling', '0', '--data', join(folder, 'd')];
+    const fromClone = ['--import', 'tsx', 'member/cli.ts', ...args];
+    await withMember(fromClone, { cwd: ROOT, signal: 'SIGINT' }, ({ said }) =>
+      said(/^tab 1: is on the ring/),
+    );
+  });
+
   const mistakes = [
-    { args: [], reason: '--network is missing', code: 2 },
-    { args: ['--network', ''], reason: 'network', code: 2 },
-    { args: ['--network', 'a', '--tabs', '0'], reason: '--tabs is a whole number from 1', code: 2 },
-    { args: ['--network', 'a', '--signaling', 'ftp://a'], reason: 'http or https', code: 2 },
-    { args: ['--network', 'a', '--data', join(data, 'a file')], reason: 'No data can be', code: 1 },
+    { args: '', reason: '--network is missing', code: 2 },
+    { args: '--network=', reason: 'network', code: 2 },
+    { args: '--network a --tabs 0', reason: '--tabs is a whole number from 1', code: 2 },
+    { args: '--network a --signaling ftp://a', reason: 'http or https', code: 2 },
+    { args: '--network a --serve-signaling http', reason: 'port of --serve-signaling', code: 2 },
+    { args: '--network a --module none.js', reason: 'there is no file', code: 2 },
+    { args: '--network a --module app.ts', reason: 'compile TypeScript first', code: 2 },
+    { args: '--network a --page ftp://127.0.0.1/', reason: 'must be an https URL', code: 2 },
+    { args: '--network a --data package/package.json', reason: 'No data can be', code: 1 },
   ];
   for (const { args, reason, code } of mistakes) {
-    it(`refuses ${args.join(' ').replace(data, '…') || 'to begin without a network'}`, () => {
-      const options = { cwd: ROOT, encoding: 'utf8', timeout: START_MS } as const;
-      const { status, stderr } = spawnSync(process.execPath, [...COMMAND, ...args], options);
+    it(`refuses ${args || 'to begin without a network'}`, () => {
+      const options = { cwd: folder, encoding: 'utf8', timeout: START_MS } as const;
+      const words = args.split(' ').filter(word => word !== '');
+      const { status, stderr } = spawnSync(process.execPath, [bin, ...words], options);
       assert.ok(stderr.includes(reason), stderr);
       assert.equal(status, code);
     });

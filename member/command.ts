@@ -1,0 +1,80 @@
+import { whenParentEnds } from '../demo/parent.ts';
+import { startSignaling, type SignalingServer } from '../signaling/server.ts';
+import { Member, messageOf } from './member.ts';
+import {
+  DEFAULT_SIGNALING,
+  parseOptions,
+  USAGE,
+  UsageError,
+  type CommandOptions,
+} from './options.ts';
+import { Site } from './site.ts';
+
+/** What differs between the installed package and a clone of the repository. */
+export interface Installation {
+  /** The folder that holds `member-data` by default. */
+  readonly home: string;
+  /** Resolves to the folder with the built files of `page/`. */
+  pageFolder(): Promise<string>;
+  /** Resolves to the path of the browser. */
+  findChromium(): Promise<string>;
+}
+
+/** Runs the command with the arguments of this process, and sets its exit code. */
+export async function runCommand(installation: Installation): Promise<void> {
+  try {
+    const options = parseOptions(process.argv.slice(2), installation.home);
+    if (options === null) console.log(USAGE);
+    else await run(options, installation);
+  } catch (error) {
+    const isUsage = error instanceof UsageError;
+    console.error(isUsage ? `${error.message}\n\n${USAGE}` : messageOf(error));
+    process.exitCode = isUsage ? 2 : 1;
+  }
+}
+
+async function run(options: CommandOptions, installation: Installation): Promise<void> {
+  const { network, tabCount, data, degree, application } = options;
+  const stopRequested = whenAskedToStop();
+  const server = options.serve && (await serve(options.serve));
+  try {
+    const signaling = options.signaling ?? server?.url;
+    const shown = signaling ?? `${application ? "the application's, or " : ''}${DEFAULT_SIGNALING}`;
+    console.log(`tabring member of the network "${network}"`);
+    console.log(`  tabs: ${tabCount}; signaling server: ${shown}\n  data: ${data}`);
+    const [executable, pageFolder] = await Promise.all([
+      installation.findChromium(),
+      installation.pageFolder(),
+    ]);
+    const secret = process.env['TABRING_SECRET'] || undefined;
+    const settings = { network, signaling, defaultSignaling: DEFAULT_SIGNALING, secret, degree };
+    const site = new Site(pageFolder, application, settings);
+    const member = await Member.start({ ...options, site, executable, report: console.log });
+    console.log('  to end it: Ctrl+C');
+    await stopRequested;
+    console.log('ending: the tabs say goodbye');
+    await member.stop();
+  } finally {
+    await server?.close();
+  }
+  console.log('ended');
+}
+
+/** Further signals are ignored: npm repeats Ctrl+C, and stopping is bounded. */
+function whenAskedToStop(): Promise<void> {
+  return new Promise(resolve => {
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => resolve());
+    // npm and npx do not pass every signal on. Any other parent, such as a start script, may end.
+    if (process.env['npm_command'] !== undefined) whenParentEnds(resolve);
+  });
+}
+
+async function serve(address: NonNullable<CommandOptions['serve']>): Promise<SignalingServer> {
+  try {
+    const server = await startSignaling({ ...address, onError: console.error });
+    console.log(`tabring signaling server: ${server.url}`);
+    return server;
+  } catch (cause) {
+    throw new Error(`--serve-signaling: the server does not start: ${messageOf(cause)}`, { cause });
+  }
+}
