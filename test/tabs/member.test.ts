@@ -154,33 +154,37 @@ describe('tabring-member', () => {
       });
     }));
 
-  it('makes the join of an unchanged page its peer, whatever dialogs the page opens', () => {
-    const page = `<script type="module">
+  it(
+    'makes the join of an unchanged page its peer, whatever dialogs the page opens',
+    ONLY_LONG,
+    () => {
+      const page = `<script type="module">
       import { Tabring } from '/tabring-elements.js';
       alert('Welcome');
       const ring = await Tabring.join({ network: 'test', role: 'guest', store: 'memory' });
       ring.setRole('guest');
       console.log(ring.role, ring.snapshot().store.kind);</script>`;
-    return withLab({ ...SIGNALING, folder: DIST, pages: { '/app': page } }, async lab => {
-      const args = command(
-        '--signaling',
-        lab.signaling.url,
-        '--page',
-        `${lab.url}app`,
-        '--data',
-        'c',
-      );
-      await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
-        assert.deepEqual(await said(/console/), ['tab 1: console.log: always-on indexeddb']);
-        const again = spawnSync(process.execPath, args, {
-          cwd: folder,
-          encoding: 'utf8',
-          timeout: START_MS,
+      return withLab({ ...SIGNALING, folder: DIST, pages: { '/app': page } }, async lab => {
+        const args = command(
+          '--signaling',
+          lab.signaling.url,
+          '--page',
+          `${lab.url}app`,
+          '--data',
+          'c',
+        );
+        await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
+          assert.deepEqual(await said(/console/), ['tab 1: console.log: always-on indexeddb']);
+          const again = spawnSync(process.execPath, args, {
+            cwd: folder,
+            encoding: 'utf8',
+            timeout: START_MS,
+          });
+          assert.match(again.stderr, /is in use by another member/);
         });
-        assert.match(again.stderr, /is in use by another member/);
       });
-    });
-  });
+    },
+  );
 
   it('opens a crashed tab again, and starts an ended browser again', () =>
     withLab(SIGNALING, async lab => {
