@@ -9,8 +9,9 @@ const USUAL_PATHS = [
 /** The path in `FIREFOX_PATH`, else that of this system's Firefox; undefined if there is none. */
 export function findFirefox(): string | undefined {
   const asked = process.env['FIREFOX_PATH'];
-  if (asked && !existsSync(asked))
+  if (asked && !existsSync(asked)) {
     throw new Error(`FIREFOX_PATH is set to ${asked}, which does not exist.`);
+  }
   if (asked) return asked;
   const folders = (process.env['PATH'] ?? '').split(delimiter).filter(folder => folder !== '');
   const onPath = folders.flatMap(folder => [join(folder, 'firefox-esr'), join(folder, 'firefox')]);
