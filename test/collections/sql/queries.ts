@@ -55,7 +55,7 @@ const COLUMNS: Readonly<Record<Kind, readonly string[]>> = {
 };
 
 export function generateRows(random: Random, table: string): Row[] {
-  return Array.from({ length: random.pick([0, 1, 4, 6, 8, 8]) }, (_, id) => {
+  return Array.from({ length: random.pick([0, 1, 6, 6, 8, 8, 8, 8, 9, 9]) }, (_, id) => {
     const row: Row = {
       i: random.pick(INTEGERS),
       r: random.pick(REALS),
@@ -206,7 +206,7 @@ export class QueryGenerator {
     );
     const limit = this.#maybe(0.3, () => {
       const offset = this.#maybe(0.5, () => ` OFFSET ${this.#value(this.#random.below(3))}`);
-      return ` LIMIT ${this.#value(this.#random.below(5))}${offset}`;
+      return ` LIMIT ${this.#value(this.#random.below(9))}${offset}`;
     });
     return ` ORDER BY ${terms.join(', ')}${limit}`;
   }
