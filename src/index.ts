@@ -11,6 +11,7 @@ export {
   type RequestHandler,
 } from './api/messages.ts';
 export type { ForgetOptions } from './api/forget.ts';
+export type { MissingTabs } from './api/continuer.ts';
 export type { LineageConflictHandler } from './api/lineage-conflicts.ts';
 export type {
   CommitObserver,

@@ -122,7 +122,10 @@ export class Calls {
   refusal(result: PeerResult): TabringError {
     if (result.type === 'noMajority') {
       const { answerCount, neededCount } = result;
-      const text = `${answerCount} replicas answered in time, ${neededCount} are needed`;
+      const text =
+        'unknown' in result
+          ? 'the network continues without the tabs that have a copy of this key: it can only be written or deleted'
+          : `${answerCount} replicas answered in time, ${neededCount} are needed`;
       return new TabringError('no-majority', text);
     }
     if (result.type === 'waited') {

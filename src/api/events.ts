@@ -112,7 +112,8 @@ export class AdoptionEvent extends Event {
  */
 export class LineageConflictEvent extends Event {
   readonly key: string;
-  readonly mine: Value;
+  /** Undefined only for a key that was deleted after `continueWithout`, without a copy of its value. */
+  readonly mine: Value | undefined;
   readonly theirs: Value | undefined;
   readonly kept: Value | undefined;
   constructor(conflict: Pick<LineageConflictEvent, 'key' | 'mine' | 'theirs' | 'kept'>) {

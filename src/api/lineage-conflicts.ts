@@ -5,20 +5,23 @@ import { decodeValue, encodeValue } from './arguments.ts';
 import { LineageConflictEvent, ProblemEvent } from './events.ts';
 
 /**
- * Chooses the value of a key for which two networks of one name, now being merged, both have a value. `mine` is the
- * value in the network that is given up (the younger one, unless it is much the larger); `theirs` is the value in the
- * one that stays, undefined when the key was deleted there. Return undefined to keep `theirs`. After a crash the
- * handler may be called again with the same two values, and should then return the same.
+ * Chooses the value of a key that two networks of one name, now being merged, have both changed. `mine` is the value in
+ * the network that is given up; `theirs` is the value in the one that stays, undefined when the key was deleted there.
+ * Return undefined for the default, which is `theirs`.
+ *
+ * A key that was written or deleted after `continueWithout` without a copy of its former value is a conflict, too. Then
+ * the default is `mine`, which is undefined for a deletion.
+ *
+ * After a crash the handler may be called again with the same two values, and should then return the same.
  */
-export type LineageConflictHandler = (
-  key: string,
-  mine: Value,
-  theirs: Value | undefined,
-) => Value | undefined;
+export type LineageConflictHandler = {
+  // A method's parameters are bivariant, so a handler may declare `mine` as `Value`.
+  handle(key: string, mine: Value | undefined, theirs: Value | undefined): Value | undefined;
+}['handle'];
 
 /**
  * Decodes the values of each conflict, calls the application's handler and fires an event. If the handler throws,
- * that is reported as a problem, and `theirs` is kept.
+ * that is reported as a problem, and the default is kept.
  */
 export function settleConflicts(
   handler: LineageConflictHandler | null,
@@ -26,15 +29,16 @@ export function settleConflicts(
 ): OnLineageConflict {
   // The peer is in the middle of a step: listeners are called after it.
   const tell = (event: Event): void => queueMicrotask(() => dispatch(event));
-  return (key, mine, theirs) => {
+  return (key, mine, theirs, fallback) => {
     try {
-      const [ours, others] = [decodeValue(mine), theirs ? decodeValue(theirs) : undefined];
+      const [ours, others] = [mine, theirs].map(bytes => (bytes ? decodeValue(bytes) : undefined));
       const wanted = ask(handler, key, ours, others, tell);
-      const kept = wanted === undefined ? others : wanted;
+      const usual = fallback === theirs ? others : ours;
+      const kept = wanted === undefined ? usual : wanted;
       tell(new LineageConflictEvent({ key, mine: ours, theirs: others, kept }));
       return wanted === undefined ? null : encodeValue(wanted);
     } catch (cause) {
-      tell(problem(key, 'values that cannot be read', cause));
+      tell(problem(key, 'its values cannot be read', cause));
       return null;
     }
   };
@@ -43,7 +47,7 @@ export function settleConflicts(
 function ask(
   handler: LineageConflictHandler | null,
   key: string,
-  mine: Value,
+  mine: Value | undefined,
   theirs: Value | undefined,
   tell: (event: Event) => void,
 ): Value | undefined {
@@ -52,12 +56,12 @@ function ask(
     if (wanted !== undefined) encodeValue(wanted); // Throws if it is not a valid value.
     return wanted;
   } catch (cause) {
-    tell(problem(key, 'a handler that has failed', cause));
+    tell(problem(key, 'onLineageConflict failed', cause));
     return undefined;
   }
 }
 
 function problem(key: string, why: string, cause: unknown): ProblemEvent {
-  const text = `the conflict of ${JSON.stringify(key)} has met ${why}; theirs stays`;
+  const text = `the conflict of key ${JSON.stringify(key)} is resolved by default: ${why}`;
   return new ProblemEvent(new TabringError('handler-failed', text, { cause }));
 }

@@ -11,7 +11,6 @@ import type { Role } from '../ring/traits.ts';
 import { openBootstrap } from '../runtime/bootstrap/open-bootstrap.ts';
 import { keepProcessForGoodbye } from '../runtime/keep-process.ts';
 import { loadToJoin } from '../runtime/load-to-join.ts';
-import { keepingPart } from '../runtime/driver.ts';
 import { PageProfile } from '../runtime/page-profile.ts';
 import { Part } from '../runtime/part.ts';
 import { Deferred, unlessAborted } from '../runtime/wait.ts';
@@ -47,6 +46,7 @@ import {
   type SendOptions,
 } from './options.ts';
 import { Calls } from './calls.ts';
+import { Continuer, type MissingTabs } from './continuer.ts';
 import { aborted, giveUpAfter } from './give-up.ts';
 import { iceServersOf } from './ice-servers.ts';
 import { MajorityWatch } from './majority-watch.ts';
@@ -175,6 +175,15 @@ export class Tabring extends EventTarget {
   readonly #calls = new Calls({
     ready: () => this.#ready,
     end: () => (this.#isLeft() ? (this.#failure ?? hasLeft()) : null),
+  });
+  readonly #continuer = new Continuer({
+    ready: () => this.#ready.reached,
+    isCurrent: session =>
+      session === this.#session && this.#status !== 'joining' && !this.#isOver(),
+    isGuest: () => this.role === 'guest',
+    store: () => this.#store,
+    restart: (why, prepare) => void this.#restart(why, prepare),
+    onProblem: error => void this.dispatchEvent(new ProblemEvent(error)),
   });
   #isChangeDue = false;
   #tuning: Tuning;
@@ -314,7 +323,7 @@ export class Tabring extends EventTarget {
         : new MajorityWatch({
             afterMs,
             awaited: () => this.#awaited(),
-            onLost: awaited => void this.#goOnWithout(awaited),
+            onLost: () => this.#continuer.startUnasked(),
           });
   }
 
@@ -359,11 +368,33 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Peers that are away and have to return before all keys can be read and written again: they vanished without
-   * leaving, or have the last write of a key. Empty when no peer is missing; changes with `ringchange`.
+   * Peers that are away and have to return before all keys can be read and written again, whether or not this tab has
+   * replicas of these keys. Empty when no peer is missing; changes with `ringchange`.
    */
   get waitingFor(): readonly PeerId[] {
     return this.#awaited()?.peers ?? [];
+  }
+
+  /** The peers of `waitingFor` with their labels, and why they are needed; null when no peer is missing. */
+  get missing(): MissingTabs | null {
+    const { reason = null, missing = [], share = 0 } = this.#awaited() ?? {};
+    const canContinue = share > 0 && this.role !== 'guest';
+    return reason && { reason, peers: missing, canContinue };
+  }
+
+  /**
+   * Stops waiting for the peers of `waitingFor`: copies all data that this tab can reach, and continues with it in a
+   * network of its own. Resolves when that network serves calls; does nothing if no key is blocked. When the others
+   * return, the two networks are merged key by key.
+   *
+   * Values may be outdated, and both sides may confirm writes of the same key. A key of which no reachable peer has a
+   * copy can be written or deleted, but until then reading it rejects with `no-majority`.
+   *
+   * @throws TabringError `invalid-argument` in a guest, which stores no data; `store-full` or `store-failed` (the tab
+   *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
+   */
+  continueWithout(options: CallOptions = {}): Promise<void> {
+    return this.#continuer.start(options);
   }
 
   /**
@@ -921,25 +952,6 @@ export class Tabring extends EventTarget {
     const { messaging } = this.#options.config ?? {};
     const merge = this.#services.mergeAnswers;
     return { ...messaging, broadcast: { merge, ...messaging?.broadcast } };
-  }
-
-  /**
-   * Too few peers are left for a majority, and the application wants to continue: restarts as the first peer of a new
-   * network.
-   */
-  async #goOnWithout(awaited: readonly PeerId[]): Promise<void> {
-    if (this.#isOver()) return;
-    const { continuationOf } = await keepingPart.load();
-    const names = awaited.map(peer => peer.slice(0, 6)).join(', ');
-    await this.#restart(`goes on without ${names}`, async () => {
-      const foundedAtMs = Date.now();
-      const hasLeft = await this.#store.goOnAs((records, peer) =>
-        continuationOf(records, { peer, foundedAtMs }),
-      );
-      if (!hasLeft) return;
-      const text = `too few are left to decide anything: this tab goes on without ${names} until they return`;
-      this.dispatchEvent(new ProblemEvent(new TabringError('no-majority', text)));
-    });
   }
 
   /** Ends the session and starts the same peer again, as after a crash. `prepare` runs in between. */

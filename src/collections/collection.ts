@@ -285,8 +285,7 @@ export class Collection<Row, Input = Row> {
 
   /**
    * Makes all indexes anew from the rows, which are found again bit by bit meanwhile: what others delete before it
-   * resolves may come back. For tabs that go on without a majority: where two of their networks become one, a row that
-   * both have changed may be wrong in an index.
+   * resolves may come back. Not needed after a reunion: indexes are repaired automatically then.
    */
   async rebuild(): Promise<void> {
     await this.#open({});

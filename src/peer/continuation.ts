@@ -1,11 +1,17 @@
 import type { PeerId, StoreTable } from '../kernel/machine.ts';
+import { encode } from '../kernel/codec.ts';
 import type { Value } from '../kernel/value.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
-import type { PartRecord } from '../replication/locks/lock-table.ts';
-import { isOriginsKey } from '../replication/lineage/origins-key.ts';
+import type { Gathered } from '../replication/lineage/gatherer.ts';
+import { isOriginsKey, unknownKey } from '../replication/lineage/origins-key.ts';
 import { originItems } from '../replication/lineage/origins.ts';
 import { Placement } from '../replication/views/placement.ts';
-import { lastCounter, versionOf, type PlannedItem } from '../replication/locks/plan.ts';
+import {
+  lastCounter,
+  versionOf,
+  type Pending,
+  type PlannedItem,
+} from '../replication/locks/plan.ts';
 import type { Item } from '../replication/replica-message.ts';
 import { agreedBy } from '../replication/locks/cast-votes.ts';
 import { recordsOf, type SlotRecord } from '../replication/views/slot-records.ts';
@@ -13,7 +19,7 @@ import { compareVersions } from '../replication/content/version.ts';
 import { firstView, type Lineage } from '../replication/views/view.ts';
 import { CONTINUED_COUNT_MAX, type RingTerms } from '../ring/ring-message.ts';
 import { parsePlace, PLACE_KEY } from './place.ts';
-import { readRecords } from './records.ts';
+import { readRecords, type StoredRecords } from './records.ts';
 
 type Row = { readonly table: StoreTable; readonly key: string; readonly value: Value };
 
@@ -21,11 +27,16 @@ export type ContinuationOptions = {
   /** The new network's founder, whose store this will be. */
   readonly peer: PeerId;
   readonly foundedAtMs: number;
+  /** What the store's peer could reach just before it stopped. */
+  readonly gathered: Gathered;
 };
+
+/** A transaction that was open at some peer, with its outcome if that peer knew it. */
+type Open = Omit<Pending, 'outcome'> & { readonly outcome?: Pending['outcome'] | null };
 
 /**
  * Makes the store of the first peer of a new network that continues one without its majority, from the store of
- * one of that network's peers. Null for a store without a place on a ring.
+ * one of that network's peers and the copies that it has gathered. Slots without a copy are marked as unknown. Null for a store without a place on a ring.
  *
  * The old network, and this peer's part in it, is left as it is: when its other peers are back it has a
  * majority again, and what was written in the new one is merged back into it. So no write that either has
@@ -33,7 +44,7 @@ export type ContinuationOptions = {
  */
 export function continuationOf(
   records: readonly Row[],
-  { peer, foundedAtMs }: ContinuationOptions,
+  { peer, foundedAtMs, gathered }: ContinuationOptions,
 ): Row[] | null {
   const place = parsePlace(
     records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value,
@@ -47,32 +58,41 @@ export function continuationOf(
   const terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
   const { replicas } = readRecords({ records });
   const placement = new Placement(terms);
-  const known = new Map(replicas.slots.map(slot => [slot.slot, slot]));
-  const items = latestItems(replicas.items, replicas.parts);
+  const found = reachableItems(replicas.items, gathered, placement);
+  const items = latestItems(found, [...replicas.parts, ...gathered.pending]);
+  const version = { counter: 1, writer: peer, incarnation: 0 };
+  const own = new Map(items.map(item => [item.key, item]));
+  const origins = originsOf(items, placement, { by: peer, of: lineageOf(former) });
+  for (const item of origins) own.set(item.key, item);
+  for (const [slot, holders] of gathered.holders) {
+    const key = unknownKey(slot);
+    own.set(key, { key, version, value: encode([...holders]) });
+  }
   return [
     { table: 'meta', key: PLACE_KEY, value: { position, terms } },
-    ...ownAll(placement, terms, known),
-    ...[...items, ...originsOf(items, placement, { by: peer, of: lineageOf(former) })].map(
-      (item): Row => ({
-        table: 'items',
-        key: item.key,
-        value: item,
-      }),
-    ),
+    ...ownAll(placement, terms, gathered),
+    ...[...own.values()].map((item): Row => ({ table: 'items', key: item.key, value: item })),
   ];
 }
 
+/** The gathered items, and those of the store that are not known to be deleted and forgotten. */
+function reachableItems(
+  stored: StoredRecords['replicas']['items'],
+  { copies }: Gathered,
+  placement: Placement,
+): Item[] {
+  const isLater = ({ key, version }: Item): boolean =>
+    version.counter > (copies.get(placement.slotOf(key))?.collected ?? 0);
+  return [...stored.filter(isLater), ...[...copies.values()].flatMap(({ items }) => items)];
+}
+
 /** The new network's founder owns all cells. */
-function ownAll(
-  { slotCount, degree }: Placement,
-  terms: RingTerms,
-  known: ReadonlyMap<number, SlotRecord>,
-): Row[] {
+function ownAll({ slotCount, degree }: Placement, terms: RingTerms, { copies }: Gathered): Row[] {
   const view = firstView(lineageOf(terms), terms.founder, degree);
   const cells = view.owners.map((_, replica) => ({ replica, state: 'holding' as const }));
   const slots = Array.from({ length: slotCount }, (_, slot): SlotRecord => {
     // New versions of items that were deleted and forgotten must be higher than their old ones.
-    const { collected = 0, raised = 0 } = known.get(slot) ?? {};
+    const { collected = 0, raised = 0 } = copies.get(slot) ?? {};
     const promises = { before: null, promised: null, accepted: null, retained: null };
     return { slot, view, cells, ...promises, collected, raised: Math.max(collected, raised) };
   });
@@ -82,12 +102,12 @@ function ownAll(
 }
 
 /**
- * The items, including the writes of transactions that this peer has agreed to and whose outcome it does not
- * know: a caller may have been told that they are written.
+ * The latest version of each item, including the writes of transactions that a peer has agreed to and whose outcome
+ * is not known: a caller may have been told that they are written.
  */
-function latestItems(items: readonly Item[], parts: readonly PartRecord[]): Item[] {
-  const latest = new Map(items.map(item => [item.key, item]));
-  for (const item of parts.flatMap(writtenBy)) {
+function latestItems(items: readonly Item[], open: readonly Open[]): Item[] {
+  const latest = new Map<string, Item>();
+  for (const item of [...items, ...open.flatMap(writtenBy)]) {
     if (compareVersions(item.version, latest.get(item.key)?.version ?? null) > 0) {
       latest.set(item.key, item);
     }
@@ -95,7 +115,7 @@ function latestItems(items: readonly Item[], parts: readonly PartRecord[]): Item
   return [...latest.values()];
 }
 
-function writtenBy({ id, plan, values, votes, outcome }: PartRecord): Item[] {
+function writtenBy({ id, plan, values, votes = [], outcome }: Open): Item[] {
   const counters = (number: number): (number | null)[] =>
     votes.filter(({ item }) => item === number).map(({ counter }) => counter);
   const isRefused = votes.some(({ counter }) => counter === null);
@@ -122,6 +142,7 @@ function originsOf(
     const known = bySlot.get(slot) ?? { own: [], earlierCount: 0 };
     bySlot.set(slot, known);
     // Earlier records are of the networks before that one, and stay.
+    if (item.key === unknownKey(slot)) continue;
     if (isOriginsKey(item.key)) known.earlierCount += 1;
     else known.own.push(item);
   }

@@ -15,6 +15,7 @@ import type {
   RangeResult,
   SetResult,
 } from '../replication/content/partition-reader.ts';
+import type { GatherResult } from '../replication/lineage/gatherer.ts';
 import type { LineageEvent } from '../replication/lineage/lineage-contract.ts';
 import type {
   OnLineageConflict,
@@ -92,6 +93,8 @@ export type PeerOp =
       readonly managers: readonly PeerId[];
     }
   | { readonly type: 'inspect'; readonly key: string }
+  /** If slots are blocked, copies all reachable data, for a network that continues this one. */
+  | { readonly type: 'gather' }
   | ObserveOp
   | { readonly type: 'lookup'; readonly key: Id }
   | { readonly type: 'resolve'; readonly peer: PeerId }
@@ -101,6 +104,7 @@ export type PeerResult =
   | RegisterResult
   | SetResult
   | RangeResult
+  | GatherResult
   | WriteResult
   | CommitResult
   | OutcomeResult
@@ -218,6 +222,8 @@ export type PeerConfig = {
   readonly transactions?: Partial<TransactionConfig>;
   /** How long a browser that is new to the network is on probation. */
   readonly probationMs?: number;
+  /** The age from which a larger network may displace an older one. */
+  readonly settledMs?: number;
   /** False: the peer keeps no data and only routes, for simulations of the overlay alone. */
   readonly hasReplicas?: boolean;
   /**
@@ -236,6 +242,8 @@ export type PeerEnvironment = StoredContent & {
   readonly incarnation: number;
   /** The time in milliseconds; it never runs backwards. */
   now(): number;
+  /** Milliseconds since the epoch, as networks record their founding. Default: `now`. */
+  wallMs?(): number;
   /** A number in `[0, 1)`. */
   random(): number;
   readonly config?: PeerConfig;

@@ -1,4 +1,6 @@
+import type { PeerId } from '../kernel/machine.ts';
 import { LAST_WORDS_KEY } from '../replication/views/last-words-message.ts';
+import { ACQUAINTANCES_KEY } from '../replication/lineage/acquaintances.ts';
 import { NOTES_KEY } from '../replication/lineage/lineage-notes.ts';
 import {
   REPLICA_CONFIG,
@@ -26,6 +28,7 @@ type Parts = {
   readonly links: LinkTable;
   readonly whereabouts: Whereabouts;
   readonly placing: PlacementPorts;
+  labelOf(peer: PeerId): string | null;
   readonly replicaRouter: ReturnType<typeof moduleRouterOf<ReplicaRouted>>;
   readonly transactionRouter: ReturnType<typeof moduleRouterOf<TransactionRouted>>;
 };
@@ -80,6 +83,8 @@ export class Holdings {
         learnEnds: (source, near, onDone) => this.transactions?.learnEnds(source, near, onDone),
         isNeeded: () => this.transactions?.isNeeded === true,
         isConnected: () => ring.isConnected,
+        labelOf: peer => this.#parts.labelOf(peer),
+        wallMs: () => this.#environment.wallMs?.() ?? out.now,
       },
       this.#replicaConfig,
       this.#onLineageConflict,
@@ -109,7 +114,7 @@ export class Holdings {
       [...items, ...damagedKeys.map(key => ({ key })), ...kept],
       [...slots, ...damagedSlots.map(slot => ({ slot })), ...(this.keeper?.slots() ?? [])],
     );
-    for (const key of [PLACE_KEY, NOTES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY]) {
+    for (const key of [PLACE_KEY, NOTES_KEY, ACQUAINTANCES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY]) {
       changes.push({ table: 'meta', key, value: undefined });
     }
     const ofTransactions = [

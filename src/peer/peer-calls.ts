@@ -12,6 +12,7 @@ import { CallQueue, type CallEnd } from './call-queue.ts';
 import type { PeerOp, PeerResult } from './contract.ts';
 import type { PeerOutbox } from './outbox.ts';
 import type { PaceConfig } from './pace.ts';
+import { review } from './review.ts';
 
 /** How often waiting calls are checked. */
 const TICK_MS = 500;
@@ -146,6 +147,7 @@ export class PeerCalls {
       case 'commit':
       case 'outcome':
       case 'inspect':
+      case 'gather':
       case 'observe':
       case 'observeRange':
       case 'observeRead':
@@ -169,11 +171,12 @@ export class PeerCalls {
     }
   }
 
-  #carryOutOnReplicas(op: ReplicaOp, timeoutMs: number, done: Done): void {
+  #carryOutOnReplicas(op: ReplicaOp, timeoutMs: number, onDone: Done): void {
     const out = this.#out;
     const replicas = this.#parts.replicas();
-    if (!replicas) return done({ type: 'nothing' });
+    if (!replicas) return onDone({ type: 'nothing' });
     const { keeper, transactions } = replicas;
+    const done: Done = result => onDone(review(op, result, keeper, out));
     const { register, partitions, observing } = keeper;
     switch (op.type) {
       case 'get':
@@ -191,6 +194,8 @@ export class PeerCalls {
         return transactions.outcome(op.id, op.managers, done);
       case 'inspect':
         return register.inspect(op.key, timeoutMs, out, done);
+      case 'gather':
+        return keeper.gatherer.start(done, out);
       case 'observe': {
         const { observation, key, after } = op;
         const isAccepted = observing.observe(observation, key, after, out);

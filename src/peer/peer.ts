@@ -13,6 +13,7 @@ import type {
 import { Survey } from '../messaging/survey.ts';
 import type { LineageMessage } from '../replication/lineage/lineage-message.ts';
 import { Lineages } from '../replication/lineage/lineages.ts';
+import { SETTLED_MS } from '../replication/lineage/two-founders.ts';
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { ReplicaRouted } from '../replication/replica-message.ts';
 import type { LastWordsMessage } from '../replication/views/last-words-message.ts';
@@ -138,7 +139,7 @@ export class Peer {
     const { profile = memberProfile(peer) } = environment;
     const probation = new Probation(profile, place !== null, config.probationMs);
     this.roster = new Roster(state, links, probation);
-    this.lineages = this.#makeLineages();
+    this.lineages = this.#makeLineages(environment);
     const lookup = (key: Id, timeoutMs: number, onAnswer: Parameters<typeof lookUp>[3]): void =>
       lookUp(routing, key, timeoutMs, onAnswer);
     this.fingers = new FingerTable({ ring: state, links, lookup }, config.fingers);
@@ -212,6 +213,7 @@ export class Peer {
           roster: this.roster,
           connect: ({ peer, ...where }) => links.connect(peer, { path: [], ...where }, out),
         },
+        labelOf: other => this.roster.cardOf(other)?.traits.label ?? null,
         replicaRouter: moduleRouterOf<ReplicaRouted>(routing),
         transactionRouter: moduleRouterOf<TransactionRouted>(routing),
       },
@@ -521,6 +523,7 @@ export class Peer {
         this.#versions.onLinksChanged(out);
         this.lineages.onLinkDown(event.peer);
         this.keeper?.onPeerLost(event.peer, event.isCertain, out);
+        this.keeper?.absences.onLost(event.peer, out);
         return this.#lostLinks.onDown(event.peer, event.incarnation, event.isCertain);
       case 'link.failed':
         this.fingers.onLinkFailed(event.peer, out);
@@ -531,6 +534,7 @@ export class Peer {
         return this.keeper?.onPeerHeard(event.peer, out);
       case 'detector.suspect':
         this.keeper?.onPeerLost(event.peer, event.isCertain, out);
+        this.keeper?.absences.onLost(event.peer, out);
         return this.#lostLinks.onSuspect(event.peer, event.isCertain);
       case 'detector.alive':
         this.keeper?.onPeerHeard(event.peer, out);
@@ -548,6 +552,7 @@ export class Peer {
         this.fingers.onRangeChanged(out);
         if (!event.isGained) this.directory.onRangeLost(event.pred, event.from, out);
         this.messaging.onRangeChanged(event, out);
+        this.keeper?.absences.onChanged(out);
         return this.keeper?.onRangeChanged(event, out);
       case 'ring.succChanged':
         this.ring.onChanged(out);
@@ -558,6 +563,7 @@ export class Peer {
       case 'replica.changed':
         return this.transactions?.onReplicasChanged();
       case 'replica.slotsChanged':
+        this.keeper?.absences.onChanged(out);
         return this.keeper?.onSlotsChanged(event.slots, out);
       case 'transaction.traced':
         return this.calls.onTraced(event.trace);
@@ -585,6 +591,7 @@ export class Peer {
     this.messaging.onJoined(out);
     this.router.onJoined(out);
     this.lineages.onJoined(out);
+    this.keeper?.absences.onChanged(out);
   }
 
   /** Looks a peer up in the directory, and remembers its position for later requests. */
@@ -596,11 +603,15 @@ export class Peer {
     this.directory.locate(peer, onAnswer, this.#out);
   }
 
-  #makeLineages(): Lineages {
+  #makeLineages(environment: PeerEnvironment): Lineages {
     const out = this.#out;
     return new Lineages({
       ring: this.ring.state,
       links: this.links,
+      roster: this.roster,
+      isSettled: ({ foundedAtMs }) =>
+        (environment.wallMs?.() ?? out.now) - foundedAtMs >=
+        (environment.config?.settledMs ?? SETTLED_MS),
       keeper: () => this.keeper,
       isSuspected: peer => this.detector.isSuspected(peer),
       shortcuts: () => this.fingers.refs(),

@@ -6,6 +6,7 @@ import {
   parseLastWords,
   type LastWordsRecord,
 } from '../replication/views/last-words-message.ts';
+import { ACQUAINTANCES_KEY, parseAcquaintances } from '../replication/lineage/acquaintances.ts';
 import { NOTES_KEY, parseNotes, type NotesRecord } from '../replication/lineage/lineage-notes.ts';
 import {
   FORGOTTEN_KEY,
@@ -79,7 +80,13 @@ export function readRecords({ records, damaged = [] }: StoredContent) {
   }
   for (const slot of forgotten.keys()) damage.damagedSlots.push(slot);
   const kept = { items, slots, notes, lastWords, parts, areLocksDamaged };
-  const replicas = { ...kept, ...damage, lastChosen };
+  const met = records.find(({ table, key }) => table === 'meta' && key === ACQUAINTANCES_KEY);
+  const replicas = {
+    ...kept,
+    ...damage,
+    lastChosen,
+    acquaintances: parseAcquaintances(met?.value),
+  };
   return { replicas, transactions, damagedCount: lost.length };
 }
 

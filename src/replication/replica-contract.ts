@@ -2,6 +2,7 @@ import type { Id } from '../kernel/identifier.ts';
 import type { Outbox, PeerId, PeerRef } from '../kernel/machine.ts';
 import type { Roster } from '../ring/roster.ts';
 import type { Reply, RequestOptions } from '../routing/router.ts';
+import type { MissingPeer } from './lineage/unknown-slots.ts';
 import type { ObserveEvent } from './observation/observe-contract.ts';
 import type { Item, ReplicaRequest, ReplicaRouted } from './replica-message.ts';
 import type { Accepted, Ballot, View } from './views/view.ts';
@@ -18,6 +19,8 @@ export type ReplicaEvent =
    * 0 when none waits any more.
    */
   | { readonly type: 'replica.waiting'; readonly cellCount: number }
+  /** Other peers are missing than before, or for another reason. */
+  | { readonly type: 'replica.absenceChanged' }
   /**
    * The peer has left its range. `isComplete`: other peers have taken over all its data. Otherwise the hand-over is
    * stuck, and its store must be kept for the next peer that opens it.
@@ -30,21 +33,23 @@ export type ReplicaEvent =
   | {
       readonly type: 'lineage.conflict';
       readonly key: string;
-      readonly mine: Uint8Array;
+      /** Null if the key was deleted without a copy of its value. */
+      readonly mine: Uint8Array | null;
       readonly theirs: Uint8Array | null;
       readonly kept: Uint8Array | null;
     }
   | ObserveEvent;
 
 /**
- * Decides the value of a key that differs between two networks of one name that merge: null keeps the value of the
- * network that stays. `theirs` is null when the key was deleted there. May be called again for the same pair after a
+ * Decides the value of a key that differs between two networks of one name that merge; null leaves it at `fallback`,
+ * which is one of the two. A value is null where the key was deleted. May be called again for the same pair after a
  * crash.
  */
 export type OnLineageConflict = (
   key: string,
-  mine: Uint8Array,
+  mine: Uint8Array | null,
   theirs: Uint8Array | null,
+  fallback: Uint8Array | null,
 ) => Uint8Array | null;
 
 export type ReplicaConfig = {
@@ -146,10 +151,20 @@ export interface Whereabouts {
 export type CellState = 'active' | 'frozen' | 'learning';
 
 /**
- * Absent owners without which some of this peer's slots can be neither read nor written: the remaining owners are too
- * few, and may not go on by themselves. `share`: the share of its slots that this affects.
+ * Why keys wait for other peers. `majority`: too few of their owners are here. `merge`: they were being moved to another
+ * network, which is gone. `no-copy`: this network continues another one, and has no copy of them.
  */
-export type Absence = { readonly peers: readonly PeerId[]; readonly share: number };
+export type AbsenceReason = 'majority' | 'merge' | 'no-copy';
+
+/** The peers without which some keys cannot be read. */
+export type Absence = {
+  readonly peers: readonly PeerId[];
+  readonly missing: readonly MissingPeer[];
+  /** Null if no peer is missing. */
+  readonly reason: AbsenceReason | null;
+  /** The share of all slots that can be neither read nor written, except those that will recover by themselves. */
+  readonly share: number;
+};
 
 /** One slot as this peer knows it, for inspection. */
 export type SlotView = {

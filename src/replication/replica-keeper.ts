@@ -5,7 +5,11 @@ import type { RingState } from '../ring/ring-state.ts';
 import { Collector } from './content/collector.ts';
 import { ContentServer } from './content/content-server.ts';
 import { Copier } from './content/copier.ts';
+import { Absences } from './lineage/absences.ts';
+import { Acquaintances, type AcquaintancesRecord } from './lineage/acquaintances.ts';
 import { Dissolver } from './lineage/dissolver.ts';
+import { Gatherer } from './lineage/gatherer.ts';
+import { RollCall } from './lineage/roll-call.ts';
 import { ItemTable } from './content/item-table.ts';
 import type { LastWordsMessage, LastWordsRecord } from './views/last-words-message.ts';
 import { Confirmations } from './views/confirmations.ts';
@@ -68,6 +72,7 @@ export type ReplicaRecords = {
   readonly lastWords?: LastWordsRecord | null;
   /** The progress of this lineage's merge into another one. */
   readonly notes?: NotesRecord | null;
+  readonly acquaintances?: AcquaintancesRecord | null;
   /** Transactions in which this peer's cells take part. */
   readonly parts?: readonly PartRecord[];
   /** Some of these are damaged: their locks are unknown. */
@@ -90,6 +95,8 @@ export class ReplicaKeeper {
   readonly host: LineageHost;
   /** Merges this network into an older one. */
   readonly dissolver: Dissolver;
+  readonly absences: Absences;
+  readonly gatherer: Gatherer;
   /** Observes keys and ranges for this peer. */
   readonly observing: ObserveClient;
   /** Reports changes of the items kept here to their observers. */
@@ -222,6 +229,11 @@ export class ReplicaKeeper {
       new LineageNotes(lineage, records.notes ?? null),
       onLineageConflict,
     );
+    const rollCall = new RollCall(this.parts, finder);
+    const known = new Acquaintances(records.acquaintances ?? null);
+    this.absences = new Absences(this.parts, ports, { rollCall, known, half: this.#half });
+    const { absences, register } = this;
+    this.gatherer = new Gatherer(this.parts, { absences, rollCall, copier, register });
     this.observed = new ObserveServer(this.parts, OBSERVE_CONFIG);
     this.observing = new ObserveClient(this.parts, OBSERVE_CONFIG, {
       register: this.register,
@@ -263,22 +275,7 @@ export class ReplicaKeeper {
   }
 
   awaited(): Absence {
-    const { ring, post, lastWords } = this.parts;
-    const awaited = new Set<PeerId>();
-    let [ownCount, stuckCount] = [0, 0];
-    const isAway = (owner: PeerId): boolean => owner !== ring.self.peer && post.isGone(owner);
-    for (const { slot, view, cells } of this.#slots.all()) {
-      if (cells.size === 0) continue;
-      ownCount += 1;
-      const away = view.owners.filter(isAway);
-      if (view.owners.length - away.length >= this.placement.majority) continue;
-      const remaining = lastWords.remaining(slot, view)?.replicas;
-      if (remaining?.every(replica => !isAway(view.owners[replica] as PeerId))) continue;
-      if (this.#half.canDoWithout(slot, view, away)) continue;
-      stuckCount += 1;
-      for (const owner of away) awaited.add(owner);
-    }
-    return { peers: [...awaited].sort(), share: stuckCount / Math.max(1, ownCount) };
+    return this.absences.current;
   }
 
   /** Whether this peer's cells are active, and no view change is due for them or for the cells of its range. */
@@ -446,6 +443,8 @@ export class ReplicaKeeper {
         return this.dissolver.onMark(payload, delivery, out);
       case 'lineage.survey':
         return this.dissolver.onSurvey(payload, delivery, out);
+      case 'lineage.blocked':
+        return this.absences.onBlocked(payload, out);
       case 'observe.subscribe':
         return this.observed.onSubscribe(payload, delivery, out);
       case 'observe.recall':
@@ -472,6 +471,8 @@ export class ReplicaKeeper {
         this.#sweep(out);
         this.#collector.start(out);
         return this.#wake(out);
+      case 'replica.absence':
+        return this.absences.onTimer(out);
       case 'register.retry':
         return this.#quorums.onTimer(out);
       case 'observe.tick':
@@ -531,6 +532,7 @@ export class ReplicaKeeper {
 
   /** Drops items of slots that other peers own now and that are not retained for them. */
   #sweep(out: ReplicaOut): void {
+    if (this.gatherer.isBusy) return;
     const strange: number[] = [];
     for (const slot of this.items.slots()) {
       const known = this.#slots.get(slot);
@@ -575,8 +577,9 @@ export class ReplicaKeeper {
   #inactiveCount(): number {
     let count = 0;
     for (const { slot, cells } of this.#slots.open()) {
-      for (const replica of cells.keys())
+      for (const replica of cells.keys()) {
         if (this.#slots.state(slot, replica) !== 'active') count += 1;
+      }
     }
     return count;
   }

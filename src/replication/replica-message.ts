@@ -182,8 +182,12 @@ export const replicaRead = v.object({
   valueBytesMax: count,
 });
 
+/** The mark of a slot of which the network has no whole copy: see `unknown-slots.ts`. */
+const unknown = v.exactOptional(valueBytes);
+
 export const replicaReadOk = v.object({
   type: v.literal('replica.readOk'),
+  unknown,
   slot,
   epoch: count,
   /** The requested replicas that answer for the key. */
@@ -211,6 +215,7 @@ export const replicaReadSet = v.object({
 
 export const replicaReadSetOk = v.object({
   type: v.literal('replica.readSetOk'),
+  unknown,
   slot,
   epoch: count,
   replicas,
@@ -243,6 +248,7 @@ export const replicaReadRange = v.object({
 
 export const replicaReadRangeOk = v.object({
   type: v.literal('replica.readRangeOk'),
+  unknown,
   slot,
   epoch: count,
   replicas,

@@ -58,6 +58,10 @@ export type KeeperPorts = {
   isNeeded(): boolean;
   /** Whether there is a link to any peer that seems alive. */
   isConnected(): boolean;
+  /** The name that the peer's page has given it, if it is known. */
+  readonly labelOf?: (peer: PeerId) => string | null;
+  /** Milliseconds since the epoch. */
+  readonly wallMs?: () => number;
 };
 
 export function answer(

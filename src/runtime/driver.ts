@@ -159,6 +159,7 @@ export class PeerDriver {
       incarnation,
       ...found,
       now: () => clock.now(),
+      wallMs,
       random: () => Math.random(),
       ...(config && { config }),
       ...(version && { version }),

@@ -223,7 +223,7 @@ describe('many observed queries', () => {
         () => `${owner} has not “${title}” but “${titles.get(owner)}”`,
       );
     await Promise.all(owners.map(owner => isTold(owner, `Task ${owner}`)));
-    expect(store.observerCount, 'the schema, and the run of all of them').to.equal(2);
+    expect(store.observerCount, 'the schema, reunions, and one shared run').to.equal(3);
     await untilQuiet(store); // Each reads something at its beginning.
     const before = store.readCount;
     await tasks.update('owner 7', { title: 'Other' });

@@ -60,7 +60,7 @@ describe('the hooks for React', () => {
     await isShown('b Other');
     expect(drawCount).to.be.below(40);
     root?.unmount();
-    expect(store.observerCount, 'the collection goes on hearing of its schema').to.equal(1);
+    expect(store.observerCount, 'the collection observes its schema and reunions').to.equal(2);
   });
 
   it('keep rows and their identity while a larger page loads', async () => {

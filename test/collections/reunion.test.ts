@@ -1,5 +1,7 @@
 import { expect } from 'chai';
 import { collection, type PartitionStore } from '../../src/collections/index.ts';
+import { rowKey } from '../../src/collections/index-entry.ts';
+import type { Value } from '../../src/index.ts';
 import { Random } from '../../src/simulation/random.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, task, TASK_OPTIONS, tasksOf, until, type Task } from './tasks.ts';
@@ -128,6 +130,32 @@ describe('a collection of two networks that were founded apart', () => {
       window.onerror = before;
     }
     for (const tasks of [here, there]) tasks.close();
+  });
+
+  it('repairs its runs and indexes by itself after a reunion', async () => {
+    const { staying, tabs } = twoNetworks(7);
+    const tasks = tasksOf(tabs[0]!);
+    const rows = Array.from({ length: 300 }, (_, i) => task(`t${100 + i}`, { slug: `s${i}` }));
+    await tasks.insertAll(rows);
+    // What a merge key by key leaves: rows without their entries, one of them in the run that it had before a split.
+    const changed = [task('t100', { slug: 's5', owner: 'bob' }), task('t399', { owner: 'bob' })];
+    await staying.transaction(async tx => {
+      for (const name of staying.partitionNames().filter(one => /rows\/[0-9a-f]+\//.test(one))) {
+        if (!(await tx.partition(name).get(rowKey('t100')))) continue;
+        for (const row of changed) tx.partition(name).put(rowKey(row.id), row as Value);
+      }
+      tx.partition('tabring/reunions').put('latest', 'first');
+    });
+    await until(
+      async () => (await staying.partition('tabring/reunions').get('collection/tasks')) === 'first',
+      () => 'the collection was not repaired',
+    );
+    const bobs = [task('t100', { owner: 'bob' }), task('t399', { owner: 'bob' })];
+    expect(byId(await tasks.where({ owner: 'bob' }).all())).to.deep.equal(bobs);
+    expect(byId(await tasks.where({ owner: 'ann' }).all())).to.deep.equal(rows.slice(1, -1));
+    expect(await tasks.get('t399')).to.deep.equal(bobs[1]);
+    await tasks.insert(task('new', { slug: 's0' }));
+    tasks.close();
   });
 
   it('can be rebuilt when an index is wrong, while others write', async () => {

@@ -40,7 +40,7 @@ describe('the controller for Lit', () => {
     list.owner = 'bob';
     await isShown('b');
     list.remove();
-    expect(store.observerCount, 'the collection goes on hearing of its schema').to.equal(1);
+    expect(store.observerCount, 'the collection observes its schema and reunions').to.equal(2);
     await tasks.insert(task('d', { owner: 'bob' }));
     document.body.append(list);
     await isShown('b,d');

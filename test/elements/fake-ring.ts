@@ -22,7 +22,7 @@ export class FakeRing extends EventTarget {
   readonly values = new Map<string, Value>();
   /** Thrown by the next calls of the store, when set. */
   failure: TabringError | undefined;
-  waitingFor: readonly PeerId[] = [];
+  missing: Tabring['missing'] = null;
   /** Listeners that are on at the moment. */
   listenerCount = 0;
   readonly calls: string[] = [];

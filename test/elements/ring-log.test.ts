@@ -133,16 +133,18 @@ describe('<ring-status>', () => {
   });
   afterEach(() => page.clear());
 
-  it('says for how many others keys wait, as long as they do', async () => {
+  it('names the peers that keys wait for as text, as long as they do', async () => {
     const ring = new FakeRing(randomRing(1));
     const element = page.add(Object.assign(new RingStatusElement(), { ring: ring.asTabring }));
     await element.updateComplete;
     expect(all(element, '[part=waiting]')).to.have.length(0);
-    ring.waitingFor = [ring.id];
+    const peers = [{ id: ring.id, label: '<b>Ann</b>', sinceMs: 0 }];
+    ring.missing = { reason: 'no-copy', peers, canContinue: false };
     ring.change(ring.state);
     await element.updateComplete;
-    expect(textOf(one(element, '[part=waiting]'))).to.include('Waiting for another who is away.');
-    ring.waitingFor = [];
+    expect(textOf(one(element, '[part=waiting]'))).to.include('<b>Ann</b> missing since');
+    expect(all(element, 'b, [part=continue]')).to.have.length(0);
+    ring.missing = null;
     ring.change(ring.state);
     await element.updateComplete;
     expect(all(element, '[part=waiting]')).to.have.length(0);

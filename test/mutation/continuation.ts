@@ -11,22 +11,22 @@ const mutants: readonly Mutant[] = [
   {
     name: 'continued-network-is-outnumbered',
     file: 'src/replication/lineage/lineages.ts',
-    source: `size: isContinued ? 1 : sizeEstimate`,
-    replacement: `size: sizeEstimate`,
+    source: `const isYielding = isContinued || !this.#parts.isSettled(of);`,
+    replacement: `const isYielding = !this.#parts.isSettled(of);`,
     why: 'The former network gives way, and what was changed since counts as a conflict.',
   },
   {
     name: 'forgets-what-it-took-over',
     file: 'src/peer/continuation.ts',
-    source: `...[...items, ...originsOf(items, placement, { by: peer, of: lineageOf(former) })]`,
-    replacement: `...[...items]`,
+    source: `for (const item of origins) own.set(item.key, item);`,
+    replacement: ``,
     why: 'What has changed since cannot be told from what was there.',
   },
   {
     name: 'keeps-deletions-to-itself',
     file: 'src/replication/lineage/put-back.ts',
-    source: `if (version === null || (latest === null && !item?.value)) return [];`,
-    replacement: `if (version === null || !item?.value) return [];`,
+    source: `if (own === null || (latest === null && !item?.value && !isBlind)) return [];`,
+    replacement: `if (own === null || !item?.value) return [];`,
     why: 'What was deleted while the others were away comes back with them.',
   },
   {

@@ -1,14 +1,13 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../src/kernel/machine.ts';
 import type { PeerConfig } from '../../src/peer/contract.ts';
-import { continuationOf } from '../../src/peer/continuation.ts';
 import {
   cellFaults,
   ringFaults,
   Simulation,
-  SimulatedStore,
   type SimulatedPeer,
 } from '../../src/simulation/index.ts';
+import { goOn } from './go-on.ts';
 import { bytes, fill, get, put, settle } from './helpers.ts';
 
 /**
@@ -22,7 +21,7 @@ type Conflict = { readonly key: string; readonly mine: string; readonly theirs: 
 
 const ONE_MS = 120_000;
 
-const text = (value: Uint8Array): string => new TextDecoder().decode(value);
+const text = (value: Uint8Array | null): string => (value ? new TextDecoder().decode(value) : '');
 
 function world(seed: number, size: number, config: PeerConfig = {}, degree = 4) {
   const sim = new Simulation({ seed, degree, slotCount: 16, config });
@@ -38,23 +37,6 @@ function world(seed: number, size: number, config: PeerConfig = {}, degree = 4) 
   }
   settle(sim);
   return { sim, conflicts };
-}
-
-/** A peer whose store is what that one's network goes on with. */
-function goOn(sim: Simulation, host: SimulatedPeer): SimulatedPeer {
-  const peer = `peer-${String(sim.hosts.size + 1).padStart(4, '0')}` as PeerId;
-  const records = continuationOf(
-    (['meta', 'items', 'cells', 'transactions'] as const).flatMap(table => [
-      ...host.store.rows(table),
-    ]),
-    { peer, foundedAtMs: Math.floor(sim.nowMs) },
-  );
-  if (!records) throw new Error('it had no place');
-  const next = sim.addPeer({ store: new SimulatedStore({ incarnation: 0, records }) });
-  expect(next.id).to.equal(peer);
-  const isServing = (): boolean => next.peer?.ring.state.standing === 'member';
-  expect(sim.runUntil(isServing, 20_000), 'goes on').to.equal(true);
-  return next;
 }
 
 function founders(sim: Simulation): PeerId[] {
@@ -85,7 +67,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     it(`has all values, and gives its own back when the others return (seed ${seed})`, () => {
       const { sim, conflicts } = world(seed, 2);
       const expected = new Map<string, string | null>(fill(sim, 30));
-      const [first, second] = sim.members as [SimulatedPeer, SimulatedPeer];
+      const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
       const founder = first.peer?.ring.state.terms?.founder as PeerId;
       sim.crash(second);
       sim.run(5_000);
@@ -145,7 +127,11 @@ describe('a network that goes on without its majority (simulated)', () => {
       const expected = new Map<string, string | null>(fill(sim, 30));
       const keys = [...expected.keys()];
       const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
-      const [a, b, ...gone] = sim.members as [SimulatedPeer, SimulatedPeer, ...SimulatedPeer[]];
+      const [a, b, ...gone] = sim.members.toReversed() as [
+        SimulatedPeer,
+        SimulatedPeer,
+        ...SimulatedPeer[],
+      ];
       for (const host of gone) sim.crash(host);
       sim.run(5_000);
       const [first, second] = [goOn(sim, a), goOn(sim, b)];
@@ -172,10 +158,10 @@ describe('a network that goes on without its majority (simulated)', () => {
   }
 
   it('gives way however many have joined it meanwhile (seed 8)', () => {
-    const { sim, conflicts } = world(8, 2);
+    const { sim, conflicts } = world(8, 2, { settledMs: 0 });
     const expected = new Map<string, string | null>(fill(sim, 30));
     const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
-    const [first, second] = sim.members as [SimulatedPeer, SimulatedPeer];
+    const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
     sim.crash(second);
     sim.run(5_000);
     const alone = goOn(sim, first);
@@ -195,6 +181,69 @@ describe('a network that goes on without its majority (simulated)', () => {
     expectOne(sim, founder);
     expectValues(sim, expected);
     expect(conflicts).to.deep.equal([]);
+  });
+
+  for (const seed of [1, 2]) {
+    it(`refuses reads of keys without a copy, and lets their changes win (seed ${seed})`, () => {
+      const { sim, conflicts } = world(seed, 8, {
+        replicas: { deletedMs: 4_000, repairMs: 2_000 },
+      });
+      const expected = new Map<string, string | null>(fill(sim, 40));
+      const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+      const [last, ...gone] = sim.members.toReversed() as [SimulatedPeer, ...SimulatedPeer[]];
+      for (const host of gone) sim.crash(host);
+      sim.run(15_000);
+      const alone = goOn(sim, last);
+      const read = (key: string) => sim.await(alone, { type: 'get', key, isLocal: false }).type;
+      const unknown = [...expected.keys()].filter(key => read(key) === 'noMajority');
+      expect(unknown.length).to.be.within(6, 34);
+      for (const [key, value] of expected) {
+        if (!unknown.includes(key)) expect(get(sim, alone, key), key).to.equal(value);
+      }
+      expect(alone.peer?.keeper?.awaited()).to.include({ reason: 'no-copy', share: 0 });
+      const changed = unknown.slice(0, 6);
+      const replaced = changed.map(key => ({ key, theirs: expected.get(key) }));
+      changed.forEach((key, i) => expected.set(key, i % 2 ? null : 'new'));
+      for (const key of changed) put(sim, alone, key, expected.get(key) ?? null);
+      sim.run(20_000); // Other deletions are forgotten by then.
+      for (const key of changed) expect(get(sim, alone, key), key).to.equal(expected.get(key));
+      for (const host of gone) sim.restart(host);
+      expectOne(sim, founder);
+      expectValues(sim, expected);
+      expect(conflicts.map(({ key, theirs }) => ({ key, theirs }))).to.have.deep.members(replaced);
+    });
+  }
+
+  it('tells every peer who is missing, and takes the copies of all that are left (seed 3)', () => {
+    const { sim } = world(3, 8);
+    const expected = fill(sim, 40);
+    const owners = sim.members[0]?.peer?.keeper?.slot(0)?.view.owners ?? [];
+    const gone = sim.members.filter(({ id }) => owners.slice(0, 3).includes(id));
+    for (const host of gone) sim.crash(host);
+    sim.run(15_000);
+    for (const { id, peer } of sim.members) {
+      expect(peer?.keeper?.awaited().peers, id).to.have.members(gone.map(host => host.id));
+    }
+    const outsider = sim.members.find(({ id }) => !owners.includes(id)) as SimulatedPeer;
+    const alone = goOn(sim, outsider);
+    for (const [key, value] of expected) expect(get(sim, alone, key), key).to.equal(value);
+  });
+
+  it('gives a place to peers of another network that return together (seed 4)', () => {
+    const { sim } = world(4, 5);
+    const expected = new Map<string, string | null>(fill(sim, 20));
+    const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+    const all = [...sim.members];
+    const last = all.at(-1) as SimulatedPeer;
+    for (const host of all.slice(0, -1)) sim.crash(host);
+    sim.run(10_000);
+    put(sim, goOn(sim, last), 'key-0', 'alone');
+    expected.set('key-0', 'alone');
+    sim.crash(last);
+    sim.run(5_000);
+    for (const host of all) sim.restart(host);
+    expectOne(sim, founder);
+    expectValues(sim, expected);
   });
 
   for (const degree of [3, 4, 5]) {
@@ -234,7 +283,7 @@ function storm(seed: number, degree: number): boolean {
   if (!all.some(isStuck)) return false; // Nobody would go on.
   const next: SimulatedPeer[] = [];
   for (const host of all) {
-    if (gone.includes(host) || (next.length > 0 && random.next() < 0.4)) continue;
+    if (gone.includes(host) || !isStuck(host) || (next.length > 0 && random.next() < 0.4)) continue;
     next.push(goOn(sim, host));
   }
   // Where several go on, each for itself, they have to find each other before they see the same.

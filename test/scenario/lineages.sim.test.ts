@@ -10,6 +10,7 @@ import {
   type SimulatedPeer,
   type SimulationOptions,
 } from '../../src/simulation/index.ts';
+import { goOn } from './go-on.ts';
 import { bytes, get, put } from './helpers.ts';
 
 /**
@@ -41,8 +42,11 @@ type Options = {
 /** How long it may take until two networks are one, once nothing happens any more. */
 const ONE_MS = 120_000;
 
-function text(value: Uint8Array): string {
-  return new TextDecoder().decode(value);
+/** Lets the younger networks of these scenarios displace older ones. */
+const SETTLED: PeerConfig = { settledMs: 5_000 };
+
+function text(value: Uint8Array | null): string {
+  return value ? new TextDecoder().decode(value) : '';
 }
 
 function foundApart({ seed, sizes, degree = 4, otherTerms, ...rest }: Options): World {
@@ -239,7 +243,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
   });
 
   it('go on to another one when the one they were going to is no more (seed 1)', () => {
-    const world = foundApart({ seed: 1, degree: 3, sizes: [2, 4, 5] });
+    const world = foundApart({ seed: 1, degree: 3, sizes: [2, 4, 5], config: SETTLED });
     const { sim, sides } = world;
     const [oldest = [], second = [], youngest = []] = sides;
     const expected = fillSide(world, 0, 20);
@@ -291,6 +295,37 @@ describe('networks of one name that were founded apart (simulated)', () => {
     const absent = ['deleted-0', 'deleted-1', 'there'].map(key => [key, null] as const);
     expectValues(world, new Map<string, string | null>([...absent, ['both', '0']]));
     expect(world.conflicts).to.deep.equal([{ key: 'there', mine: 'mine', theirs: null }]);
+  });
+
+  it('become the older one if the larger one is new (seed 15)', () => {
+    const world = foundApart({ seed: 15, sizes: [1, 4] });
+    const expected = fillSide(world, 0, 8);
+    world.sim.heal();
+    expectOne(world);
+    expectValues(world, expected);
+  });
+
+  it('name the lost partner of a merge, and recover closed slots by decision (seed 16)', () => {
+    const world = foundApart({ seed: 16, sizes: [1, 2] });
+    const { sim } = world;
+    const older = fillSide(world, 0, 4);
+    const expected = new Map<string, string | null>(fillSide(world, 1, 30));
+    const [partner, survivor] = [oneOf(world, 0), oneOf(world, 1)];
+    sim.heal();
+    expect(sim.runUntil(() => survivor.peer?.keeper?.isClosing === true, 30_000)).to.equal(true);
+    sim.crash(partner);
+    sim.run(15_000);
+    const absence = survivor.peer?.keeper?.awaited();
+    expect(absence).to.deep.include({ reason: 'merge', peers: [partner.id] });
+    const next = goOn(sim, survivor);
+    for (const [key, value] of expected) expect(get(sim, next, key), key).to.equal(value);
+    put(sim, next, 'key-1-0', 'changed');
+    expected.set('key-1-0', 'changed');
+    sim.run(10_000);
+    sim.restart(partner);
+    expectOne(world, 4);
+    expectValues(world, new Map([...older, ...expected]));
+    expect(world.conflicts).to.deep.equal([]);
   });
 
   it('absorb an empty one silently (seed 8)', () => {
@@ -382,7 +417,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
   it('keep a large one from who comes back alone to what he once founded (seed 13)', () => {
     // He goes again in the middle of it, and comes back later.
     for (const visitMs of [4_500, 5_500, 8_000]) {
-      const world = foundApart({ seed: 13, sizes: [1, 4] });
+      const world = foundApart({ seed: 13, sizes: [1, 4], config: SETTLED });
       const { sim, sides } = world;
       const alone = fillSide(world, 0, 4);
       const expected = fillSide(world, 1, 16);

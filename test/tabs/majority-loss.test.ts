@@ -15,17 +15,36 @@ function reads(tab: Tab, key: string, value: string): Promise<unknown> {
   );
 }
 
+/** Uses `<ring-status>` by keyboard, once it names the missing tab. */
+async function pressContinue(tab: Tab): Promise<void> {
+  await tab.evaluate(async path => {
+    await import(path);
+    const status = Object.assign(document.createElement('ring-status'), { ring: window.ring });
+    document.body.append(status);
+  }, '/src/elements/ring-status/ring-status.ts');
+  await tab.page.getByText('Ann missing since').waitFor();
+  await tab.page.getByRole('button', { name: 'Continue without them' }).press('Enter');
+  await tab.page.getByText('Continuing without the others').waitFor();
+  assert.deepEqual(await tab.evaluate(() => window.ring?.waitingFor), []);
+}
+
 describe('who is left when the others vanish without a word', () => {
   for (const store of isLong ? ['indexeddb', 'memory'] : ['indexeddb']) {
-    it(`goes on, if the application wants that, and both become one again (${store})`, () =>
+    const isByButton = store === 'indexeddb';
+    it(`continues by ${isByButton ? 'the button' : 'itself'}, and is reunited (${store})`, () =>
       withLab({ signaling: true }, async lab => {
-        const options = { ...withServer(lab), store, continueAfterMs: '2000' };
+        const options = {
+          ...withServer(lab),
+          store,
+          ...(!isByButton && { continueAfterMs: '2000' }),
+        };
         const [here, there] = [
           await lab.launch({ profile: true }),
           await lab.launch({ profile: true }),
         ];
+        // The founder vanishes: it could have continued by itself.
+        const [other] = (await openRing(there, 1, { ...withServer(lab), label: 'Ann' })) as [Tab];
         const [one] = (await openRing(here, 1, options)) as [Tab];
-        const [other] = (await openRing(there, 1, withServer(lab))) as [Tab];
         await untilPerfect([one, other]);
         // Each has its half of the replicas.
         for (const tab of [one, other]) {
@@ -37,6 +56,7 @@ describe('who is left when the others vanish without a word', () => {
         await put(one, 'shared', 'before');
         await put(other, 'kept', 'always');
         await there.kill();
+        if (isByButton) await pressContinue(one);
         await one.waitFor(() => window.problems.includes('no-majority'), {
           what: 'it goes on',
           timeoutMs: PATIENCE_MS,

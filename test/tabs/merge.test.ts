@@ -42,6 +42,23 @@ async function heal(tabs: readonly Tab[]): Promise<void> {
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `key ${i}`);
 
+/** Two groups of equal size, each of which owns a majority of the replicas of as many keys as possible. */
+async function withMajorities(tabs: readonly Tab[]): Promise<[Tab[], Tab[]]> {
+  const ids = await peerIds(tabs);
+  const owners = await tabs[0]!.evaluate(async keys => {
+    const replicas = await Promise.all(keys.map(key => window.ring!.replicas(key)));
+    return replicas.map(all => all.map(({ owner }) => String(owner?.peer)));
+  }, KEYS);
+  const groupOf = (mask: number): Tab[] => tabs.filter((_, i) => (mask >> i) & 1);
+  const keyCount = (mask: number): number =>
+    owners.filter(all => all.filter(id => (mask >> ids.indexOf(id)) & 1).length > 2).length;
+  const fewer = (mask: number): number => Math.min(keyCount(mask), keyCount(~mask));
+  const [best = 0] = Array.from({ length: 2 ** tabs.length }, (_, mask) => mask)
+    .filter(mask => groupOf(mask).length === tabs.length / 2)
+    .sort((a, b) => fewer(b) - fewer(a));
+  return [groupOf(best), groupOf(~best)];
+}
+
 /** Writes all keys at once: what became of each. */
 async function putAll(tab: Tab, value: string): Promise<string[]> {
   return tab.evaluate(
@@ -82,7 +99,7 @@ describe('two groups of real tabs that are cut off from each other', () => {
       await untilPerfect(tabs);
       await put(tabs[0]!, 'before', 'the cut');
 
-      const [here, there] = [tabs.slice(0, 4), tabs.slice(4)];
+      const [here, there] = await withMajorities(tabs);
       await cut(here, there);
       await Promise.all([untilRing(here, false), untilRing(there, false)]);
       await Promise.all([worksAsRing(here), worksAsRing(there)]);
@@ -94,6 +111,7 @@ describe('two groups of real tabs that are cut off from each other', () => {
       for (const codes of [byHere, byThere]) {
         const others = codes.filter(code => !/^(done|no-majority|outcome-unknown)$/.test(code));
         assert.deepEqual(others, []);
+        assert.ok(codes.includes('done'), 'each group can write some keys');
       }
       const isTwice = KEYS.filter((_, i) => byHere[i] === 'done' && byThere[i] === 'done');
       assert.deepEqual(isTwice, [], 'confirmed to both groups');

@@ -70,6 +70,34 @@ export const styles = css`
     overflow-wrap: anywhere;
   }
 
+  .waiting {
+    max-inline-size: 40rem;
+    margin-block-start: 0.5rem;
+    padding-inline-start: 0.75rem;
+    border-inline-start: 3px solid var(--_suspect);
+    overflow-wrap: anywhere;
+    text-wrap: pretty;
+  }
+
+  .waiting ul {
+    margin: 0.3rem 0 0;
+    padding-inline-start: 1.1rem;
+  }
+
+  .since {
+    display: inline-block;
+    color: var(--_muted);
+  }
+
+  .waiting button {
+    margin-block-start: 0.5rem;
+  }
+
+  [aria-disabled='true'] {
+    color: var(--_muted);
+    cursor: progress;
+  }
+
   small {
     display: block;
     color: var(--_muted);

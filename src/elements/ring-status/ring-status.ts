@@ -1,14 +1,16 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import type { MissingTabs } from '../../api/continuer.ts';
 import { describeMemoryOnly } from '../../api/memory-only.ts';
 import type { RingSnapshot, RingStatus } from '../../api/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
-import type { TabringError, TabringErrorCode } from '../../kernel/errors.ts';
+import { TabringError, type TabringErrorCode } from '../../kernel/errors.ts';
 import type { JoinState } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError } from '../shared/error-text.ts';
 import { RingController } from '../shared/ring-controller.ts';
 import { controls, theme } from '../shared/theme.ts';
+import { renderMissing } from './render-missing.ts';
 import { styles } from './ring-status.styles.ts';
 
 const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
@@ -22,6 +24,9 @@ const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
   left: 'Left the ring',
 };
 
+/** The only problem with the code `no-majority` reports that the tab has continued. */
+const CONTINUED = { title: 'Continuing without the others', advice: '' };
+
 /**
  * Shows the peer's status, limits of this page, and problems that no call reports.
  *
@@ -29,6 +34,8 @@ const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
  * @csspart status - The status as text.
  * @csspart problem - One problem, which the user can dismiss.
  * @csspart waiting - The message that keys wait for peers that are away.
+ * @csspart risk - The risk of continuing without them.
+ * @csspart continue - The button that calls `continueWithout`.
  * @csspart caveat - A limit of this page.
  * @cssprop --tabring-surface - Background of buttons.
  * @cssprop --tabring-muted - Secondary text.
@@ -48,12 +55,12 @@ export class RingStatusElement extends LitElement {
     onRing: ring => {
       this.#problems.clear();
       this.#platform = ring?.snapshot().platform; // The platform of a page never changes.
-      this.#waitingCount = ring?.waitingFor.length ?? 0;
+      this.#missing = ring?.missing ?? null;
     },
   });
   #platform: RingSnapshot['platform'] | undefined;
-  /** Number of peers that are away, and without which some keys cannot be read and written. */
-  #waitingCount = 0;
+  #missing: MissingTabs | null = null;
+  #isContinuing = false;
   /** The latest problem of each code: a lasting problem is shown once. */
   readonly #problems = new Map<TabringErrorCode, TabringError>();
 
@@ -71,13 +78,41 @@ export class RingStatusElement extends LitElement {
     return html`<p class="status ${status}" part="status" role="status" tabindex="-1">
         <span class="mark" aria-hidden="true"></span>${WORDS[status]}
       </p>
-      ${this.#waitingCount > 0 ? renderWaiting(this.#waitingCount) : nothing}
+      ${this.#renderMissing()}
       ${[...this.#problems.values()].map(error => this.#renderProblem(error))}
       ${this.#platform ? renderCaveats(this.#platform) : nothing}`;
   }
 
+  #renderMissing(): TemplateResult | typeof nothing {
+    if (!this.#missing) return nothing;
+    const onContinue = (): void => void this.#continue();
+    return renderMissing({ missing: this.#missing, isContinuing: this.#isContinuing, onContinue });
+  }
+
+  async #continue(): Promise<void> {
+    if (this.#isContinuing) return;
+    this.#isContinuing = true;
+    this.requestUpdate();
+    try {
+      await this.ring?.continueWithout();
+    } catch (error) {
+      if (error instanceof TabringError) this.#report(error);
+      else reportError(error);
+    }
+    this.#isContinuing = false;
+    this.requestUpdate();
+  }
+
+  protected override willUpdate(): void {
+    const button = this.shadowRoot?.querySelector('[part=continue]');
+    // The button that has the focus is about to be removed.
+    if (button && button === this.shadowRoot?.activeElement && !this.#missing?.canContinue) {
+      this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
+    }
+  }
+
   #renderProblem(error: TabringError): TemplateResult {
-    const { title, advice } = describeError(error);
+    const { title, advice } = error.code === 'no-majority' ? CONTINUED : describeError(error);
     return html`<div class="problem" part="problem" role="alert">
       <div><strong>${title}.</strong> ${advice} <small>${error.message}</small></div>
       <button
@@ -94,11 +129,11 @@ export class RingStatusElement extends LitElement {
     </div>`;
   }
 
-  /** Updates the number of missing peers, and removes the problem whose end can be detected. */
+  /** Updates the missing peers, and removes the problem whose end can be detected. */
   #onRingChange(): void {
-    const waitingCount = this.ring?.waitingFor.length ?? 0;
-    if (waitingCount !== this.#waitingCount) this.requestUpdate();
-    this.#waitingCount = waitingCount;
+    const missing = this.ring?.missing ?? null;
+    if (missing || this.#missing) this.requestUpdate();
+    this.#missing = missing;
     if (this.#problems.has('store-full') && !this.ring?.snapshot().store.isFull) {
       this.#putAway('store-full');
     }
@@ -113,13 +148,6 @@ export class RingStatusElement extends LitElement {
     this.#problems.delete(code);
     this.requestUpdate();
   }
-}
-
-function renderWaiting(count: number): TemplateResult {
-  const who = count === 1 ? 'another who is' : `${count} others who are`;
-  return html`<p class="caveat" part="waiting">
-    Waiting for ${who} away. Until then some keys, or all, can be neither read nor changed.
-  </p>`;
 }
 
 function renderCaveats(platform: RingSnapshot['platform']): TemplateResult {

@@ -1,5 +1,6 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { Delivery } from '../../routing/router.ts';
+import { isUnknownSlot } from '../lineage/unknown-slots.ts';
 import { answer, contentDigest, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type {
@@ -142,7 +143,7 @@ export class Collector {
     if (!known || known.accepted || !isSameEpoch(view, known.view)) return null;
     // A locked item may have been committed with a counter below the floor, and not have arrived here yet.
     if (this.#parts.locks.hasAny(slot)) return null;
-    if (known.view.isClosed) return null;
+    if (known.view.isClosed || isUnknownSlot(this.#parts.items, slot)) return null;
     return holdingReplicas(known).length > 0 ? known : null;
   }
 

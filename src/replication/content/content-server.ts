@@ -18,6 +18,7 @@ import {
   type ReplicaRouted,
   type ReplicaWrite,
 } from '../replica-message.ts';
+import { unknownField } from '../lineage/unknown-slots.ts';
 import type { Part } from '../locks/lock-table.ts';
 import { partitionOf } from './partition-key.ts';
 import { next, upTo } from './sort-key.ts';
@@ -68,6 +69,7 @@ export class ContentServer {
       floor: item && item.value !== null ? 0 : Math.max(known.slot.collected, known.slot.raised),
       value: item?.value && item.value.length <= read.valueBytesMax ? item.value : null,
       hasValue: item !== null && item.value !== null,
+      ...(!item && unknownField(items, known.slot.slot)),
     });
   }
 
@@ -102,7 +104,8 @@ export class ContentServer {
       return this.#refuse(from, 'busy', known.slot.view, 0);
     }
     const { slot, replicas } = known;
-    const of = { slot: slot.slot, epoch: slot.view.epoch, replicas, elements, hasMore };
+    const unknown = unknownField(this.#parts.items, slot.slot);
+    const of = { slot: slot.slot, epoch: slot.view.epoch, replicas, elements, hasMore, ...unknown };
     if (read.type === 'replica.readSet') {
       return answer(router, from, { type: 'replica.readSetOk', ...of });
     }

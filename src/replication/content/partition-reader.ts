@@ -1,4 +1,5 @@
 import type { PeerRef } from '../../kernel/machine.ts';
+import { unknownIn } from '../lineage/unknown-slots.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type {
   ReplicaReadRange,
@@ -191,11 +192,12 @@ export class PartitionReader {
   ): void {
     const { partition, isReverse, rows } = reading;
     const { majority } = this.#parts.placement;
-    if (answers.size < majority) {
-      const counts = { answerCount: answers.size, neededCount: majority };
-      return reading.onResult({ type: 'noMajority', ...counts });
-    }
     const told = [...new Set(answers.values())].filter(isOk);
+    const mark = unknownIn(told);
+    if (answers.size < majority || mark.unknown) {
+      const counts = { answerCount: answers.size, neededCount: majority };
+      return reading.onResult({ type: 'noMajority', ...counts, ...mark });
+    }
     const until = coverageOf(told, isReverse);
     const newest = newestOf(told, upTo(reading.left, until, isReverse));
     const wanted = [...newest.values()]

@@ -1,5 +1,6 @@
 import type { PeerRef } from '../../kernel/machine.ts';
 import { VALUE_BYTES_MAX } from '../../kernel/schema.ts';
+import { unknownField, unknownIn } from '../lineage/unknown-slots.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item, ReplicaInspectOk, ReplicaReadOk } from '../replica-message.ts';
 import type { View } from '../views/view.ts';
@@ -18,10 +19,17 @@ export type RegisterResult =
       readonly version: Version | null;
       /** The counter that a transaction compares after this read: see `PlannedItem`. */
       readonly base: number;
+      /** The slot's mark, if the key may have a value at missing peers. Applications are refused such a result. */
+      readonly unknown?: Uint8Array;
     }
   | { readonly type: 'replicas'; readonly replicas: readonly (ReplicaReport | null)[] }
-  /** Fewer than a majority answered. */
-  | { readonly type: 'noMajority'; readonly answerCount: number; readonly neededCount: number };
+  /** Fewer than a majority answered; or, with `unknown`, the network has no copy. */
+  | {
+      readonly type: 'noMajority';
+      readonly answerCount: number;
+      readonly neededCount: number;
+      readonly unknown?: Uint8Array;
+    };
 
 export type OnResult = (result: RegisterResult) => void;
 
@@ -56,7 +64,8 @@ export class RegisterClient {
     this.#read(key, out.now + timeoutMs, out, (answers, highest) => {
       if (!highest) return onResult(this.#noMajority(answers.size));
       const { version, value } = highest;
-      onResult({ type: 'value', value, version, base: baseOf(highest, answers) });
+      const unknown = !version && unknownIn(answers.values());
+      onResult({ type: 'value', value, version, base: baseOf(highest, answers), ...unknown });
       // Replicas with older versions are repaired in the background.
       const isBehind = [...answers.values()].some(
         answer => compareVersions(answer.version, version) !== 0,
@@ -95,13 +104,15 @@ export class RegisterClient {
     // Without a majority of the group an old copy is better than nothing.
     if (isHere || item) {
       const { version = null, value = null } = item ?? {};
-      return onResult({ type: 'value', value, version, base: version?.counter ?? 0 });
+      const unknown = !item && unknownField(items, slot);
+      return onResult({ type: 'value', value, version, base: version?.counter ?? 0, ...unknown });
     }
     this.#ask(key, 1, 'one', out.now + timeoutMs, out, answers => {
       const answer = highestOf(answers);
       if (!answer) return onResult(this.#noMajority(0));
       const { version, value } = answer;
-      onResult({ type: 'value', value, version, base: baseOf(answer, answers) });
+      const unknown = !version && unknownIn(answers.values());
+      onResult({ type: 'value', value, version, base: baseOf(answer, answers), ...unknown });
     });
   }
 

@@ -215,12 +215,7 @@ export class Dissolver {
   }
 
   #onMerged(merged: readonly Work[], gate: Gate, out: ReplicaOut): void {
-    const { items } = this.#parts;
-    const isFull = ({ slot }: Work): boolean => {
-      for (const { value } of items.in(slot)) if (value !== null) return true;
-      return false;
-    };
-    const full = merged.filter(isFull);
+    const full = merged.filter(({ slot }) => this.#putBack.hasAny(slot, gate));
     const done = merged.filter(work => !full.includes(work));
     const finish = (settled: readonly Work[]): void => {
       this.#isWorking = false;

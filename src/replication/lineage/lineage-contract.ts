@@ -2,6 +2,7 @@ import type { PeerId, PeerRef } from '../../kernel/machine.ts';
 import type { LinkTable } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
 import type { RingState } from '../../ring/ring-state.ts';
+import type { Roster } from '../../ring/roster.ts';
 import type { ReplicaKeeper } from '../replica-keeper.ts';
 import type { Lineage } from '../views/view.ts';
 
@@ -20,6 +21,9 @@ export type LineageEvent =
 export interface LineageParts {
   readonly ring: RingState;
   readonly links: LinkTable;
+  readonly roster: Roster;
+  /** Whether the network is old enough to displace an older one. */
+  isSettled(lineage: Lineage): boolean;
   /** Null until the peer has a place in the ring, and always for a peer without replicas. */
   keeper(): ReplicaKeeper | null;
   isSuspected(peer: PeerId): boolean;

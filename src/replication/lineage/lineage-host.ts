@@ -1,6 +1,7 @@
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
 import { isTagOf, lineageOf, overKey, staysKey, tagOf } from './lineage-tag.ts';
-import { originsKey } from './origins-key.ts';
+import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
+import { reunionItem } from './reunions.ts';
 import { compareDescents, Origins, type Origin } from './origins.ts';
 import type { RegisterClient } from '../content/register-client.ts';
 import type { ItemWriter, ReplicaOut } from '../replica-contract.ts';
@@ -105,29 +106,46 @@ export class LineageHost {
   }
 
   #settleOne(of: Lineage, item: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
+    if (isOriginsKey(item.key)) return this.#settleOrigins(item, out, onOutcome);
+    const isRelated = item.origins !== undefined || this.#continues(of);
+    if (item.key !== overKey(of) || !isRelated) return this.#settleItem(of, item, out, onOutcome);
+    // The application hears of the reunion first: after the last record, no peer would repeat this.
+    this.#overwrite(reunionItem(of), out, outcome => {
+      if (outcome.type === 'settled') this.#settleItem(of, item, out, onOutcome);
+      else onOutcome(outcome);
+    });
+  }
+
+  #settleItem(of: Lineage, item: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
     const deadlineMs = out.now + TIMEOUT_MS;
-    const { key, over, origins = [] } = item;
+    const { key, over } = item;
+    // An item of a network that this one continues is its own origin.
+    const own = this.#continues(of) ? [{ of, version: item.version }] : [];
+    const origins = [...own, ...(item.origins ?? [])];
     this.#register.get(
       key,
       TIMEOUT_MS,
       found => {
         if (found.type !== 'value') return onOutcome({ type: 'failed' });
-        const { value, version, base } = found;
+        const { value, version, base, unknown } = found;
         // The item is here already, or was here and has been overwritten since.
         const isHere = areSame(value, item.value) || (version && isTagOf(of, version));
-        if (isHere) return onOutcome({ type: 'settled' });
+        // The deletion of an unknown key has to be recorded.
+        if (isHere && !unknown) return onOutcome({ type: 'settled' });
         const write = (): void => {
           const writer = tagOf(of, item.version);
           const written = { key, value: item.value, base, wasAbsent: value === null, writer };
-          this.#write(written, deadlineMs, result =>
-            onOutcome(result === 'written' ? { type: 'settled' } : { type: 'failed' }),
-          );
+          this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
         };
         const conflict = (): void => onOutcome({ type: 'conflict', theirs: value, version });
         if (over !== null) {
           const isOver = version === null || compareVersions(over, version) === 0;
           return isOver ? write() : conflict();
         }
+        // The network that the other one continues had put its value here before it lost touch.
+        const isOrigin = (one: Origin): boolean =>
+          one.version !== null && version?.writer === tagOf(one.of, one.version);
+        if (origins.some(isOrigin)) return write();
         this.#origin(key, version, origins, out, common => {
           if (common === 'unknown') return onOutcome({ type: 'failed' });
           // A missing key may have been put back, deleted and forgotten: then it reappears. Taking it for deleted would
@@ -144,6 +162,43 @@ export class LineageHost {
       },
       out,
     );
+  }
+
+  /**
+   * Both networks continue a third one, and a slot's items are here. Takes over their origins, so that they do not
+   * count as changes of this network; or removes the slot's mark as unknown, if the other network had a copy.
+   */
+  #settleOrigins({ key, value }: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
+    const slot = slotNamedBy(key);
+    if (slot === null) return onOutcome({ type: 'failed' });
+    if (key === unknownKey(slot)) return this.#overwrite({ key, value: null }, out, onOutcome);
+    const deadlineMs = out.now + TIMEOUT_MS;
+    this.#readOrigins(slot, 0, new Origins(), out, (taken, free) => {
+      if (!taken || !free) return onOutcome({ type: 'failed' });
+      if (!taken.add(value)) return onOutcome({ type: 'settled' });
+      const record = { ...free, value, wasAbsent: true };
+      this.#write(record, deadlineMs, result => onOutcome(outcomeOf(result)));
+    });
+  }
+
+  #overwrite(item: Pick<SettleItem, 'key' | 'value'>, out: ReplicaOut, onOutcome: OnOutcome): void {
+    const deadlineMs = out.now + TIMEOUT_MS;
+    this.#register.get(
+      item.key,
+      TIMEOUT_MS,
+      found => {
+        if (found.type !== 'value') return onOutcome({ type: 'failed' });
+        if (areSame(found.value, item.value)) return onOutcome({ type: 'settled' });
+        const written = { ...item, base: found.base, wasAbsent: found.value === null };
+        this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
+      },
+      out,
+    );
+  }
+
+  #continues(other: Lineage): boolean {
+    const continued = this.#parts.ring.terms?.continues ?? [];
+    return continued.some(one => isSameLineage(lineageOf(one), other));
   }
 
   /**
@@ -174,26 +229,34 @@ export class LineageHost {
     );
   }
 
-  /** Reads the slot's records one after the other until there are no more; null if they cannot be read now. */
+  /**
+   * Reads the slot's records one after the other until there are no more; null if they cannot be read now. `free`: where
+   * the next record belongs.
+   */
   #readOrigins(
     slot: number,
     number: number,
     taken: Origins,
     out: ReplicaOut,
-    onRead: (taken: Origins | null) => void,
+    onRead: (taken: Origins | null, free?: { readonly key: string; readonly base: number }) => void,
   ): void {
+    const key = originsKey(slot, number);
     this.#register.get(
-      originsKey(slot, number),
+      key,
       TIMEOUT_MS,
       found => {
         if (found.type !== 'value') return onRead(null);
-        if (found.value === null) return onRead(taken);
+        if (found.value === null) return onRead(taken, { key, base: found.base });
         taken.add(found.value);
         this.#readOrigins(slot, number + 1, taken, out, onRead);
       },
       out,
     );
   }
+}
+
+function outcomeOf(result: 'written' | 'changed' | 'failed'): SettleOutcome {
+  return { type: result === 'written' ? 'settled' : 'failed' };
 }
 
 function theirBytes(outcome: SettleOutcome): number {

@@ -3,6 +3,7 @@ import { count, key, path, peerId, quantity, valueBytes } from '../../kernel/sch
 import { groups, slotRuns } from '../views/slot-runs.ts';
 import { CONTINUED_COUNT_MAX } from '../../ring/ring-message.ts';
 import { version } from '../content/version.ts';
+import { missingPeers } from './unknown-slots.ts';
 import { lineage, view } from '../views/view.ts';
 
 /** Items put back with one message; the sender bounds their bytes. */
@@ -30,11 +31,24 @@ export const lineageAway = v.object({
   of: lineage,
 });
 
-/** I belong to the network `of`, which has about `size` peers. What is your network, and what does it know of mine? */
+/** `peer` has a place in the network `of`, and can be reached along `way`: for other peers of that network. */
+export const lineageKin = v.object({
+  type: v.literal('lineage.kin'),
+  of: lineage,
+  peer: peerId,
+  way: path,
+});
+
+/**
+ * I belong to the network `of`. What is your network, and what does it know of mine? `size`: about how many browsers it
+ * has, or 1 if it must give way whatever its size.
+ */
 export const lineageAsk = v.object({
   type: v.literal('lineage.ask'),
   of: lineage,
   size: v.pipe(quantity, v.minValue(1)),
+  /** The asker has no place, so it cannot give one to other peers of its network. */
+  isUnplaced: v.exactOptional(v.literal(true)),
 });
 
 /**
@@ -51,8 +65,10 @@ export const lineageAskOk = v.object({
   /** Whether this network is the one that stays; null if that is not known yet. */
   isStaying: v.nullable(v.boolean()),
   heir: v.nullable(heir),
-  /** Other peers of the asker's network to which this peer has links. */
+  /** Other peers with a place in the asker's network to which this peer has links. */
   kin: v.pipe(v.array(peerId), v.maxLength(8)),
+  /** The networks that this one continues. Only a peer that names them takes records of origins. */
+  continues: v.exactOptional(v.pipe(v.array(lineage), v.maxLength(CONTINUED_COUNT_MAX))),
 });
 
 /**
@@ -141,9 +157,17 @@ export const lineageSurveyOk = v.object({
   views: groups(v.object({ slots: slotRuns, view })),
 });
 
+/** These slots are blocked, for want of these peers. Passed on around the ring; not answered. */
+export const lineageBlocked = v.object({
+  type: v.literal('lineage.blocked'),
+  groups: groups(v.object({ slots: slotRuns, view })),
+  missing: missingPeers,
+});
+
 export const lineageSchemas = [
   lineageMet,
   lineageAway,
+  lineageKin,
   lineageAsk,
   lineageAskOk,
   lineageSettle,
@@ -155,11 +179,14 @@ export const lineageRoutedSchemas = [
   lineageMarkOk,
   lineageSurvey,
   lineageSurveyOk,
+  lineageBlocked,
 ] as const;
 
 export type Heir = v.InferOutput<typeof heir>;
 export type LineageMet = v.InferOutput<typeof lineageMet>;
 export type LineageAway = v.InferOutput<typeof lineageAway>;
+export type LineageKin = v.InferOutput<typeof lineageKin>;
+export type LineageBlocked = v.InferOutput<typeof lineageBlocked>;
 export type LineageAsk = v.InferOutput<typeof lineageAsk>;
 export type LineageAskOk = v.InferOutput<typeof lineageAskOk>;
 export type LineageSettle = v.InferOutput<typeof lineageSettle>;
@@ -172,8 +199,14 @@ export type LineageSurvey = v.InferOutput<typeof lineageSurvey>;
 
 /** Messages over links about networks of the same name. */
 export type LineageMessage =
-  LineageMet | LineageAway | LineageAsk | LineageAskOk | LineageSettle | LineageSettleOk;
+  | LineageMet
+  | LineageAway
+  | LineageKin
+  | LineageAsk
+  | LineageAskOk
+  | LineageSettle
+  | LineageSettleOk;
 
-/** Requests between the owners of closed slots. */
-export type LineageRequest = LineageMark | LineageSurvey;
+/** Routed messages about closed and blocked slots. */
+export type LineageRequest = LineageMark | LineageSurvey | LineageBlocked;
 export type LineageAnswer = LineageMarkOk | v.InferOutput<typeof lineageSurveyOk>;

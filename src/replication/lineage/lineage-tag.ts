@@ -32,9 +32,17 @@ export function staysKey(own: Lineage, other: Lineage): string {
 }
 
 /** The writer recorded in the version of an item that was put back from that lineage. */
-export function tagOf(from: Lineage, { counter, writer, incarnation }: Version): PeerId {
-  const version = digest(`${counter} ${writer} ${incarnation}`);
-  return `${TAG}${digest(nameOf(from))}.${version}` as PeerId;
+export function tagOf(from: Lineage, version: Version): PeerId {
+  return `${TAG}${digest(nameOf(from))}.${digestOfVersion(version)}` as PeerId;
+}
+
+/** Whether `copy` was written by putting back `original`, from any lineage. */
+export function isCopyOf({ writer }: Version, original: Version): boolean {
+  return writer.startsWith(TAG) && writer.endsWith(`.${digestOfVersion(original)}`);
+}
+
+function digestOfVersion({ counter, writer, incarnation }: Version): string {
+  return digest(`${counter} ${writer} ${incarnation}`);
 }
 
 /** Whether this version of a key was put back from that lineage. */

@@ -3,11 +3,13 @@ import { HOPS_MAX } from '../../kernel/schema.ts';
 import type { LinkMessage } from '../../ring/link-message.ts';
 import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
+import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
 import type {
   LineageAsk,
   LineageAskOk,
   LineageAway,
+  LineageKin,
   LineageMessage,
   LineageMet,
   LineageSettle,
@@ -17,6 +19,7 @@ import { lineageOf } from './lineage-tag.ts';
 import type { Gate } from './put-back.ts';
 import type { ReplicaEvent } from '../replica-contract.ts';
 import { SettlePost } from './settle-post.ts';
+import { browserCount, isLarger } from './two-founders.ts';
 import { compareLineages, isSameLineage, type Lineage } from '../views/view.ts';
 
 type Out = LinkOutbox<LineageMessage | LinkMessage, LineageEvent | LinkEvent | ReplicaEvent>;
@@ -39,11 +42,8 @@ const REMIND_MS = 5_000;
 /** How long a refused peer looks for other peers of its own network. */
 const REFUSED_MS = 4_000;
 
-/**
- * The older network stays unless the other one has this many times its peers. Else a founder that returns alone would
- * make a large network move to its disk, and take the data along when it leaves.
- */
-const LARGER_FACTOR = 2;
+/** How long a network that has closed no slot yet looks for the one that it was to merge into. */
+const HEIR_MS = 30_000;
 
 /** How long new peers are sent to the other network after it has asked this one, which could not decide. */
 const SEND_AWAY_MS = 5_000;
@@ -63,6 +63,10 @@ type Foreign = {
   readyMs: number;
   /** Whether its network stays, by its own word; null while unknown. */
   isStaying: boolean | null;
+  /** The networks that its network continues. */
+  continues: readonly Lineage[];
+  /** Whether it has a place in its network. */
+  isPlaced: boolean;
 };
 
 /** State of a peer without a place: the member that refused it, and until when it looks for its own network. */
@@ -70,7 +74,7 @@ type Refused = { readonly contact: PeerId; readonly untilMs: number; kin: PeerId
 
 /**
  * Merges networks of one name that were founded independently. Of two networks the older one decides which stays:
- * itself, unless the other is much larger. It writes that down before anything else, and never changes it. The peers of
+ * itself, unless the other is much larger and not new. It writes that down before anything else, and never changes it. The peers of
  * the other one learn of it at first contacts and pass it on from neighbour to neighbour; each of them looks for a link
  * to the network that stays, and puts back the data that it owns (`Dissolver`). When all data is there, they restart as
  * new peers of that network.
@@ -83,11 +87,14 @@ export class Lineages {
   readonly #parts: LineageParts;
   readonly #foreign = new Map<PeerId, Foreign>();
   readonly #post = new SettlePost();
+  readonly #kin: KinFinder;
   /** The network into which ours merges, and a peer of it. */
   #heir: Heir | null = null;
   /** The peer of another network to which a link is being made. */
   #dialed: PeerId | null = null;
   #refused: Refused | null = null;
+  /** When the heir was found, or last had a contact here. */
+  #heirMs = 0;
   #soughtMs = 0;
   #remindedMs = 0;
   #isTicking = false;
@@ -95,6 +102,7 @@ export class Lineages {
 
   constructor(parts: LineageParts) {
     this.#parts = parts;
+    this.#kin = new KinFinder(parts);
   }
 
   /** The network into which ours merges; null if there is none. */
@@ -148,6 +156,7 @@ export class Lineages {
       this.#refused = null;
       return this.#parts.join();
     }
+    this.#kin.onLinkUp(peer);
     const { terms } = this.#parts.ring;
     if (peer !== this.#dialed || !terms) return;
     this.#dialed = null;
@@ -166,6 +175,8 @@ export class Lineages {
         return this.#onMet(message, out);
       case 'lineage.away':
         return this.#onAway(message, out);
+      case 'lineage.kin':
+        return this.#onKin(message, out);
       case 'lineage.ask':
         return this.#onAsk(from, message, out);
       case 'lineage.askOk':
@@ -199,14 +210,15 @@ export class Lineages {
     out.setTimer('lineage.tick', TICK_MS);
   }
 
-  #meet(peer: PeerId, lineage: Lineage, nowMs: number): void {
+  #meet(peer: PeerId, lineage: Lineage, nowMs: number, isPlaced = true): void {
     const known = this.#foreign.get(peer);
     if (known && isSameLineage(known.lineage, lineage)) {
       known.heardMs = nowMs;
+      known.isPlaced = isPlaced;
       return;
     }
     const never = { askedMs: -Infinity, readyMs: -Infinity, isStaying: null };
-    this.#foreign.set(peer, { lineage, heardMs: nowMs, ...never });
+    this.#foreign.set(peer, { lineage, heardMs: nowMs, isPlaced, continues: [], ...never });
     if (this.#foreign.size <= FOREIGN_COUNT_MAX) return;
     const oldest = this.#foreign.keys().next().value;
     if (oldest !== undefined) this.#foreign.delete(oldest);
@@ -231,12 +243,16 @@ export class Lineages {
   }
 
   #sendAsk(peer: PeerId, of: Lineage, out: Out): void {
-    const { terms, sizeEstimate } = this.#parts.ring;
+    const { ring, roster } = this.#parts;
+    const { terms } = ring;
     const asked = this.#foreign.get(peer)?.lineage;
     const isContinued =
       asked && terms?.continues?.some(one => isSameLineage(lineageOf(one), asked));
     // A network that ours continues has lost no data if it can decide again, so it stays, however large ours is.
-    out.send(peer, { type: 'lineage.ask', of, size: isContinued ? 1 : sizeEstimate });
+    // The age is checked here, too, because earlier releases decide by the size alone.
+    const isYielding = isContinued || !this.#parts.isSettled(of);
+    const size = isYielding ? 1 : browserCount(ring, roster);
+    out.send(peer, { type: 'lineage.ask', of, size, ...(!this.own && { isUnplaced: true }) });
   }
 
   /** Checks all linked peers of other networks. Returns whether some still have to say which network stays. */
@@ -265,6 +281,7 @@ export class Lineages {
 
   #goTo(own: Lineage, found: Heir, out: Out): void {
     this.#heir = found;
+    this.#heirMs = out.now;
     out.emit({ type: 'lineage.heir', lineage: found.lineage });
     this.#spread(own, found, this.#neighbours(), false, out);
     this.#wake(out);
@@ -298,18 +315,24 @@ export class Lineages {
 
   #giveWay(own: Lineage, heir: Heir, out: Out): void {
     const { ring } = this.#parts;
-    if (out.now - this.#remindedMs >= REMIND_MS) {
+    const keeper = this.#parts.keeper();
+    const contact = this.#contactOf(heir.lineage, out.now);
+    const isReady =
+      contact !== null && out.now - (this.#foreign.get(contact)?.readyMs ?? -Infinity) < READY_MS;
+    keeper?.absences.onMerging(contact ?? heir.contact?.peer ?? null, isReady, out);
+    const isBound = contact !== null || keeper?.isClosing === true;
+    if (isBound) this.#heirMs = out.now;
+    if (isBound && out.now - this.#remindedMs >= REMIND_MS) {
       this.#remindedMs = out.now;
       // The successor may have joined meanwhile, or have been away.
       const next = [ring.succ.peer].filter(peer => this.#neighbours().has(peer));
       this.#spread(own, heir, next, false, out);
     }
-    const contact = this.#contactOf(heir.lineage, out.now);
+    // A network with an heir takes in no other one, so it must not wait for it for ever.
+    if (out.now - this.#heirMs >= HEIR_MS) this.#heir = null;
     if (contact === null) return this.#seek(own, heir, out);
     this.#ask(contact, own, out);
-    const isReady = out.now - (this.#foreign.get(contact)?.readyMs ?? -Infinity) < READY_MS;
-    const gate = this.#gate(contact, heir.lineage, out);
-    if (isReady) this.#parts.keeper()?.dissolver.advance(gate, out);
+    if (isReady) keeper?.dissolver.advance(this.#gate(contact, heir.lineage, out), out);
   }
 
   /** A linked peer of that network: preferably one that has answered; never one that does not answer. */
@@ -349,6 +372,7 @@ export class Lineages {
         else onDone(null);
       },
       lineage,
+      continues: this.#foreign.get(contact)?.continues ?? [],
     };
   }
 
@@ -365,26 +389,42 @@ export class Lineages {
     const { own } = this;
     if (!own || !isSameLineage(of, own)) return out.count('lineage.strangeNews');
     // This peer may have its majority all the same.
-    const { share } = this.#parts.keeper()?.awaited() ?? { share: 0 };
-    if (share > 0) this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
+    const keeper = this.#parts.keeper();
+    if (!keeper?.awaited().share) return;
+    this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
+    // A guest cannot continue by itself and has nothing to put back, so it becomes a new peer, too.
+    const isGuest = this.#parts.roster.own.traits.role === 'guest';
+    const hasPart = (): boolean => [...keeper.parts.slots.parts()].length > 0;
+    if (isGuest && !hasPart()) this.#restart(own, out);
+  }
+
+  #onKin(message: LineageKin, out: Out): void {
+    const { own } = this;
+    if (!own) return out.count('lineage.notMember');
+    if (isSameLineage(message.of, own)) return this.#kin.onIntroduced(message, out);
+    this.#kin.passOn(message, this.#kinOf(message.of, message.peer), out);
   }
 
   /** A question from a peer of another network, which may merge into this one. */
-  #onAsk(from: PeerId, { of, size }: LineageAsk, out: Out): void {
+  #onAsk(from: PeerId, { of, size, isUnplaced }: LineageAsk, out: Out): void {
     const { own } = this;
     if (!own) return out.count('lineage.notMember');
     if (isSameLineage(of, own)) return out.count('lineage.sameNetwork');
-    this.#meet(from, of, out.now);
+    this.#meet(from, of, out.now, !isUnplaced);
     this.#wake(out);
+    if (!isUnplaced) {
+      this.#kin.introduce(from, of, [...this.#kinOf(of, from), ...this.#neighbours()], out);
+    }
     const answer = (isOver: boolean | null, isStaying: boolean | null): void => {
-      const { self } = this.#parts.ring;
+      const { self, terms } = this.#parts.ring;
       const next = this.#heir ?? (isStaying === null ? this.#another(of) : null);
       const heir = next && {
         lineage: next.lineage,
         contact: prepend(self.peer, next.contact),
       };
       const kin = this.#kinOf(of, from);
-      out.send(from, { type: 'lineage.askOk', of, own, isOver, isStaying, heir, kin });
+      const continues = terms?.continues?.map(lineageOf) ?? [];
+      out.send(from, { type: 'lineage.askOk', of, own, isOver, isStaying, heir, kin, continues });
     };
     const keeper = this.#parts.keeper();
     if (!keeper) return answer(null, true);
@@ -414,7 +454,8 @@ export class Lineages {
     if (keeper.isClosing && isFree()) return onDecided(false);
     // Slots closed there could not be put back here now, so their data would be served nowhere.
     if (keeper.awaited().share > 0) return onDecided(null);
-    const isFit = size < LARGER_FACTOR * this.#parts.ring.sizeEstimate;
+    const ownCount = browserCount(this.#parts.ring, this.#parts.roster);
+    const isFit = !isLarger(size, ownCount) || !this.#parts.isSettled(of);
     keeper.host.stays([own, of], isFit, onDecided, out);
   }
 
@@ -428,12 +469,14 @@ export class Lineages {
     return oldest;
   }
 
-  /** Other linked peers of that network. */
+  /** Other linked peers with a place in that network. */
   #kinOf(of: Lineage, asker: PeerId): PeerId[] {
     const kin: PeerId[] = [];
-    for (const [peer, { lineage }] of this.#foreign) {
+    for (const [peer, { lineage, isPlaced }] of this.#foreign) {
       if (kin.length === KIN_COUNT_MAX) break;
-      if (peer !== asker && isSameLineage(lineage, of) && this.#isUsable(peer)) kin.push(peer);
+      if (peer !== asker && isPlaced && isSameLineage(lineage, of) && this.#isUsable(peer)) {
+        kin.push(peer);
+      }
     }
     return kin;
   }
@@ -450,6 +493,7 @@ export class Lineages {
     if (!this.own) return;
     const foreign = this.#foreign.get(from);
     if (foreign) foreign.isStaying = isStaying;
+    if (foreign) foreign.continues = answer.continues ?? [];
     if (isStaying === false && this.#heir && isSameLineage(this.#heir.lineage, theirs)) {
       this.#heir = null; // The other network merges into ours.
     }
@@ -494,6 +538,11 @@ export class Lineages {
     const { own } = this;
     const contact = this.#heir?.contact ?? null;
     if (own) this.#spread(own, { lineage, contact }, this.#neighbours(), true, out);
+    this.#restart(lineage, out);
+  }
+
+  /** Empties the store, so that the peer starts again as a new one. */
+  #restart(lineage: Lineage, out: Out): void {
     this.#isOver = true;
     this.#post.clear();
     this.#parts.wipe();

@@ -7,6 +7,12 @@ export function originsKey(slot: number, number: number): string {
   return `${PREFIX}${slot}/${number}`;
 }
 
+/** The key of the record that marks a slot as unknown: see `unknown-slots.ts`. */
+export function unknownKey(slot: number): string {
+  return `${PREFIX}${slot}/unknown`;
+}
+
+/** Whether the key is that of a slot's record about its origins, or of its mark as unknown. */
 export function isOriginsKey(key: string): boolean {
   return key.startsWith(PREFIX);
 }

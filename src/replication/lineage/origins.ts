@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { decode, encode } from '../../kernel/codec.ts';
 import { key as keySchema } from '../../kernel/schema.ts';
+import { isCopyOf } from './lineage-tag.ts';
 import { isOriginsKey, originsKey } from './origins-key.ts';
 import type { Item } from '../replica-message.ts';
 import { compareVersions, version, type Version } from '../content/version.ts';
@@ -36,17 +37,22 @@ type Taken = { readonly of: Lineage; readonly versions: Map<string, Version> };
 export class Origins {
   readonly #taken: Taken[] = [];
 
-  /** Adds the contents of one record; ignores invalid ones. */
-  add(value: Uint8Array | null): void {
+  /** Adds the contents of one record; the later origin of a key counts. Returns whether anything was new. */
+  add(value: Uint8Array | null): boolean {
     const parsed = v.safeParse(record, value && decode(value)?.value);
-    if (!parsed.success) return;
+    if (!parsed.success) return false;
     const { of, versions } = parsed.output;
     const known = this.#taken.find(taken => isSameLineage(taken.of, of));
     const taken = known ?? { of, versions: new Map<string, Version>() };
     if (!known) this.#taken.push(taken);
+    let isNew = false;
     for (const [key, counter, writer, incarnation] of versions) {
-      taken.versions.set(key, { counter, writer, incarnation });
+      const origin = { counter, writer, incarnation };
+      if (compareVersions(origin, taken.versions.get(key) ?? null) <= 0) continue;
+      taken.versions.set(key, origin);
+      isNew = true;
     }
+    return isNew;
   }
 
   /** The origin of the key in each of these networks. */
@@ -107,8 +113,11 @@ export type Descent = { readonly version: Version | null; readonly origin: Versi
  */
 export function compareDescents(mine: Descent, theirs: Descent): 'mine' | 'theirs' | 'both' {
   const order = compareVersions(mine.origin, theirs.origin);
-  const isUnchanged = ({ version: own, origin }: Descent): boolean =>
-    compareVersions(own, origin) === 0;
   if (isUnchanged(mine) && order <= 0) return 'theirs';
   return isUnchanged(theirs) && order >= 0 ? 'mine' : 'both';
+}
+
+/** Whether the key still has the value of its origin, which may have come by way of another network. */
+export function isUnchanged({ version: own, origin }: Descent): boolean {
+  return compareVersions(own, origin) === 0 || Boolean(own && origin && isCopyOf(own, origin));
 }

@@ -2,19 +2,23 @@ import { areEqual } from './lineage-host.ts';
 import { SETTLE_ITEMS_MAX, type SettleItem, type SettleOutcome } from './lineage-message.ts';
 import { lineageOf, overKey } from './lineage-tag.ts';
 import { itemBytes } from '../content/item-table.ts';
-import { isOriginsKey } from './origins-key.ts';
-import { readOrigins } from './origins.ts';
+import { isOriginsKey, unknownKey } from './origins-key.ts';
+import { isUnchanged, readOrigins } from './origins.ts';
+import { isReunionKey } from './reunions.ts';
+import { isUnknownSlot } from './unknown-slots.ts';
 import type { OnLineageConflict, ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
 import { isElement, toldKey } from '../content/sort-key.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
-import { compareVersions } from '../content/version.ts';
+import type { Version } from '../content/version.ts';
 import { isSameLineage, type Lineage } from '../views/view.ts';
 
 /** Passes items to the other network. `onDone` gets null if there was no answer. */
 export interface Gate {
   /** The other network. */
   readonly lineage: Lineage;
+  /** The networks that it continues. */
+  readonly continues: readonly Lineage[];
   settle(
     of: Lineage,
     items: readonly SettleItem[],
@@ -28,13 +32,24 @@ const BATCH_BYTES_MAX = 128 * 1024;
 /** Fruitless batches in a row after which the job ends, and the rest is left for a later one. */
 const FAILURE_COUNT_MAX = 3;
 
+/** `isBlind`: the key was changed here without a copy of its former value, so this change wins a conflict. */
+type Offer = SettleItem & { readonly isBlind?: boolean };
+
+type Conflict = {
+  readonly mine: Uint8Array | null;
+  readonly theirs: Uint8Array | null;
+  readonly isBlind: boolean;
+};
+
+type OnEnd = (settled: ReadonlySet<number>) => void;
+
 type Job = {
-  readonly queue: SettleItem[];
+  readonly queue: Offer[];
   /** How many items of each slot are not settled yet. */
   readonly left: Map<number, number>;
   readonly gate: Gate;
   readonly out: ReplicaOut;
-  readonly onEnd: (settled: ReadonlySet<number>) => void;
+  readonly onEnd: OnEnd;
   failureCount: number;
 };
 
@@ -50,64 +65,120 @@ export class PutBack {
     this.#onConflict = onConflict;
   }
 
+  /** Whether there may be anything to put back of the slot. */
+  hasAny(slot: number, gate: Gate): boolean {
+    if (this.#isRelative(gate)) return true;
+    for (const { value } of this.#parts.items.in(slot)) if (value !== null) return true;
+    return false;
+  }
+
   /** `onEnd` is called once, with the slots whose items are all settled. */
-  start(
-    slots: readonly number[],
-    gate: Gate,
-    out: ReplicaOut,
-    onEnd: (settled: ReadonlySet<number>) => void,
+  start(slots: readonly number[], gate: Gate, out: ReplicaOut, onEnd: OnEnd): void {
+    const changed = (slot: number): Offer[] => this.#changed(slot, gate);
+    if (!this.#isRelative(gate)) return this.#send(slots, changed, { gate, out, onEnd });
+    // In this order: the origins decide about the items, and the mark protects deletions until their origins are there.
+    const stages = [
+      changed,
+      (slot: number) => this.#origins(slot),
+      (slot: number) => this.#known(slot),
+    ];
+    const next = (left: ReadonlySet<number>): void => {
+      const stage = stages.shift();
+      if (stage) this.#send(left, stage, { gate, out, onEnd: next });
+      else onEnd(left);
+    };
+    next(new Set(slots));
+  }
+
+  #send(
+    slots: Iterable<number>,
+    offersOf: (slot: number) => Offer[],
+    job: Pick<Job, 'gate' | 'out' | 'onEnd'>,
   ): void {
-    const queue: SettleItem[] = [];
+    const queue: Offer[] = [];
     const left = new Map<number, number>();
     for (const slot of slots) {
-      const items = this.#changed(slot, gate.lineage);
-      queue.push(...items);
-      left.set(slot, items.length);
+      const offers = offersOf(slot);
+      for (const offer of offers) queue.push(offer);
+      left.set(slot, offers.length);
     }
-    this.#next({ queue, left, gate, out, onEnd, failureCount: 0 });
+    this.#next({ ...job, queue, left, failureCount: 0 });
+  }
+
+  get #continued(): Lineage[] {
+    return this.#parts.ring.terms?.continues?.map(lineageOf) ?? [];
+  }
+
+  /** Whether the other network continues this one, or one that this one continues. */
+  #isRelative({ lineage, continues }: Gate): boolean {
+    if (isAmong(lineage, this.#continued)) return false;
+    return [this.#of, ...this.#continued].some(one => isAmong(one, continues));
   }
 
   /**
-   * The items of a slot to put back. If this network continues others, that includes deletions; if it continues the
-   * target network itself, it leaves out items that have not changed since.
+   * The items of a slot to put back. If one of the networks continues another, that includes deletions; if this one
+   * continues the target network itself, it leaves out items that have not changed since.
    */
-  #changed(slot: number, to: Lineage): SettleItem[] {
-    const { items, ring } = this.#parts;
-    const continued = ring.terms?.continues?.map(lineageOf) ?? [];
+  #changed(slot: number, { lineage: to, continues }: Gate): Offer[] {
+    const { items } = this.#parts;
+    const continued = this.#continued;
+    const isOwn = (key: string): boolean => !isOriginsKey(key) && !isReunionKey(key);
     if (continued.length === 0) {
-      // Deleted keys are not put back.
+      const hasDeletions = isAmong(this.#of, continues);
       return [...items.in(slot)].flatMap(({ key, version, value }) =>
-        value === null ? [] : [{ key, version, value, over: null }],
+        isOwn(key) && (value || hasDeletions) ? [{ key, version, value, over: null }] : [],
       );
     }
     const taken = readOrigins(items.in(slot));
+    const isUnknown = isUnknownSlot(items, slot);
     const keys = taken.keys();
-    for (const { key } of items.in(slot)) if (!isOriginsKey(key)) keys.add(key);
-    return [...keys].flatMap((key): SettleItem[] => {
+    for (const { key } of items.in(slot)) keys.add(key);
+    return [...keys].filter(isOwn).flatMap((key): Offer[] => {
       const origins = taken.of(key, continued);
       const latest = origins.find(({ version }) => version !== null)?.version ?? null;
+      const common = origins.find(({ of }) => isAmong(of, [to, ...continues]));
       const item = items.get(key);
+      const isBlind = isUnknown && item !== null && common?.version === null;
       // If the item is missing, its deletion was forgotten long ago.
-      const version = item?.version ?? (latest && { ...latest, counter: latest.counter + 1 });
-      if (version === null || (latest === null && !item?.value)) return [];
-      const before = origins.find(({ of }) => isSameLineage(of, to));
-      if (before && compareVersions(before.version, version) === 0) return [];
-      return [{ key, version, value: item?.value ?? null, over: null, origins }];
+      const own = item?.version ?? (latest && { ...latest, counter: latest.counter + 1 });
+      if (own === null || (latest === null && !item?.value && !isBlind)) return [];
+      const origin = common?.version ?? null;
+      const isCopy = origin !== null && isUnchanged({ version: own, origin });
+      if (isCopy && common && isSameLineage(common.of, to)) return [];
+      const version = isCopy ? origin : own;
+      return [{ key, version, value: item?.value ?? null, over: null, origins, isBlind }];
     });
+  }
+
+  /** The slot's records of origins. */
+  #origins(slot: number): Offer[] {
+    return [...this.#parts.items.in(slot)]
+      .filter(({ key }) => isOriginsKey(key) && key !== unknownKey(slot))
+      .map(item => ({ ...item, over: null }));
+  }
+
+  /** Says that the other network has a whole copy of the slot now, if this one had. */
+  #known(slot: number): Offer[] {
+    if (isUnknownSlot(this.#parts.items, slot)) return [];
+    return [{ key: unknownKey(slot), version: this.#firstVersion, value: null, over: null }];
+  }
+
+  get #firstVersion(): Version {
+    return { counter: 1, writer: this.#of.id, incarnation: 0 };
   }
 
   /** Records in the other network that all of the lineage has been put back. */
   end(gate: Gate, onEnd: () => void): void {
-    const { id: writer } = this.#of;
-    const version = { counter: 1, writer, incarnation: 0 };
-    const value = Uint8Array.of(1);
-    const item = { key: overKey(this.#of), version, value, over: null };
-    gate.settle(this.#of, [item], onEnd);
+    const key = overKey(this.#of);
+    const item = { key, version: this.#firstVersion, value: Uint8Array.of(1), over: null };
+    // The origins tell the other network that the data of the two has been mixed.
+    const origins = this.#continued.map(of => ({ of, version: null }));
+    gate.settle(this.#of, [origins.length > 0 ? { ...item, origins } : item], onEnd);
   }
 
   #next(job: Job): void {
     const { queue, gate, left } = job;
-    const batch: SettleItem[] = [];
+    const batch: Offer[] = [];
     let bytes = 0;
     while (batch.length < SETTLE_ITEMS_MAX) {
       const item = queue[0];
@@ -121,16 +192,25 @@ export class PutBack {
       for (const [slot, count] of left) if (count === 0) settled.add(slot);
       return job.onEnd(settled);
     }
-    gate.settle(this.#of, batch, outcomes => {
+    const sent = batch.map(({ key, version, value, over, origins }) => ({
+      key,
+      version,
+      value,
+      over,
+      ...(origins && { origins }),
+    }));
+    gate.settle(this.#of, sent, outcomes => {
       const openCount = queue.length;
       batch.forEach((item, i) => this.#onOutcome(job, item, outcomes?.[i] ?? null));
+      // The first conflict of an item is progress, too: many batches may consist of such items alone.
+      const isDecided = batch.some(({ over }, i) => !over && outcomes?.[i]?.type === 'conflict');
       const isAnySettled = queue.length < openCount + batch.length;
-      job.failureCount = isAnySettled ? 0 : job.failureCount + 1;
+      job.failureCount = isAnySettled || isDecided ? 0 : job.failureCount + 1;
       this.#next(job);
     });
   }
 
-  #onOutcome(job: Job, item: SettleItem, outcome: SettleOutcome | null): void {
+  #onOutcome(job: Job, item: Offer, outcome: SettleOutcome | null): void {
     switch (outcome?.type) {
       case 'settled':
         return this.#onSettled(job, item);
@@ -148,21 +228,33 @@ export class PutBack {
 
   #onConflicting(
     job: Job,
-    { key, version }: SettleItem,
+    { key, version, isBlind = false }: Offer,
     { theirs, version: over }: SettleOutcome & { type: 'conflict' },
   ): void {
-    const mine = this.#parts.items.get(key)?.value;
-    // The key was deleted here, and has been written there since.
-    if (!mine) return this.#onSettled(job, { key });
-    // Merging two sets loses no element: one that was only removed there reappears.
-    const isOfSet = isElement(key);
-    const told = toldKey(key);
-    const wanted = isOfSet ? mine : (this.#onConflict?.(told, mine, theirs) ?? theirs);
+    const mine = this.#parts.items.get(key)?.value ?? null;
+    const wanted = this.#resolve(key, { mine, theirs, isBlind }, job.out);
     const isTheirs = wanted === theirs || (wanted && theirs && areEqual(wanted, theirs)) === true;
-    const event = { type: 'lineage.conflict', key: told, mine, theirs, kept: wanted } as const;
-    if (!isOfSet) job.out.emit(event);
-    if (isTheirs || !wanted) return this.#onSettled(job, { key });
-    // If it has changed again by then, there is another conflict.
-    job.queue.push({ key, version, value: wanted, over });
+    if (isTheirs) return this.#onSettled(job, { key });
+    // If it has changed again by then, there is another conflict. Any `over` replaces a forgotten deletion.
+    // A merged value must not pass for a copy of the original.
+    const named = wanted === mine ? version : { ...version, counter: version.counter + 1 };
+    job.queue.push({ key, version: named, value: wanted, over: over ?? version, isBlind });
   }
+
+  /** The value that the key is to have; null for none. */
+  #resolve(key: string, { mine, theirs, isBlind }: Conflict, out: ReplicaOut): Uint8Array | null {
+    // The key was deleted here, and has been written there since.
+    if (!mine && !isBlind) return theirs;
+    // Merging two sets loses no element: one that was only removed there reappears.
+    if (isElement(key) || (isBlind && !theirs)) return mine;
+    const told = toldKey(key);
+    const fallback = isBlind ? mine : theirs;
+    const kept = this.#onConflict?.(told, mine, theirs, fallback) ?? fallback;
+    out.emit({ type: 'lineage.conflict', key: told, mine, theirs, kept });
+    return kept;
+  }
+}
+
+function isAmong(one: Lineage, all: readonly Lineage[]): boolean {
+  return all.some(other => isSameLineage(one, other));
 }

@@ -1,0 +1,100 @@
+import type { Value } from '../index.ts';
+import {
+  entryOf,
+  indexKey,
+  rowKey,
+  type IndexEntry,
+  type RowId,
+  type StoredRow,
+} from './index-entry.ts';
+import type { IndexRecord, Layout } from './layout.ts';
+import { writeRow } from './row-writer.ts';
+import { repairRuns } from './run-repair.ts';
+import { isSameValue } from './same-value.ts';
+import { decodeKey } from './sort-key.ts';
+import { WHOLE } from './sorted-map.ts';
+import type { StoreTransaction } from './store.ts';
+
+/**
+ * Makes the runs and indexes of a collection fit its rows again, after two networks were merged key by key. It works in
+ * place, while others read and write: differences are found by plain reads, and each is checked again and repaired in
+ * a transaction of its own.
+ */
+export async function repairCollection(layout: Layout): Promise<void> {
+  const { indexes } = await layout.readSchema();
+  await repairRuns(layout.store, layout.rows);
+  for (const index of indexes) await repairRuns(layout.store, layout.entries(index));
+  for (const index of indexes) {
+    // A record without fields lists rows for later work, and is not an index of all rows.
+    if (index.fields.length > 0) await repairIndex(layout, index);
+  }
+}
+
+async function repairIndex(layout: Layout, index: IndexRecord): Promise<void> {
+  const wanted: { key: string; id: RowId; row: StoredRow }[] = [];
+  for await (const rows of layout.rows.pages(WHOLE, {})) {
+    for (const [key, value] of rows) {
+      const [id, row] = [decodeKey(key)[0] as RowId, value as StoredRow];
+      wanted.push({ key: indexKey(index, row, id), id, row });
+    }
+  }
+  const found = new Map<string, Value>();
+  for await (const entries of layout.entries(index).pages(WHOLE, {})) {
+    for (const [key, entry] of entries) found.set(key, entry);
+  }
+  const wrong = wanted.filter(({ key, id, row }) => !fits(found.get(key), id, row));
+  const keys = new Set(wanted.map(({ key }) => key));
+  for (const key of found.keys()) {
+    if (!keys.has(key)) await layout.store.transaction(tx => removeStale(layout, tx, index, key));
+  }
+  // The builder of an incomplete index adds missing entries itself, and reports duplicates.
+  for (const { id, key } of wrong) {
+    if (!index.isReady && !found.has(key)) continue;
+    await layout.store.transaction(tx => restoreEntry(layout, tx, index, id));
+  }
+}
+
+function fits(value: Value | undefined, id: RowId, row: StoredRow): boolean {
+  const [entry, wanted] = [value as IndexEntry | undefined, entryOf(id, row)];
+  if (entry?.id !== id) return false;
+  return 'row' in wanted ? 'row' in entry && isSameValue(entry.row, row) : 'stamp' in entry;
+}
+
+/** Deletes the entry unless its row belongs there. Returns the row's id if it does. */
+async function removeStale(
+  layout: Layout,
+  tx: StoreTransaction,
+  index: IndexRecord,
+  key: string,
+): Promise<RowId | undefined> {
+  const { run, value } = await layout.entries(index).locate(tx, key);
+  if (value === undefined) return undefined;
+  const { id } = value as IndexEntry;
+  const row = (await layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
+  if (row && indexKey(index, row, id) === key) return id;
+  run.delete(key);
+  return undefined;
+}
+
+async function restoreEntry(
+  layout: Layout,
+  tx: StoreTransaction,
+  index: IndexRecord,
+  id: RowId,
+): Promise<void> {
+  const row = (await layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
+  if (!row) return;
+  const key = indexKey(index, row, id);
+  if (((await removeStale(layout, tx, index, key)) ?? id) === id) {
+    const { run } = await layout.entries(index).runOf(tx, key);
+    return run.put(key, entryOf(id, row));
+  }
+  // Both networks have given a unique value to a row. As with networks that were founded apart, this row loses it.
+  const free: Record<string, Value> = { ...row };
+  for (const other of (await layout.schema(1)).indexes) {
+    if (!other.isUnique) continue;
+    const holder = await removeStale(layout, tx, other, indexKey(other, row, id));
+    if ((holder ?? id) !== id) delete free[other.fields.at(-1) ?? ''];
+  }
+  await writeRow(layout, tx, id, () => free);
+}

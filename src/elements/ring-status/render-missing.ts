@@ -1,0 +1,63 @@
+import { html, nothing, type TemplateResult } from 'lit';
+import type { MissingTabs } from '../../api/continuer.ts';
+
+/** Further peers are only counted. */
+const NAMED_COUNT_MAX = 5;
+
+const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
+  majority: 'Some data can be neither read nor changed until these tabs return:',
+  merge:
+    'The data was being moved to another network of this name. It waits for a tab of that one:',
+  'no-copy': 'Some data is stored only in these tabs, and cannot be read until they return:',
+};
+
+export type MissingView = {
+  readonly missing: MissingTabs;
+  readonly isContinuing: boolean;
+  readonly onContinue: () => void;
+};
+
+/** Says which peers are missing, and offers to continue without them. */
+export function renderMissing({ missing, isContinuing, onContinue }: MissingView): TemplateResult {
+  const { reason, peers, canContinue } = missing;
+  // A label says more than an id, so those peers are named first.
+  const sorted = peers.toSorted((a, b) => Number(a.label === null) - Number(b.label === null));
+  const moreCount = peers.length - NAMED_COUNT_MAX;
+  const who = peers.length === 1 ? 'another tab' : `${peers.length} other tabs`;
+  return html`<div class="waiting" part="waiting">
+    <p role="status"><strong>Waiting for ${who}.</strong> ${EFFECTS[reason]}</p>
+    <ul>
+      ${sorted.slice(0, NAMED_COUNT_MAX).map(renderPeer)}
+      ${moreCount > 0 ? html`<li>and ${moreCount} more</li>` : nothing}
+    </ul>
+    ${
+      canContinue
+        ? html`<p class="caveat" id="risk" part="risk">
+              If you continue without them, you may see outdated data and miss some. Your changes
+              are merged when they return. Where both sides changed the same item, only one change
+              is kept.
+            </p>
+            <button
+              type="button"
+              part="continue"
+              aria-describedby="risk"
+              aria-disabled=${isContinuing}
+              @click=${onContinue}
+            >
+              ${isContinuing ? 'Continuing…' : 'Continue without them'}
+            </button>`
+        : nothing
+    }
+  </div>`;
+}
+
+function renderPeer({ id, label, sinceMs }: MissingTabs['peers'][number]): TemplateResult {
+  const since = new Date(sinceMs);
+  const isToday = since.toDateString() === new Date().toDateString();
+  const text = Number.isNaN(since.getTime())
+    ? 'an unknown time'
+    : since.toLocaleString([], { timeStyle: 'short', ...(!isToday && { dateStyle: 'medium' }) });
+  return html`<li>
+    <bdi>${label ?? `Tab ${id.slice(0, 6)}`}</bdi> <span class="since">missing since ${text}</span>
+  </li>`;
+}

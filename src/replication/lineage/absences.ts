@@ -1,0 +1,347 @@
+import * as v from 'valibot';
+import { decode } from '../../kernel/codec.ts';
+import { remember, type PeerId } from '../../kernel/machine.ts';
+import type { Absence, ReplicaOut } from '../replica-contract.ts';
+import { ViewGroups, type KeeperPorts, type ReplicaParts } from '../replica-parts.ts';
+import { slotsOf } from '../views/slot-runs.ts';
+import { learningReplicas } from '../views/slot-table.ts';
+import type { View } from '../views/view.ts';
+import type { Acquaintances } from './acquaintances.ts';
+import type { LineageBlocked } from './lineage-message.ts';
+import type { Attendance, RollCall } from './roll-call.ts';
+import { MISSING_COUNT_MAX, missingPeers, unknownMark, type MissingPeer } from './unknown-slots.ts';
+
+/** The delay of a check after a change; most slots that look blocked then are being changed. */
+const CHECK_MS = 1_000;
+
+/** The interval of checks while slots are blocked doubles up to this. */
+const CHECK_MS_MAX = 4_000;
+
+/** How long a refused read of an unknown key in another peer's slot is reported. */
+const UNKNOWN_MS = 30_000;
+
+/** Number of peers remembered as reachable without a link. */
+const REACHED_COUNT_MAX = 256;
+
+type Ports = Pick<KeeperPorts, 'labelOf' | 'wallMs'>;
+
+type Half = { canDoWithout(slot: number, view: View, away: PeerId[]): boolean };
+
+/** Why a slot is blocked, and for want of which peers. */
+type Block = {
+  readonly reason: 'majority' | 'merge';
+  readonly peers: readonly PeerId[];
+  /** The senior's half is about to replace these peers. */
+  readonly isPassing?: boolean;
+};
+
+/**
+ * Knows which slots are blocked, and which peers are missing there. A peer watches the slots of its own cells and of its
+ * range, and those for which a request has failed. A peer that finds slots blocked tells its successors, which check
+ * that and pass it on, so every peer of the ring knows within seconds. While nothing is blocked no message is sent.
+ */
+export class Absences {
+  readonly #parts: ReplicaParts;
+  readonly #ports: Required<Ports>;
+  readonly #rollCall: RollCall;
+  readonly #known: Acquaintances;
+  readonly #half: Half;
+  /** Slots that were blocked at the last check, or have been reported since. */
+  #watched = new Set<number>();
+  /** By slot, the epoch in which too few of the reachable owners had its data. */
+  #unfilled = new Map<number, number>();
+  /** Peers without a link that have answered over the ring. */
+  readonly #reached = new Map<PeerId, true>();
+  /** The last peer that was lost: it is named for slots whose views no reachable peer knows. */
+  #lost: PeerId | null = null;
+  /** The mark of the slot of the last unknown key that was read. */
+  #unknown: { readonly mark: Uint8Array; readonly untilMs: number } | null = null;
+  /** Whether a request has failed since no slot was blocked. */
+  #wasRefused = false;
+  #isMerging = false;
+  #isChecking = false;
+  #dueMs = Infinity;
+  #pauseMs = CHECK_MS;
+  /** The state as last reported to the page, and to the successors. */
+  #told = { page: '', successors: '' };
+
+  constructor(
+    parts: ReplicaParts,
+    { labelOf = () => null, wallMs = () => 0 }: Ports,
+    tools: { readonly rollCall: RollCall; readonly known: Acquaintances; readonly half: Half },
+  ) {
+    this.#parts = parts;
+    this.#ports = { labelOf, wallMs };
+    this.#rollCall = tools.rollCall;
+    this.#known = tools.known;
+    this.#half = tools.half;
+  }
+
+  get current(): Absence {
+    const blocks = [...this.blocked().values()];
+    const named = blocks.flatMap(({ peers }) => peers);
+    const missing = blocks.length > 0 ? this.describe(named) : this.#withoutCopy();
+    const isMerge = blocks.some(({ reason }) => reason === 'merge');
+    const ofCopies = missing.length > 0 ? 'no-copy' : null;
+    const reason = blocks.length === 0 ? ofCopies : isMerge ? 'merge' : 'majority';
+    const share =
+      blocks.filter(({ isPassing }) => !isPassing).length / this.#parts.placement.slotCount;
+    return { peers: missing.map(({ id }) => id), missing, reason, share };
+  }
+
+  /** The blocked slots, as far as this peer knows. */
+  blocked(): Map<number, Block> {
+    const slots = new Set(this.#watched);
+    for (const { slot, cells } of this.#parts.slots.all()) if (cells.size > 0) slots.add(slot);
+    return this.#blockedAmong(slots);
+  }
+
+  describe(peers: readonly PeerId[]): MissingPeer[] {
+    const wallMs = this.#ports.wallMs();
+    const ids = [...new Set(peers)].sort().slice(0, MISSING_COUNT_MAX);
+    return ids.map(id => this.#known.describe(id, wallMs));
+  }
+
+  /** Views, the range or the labels of peers have changed. */
+  onChanged(out: ReplicaOut): void {
+    this.#checkIn(CHECK_MS, out);
+  }
+
+  /** The link to the peer has ended or is silent. */
+  onLost(peer: PeerId, out: ReplicaOut): void {
+    this.#reached.delete(peer);
+    this.#lost = peer;
+    this.#checkIn(CHECK_MS, out);
+  }
+
+  /** A request for the slot has found no majority. */
+  onRefused(slot: number, out: ReplicaOut): void {
+    this.#wasRefused = true;
+    this.#watched.add(slot);
+    for (const owner of this.#rollCall.ownersOf(slot)) this.#reached.delete(owner);
+    this.#checkIn(0, out);
+  }
+
+  /** A read has found its key unknown; `mark` is that of its slot. */
+  onUnknown(mark: Uint8Array, out: ReplicaOut): void {
+    this.#unknown = { mark, untilMs: out.now + UNKNOWN_MS };
+    this.#checkIn(CHECK_MS, out);
+  }
+
+  /** This network merges into that of `partner`. `isReady`: that network takes the data of closed slots now. */
+  onMerging(partner: PeerId | null, isReady: boolean, out: ReplicaOut): void {
+    if (partner !== null) this.#known.partner = partner;
+    if (partner !== null && isReady) this.#known.onPresent(partner, this.#ports.labelOf(partner));
+    this.#known.flush(out);
+    if (isReady !== this.#isMerging) this.#checkIn(CHECK_MS, out);
+    this.#isMerging = isReady;
+  }
+
+  onBlocked({ groups, missing }: LineageBlocked, out: ReplicaOut): void {
+    const { slots, placement, post } = this.#parts;
+    const count = this.#watched.size;
+    for (const { slots: runs, view } of groups) {
+      if (view.owners.length !== placement.degree) continue;
+      for (const slot of slotsOf(runs)) {
+        if (slot >= placement.slotCount) break;
+        slots.adopt(slot, view, null);
+        // A newer view here may well have its majority.
+        if (slots.view(slot)?.epoch === view.epoch) this.#watched.add(slot);
+      }
+    }
+    slots.flush(out);
+    for (const peer of missing) if (post.isGone(peer.id)) this.#known.onMissing(peer);
+    if (this.#watched.size === count) return;
+    for (const { id } of missing) this.#reached.delete(id);
+    this.#checkIn(0, out);
+  }
+
+  onTimer(out: ReplicaOut): void {
+    this.#dueMs = Infinity;
+    if (this.#isChecking) return this.#checkIn(CHECK_MS, out);
+    if (this.#unknown && this.#unknown.untilMs <= out.now) this.#unknown = null;
+    const doubtful = this.#doubtful();
+    this.#report(out);
+    // If the senior's half does not succeed, no other event would follow.
+    if (this.#isPassing()) this.#checkIn(CHECK_MS, out);
+    if (doubtful.length === 0) return this.#rest(out);
+    this.#isChecking = true;
+    this.#rollCall.start(doubtful, out, found => {
+      this.#isChecking = false;
+      this.#onChecked(doubtful, found, out);
+    });
+  }
+
+  #checkIn(delayMs: number, out: ReplicaOut): void {
+    if (this.#dueMs <= out.now + delayMs) return;
+    this.#dueMs = out.now + delayMs;
+    out.setTimer('replica.absence', delayMs);
+  }
+
+  #rest(out: ReplicaOut): void {
+    this.#pauseMs = CHECK_MS;
+    this.#wasRefused = false;
+    this.#told.successors = '';
+    if (this.#unknown) this.#checkIn(this.#unknown.untilMs - out.now, out);
+  }
+
+  #isPassing(): boolean {
+    for (const { slot, view, cells } of this.#parts.slots.all()) {
+      if (cells.size === 0 || !this.#hasTooFewOwners(slot)) continue;
+      const away = view.owners.filter(owner => this.#isAway(owner));
+      if (this.#half.canDoWithout(slot, view, away)) return true;
+    }
+    return false;
+  }
+
+  /** The slots that may be blocked. */
+  #doubtful(): number[] {
+    const { slots, placement, ring } = this.#parts;
+    if (ring.standing !== 'member') return [];
+    const near = new Set<number>();
+    const doubtful = new Set(this.#watched);
+    for (const known of slots.all()) {
+      if (known.cells.size > 0) near.add(known.slot);
+      const isLearning = learningReplicas(known).length > 0;
+      if (isLearning && this.#awayOf(known.slot).length > 0) doubtful.add(known.slot);
+    }
+    // All owners of a slot may be gone: then only the peers responsible for its cells can notice.
+    const range = placement.cellsIn(ring.pred.position, ring.self.position);
+    for (const cell of range ? placement.each(range) : []) near.add(placement.slotOfCell(cell));
+    return [...new Set([...doubtful, ...this.#blockedAmong(near).keys()])];
+  }
+
+  #onChecked(checked: readonly number[], found: Attendance, out: ReplicaOut): void {
+    const { placement } = this.#parts;
+    for (const peer of found.answered) remember(this.#reached, peer, true, REACHED_COUNT_MAX);
+    for (const peer of found.silent) this.#reached.delete(peer);
+    this.#unfilled = new Map();
+    for (const [slot, { epoch, replicas }] of found.holding) {
+      const isLearning = replicas.size < placement.majority && !this.#hasTooFewOwners(slot);
+      if (isLearning) this.#unfilled.set(slot, epoch);
+    }
+    this.#watched = new Set(this.#blockedAmong([...checked, ...this.#watched]).keys());
+    this.#report(out);
+    if (this.#watched.size === 0) return this.#rest(out);
+    this.#tellSuccessors();
+    this.#checkIn(this.#pauseMs, out);
+    this.#pauseMs = Math.min(2 * this.#pauseMs, CHECK_MS_MAX);
+  }
+
+  /** Stores labels and times, and tells the page of changes. */
+  #report(out: ReplicaOut): void {
+    const { slots, ring } = this.#parts;
+    const owners = new Set<PeerId>(ring.successors.map(({ peer }) => peer));
+    for (const { view } of slots.all()) for (const owner of view.owners) owners.add(owner);
+    for (const peer of owners) {
+      if (peer === ring.self.peer || this.#isAway(peer)) continue;
+      const label = this.#ports.labelOf(peer) ?? this.#known.describe(peer, 0).label;
+      this.#known.onPresent(peer, label);
+    }
+    const { missing, reason, share } = this.current;
+    if (reason !== 'no-copy') {
+      for (const peer of missing) {
+        this.#known.onMissing({ ...peer, label: this.#ports.labelOf(peer.id) });
+      }
+    }
+    this.#known.flush(out);
+    const page = reason ? `${reason} ${share > 0} ${missing.map(({ id }) => id).join()}` : '';
+    if (page !== this.#told.page) out.emit({ type: 'replica.absenceChanged' });
+    this.#told.page = page;
+  }
+
+  /** News goes to all successors. Reminders go to the first one only, in case a message was lost. */
+  #tellSuccessors(): void {
+    const { slots, ring, router } = this.#parts;
+    const groups = new ViewGroups();
+    for (const slot of this.#watched) {
+      const view = slots.view(slot);
+      if (view) groups.add(slot, view);
+    }
+    if (groups.isEmpty) return;
+    const missing = [...this.current.missing];
+    const message = { type: 'lineage.blocked', groups: groups.toMessage(), missing } as const;
+    const state = `${this.#watched.size} ${this.#told.page}`;
+    const successors = ring.successors.slice(0, state === this.#told.successors ? 1 : undefined);
+    this.#told.successors = state;
+    for (const { peer, position } of successors) router.send(position, message, peer);
+  }
+
+  #blockedAmong(slots: Iterable<number>): Map<number, Block> {
+    const blocked = new Map<number, Block>();
+    for (const slot of slots) {
+      const block = this.#blockOf(slot);
+      if (block) blocked.set(slot, block);
+    }
+    return blocked;
+  }
+
+  #blockOf(slot: number): Block | null {
+    const { slots, ring } = this.#parts;
+    const view = slots.view(slot);
+    const founder = ring.terms?.founder ?? ring.self.peer;
+    if (!view) {
+      const peer = [this.#lost, founder].find(one => one !== null && this.#isAway(one));
+      return peer ? { reason: 'majority', peers: [peer] } : null;
+    }
+    if (view.isClosed && !this.#isMerging) {
+      return { reason: 'merge', peers: [this.#known.partner ?? this.#lost ?? founder] };
+    }
+    if (this.#hasTooFewOwners(slot) && !this.#mayGoOn(slot)) {
+      const peers = view.owners.filter(owner => this.#isAway(owner));
+      const isPassing = this.#half.canDoWithout(slot, view, peers);
+      // Most requests outlast such a pause, so it is reported only once one has failed.
+      return isPassing && !this.#wasRefused ? null : { reason: 'majority', peers, isPassing };
+    }
+    const peers = this.#unfilled.get(slot) === view.epoch ? this.#awayOf(slot) : [];
+    return peers.length > 0 ? { reason: 'majority', peers } : null;
+  }
+
+  #hasTooFewOwners(slot: number): boolean {
+    const { slots, placement } = this.#parts;
+    let count = 0;
+    for (const owner of slots.view(slot)?.owners ?? []) if (!this.#isAway(owner)) count += 1;
+    return count < placement.majority;
+  }
+
+  /** Whether the absent owners have said goodbye, so that the others need no majority. */
+  #mayGoOn(slot: number): boolean {
+    const { slots, lastWords } = this.#parts;
+    const view = slots.view(slot);
+    const remaining = view && lastWords.remaining(slot, view)?.replicas;
+    return remaining?.every(replica => !this.#isAway(view?.owners[replica] as PeerId)) ?? false;
+  }
+
+  #awayOf(slot: number): PeerId[] {
+    return this.#rollCall.ownersOf(slot).filter(owner => this.#isAway(owner));
+  }
+
+  #isAway(peer: PeerId): boolean {
+    const { ring, post } = this.#parts;
+    return peer !== ring.self.peer && post.isGone(peer) && !this.#reached.has(peer);
+  }
+
+  /** The peers that may have the keys of unknown slots. */
+  #withoutCopy(): MissingPeer[] {
+    const { items, ring } = this.#parts;
+    if (!ring.terms?.continues) return [];
+    const marks = [...items.slots()].map(slot => unknownMark(items, slot));
+    const missing = new Map<PeerId, MissingPeer>();
+    for (const mark of [...marks, this.#unknown?.mark]) {
+      for (const peer of mark ? peersOfMark(mark) : []) missing.set(peer.id, peer);
+    }
+    return [...missing.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+  }
+}
+
+const parsedMarks = new WeakMap<Uint8Array, readonly MissingPeer[]>();
+
+function peersOfMark(mark: Uint8Array): readonly MissingPeer[] {
+  let peers = parsedMarks.get(mark);
+  if (!peers) {
+    const parsed = v.safeParse(missingPeers, decode(mark)?.value);
+    peers = parsed.success ? parsed.output : [];
+    parsedMarks.set(mark, peers);
+  }
+  return peers;
+}

@@ -1,0 +1,78 @@
+import * as v from 'valibot';
+import { remember, type PeerId } from '../../kernel/machine.ts';
+import { peerId, quantity } from '../../kernel/schema.ts';
+import type { ReplicaOut } from '../replica-contract.ts';
+import type { MissingPeer } from './unknown-slots.ts';
+
+/** The key of the record in the store's table `meta`. */
+export const ACQUAINTANCES_KEY = 'acquaintances';
+
+const COUNT_MAX = 128;
+
+const record = v.object({
+  peers: v.array(
+    v.object({ id: peerId, label: v.nullable(v.string()), sinceMs: v.nullable(quantity) }),
+  ),
+  partner: v.nullable(peerId),
+});
+
+export type AcquaintancesRecord = v.InferOutput<typeof record>;
+
+type Entry = AcquaintancesRecord['peers'][number];
+
+/** Parses the record from the store; null if it is not valid. */
+export function parseAcquaintances(value: unknown): AcquaintancesRecord | null {
+  const parsed = v.safeParse(record, value);
+  return parsed.success ? parsed.output : null;
+}
+
+/** What a peer needs to tell its user about missing peers. It is stored, so that a tab can name them after a reload. */
+export class Acquaintances {
+  readonly #entries: Map<PeerId, Entry>;
+  #partner: PeerId | null;
+  #isDirty = false;
+
+  constructor(found: AcquaintancesRecord | null) {
+    this.#entries = new Map(found?.peers.map(entry => [entry.id, entry]));
+    this.#partner = found?.partner ?? null;
+  }
+
+  /** The last known peer of the network into which this one merges. */
+  get partner(): PeerId | null {
+    return this.#partner;
+  }
+
+  set partner(peer: PeerId | null) {
+    this.#isDirty ||= peer !== this.#partner;
+    this.#partner = peer;
+  }
+
+  describe(id: PeerId, wallMs: number): MissingPeer {
+    const { label = null, sinceMs = null } = this.#entries.get(id) ?? {};
+    return { id, label, sinceMs: sinceMs ?? wallMs };
+  }
+
+  onPresent(id: PeerId, label: string | null): void {
+    this.#set({ id, label, sinceMs: null });
+  }
+
+  /** The peer is missing. What is known already stays. */
+  onMissing({ id, label, sinceMs }: MissingPeer): void {
+    const known = this.#entries.get(id);
+    this.#set({ id, label: known?.label ?? label, sinceMs: known?.sinceMs ?? sinceMs });
+  }
+
+  flush(out: ReplicaOut): void {
+    if (!this.#isDirty) return;
+    this.#isDirty = false;
+    const value = { peers: [...this.#entries.values()], partner: this.#partner };
+    out.persist([{ table: 'meta', key: ACQUAINTANCES_KEY, value }], 'relaxed');
+  }
+
+  #set(entry: Entry): void {
+    const { label = null, sinceMs = null } = this.#entries.get(entry.id) ?? {};
+    if (label === entry.label && sinceMs === entry.sinceMs) return;
+    this.#isDirty = true;
+    remember(this.#entries, entry.id, entry, COUNT_MAX);
+  }
+}

@@ -1,0 +1,160 @@
+import type { PeerId } from '../../kernel/machine.ts';
+import type { Copier } from '../content/copier.ts';
+import type { RegisterClient } from '../content/register-client.ts';
+import type { Pending } from '../locks/plan.ts';
+import type { ReplicaOut } from '../replica-contract.ts';
+import type { Item } from '../replica-message.ts';
+import { viewKey, type ReplicaParts } from '../replica-parts.ts';
+import { holdingReplicas } from '../views/slot-table.ts';
+import type { Absences } from './absences.ts';
+import { originsKey } from './origins-key.ts';
+import { all, type RollCall } from './roll-call.ts';
+import type { MissingPeer } from './unknown-slots.ts';
+
+/** Timeout of a request for a portion. A copy that is given up leaves keys unreadable, so it is generous. */
+const COPY_MS = 10_000;
+
+/** Slots whose views change during a copy are copied again. */
+const ROUND_COUNT_MAX = 3;
+
+/** The data of a slot, as complete as one of its cells had it. */
+export type SlotCopy = {
+  readonly items: readonly Item[];
+  readonly collected: number;
+  readonly raised: number;
+};
+
+/** All data of a network that can be reached. */
+export type Gathered = {
+  readonly type: 'gathered';
+  readonly copies: ReadonlyMap<number, SlotCopy>;
+  /** Open transactions at other peers. */
+  readonly pending: readonly Pending[];
+  /** The peers that block the network. */
+  readonly missing: readonly MissingPeer[];
+  /** For each slot without a copy, the peers that may have one. */
+  readonly holders: ReadonlyMap<number, readonly MissingPeer[]>;
+};
+
+export type GatherResult = Gathered | { readonly type: 'notBlocked' };
+
+type Tools = {
+  readonly absences: Absences;
+  readonly rollCall: RollCall;
+  readonly copier: Copier;
+  readonly register: RegisterClient;
+};
+
+type Job = { readonly copies: Map<number, SlotCopy>; readonly pending: Pending[] };
+
+/**
+ * Collects the data for a network that continues this one: the newest version of every item that any reachable owner
+ * has, of blocked slots and of all others. It only reads from other peers.
+ */
+export class Gatherer {
+  readonly #parts: ReplicaParts;
+  readonly #tools: Tools;
+  #jobCount = 0;
+
+  constructor(parts: ReplicaParts, tools: Tools) {
+    this.#parts = parts;
+    this.#tools = tools;
+  }
+
+  /** Whether items of other peers' slots are needed here. */
+  get isBusy(): boolean {
+    return this.#jobCount > 0;
+  }
+
+  start(onResult: (result: GatherResult) => void, out: ReplicaOut): void {
+    this.#confirm(out, isBlocked => {
+      if (!isBlocked) return onResult({ type: 'notBlocked' });
+      const { missing } = this.#tools.absences.current;
+      const job: Job = { copies: new Map(), pending: [] };
+      this.#jobCount += 1;
+      this.#round(job, this.#allSlots, 1, out, () => {
+        this.#jobCount -= 1;
+        onResult({ type: 'gathered', ...job, missing, holders: this.#holders(job, missing) });
+      });
+    });
+  }
+
+  get #allSlots(): number[] {
+    return Array.from({ length: this.#parts.placement.slotCount }, (_, slot) => slot);
+  }
+
+  /** Tries a read in each group that looks blocked: owners that said goodbye are replaced as soon as there is one. */
+  #confirm(out: ReplicaOut, onDone: (isBlocked: boolean) => void): void {
+    const { slots, config } = this.#parts;
+    const { absences, register } = this.#tools;
+    const samples = new Map<string, number>();
+    for (const slot of absences.blocked().keys()) {
+      const view = slots.view(slot);
+      samples.set(view ? viewKey(view) : '', slot);
+    }
+    let isBlocked = false;
+    const reads = [...samples.values()].map(slot => (go: () => void) => {
+      const onBase = (base: object | null): void => {
+        isBlocked ||= base === null;
+        go();
+      };
+      register.check(originsKey(slot, 0), config.requestTimeoutMs, onBase, out);
+    });
+    all(reads, () => onDone(isBlocked && absences.current.share > 0));
+  }
+
+  #round(job: Job, wanted: number[], round: number, out: ReplicaOut, onDone: () => void): void {
+    const { slots } = this.#parts;
+    this.#tools.rollCall.start(wanted, out, ({ answered }) => {
+      const views = wanted.map(slot => slots.view(slot));
+      for (const slot of wanted) {
+        const known = slots.get(slot);
+        if (known && (holdingReplicas(known).length > 0 || known.retained)) this.#keep(job, slot);
+      }
+      this.#copyFrom([...answered], { job, wanted }, out, () => {
+        const moved = wanted.filter((slot, i) => slots.view(slot) !== views[i]);
+        if (moved.length === 0 || round === ROUND_COUNT_MAX) return onDone();
+        this.#round(job, moved, round + 1, out, onDone);
+      });
+    });
+  }
+
+  /** One source after the other: then equal slots cost only a digest. */
+  #copyFrom(
+    [source, ...others]: readonly PeerId[],
+    work: { readonly job: Job; readonly wanted: readonly number[] },
+    out: ReplicaOut,
+    onDone: () => void,
+  ): void {
+    if (source === undefined) return onDone();
+    const { copier, rollCall } = this.#tools;
+    const { job, wanted } = work;
+    const owned = wanted.filter(slot => rollCall.ownersOf(slot).includes(source));
+    const onCopied: Parameters<Copier['copy']>[3] = (copied, pending) => {
+      for (const [slot, held] of copied) {
+        if (held.some(({ replicas }) => replicas.length > 0)) this.#keep(job, slot);
+      }
+      for (const ofSlot of pending.values()) job.pending.push(...ofSlot);
+      this.#copyFrom(others, work, out, onDone);
+    };
+    copier.copy(source, owned, out, onCopied, COPY_MS);
+  }
+
+  /** The copy is kept apart from the table, which drops a slot as soon as this peer has no part in it. */
+  #keep({ copies }: Job, slot: number): void {
+    const { slots, items } = this.#parts;
+    const { collected = 0, raised = 0 } = slots.get(slot) ?? {};
+    copies.set(slot, { items: [...items.in(slot)], collected, raised });
+  }
+
+  #holders({ copies }: Job, missing: readonly MissingPeer[]): Gathered['holders'] {
+    const { slots, ring } = this.#parts;
+    const holders = new Map<number, readonly MissingPeer[]>();
+    for (const slot of this.#allSlots) {
+      if (copies.has(slot)) continue;
+      const owners = slots.view(slot)?.owners.filter(owner => owner !== ring.self.peer) ?? [];
+      holders.set(slot, owners.length > 0 ? this.#tools.absences.describe(owners) : missing);
+    }
+    return holders;
+  }
+}

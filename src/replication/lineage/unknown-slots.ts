@@ -1,0 +1,50 @@
+import * as v from 'valibot';
+import { peerId, quantity } from '../../kernel/schema.ts';
+import { unknownKey } from './origins-key.ts';
+
+/*
+ * A network that continues another one marks the slots of which it found no whole copy. A key that is absent from such a
+ * slot is unknown: it may have a value at the missing peers. Deletions are never forgotten there, since only they tell
+ * a deleted key from an unknown one. The mark is an item of the slot, and its value names the missing peers.
+ */
+
+export const MISSING_COUNT_MAX = 64;
+
+const LABEL_CHARS_MAX = 256;
+
+/** Peers that are away. `sinceMs`: when they were first missed, in milliseconds since the epoch. */
+export const missingPeers = v.pipe(
+  v.array(
+    v.object({
+      id: peerId,
+      label: v.nullable(v.pipe(v.string(), v.maxLength(LABEL_CHARS_MAX))),
+      sinceMs: quantity,
+    }),
+  ),
+  v.maxLength(MISSING_COUNT_MAX),
+);
+
+export type MissingPeer = Readonly<v.InferOutput<typeof missingPeers>[number]>;
+
+type Items = { get(key: string): { readonly value: Uint8Array | null } | null };
+
+/** The value of the slot's mark; null if it has none. */
+export function unknownMark(items: Items, slot: number): Uint8Array | null {
+  return items.get(unknownKey(slot))?.value ?? null;
+}
+
+export function isUnknownSlot(items: Items, slot: number): boolean {
+  return unknownMark(items, slot) !== null;
+}
+
+/** The field by which an answer passes the slot's mark on. */
+export function unknownField(items: Items, slot: number): { unknown?: Uint8Array } {
+  const unknown = unknownMark(items, slot);
+  return unknown ? { unknown } : {};
+}
+
+/** The same field from the answers of several replicas. */
+export function unknownIn(answers: Iterable<{ unknown?: Uint8Array }>): { unknown?: Uint8Array } {
+  for (const { unknown } of answers) if (unknown) return { unknown };
+  return {};
+}
