@@ -37,7 +37,9 @@ export function partsOf(schema: StandardSchema): SchemaParts | null {
 /** The alternatives of a discriminated union; none for other validators. */
 export function variantsOf(schema: StandardSchema): readonly StandardSchema[] {
   const { options, key, pipe, _def: def } = schema as Valibot & Partial<Zod3>;
-  return (key ?? def?.discriminator) === undefined || pipe ? [] : (options ?? []);
+  // A union with checks of its own is validated whole.
+  const hasChecks = Array.isArray(pipe) || (def?.checks?.length ?? 0) > 0;
+  return (key ?? def?.discriminator) === undefined || hasChecks ? [] : (options ?? []);
 }
 
 /** The field that tells the alternatives of a discriminated union apart. */
@@ -128,6 +130,7 @@ interface Zod3 extends StandardSchema {
     readonly schema?: Zod3;
     readonly effect?: { readonly type: string };
     readonly discriminator?: string;
+    readonly checks?: readonly unknown[];
   };
   readonly shape?: Shape<Zod3>;
   pick(mask: Shape<true>): Zod3;

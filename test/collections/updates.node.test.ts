@@ -83,6 +83,15 @@ describe('updates', () => {
     });
   });
 
+  it("use the row's alternative of a discriminated union", async () => {
+    const kind = z.object({ id: z.string(), kind: z.literal('note') });
+    const row = z.discriminatedUnion('kind', [kind, zod.extend({ kind: z.literal('bill') })]);
+    const bills = collection(new MemoryStore(), 'bills', { row });
+    await bills.insert({ id: 'a', kind: 'bill', name: 'Bred', amount: '3.5', paid: '1' });
+    const expected = { id: 'a', kind: 'bill', name: 'Rye', amount: 350, paid: 100 };
+    assert.deepEqual(await bills.update('a', { name: 'Rye' }), expected);
+  });
+
   it('keep nested values that a function hands back', async () => {
     const line = v.object({
       price: v.pipe(
