@@ -31,7 +31,7 @@ const NOTHING: Found = { tables: [], journal: [] };
  *
  * Invariants:
  * 1. Every write transaction adds the next record of the journal, and fails if that number is taken because another
- *    page has opened the store since (a transaction without changes reads the incarnation instead). Transactions that
+ *    page has opened the store since (one without changes, or after a pause, reads the incarnation). Transactions that
  *    share a table run one after the other, so no write of a former opener succeeds after the next one's `open`.
  * 2. While a transaction runs, only its own requests are awaited (otherwise it would end by itself).
  * 3. After a failed write nothing is written (see `WriteQueue`) until `open` takes over the store again, which a new
@@ -46,6 +46,8 @@ export class IndexedDbStore implements PortableStore {
   #database: PeerDatabase | null = null;
   #writes: WriteQueue | null = null;
   #incarnation = 0;
+  /** When the last successful write began, by `Date.now()`. */
+  #ownedAtMs = 0;
   /** There are writes that a loss of power may undo. */
   #isFlushDue = false;
   #wasConnected = false;
@@ -204,7 +206,9 @@ export class IndexedDbStore implements PortableStore {
     const isStrict = group.durability === 'strict';
     try {
       const isFlush = isStrict && this.#isFlushDue;
-      await withinDeadline('writing', writeGroup({ ...group, isFlush }));
+      const [ownedAtMs, beganAtMs] = [this.#ownedAtMs, Date.now()];
+      await withinDeadline('writing', writeGroup({ ...group, isFlush, ownedAtMs }));
+      this.#ownedAtMs = beganAtMs;
       if (isStrict) this.#isFlushDue = false;
       else if (group.changes.length > 0) this.#isFlushDue = true;
     } catch (error) {

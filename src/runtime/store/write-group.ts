@@ -14,6 +14,13 @@ import {
 /** Browsers keep larger values as blobs, which the page may still have to deliver. */
 const AT_ONCE_BYTES_MAX = 32 * 1024;
 
+/**
+ * For this long after an opener last owned the store, the next journal number fences its writes. Later a new opener may
+ * have deleted that record from the journal, so the incarnation is read as well. A page that takes a store from a live
+ * page writes nothing for longer than this.
+ */
+const FENCED_MS = 1_000;
+
 /** Changes that are written in one transaction, and the opener of the store that writes them. */
 export type Group = {
   readonly database: PeerDatabase;
@@ -25,6 +32,8 @@ export type Group = {
   readonly durability: Durability;
   /** Something must be written even if there are no changes: otherwise browsers flush nothing. */
   readonly isFlush?: boolean;
+  /** When this opener last owned the store for certain, by `Date.now()`; unknown if missing. */
+  readonly ownedAtMs?: number;
 };
 
 /** Functions that abort the writes of this page, of all stores, that cannot end without the page. */
@@ -69,15 +78,18 @@ export function writeGroup(group: Group): Promise<void> {
       else reject(failure ?? transaction.error ?? new DOMException('aborted', 'AbortError'));
     };
     try {
-      if (requests.length === 0) {
+      for (const request of requests) issue(request, transaction.objectStore(request.table));
+      // The clock is read after the requests are issued: the page may be suspended at any point before.
+      const isFenced =
+        requests.length > 0 && Math.abs(Date.now() - (group.ownedAtMs ?? 0)) < FENCED_MS;
+      if (!isFenced) {
         const reading = transaction.objectStore('self').get(SELF_KEY);
         reading.onsuccess = () => {
           if (incarnationOf(reading.result, peer) !== incarnation) abort(supersededError());
         };
-        if (isFlush) transaction.objectStore('self').put(null, FLUSH_KEY);
       }
-      for (const request of requests) issue(request, transaction.objectStore(request.table));
-      if (isOneSmallRecord(requests)) transaction.commit();
+      if (isFlush && requests.length === 0) transaction.objectStore('self').put(null, FLUSH_KEY);
+      if (isFenced && isOneSmallRecord(requests)) transaction.commit();
       else interruptions.add(interrupt);
     } catch (error) {
       abort(error);

@@ -1,0 +1,30 @@
+import { expect } from 'chai';
+import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
+import { createPeerId } from '../../../src/runtime/store/store-name.ts';
+import { asMap, codeOf, put } from '../../conformance/store.ts';
+import { Stubs } from './stubs.ts';
+
+describe('the store of a page that was suspended', () => {
+  const stubs = new Stubs();
+  afterEach(() => stubs.restore());
+
+  it('refuses its write after the next opener has cut the journal', async () => {
+    const options = { network: 'fencing', peer: createPeerId(), journalBytesMax: 1 };
+    const former = new IndexedDbStore({ ...options, journalBytesMax: 2 ** 20 });
+    await former.open();
+    await former.write([put('items', 'a', 'before')], 'strict');
+
+    const wokeAtMs = Date.now() + 2_000;
+    stubs.replace(Date, 'now', () => wokeAtMs);
+    const next = new IndexedDbStore(options);
+    await next.open();
+    for (const value of ['first', 'second']) await next.write([put('items', 'a', value)], 'strict');
+
+    const late = await codeOf(former.write([put('items', 'a', 'late')], 'strict'));
+    const content = asMap(await next.open());
+    await former.close();
+    await next.destroy();
+    expect(late).to.equal('superseded');
+    expect(content).to.deep.equal({ 'items/a': 'second' });
+  });
+});
