@@ -654,6 +654,7 @@ export class Tabring extends EventTarget {
   /**
    * Sends a request to the peer that is responsible for a key now, which may be this peer itself: like `lookup`
    * followed by `request`, repeated if that peer has left in between. So all requests about one key meet at one peer.
+   * The adopted peer of a closed tab runs no handlers, and is passed over.
    *
    * @throws TabringError as `request` does.
    */
@@ -670,9 +671,11 @@ export class Tabring extends EventTarget {
       timeoutMs: Math.max(1, endMs - performance.now()),
     });
     for (;;) {
-      const { owner } = await this.lookup(key, left());
+      const op = { type: 'lookup', key: idOf(checkKey(key)), needsHandlers: true } as const;
+      const found = await this.#calls.read(op, left());
+      assert(found.type === 'found', 'a lookup is answered with an owner');
       try {
-        return await this.#services.request(owner.peer, payload, left());
+        return await this.#services.request(found.owner.peer, payload, left());
       } catch (error) {
         const isGone = error instanceof TabringError && error.code === 'unreachable';
         if (!isGone || performance.now() >= endMs) throw error;

@@ -52,7 +52,8 @@ export class Messaging {
   readonly #mailbox: Mailbox;
   readonly #requestClient: RequestClient;
   readonly #groups: Groups;
-  readonly #isAttended: boolean;
+  /** False for an adopted peer, which has no application. */
+  readonly isAttended: boolean;
   /** Numbers all messages of this run of the peer, so that receivers can recognize repetitions. */
   #nextNumber = 1;
   #hasExpiry = false;
@@ -73,7 +74,7 @@ export class Messaging {
     const { ring, router } = parts;
     const { isAttended = true } = config;
     const repeats = { ...REPEATS_CONFIG, ...config.repeats };
-    this.#isAttended = isAttended;
+    this.isAttended = isAttended;
     this.#ring = ring;
     this.#router = router;
     this.courier = new Courier(parts, courier);
@@ -134,11 +135,11 @@ export class Messaging {
     }
     switch (payload.type) {
       case 'mail.send':
-        if (!this.#isAttended) return this.#notHere(delivery);
+        if (!this.isAttended) return this.#notHere(delivery);
         return this.#mailbox.onDelivery({ ...delivery, payload }, out);
       case 'mail.request':
         // The outcome of a request to an earlier run is unknown: the request server answers that as usual.
-        if (!this.#isAttended && payload.toIncarnation === this.#ring.self.incarnation) {
+        if (!this.isAttended && payload.toIncarnation === this.#ring.self.incarnation) {
           return this.#notHere(delivery);
         }
         return this.requestServer.onDelivery({ ...delivery, payload }, out);

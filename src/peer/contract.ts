@@ -96,7 +96,7 @@ export type PeerOp =
   /** If slots are blocked, copies all reachable data, for a network that continues this one. */
   | { readonly type: 'gather' }
   | ObserveOp
-  | { readonly type: 'lookup'; readonly key: Id }
+  | { readonly type: 'lookup'; readonly key: Id; readonly needsHandlers?: boolean }
   | { readonly type: 'resolve'; readonly peer: PeerId }
   | { readonly type: 'survey' };
 

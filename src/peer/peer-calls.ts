@@ -30,7 +30,12 @@ export type CallParts = {
   readonly directory: Directory;
   readonly messaging: Messaging;
   readonly survey: Survey;
-  lookup(key: Id, timeoutMs: number, onAnswer: (answer: RoutingLookupOk | null) => void): void;
+  lookup(
+    key: Id,
+    timeoutMs: number,
+    onAnswer: (answer: RoutingLookupOk | null) => void,
+    needsHandlers?: boolean,
+  ): void;
 };
 
 type ReplicaOp = Exclude<PeerOp, MessagingOp | { readonly type: 'lookup' | 'resolve' | 'survey' }>;
@@ -154,10 +159,15 @@ export class PeerCalls {
       case 'observeEnd':
         return this.#carryOutOnReplicas(op, timeoutMs, done);
       case 'lookup':
-        return lookup(op.key, timeoutMs, answer => {
-          if (!answer) return done({ type: 'nothing' });
-          done({ type: 'found', owner: answer.owner, hops: answer.hops });
-        });
+        return lookup(
+          op.key,
+          timeoutMs,
+          answer => {
+            if (!answer) return done({ type: 'nothing' });
+            done({ type: 'found', owner: answer.owner, hops: answer.hops });
+          },
+          op.needsHandlers,
+        );
       case 'resolve':
         return directory.resolve(op.peer, ref => done({ type: 'resolved', ref }), out);
       case 'survey':

@@ -140,8 +140,7 @@ export class Peer {
     const probation = new Probation(profile, place !== null, config.probationMs);
     this.roster = new Roster(state, links, probation);
     this.lineages = this.#makeLineages(environment);
-    const lookup = (key: Id, timeoutMs: number, onAnswer: Parameters<typeof lookUp>[3]): void =>
-      lookUp(routing, key, timeoutMs, onAnswer);
+    const lookup = lookUp.bind(null, routing);
     this.fingers = new FingerTable({ ring: state, links, lookup }, config.fingers);
     const isNeeded = (peer: PeerId) =>
       this.fingers.needs(peer) ||
@@ -476,6 +475,10 @@ export class Peer {
       this.#countStrange(payload);
       if (request === null || !isOfLaterRelease(payload)) return;
       return this.router.answer({ trail, request, payload: { type: 'routing.unknown' } }, out);
+    }
+    if (payload.type === 'routing.lookup' && payload.needsHandlers && !this.messaging.isAttended) {
+      // The successor gets the key when this peer has left.
+      if (this.router.handOn(this.ring.state.succ.peer, delivery, out)) return;
     }
     if (isPlaceQuestion(payload)) {
       const answer = answerOnPlace(payload, this.ring.state, trail.length);

@@ -70,10 +70,11 @@ export function lookUp(
   key: Id,
   timeoutMs: number,
   onAnswer: (answer: RoutingLookupOk | null) => void,
+  needsHandlers = false,
 ): void {
   router().request(
     key,
-    { type: 'routing.lookup' },
+    { type: 'routing.lookup', ...(needsHandlers && { needsHandlers }) },
     { timeoutMs },
     answer => onAnswer(answer?.type === 'routing.lookupOk' ? answer : null),
     out,

@@ -2,7 +2,11 @@ import * as v from 'valibot';
 import { count, id, path, peerId, peerRef } from '../kernel/schema.ts';
 
 /** Which peer is responsible for the key of this message? */
-export const routingLookup = v.object({ type: v.literal('routing.lookup') });
+export const routingLookup = v.object({
+  type: v.literal('routing.lookup'),
+  /** A peer without a page of its own, which runs no handlers, passes the question to its successor. */
+  needsHandlers: v.exactOptional(v.literal(true)),
+});
 
 /** I am responsible for everything in `(from, owner.position]`. */
 export const routingLookupOk = v.object({

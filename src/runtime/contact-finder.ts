@@ -30,6 +30,8 @@ export type ContactFinderOptions = {
   readonly ended: AbortSignal;
   /** The page's own peer; null before there is one. */
   own(): PeerDriver | null;
+  /** The search for suspended siblings, if one is under way; resolves to whether their peers can be adopted now. */
+  rescuing(): Promise<boolean> | null;
   /** The peer must restart, because there are other members. */
   onRestart(why: string): void;
   /** A page was found whose protocol this one does not speak. */
@@ -112,7 +114,10 @@ export class ContactFinder {
       await this.#pause(ISOLATED_ASK_MS);
       if (ended.aborted) return;
       const others = isIsolated() ? await this.#findOthers() : [];
-      if (!isIsolated()) break;
+      // A suspended sibling is still listed as a member; its peer will join this one.
+      const isRescued = others.length > 0 && (await this.#options.rescuing());
+      if (ended.aborted) return;
+      if (isRescued || !isIsolated()) break;
       if (others.length > 0) return onRestart('no peer of the ring answers');
     }
     if (ended.aborted) return;

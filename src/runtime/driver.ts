@@ -24,14 +24,11 @@ import { PageGateStore } from './store/gate-store.ts';
 /** The code that keeps replicas: a peer needs it only once it has a place. */
 export const keepingPart = new Part(() => import('../peer/keeping.ts'));
 
-/** A page that did nothing for this long was asleep: the other peers have continued without it. */
-const SLEEP_MS = 5_000;
-
 /**
  * After this long without a step another page may be running the peer: data that it has read and not yet sent could
  * be outdated. A running peer takes several steps a second.
  */
-const STALL_MS = 2_000;
+export const STALL_MS = 2_000;
 
 /** Options that all peers of a page share. */
 export type PagePeerOptions = {
@@ -68,8 +65,6 @@ export type DriverOptions = PagePeerOptions & {
   onStoreLost(error: TabringError): void;
   /** The peer cannot continue: it was superseded, or one of our own invariants broke. */
   onFatal(error: TabringError): void;
-  /** The page slept for so long that the peer must restart as after a crash. */
-  onSlept(forMs: number): void;
 };
 
 /**
@@ -188,8 +183,7 @@ export class PeerDriver {
     if (this.#isStopped) return;
     this.#inputs.push(input);
     if (this.#isStepping || this.#isHeldUp) return;
-    const idleMs = this.#wallMs() - this.#lastStepMs;
-    if (idleMs > STALL_MS) return this.#wakeUp(idleMs);
+    if (this.#wallMs() - this.#lastStepMs > STALL_MS) return this.#wakeUp();
     this.#run(this.#inputs);
   }
 
@@ -293,20 +287,21 @@ export class PeerDriver {
   }
 
   /** The first step after a pause: checks that this run still owns the store, before anything is answered. */
-  #wakeUp(idleMs: number): void {
+  #wakeUp(): void {
     this.#isHeldUp = true;
-    // Deferred, because a call or message may have woken the peer: its sender continues first.
-    if (idleMs > SLEEP_MS) return queueMicrotask(() => this.#sleptFor(idleMs));
     this.#count('driver.stalled');
     this.#checkStore();
   }
 
-  #checkStore(): void {
+  #checkStore(isAgain = false): void {
+    const askedMs = this.#wallMs();
     this.#options.store.isCurrent().then(
       isCurrent => {
         if (this.#isStopped) return;
         if (!isCurrent) return this.#onStoreLost(supersededError());
-        this.#goOn();
+        // The page may have been suspended again, with the answer on its way.
+        if (this.#wallMs() - askedMs > STALL_MS && !isAgain) this.#checkStore(true);
+        else this.#goOn();
       },
       (cause: unknown) => {
         const isOurs = cause instanceof TabringError;
@@ -314,10 +309,6 @@ export class PeerDriver {
         this.#onStoreLost(isOurs ? cause : error);
       },
     );
-  }
-
-  #sleptFor(idleMs: number): void {
-    if (!this.#isStopped) this.#options.onSlept(idleMs);
   }
 
   #carryOut(effects: readonly PeerEffect[]): void {

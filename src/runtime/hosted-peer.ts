@@ -65,9 +65,6 @@ export class HostedPeer {
         this.stop();
         options.onFatal(error);
       },
-      onSlept: forMs => {
-        options.onRestart(`the page slept for ${Math.round(forMs / 1000)} s`, null);
-      },
     });
     page.add(this);
     const { signal } = this.#stopped;

@@ -14,6 +14,7 @@ import { keepingPart, type PagePeerOptions, type PeerDriver } from './driver.ts'
 import { Entry } from './entry.ts';
 import { HostedPeer } from './hosted-peer.ts';
 import { Siblings } from './lifecycle/siblings.ts';
+import { SuspendedPages } from './lifecycle/suspended-pages.ts';
 import type { IceServers } from './link/link.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
 import { PagePeers } from './page-peers.ts';
@@ -24,6 +25,9 @@ import { interruptWrites } from './store/write-group.ts';
 
 /** How long a founder waits for its siblings' peers to be adopted before the start is complete. */
 const FIRST_ADOPTION_MS = 5_000;
+
+/** A page that has no place after this time looks for suspended siblings. */
+const SLOW_ENTRY_MS = 1_000;
 
 /** How long adopted peers may take to leave before the page's own does. */
 const DRAIN_MS = 5_000;
@@ -66,13 +70,14 @@ export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> & {
 
 /**
  * One period of a page on a ring: takes a store, finds other members, joins or founds, and runs the page's own peer
- * and those of closed siblings until it ends. A page that slept, or whose peer lost all others, begins a new session.
+ * and those of closed siblings until it ends. A page that lost its store, or all other peers, begins a new session.
  */
 export class Session {
   readonly #options: SessionOptions;
   readonly #ended = new AbortController();
   readonly #page: PagePeers;
   readonly #siblings: Siblings;
+  readonly #suspended: SuspendedPages;
   readonly #finder: ContactFinder;
   readonly #entry: Entry;
   #iceServers: IceServers = [];
@@ -87,7 +92,10 @@ export class Session {
     const { network, clock, bootstrap, store, onRestart } = options;
     const locks = store.isOnDisk ? pageLocks() : null;
     this.#siblings = new Siblings({ network, locks, clock });
+    const onTrace = (text: string): void => options.onTrace('lifecycle', text);
+    this.#suspended = new SuspendedPages({ network, locks, clock, onTrace });
     this.#finder = new ContactFinder({
+      rescuing: () => this.#suspended.rescuing,
       bootstrap,
       clock,
       ended: this.#ended.signal,
@@ -151,11 +159,13 @@ export class Session {
   }
 
   async #start(signal: AbortSignal): Promise<void> {
-    const { bootstrap, iceServers } = this.#options;
+    const { bootstrap, iceServers, clock } = this.#options;
     this.#iceServers = iceServers ?? { get: () => bootstrap.iceServers() };
     // Fetched early, so that the first link need not wait. A failure is reported by the links.
     if ('get' in this.#iceServers) this.#iceServers.get().catch(() => {});
-    const hasFounded = await this.#entry.enter(signal);
+    // A suspended page looks like a member that never answers.
+    const stopLooking = clock.after(SLOW_ENTRY_MS, () => void this.#suspended.rescue());
+    const hasFounded = await this.#entry.enter(signal).finally(stopLooking);
     await unlessAborted(keepingPart.load(), signal); // A founder has its place only after that.
     const damagedCount = this.driver?.peer.counters.get('store.damaged') ?? 0;
     if (damagedCount > 0) {
@@ -172,6 +182,7 @@ export class Session {
       patience.stop();
     }
     signal.throwIfAborted();
+    this.#suspended.offerStores();
   }
 
   /**
@@ -246,6 +257,7 @@ export class Session {
     const adopted = this.#adoption?.end();
     this.#own?.stop();
     this.#siblings.close();
+    this.#suspended.close();
     await adopted;
     // The start may claim the store only now; the caller of `start` handles its failure.
     await this.#starting?.catch(() => undefined);
@@ -268,6 +280,7 @@ export class Session {
       iceServers: this.#iceServers,
       page: this.#page,
       siblings: this.#siblings,
+      isAwaited: peer => this.#suspended.isAwaited(peer),
       own,
       onPhase: onAdoption,
       onChanged: onHostedChanged,
@@ -302,18 +315,24 @@ export class Session {
   #onEvent(event: PeerEvent): void {
     if (event.type === 'ring.isolated') void this.#finder.onIsolated();
     if (event.type === 'ring.probe') void this.#finder.probe();
+    const isSilent = event.type === 'detector.suspect' || event.type === 'link.down';
+    if (isSilent) void this.#suspended.check(event.peer);
     if (this.#own) this.#adoption?.onEvent(this.#own.id, event);
     this.#options.onEvent(event);
   }
 
   #onFatal(error: TabringError): void {
+    const isOnLock = this.#options.store.kind === 'indexeddb' && this.#options.store.isOnDisk;
+    if (error.code === 'superseded' && isOnLock) return this.#onStoreTaken();
     void this.end();
     this.#options.onFatal(error);
   }
 
-  /** No page of ours takes the store of a page's own peer; but if one did, it runs the peer now. */
+  /** A sibling has adopted the peer while this page was suspended: the next session asks for it. */
   #onStoreTaken(): void {
     if (this.#ended.signal.aborted) return;
-    this.#onFatal(new TabringError('superseded', 'another page has taken the store of this peer'));
+    this.#own?.stop(); // Without a goodbye: only the peer's new run speaks for it.
+    this.#options.store.giveUp();
+    this.#options.onRestart('another tab has adopted its peer');
   }
 }

@@ -99,6 +99,19 @@ describe('adoption', function () {
     });
   }
 
+  it('sends requests for the keys of an adopted peer to a page that runs handlers', async () => {
+    const ring = await join();
+    ring.handle(() => ring.snapshot().hosted.map(({ id }) => id));
+    const { page, ring: other } = await openPage();
+    const { id } = other;
+    let key = 0;
+    while ((await ring.lookup(String(key))).owner.peer !== id) key += 1;
+    const adopted = untilPhase(ring, 'adopted');
+    page.close();
+    await adopted;
+    expect(await ring.requestOwner(String(key), null), 'adopted peers').to.deep.equal([id]);
+  });
+
   it('links peers of one page in memory', async () => {
     const ring = await join();
     const [one, two] = [await openPage(), await openPage()];

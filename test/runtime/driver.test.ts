@@ -35,7 +35,6 @@ async function setUp() {
     onStoreRoom: () => told.push('room'),
     onStoreLost: error => told.push(`lost: ${error.code}`),
     onFatal: error => told.push(`fatal: ${error.code}`),
-    onSlept: forMs => told.push(`slept ${forMs}`),
   });
   const terms = { degree: 1, slotCount: 16, founder: image.peer, foundedAtMs: 1 };
   driver.step({ type: 'command', command: { type: 'found', terms, position: 5 as Id } });
@@ -90,14 +89,12 @@ describe('PeerDriver after a pause', () => {
     driver.stop();
   });
 
-  it('begins anew after a longer one, and handles nothing before', async () => {
+  it('goes on after a long one, too', async () => {
     const { driver, told, wall } = await setUp();
     wall.ms += 60_000;
-    const call = get(driver);
-    await turn();
-    expect(told).to.deep.equal(['slept 60000']);
+    expect(await get(driver)).to.have.property('type', 'value');
+    expect(told).to.deep.equal([]);
     driver.stop();
-    expect(await call).to.equal('notBegun');
   });
 
   it('says goodbye all the same', async () => {

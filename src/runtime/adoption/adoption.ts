@@ -63,6 +63,8 @@ export type AdoptionOptions = PagePeerOptions & {
   readonly siblings: Siblings;
   /** The page's own peer. */
   readonly own: HostedPeer;
+  /** Whether the page that ran this peer is only suspended. */
+  isAwaited(peer: PeerId): Promise<boolean>;
   onPhase(peer: PeerId, phase: AdoptionPhase): void;
   /** `hosted` has changed. */
   onChanged(): void;
@@ -88,6 +90,8 @@ export class Adoption {
   readonly #failed = new Map<PeerId, number>();
   /** Peers of this page whose cells wait for a majority. */
   readonly #waiting = new Set<PeerId>();
+  /** When peers were last found to belong to a suspended page. They stay until that page has had time to ask. */
+  readonly #awaitedMs = new WeakMap<AdoptedPeer, number>();
   readonly #withdrawals = new Map<PeerId, () => void>();
   readonly #ended = new AbortController();
   #isLettingGo = false;
@@ -224,10 +228,16 @@ export class Adoption {
     const { signal } = this.#ended;
     while (this.#peers.size > 0 && !signal.aborted) {
       const next = this.#nextToLeave();
-      if (next) await this.#letGo(next);
+      if (next && (await this.#mayLeave(next))) await this.#letGo(next);
       else await pause(this.#options.clock, this.#config.lookMs, signal).catch(() => {});
     }
     this.#isLettingGo = false;
+  }
+
+  async #mayLeave(adopted: AdoptedPeer): Promise<boolean> {
+    const { isAwaited, clock } = this.#options;
+    if (await isAwaited(adopted.id)) this.#awaitedMs.set(adopted, clock.now());
+    return !adopted.hasEnded && this.#nextToLeave() === adopted;
   }
 
   /** Lets a starting page ask for the peer, unless it was set aside and only waits for others. */
@@ -249,7 +259,10 @@ export class Adoption {
     if (isAnyWaiting || !own.isSettled || peers.some(one => !one.isSettled)) return null;
     const lingerMs = this.#isDraining ? 0 : this.#config.lingerMs;
     const beforeMs = this.#options.clock.now() - lingerMs;
-    return peers.find(({ servingSinceMs }) => servingSinceMs <= beforeMs) ?? null;
+    const awakeMs = this.#options.clock.now() - this.#config.lingerMs;
+    const isDue = (peer: AdoptedPeer): boolean =>
+      peer.servingSinceMs <= beforeMs && (this.#awaitedMs.get(peer) ?? -Infinity) <= awakeMs;
+    return peers.find(isDue) ?? null;
   }
 
   async #letGo(adopted: AdoptedPeer): Promise<void> {

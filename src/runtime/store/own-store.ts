@@ -57,9 +57,17 @@ export class OwnStore {
    * `store-failed` or `store-full`.
    */
   async acquire(seek: NonNullable<ClaimStoreOptions['seek']>): Promise<Claim> {
-    if (this.#claim?.lost.aborted) this.#claim = null; // Another page has taken it.
+    if (this.#claim?.lost.aborted) this.giveUp();
     this.#claim ??= await this.#take(seek);
     return this.#claim;
+  }
+
+  /** Gives up a store that another page has opened; `acquire` asks for it again. */
+  giveUp(): void {
+    const claim = this.#claim;
+    this.#claim = null;
+    claim?.release();
+    void claim?.store.close().catch(() => {}); // Its writes are refused anyway.
   }
 
   /** Forgets a store that is lost: the next one belongs to another peer. */

@@ -130,6 +130,16 @@ export async function claimWhenFree(options: {
   }
 }
 
+/** Takes a store from the page that holds its lock. Null when it cannot be opened. Never rejects. */
+export function stealStore(options: {
+  readonly network: string;
+  readonly peer: PeerId;
+}): Promise<LockedStoreClaim | null> {
+  const { network, peer } = options;
+  const locks = pageLocks();
+  return locks ? takeOver({ locks, network }, peer) : Promise.resolve(null);
+}
+
 /**
  * Lists the peers whose stores of a network exist, including those in use. Rejects with `TabringError`
  * `store-failed`.
@@ -220,8 +230,10 @@ async function openLocked(
   try {
     // The last holder of the lock may have deleted the store: its identity must not return without data.
     const isThere = await store.connect({ mayCreate: false });
-    if (isThere) return { store, isNew: false, peer, ...lock };
-    forgetStore(network, peer);
+    if (isThere && !lock.lost.aborted) return { store, isNew: false, peer, ...lock };
+    // A page that was suspended may have been granted the lock, and lost it again.
+    if (isThere) await store.close();
+    else forgetStore(network, peer);
   } catch (error) {
     onPassedOver?.(storeError(error, 'a store of this network cannot be opened'));
   }
