@@ -178,7 +178,10 @@ export class Courier {
       this.#setTimer(out);
     }
     const only = place.isLinked ? errand.peer : null;
-    const options = { timeoutMs, only, hasRetries: !isSingle };
+    const onMoving = (forMs: number): void => {
+      if (going.resumeMs !== null) going.resumeMs = Math.max(going.resumeMs, out.now + forMs);
+    };
+    const options = { timeoutMs, only, hasRetries: !isSingle, onMoving };
     this.#router.request(place.position, payload, options, answer => {
       if (!this.#going.has(going)) return; // The errand has ended before.
       this.#onAnswer(going, { answer, place, isLatest: attempt === going.tryCount }, out);

@@ -41,6 +41,7 @@ import type {
   TransactionConfig,
   TransactionEvent,
 } from '../transaction/transaction-contract.ts';
+import type { BulkReport } from './bulk-queue.ts';
 import type { Waited } from './call-queue.ts';
 import type * as keeping from './keeping.ts';
 import type { StoredContent } from './records.ts';
@@ -167,6 +168,9 @@ export type PeerInput =
       readonly version?: string;
     }
   | { readonly type: 'linkDown'; readonly peer: PeerId }
+  /** A fragment of a message, or a receipt for one, has come over the link. */
+  | { readonly type: 'linkHeard'; readonly peer: PeerId }
+  | ({ readonly type: 'bulk' } & BulkReport)
   /** The transport or the browser has evidence that this run of a peer is gone. */
   | {
       readonly type: 'evidence';

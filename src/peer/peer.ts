@@ -37,6 +37,7 @@ import { PeerCalls } from './peer-calls.ts';
 import type { PeerCommand, PeerEffect, PeerEnvironment, PeerEvent, PeerInput } from './contract.ts';
 import { Holdings } from './holdings.ts';
 import { LostLinks } from './lost-links.ts';
+import { movingNotices } from './moving-notices.ts';
 import { PeerOutbox } from './outbox.ts';
 import { parsePlace, PLACE_KEY, type PeerPlace } from './place.ts';
 import {
@@ -288,6 +289,14 @@ export class Peer {
         return this.links.onUp(input.peer, input.session, input, out);
       case 'linkDown':
         return this.links.onDown(input.peer, out);
+      case 'linkHeard':
+        if (!this.links.isOpen(input.peer)) return;
+        this.linkKeeper.onUsed(input.peer, out.now);
+        return this.detector.onHeard(input.peer, out);
+      case 'bulk':
+        return movingNotices(input, this.ring.state.self.peer).forEach(notice =>
+          this.router.answer(notice, out),
+        );
       case 'evidence':
         if (this.links.incarnation(input.peer) !== input.incarnation) {
           return out.count('detector.evidenceOfOtherRun');
@@ -479,6 +488,10 @@ export class Peer {
     if (payload.type === 'routing.lookup' && payload.needsHandlers && !this.messaging.isAttended) {
       // The successor gets the key when this peer has left.
       if (this.router.handOn(this.ring.state.succ.peer, delivery, out)) return;
+    }
+    if (payload.type === 'routing.moving') {
+      this.transactions?.manager.onMoving(payload, out);
+      return this.router.onMoving(payload, out);
     }
     if (isPlaceQuestion(payload)) {
       const answer = answerOnPlace(payload, this.ring.state, trail.length);

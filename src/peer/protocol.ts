@@ -39,10 +39,12 @@ import {
   routeFailed,
   routingLookup,
   routingLookupOk,
+  routingMoving,
   routingUnknown,
   type RouteMessage,
   type RoutingLookup,
   type RoutingLookupOk,
+  type RoutingMoving,
   type RoutingUnknown,
 } from '../routing/routing-message.ts';
 
@@ -51,6 +53,7 @@ export type RoutedPayload =
   | RingRouted
   | RoutingLookup
   | RoutingLookupOk
+  | RoutingMoving
   | RoutingUnknown
   | ReplicaRouted
   | TransactionRouted
@@ -80,6 +83,7 @@ const payloadSchemas = schemasByType([
   ...ringRoutedSchemas,
   routingLookup,
   routingLookupOk,
+  routingMoving,
   routingUnknown,
   ...replicaRoutedSchemas,
   ...transactionSchemas,

@@ -16,7 +16,13 @@ import { FINGER_CONFIG } from './finger-table.ts';
 import type { BadFinger } from './finger-message.ts';
 import { levelWidths } from './ideals.ts';
 import { chooseHop } from './next-hop.ts';
-import type { Answer, Forward, RouteMessage } from './routing-message.ts';
+import {
+  MOVING_MS,
+  type Answer,
+  type Forward,
+  type RouteMessage,
+  type RoutingMoving,
+} from './routing-message.ts';
 
 /** A routed message has arrived at the peer responsible for its key. */
 export type Delivery<Payload> = {
@@ -109,7 +115,10 @@ type Request<Payload> = {
   readonly payload: Payload;
   readonly only: PeerId | null;
   readonly via: PeerId | null;
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  /** It or its answer is bulk, so its duration says nothing about round trips. */
+  isBulky: boolean;
+  readonly onMoving: RequestOptions['onMoving'];
   readonly onAnswer: OnAnswer<Payload>;
   readonly hasRetries: boolean;
   sentMs: number;
@@ -128,6 +137,8 @@ export type RequestOptions = {
   /** The first hop of a peer that has no place on the ring yet. */
   readonly via?: PeerId;
   readonly hasRetries?: boolean;
+  /** The request or its answer is on its way: a repetition is useless for this long. */
+  readonly onMoving?: (forMs: number) => void;
 };
 
 /** An answer to the origin of a delivered message. */
@@ -233,6 +244,8 @@ export class Router<Payload> {
       only: options.only ?? null,
       via: options.via ?? null,
       deadlineMs: out.now + options.timeoutMs,
+      isBulky: false,
+      onMoving: options.onMoving,
       onAnswer,
       hasRetries: options.hasRetries ?? true,
       sentMs: out.now,
@@ -277,6 +290,20 @@ export class Router<Payload> {
         remember(this.#givenUp, number, request, GIVEN_UP_COUNT_MAX);
         this.#finish(number, request, null);
       } else if (request.dueMs <= out.now) this.#try(number, request, out);
+    }
+    this.#setTimer(out);
+  }
+
+  /** Postpones the repetitions and timeouts of requests that are on their way over a slow link. */
+  onMoving({ requests, hasArrived }: RoutingMoving, out: Out<Payload>): void {
+    const forMs = hasArrived ? this.#answerMs : MOVING_MS;
+    for (const number of requests) {
+      const request = this.#requests.get(number);
+      if (!request) continue;
+      request.isBulky = true;
+      request.dueMs = out.now + forMs;
+      request.deadlineMs = Math.max(request.deadlineMs, out.now + MOVING_MS);
+      request.onMoving?.(forMs);
     }
     this.#setTimer(out);
   }
@@ -445,7 +472,7 @@ export class Router<Payload> {
 
   #measure(request: Request<Payload>, out: Out<Payload>): void {
     const { answerMsMin, answerMsMax } = this.#config;
-    if (request.tries > 1 && request.firstMs === null) return;
+    if (request.isBulky || (request.tries > 1 && request.firstMs === null)) return;
     if (request.only !== null) {
       const usual = this.#usual.get(request.only) ?? new UsualTime();
       remember(this.#usual, request.only, usual, USUAL_COUNT_MAX);

@@ -20,6 +20,25 @@ export const routingLookupOk = v.object({
 /** The request is of a later release than the peer that it has reached. */
 export const routingUnknown = v.object({ type: v.literal('routing.unknown') });
 
+export const MOVING_COUNT_MAX = 4_096;
+
+/** How long a `routing.moving` holds. It is repeated twice a second while the link makes progress. */
+export const MOVING_MS = 3_000;
+
+/** To the origin of large messages: these, or their answers, are on their way. Do not repeat them yet. */
+export const routingMoving = v.object({
+  type: v.literal('routing.moving'),
+  requests: v.pipe(v.array(count), v.maxLength(MOVING_COUNT_MAX)),
+  /** Prepares have no request number: the counters of their transactions, and their receivers. */
+  prepares: v.pipe(
+    v.array(v.object({ counter: count, to: peerId })),
+    v.maxLength(MOVING_COUNT_MAX),
+  ),
+  /** They have crossed the origin's own link: the usual timeout begins. */
+  hasArrived: v.boolean(),
+});
+
+export type RoutingMoving = v.InferOutput<typeof routingMoving>;
 export type RoutingUnknown = v.InferOutput<typeof routingUnknown>;
 export type RoutingLookup = v.InferOutput<typeof routingLookup>;
 export type RoutingLookupOk = v.InferOutput<typeof routingLookupOk>;

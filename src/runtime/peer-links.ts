@@ -1,9 +1,10 @@
 import { TabringError } from '../kernel/errors.ts';
 import { unbundle } from '../kernel/bundle.ts';
 import type { PeerId, SessionId } from '../kernel/machine.ts';
+import { BulkQueue } from '../peer/bulk-queue.ts';
 import type { PeerInput } from '../peer/contract.ts';
 import type { Evidence } from '../ring/failure-detector.ts';
-import { encodeMessage, isBulk, isReply, type PeerMessage } from '../peer/protocol.ts';
+import { encodeMessage, isReply, type PeerMessage } from '../peer/protocol.ts';
 import type { Clock } from './clock.ts';
 import { greet, type Greeting, type LinkSecret } from './greeting.ts';
 import type { Channel } from './link/framing.ts';
@@ -25,6 +26,12 @@ const NEGOTIATION_MS = 25_000;
 
 /** The feature in this release's hello that shows support for the channels of a link (`Channel`). */
 const CHANNELS = 'channels';
+
+/** The feature that shows support for a data channel for bulk, with receipts. */
+const BULK_CHANNEL = 'bulk';
+
+/** Minimum interval between the steps that fragments cause. */
+const HEARD_MS = 100;
 
 /** The traffic of all links, in both directions; several messages may travel in one frame. */
 export type Traffic = {
@@ -63,6 +70,7 @@ type LinkEntry = {
   readonly rank: number;
   /** Whether the other side supports channels. */
   readonly hasChannels: boolean;
+  readonly bulk: BulkQueue;
 } & Pick<Greeting, 'incarnation' | 'page'>;
 type Negotiation = { readonly peer: PeerId; readonly negotiation: LinkNegotiation };
 
@@ -120,8 +128,12 @@ export class PeerLinks {
   send(to: PeerId, message: PeerMessage): void {
     const entry = this.#links.get(to);
     if (!entry) return this.#options.count('link.none');
-    if (entry.hasChannels && isBulk(message)) this.#sendNow(to, encodeMessage(message), 1, 'bulk');
-    else this.#outgoing.add(to, encodeMessage(message), isReply(message));
+    const bytes = encodeMessage(message);
+    const way = entry.hasChannels ? entry.bulk.classify(message, bytes) : 'usual';
+    if (way === 'usual') return this.#outgoing.add(to, bytes, isReply(message));
+    if (way === 'duplicate') return this.#options.count('link.duplicate');
+    this.#outgoing.flush(to);
+    if (this.#sendNow(to, bytes, 1, 'bulk')) entry.bulk.add(message, bytes);
   }
 
   /**
@@ -133,14 +145,16 @@ export class PeerLinks {
     return entry?.hasChannels === true && entry.link.send(bytes, 'media');
   }
 
-  #sendNow(to: PeerId, bytes: Uint8Array, messageCount: number, channel?: Channel): void {
-    const { count } = this.#options;
+  #sendNow(to: PeerId, bytes: Uint8Array, messageCount: number, channel?: Channel): boolean {
     const entry = this.#links.get(to);
-    if (!entry) return count('link.none');
-    if (!entry.link.send(bytes, channel)) return count('link.refused');
+    if (!entry?.link.send(bytes, channel)) {
+      this.#options.count(entry ? 'link.refused' : 'link.none');
+      return false;
+    }
     this.traffic.framesOut += 1;
     this.traffic.messagesOut += messageCount;
     this.traffic.bytesOut += bytes.length;
+    return true;
   }
 
   dial(peer: PeerId, session: SessionId): void {
@@ -214,7 +228,7 @@ export class PeerLinks {
     const number = ++this.#linkCount;
     let other: Greeting;
     try {
-      const own = { ...self, features: [CHANNELS], link: number };
+      const own = { ...self, features: [CHANNELS, BULK_CHANNEL], link: number };
       other = await greet(link, own, { clock, secret });
     } catch (error) {
       count('link.stranger');
@@ -237,7 +251,10 @@ export class PeerLinks {
     const hasChannels = features.includes(CHANNELS);
     const known = this.#links.get(peer);
     const isLess = known?.incarnation === incarnation && known.rank > rank;
-    if (!isLess) this.#links.set(peer, { link, incarnation, page, rank, hasChannels });
+    const bulk = new BulkQueue(report => step({ type: 'bulk', ...report }));
+    if (features.includes(BULK_CHANNEL)) link.separateBulk();
+    link.onBulkProgress = count => bulk.onProgress(count, clock.now());
+    if (!isLess) this.#links.set(peer, { link, incarnation, page, rank, hasChannels, bulk });
     const former = isLess ? link : known?.link;
     if (former) {
       this.#malformedOnEnded += former.malformedCount;
@@ -271,6 +288,12 @@ export class PeerLinks {
       });
     };
     life.watch({ peer, incarnation }, onOver, () => tell('lockHeld'));
+    let heardMs = -Infinity;
+    link.onHeard = () => {
+      if (clock.now() - heardMs < HEARD_MS || this.#links.get(peer)?.link !== link) return;
+      heardMs = clock.now();
+      step({ type: 'linkHeard', peer });
+    };
     link.onDisconnected = () => {
       if (this.#links.get(peer)?.link !== link) return;
       tell('disconnected');

@@ -1,5 +1,7 @@
 import type { PeerId } from '../kernel/machine.ts';
+import { BulkQueue } from '../peer/bulk-queue.ts';
 import type { PeerInput } from '../peer/contract.ts';
+import { encodeMessage, type PeerMessage } from '../peer/protocol.ts';
 import type { Network, Node } from './network.ts';
 
 /** One run of one peer, as its links see it. */
@@ -10,6 +12,11 @@ export interface LinkEnd extends Node {
 }
 
 type Held = { readonly input: PeerInput; readonly isBulk: boolean };
+
+type Transfer = { readonly queue: BulkQueue; readonly left: { input: PeerInput; bytes: number }[] };
+
+/** The size of the fragments of a bulk message, as on real links. */
+const FRAME_BYTES = 16 * 1024;
 
 /** One direction of a link. */
 type Lane = {
@@ -22,6 +29,8 @@ type Lane = {
   /** Whether the lane was stalled explicitly, besides the effects of the network. */
   isStalled: boolean;
   held: Held[];
+  /** Only with a limited rate: the unconfirmed bulk, and the messages whose frames are still to be sent. */
+  transfer?: Transfer;
 };
 
 export type Link = {
@@ -94,6 +103,47 @@ export class LinkLayer {
     const lane = link.a === from ? link.toB : link.toA;
     if (lane.isCut || lane.isStalled) lane.held.push({ input, isBulk });
     else this.#launch(link, from, lane, { input, isBulk });
+    return true;
+  }
+
+  /** Sends a message frame by frame if it is bulk and the network limits the rate; otherwise returns false. */
+  transfer(from: LinkEnd, to: PeerId, message: PeerMessage): boolean {
+    const link = from.links.get(to);
+    const rate = this.#network.bulkBytesPerSecond;
+    if (!link || rate === null) return false;
+    const lane = link.a === from ? link.toB : link.toA;
+    const world = this.#world;
+    const step = (end: LinkEnd, input: PeerInput): void => {
+      if (!end.isOver) world.step(end, input);
+    };
+    const { queue, left } = (lane.transfer ??= {
+      queue: new BulkQueue(report =>
+        world.at(world.nowMs, () => step(from, { type: 'bulk', ...report })),
+      ),
+      left: [],
+    });
+    const bytes = encodeMessage(message);
+    const way = queue.classify(message, bytes);
+    if (way !== 'bulk') return way === 'duplicate';
+    queue.add(message, bytes);
+    left.push({ input: { type: 'plainMessage', from: from.id, message }, bytes: bytes.length });
+    const sendFrame = (): void => {
+      const [first] = left;
+      if (!first) return;
+      world.at(world.nowMs + (1_000 * Math.min(first.bytes, FRAME_BYTES)) / rate, () => {
+        if (link.isOver || from.isOver || from.links.get(to) !== link) return;
+        if (lane.isCut || lane.isStalled || lane.to.isOver) return sendFrame();
+        first.bytes -= FRAME_BYTES;
+        const isLast = first.bytes <= 0;
+        if (isLast) left.shift();
+        this.send(from, to, isLast ? first.input : { type: 'linkHeard', peer: from.id });
+        const roundTripMs = 2 * this.#network.delayMs(from, lane.to);
+        world.at(world.nowMs + roundTripMs, () => queue.onProgress(Number(isLast), world.nowMs));
+        this.send(lane.to, from.id, { type: 'linkHeard', peer: to });
+        sendFrame();
+      });
+    };
+    if (left.length === 1) sendFrame();
     return true;
   }
 

@@ -11,6 +11,11 @@ export type SimulatedNetwork = {
    * each message draws a new one.
    */
   readonly isPerPair?: boolean;
+  /**
+   * The rate at which each link carries bulk in each direction: large values, and copies of replicas. Unlimited by
+   * default. Ignored with `processors`.
+   */
+  readonly bulkBytesPerSecond?: number;
   /** Peers are in `count` regions; a message between two regions takes `farMs` longer. */
   readonly regions?: { readonly count: number; readonly farMs: number };
   /**
@@ -36,6 +41,7 @@ export type Node = { readonly id: PeerId; readonly number: number };
 /** Determines which peers can reach each other, and the delay of messages. */
 export class Network {
   readonly linkFailureMs: number;
+  readonly bulkBytesPerSecond: number | null;
   /** Factor for all delays. */
   slowness = 1;
   readonly #options: SimulatedNetwork;
@@ -51,6 +57,10 @@ export class Network {
     this.#latency = options.latency ?? { type: 'uniform', minMs: 1, maxMs: 20 };
     this.#random = new Random(seed);
     this.#seed = seed;
+    this.bulkBytesPerSecond = options.bulkBytesPerSecond ?? null;
+    if (!((this.bulkBytesPerSecond ?? 1) > 0)) {
+      throw new RangeError(`bulkBytesPerSecond must be positive, got ${this.bulkBytesPerSecond}`);
+    }
     this.linkFailureMs = options.linkFailureMs ?? LINK_FAILURE_MS;
   }
 

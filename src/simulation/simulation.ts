@@ -726,7 +726,7 @@ export class Simulation {
     const received = this.#onTheWire(message);
     if (this.#pages && run.process) {
       this.#pages.send(run, run.process, to, received, this.messageBytes - sentBytes);
-    } else {
+    } else if (!this.#links.transfer(run, to, received)) {
       const input = { type: 'plainMessage', from, message: received } as const;
       this.#links.send(run, to, input, isBulk(received));
     }

@@ -16,6 +16,7 @@ import { viewKey } from '../replication/replica-parts.ts';
 import { slotsOf } from '../replication/views/slot-runs.ts';
 import type { View } from '../replication/views/view.ts';
 import { BLOCK_SLOTS } from '../replication/views/view-finder.ts';
+import { MOVING_MS, type RoutingMoving } from '../routing/routing-message.ts';
 import { CommitLog } from './commit-log.ts';
 import type { Forgetting } from './forgetting.ts';
 import type { Leader, LeadResult } from './leader.ts';
@@ -68,6 +69,8 @@ type Running = {
   readonly moved: Set<PeerId>;
   /** Items and owners that were told to refuse, since half of the item's cells have. */
   readonly withdrawn: Set<string>;
+  /** Participants whose large prepare is on its way, and until when it is not repeated. */
+  readonly movingMs: Map<PeerId, number>;
   /** When a vote was last requested, repetitions not counted. */
   askedMs: number;
   /** The home was asked to accept the outcome that most votes want, which never changes. */
@@ -247,6 +250,21 @@ export class TransactionManager {
     });
   }
 
+  /** Large prepares are on their way over a slow link: the time for the votes begins when they have arrived. */
+  onMoving({ prepares, hasArrived }: RoutingMoving, out: TransactionOut): void {
+    const { peer: manager, incarnation } = this.#parts.replicas.ring.self;
+    for (const { counter, to } of prepares) {
+      const running = this.#running.get(textOf({ manager, incarnation, counter }));
+      if (!running) continue;
+      running.movingMs.set(to, out.now + (hasArrived ? 2 * this.#repeatMs : MOVING_MS));
+      // A short call keeps its early lead, unless the transfer takes time.
+      const isSlow = out.now - running.sinceMs >= this.#parts.config.repeatMs;
+      if (isSlow && running.moved.size === 0) {
+        running.leadMs = Math.max(running.leadMs, out.now + MOVING_MS);
+      }
+    }
+  }
+
   /** Another peer has ended the transaction. */
   onDecided(id: TransactionId, outcome: Outcome, out: TransactionOut): void {
     const running = this.#running.get(textOf(id));
@@ -371,6 +389,7 @@ export class TransactionManager {
       log: new CommitLog(id, plan, out.now),
       moved: new Set(),
       withdrawn: new Set(),
+      movingMs: new Map(),
       askedMs: out.now,
       isProposed: false,
       onResult,
@@ -405,9 +424,10 @@ export class TransactionManager {
 
   /** Repeats the request to owners whose votes are missing. */
   #repeat(running: Running, out: TransactionOut): void {
-    running.repeatCount += 1;
-    running.repeatMs = out.now + this.#repeatMs * 2 ** running.repeatCount;
     const silent = this.#silent(running);
+    const due = silent.filter(peer => (running.movingMs.get(peer) ?? 0) <= out.now);
+    if (due.length > 0 || silent.length === 0) running.repeatCount += 1;
+    running.repeatMs = out.now + this.#repeatMs * 2 ** running.repeatCount;
     const { post, replicas } = this.#parts;
     // A peer without a direct link may only be far away: then its vote takes longer.
     const isGone = (peer: PeerId): boolean =>
@@ -415,7 +435,7 @@ export class TransactionManager {
       (post.isSuspected(peer) || (running.repeatCount > 1 && post.isGone(peer)));
     // All owners whose votes are missing are gone: end it now, as other transactions wait for its locks.
     if (silent.every(isGone)) running.leadMs = out.now;
-    for (const peer of silent) this.#prepare(running, peer, true, out);
+    for (const peer of due) this.#prepare(running, peer, true, out);
   }
 
   /** Ends the transaction as it stands: cells that have not voted vote no. */
@@ -448,7 +468,9 @@ export class TransactionManager {
     if (!this.#running.delete(textOf(id))) return;
     log.add('decided', null, out.now);
     const tookMs = out.now - running.sinceMs;
-    this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
+    // The time of a long transfer says nothing about other transactions.
+    const isTransfer = running.movingMs.size > 0 && tookMs > MOVING_MS;
+    if (!isTransfer) this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
     this.#parts.ledger.noteOutcome(id, outcome);
     if (outcome.isPresumed) this.#giveUp(running);
     const { onResult } = running;

@@ -1,9 +1,15 @@
-import type { FramePort } from './framed-link.ts';
+import type { BulkPort, FramePort } from './framed-link.ts';
 import type { Frame } from './framing.ts';
 import type { LinkEnd } from './link.ts';
 
 /** Limit for lossy frames that wait for the network: enough for some frames of a picture. */
 const LOSSY_BYTES_MAX = 64 * 1024;
+
+/** At least as much as a link ever puts into a channel's buffer. */
+const NOT_OPEN_BYTES = 256 * 1024;
+
+/** Both sides create it with this id, which is above those that a browser gives to the first channel. */
+const BULK_CONFIG: RTCDataChannelInit = { negotiated: true, id: 8, ordered: true };
 
 /** The cause code of an SCTP association that the other side closed on purpose (RFC 9260, 3.3.10). */
 const SCTP_USER_INITIATED_ABORT = 12;
@@ -21,6 +27,7 @@ export class ChannelPort implements FramePort {
 
   readonly #channel: RTCDataChannel;
   readonly #lossy: RTCDataChannel | null;
+  readonly #connection: RTCPeerConnection | null;
   readonly #closeConnection: () => void;
   readonly #listening = new AbortController();
 
@@ -32,7 +39,9 @@ export class ChannelPort implements FramePort {
     channel: RTCDataChannel,
     closeConnection: () => void,
     lossy: RTCDataChannel | null = null,
+    connection: RTCPeerConnection | null = null,
   ) {
+    this.#connection = connection;
     this.#channel = channel;
     this.#lossy = lossy;
     this.#closeConnection = closeConnection;
@@ -66,6 +75,36 @@ export class ChannelPort implements FramePort {
     } catch {
       return false; // The channel's own queue is full or broken; the link then ends as failed.
     }
+  }
+
+  openBulk(): BulkPort | null {
+    // A closed connection makes no channels; its end is reported by the first one.
+    if (!this.#connection || this.#channel.readyState !== 'open') return null;
+    const channel = this.#connection.createDataChannel('bulk', BULK_CONFIG);
+    const { signal } = this.#listening;
+    const port: BulkPort = {
+      onFrame: null,
+      onDrain: null,
+      get bufferedAmount() {
+        // Counts as full until it is open.
+        return channel.readyState === 'open' ? channel.bufferedAmount : NOT_OPEN_BYTES;
+      },
+      drainAt: bytes => void (channel.bufferedAmountLowThreshold = bytes),
+      send: frame => {
+        try {
+          channel.send(frame);
+          return true;
+        } catch {
+          return false; // The link ends as failed.
+        }
+      },
+    };
+    channel.binaryType = 'arraybuffer';
+    channel.addEventListener('message', event => port.onFrame?.(event.data), { signal });
+    for (const type of ['open', 'bufferedamountlow']) {
+      channel.addEventListener(type, () => port.onDrain?.(), { signal });
+    }
+    return port;
   }
 
   /** Drops the frame if it could not leave soon: late frames are useless. */

@@ -1,5 +1,13 @@
 import { FrameQueue } from './frame-queue.ts';
-import { channelOf, cutIntoFrames, Reassembler, type Channel, type Frame } from './framing.ts';
+import {
+  channelOf,
+  cutIntoFrames,
+  isLastFrame,
+  Reassembler,
+  RECEIPT_MARK,
+  type Channel,
+  type Frame,
+} from './framing.ts';
 import {
   MEDIA_BYTES_MAX,
   MESSAGE_BYTES_MAX,
@@ -36,8 +44,16 @@ export interface FramePort {
   /** Sends a frame that may get lost, ahead of all others. Missing if the port does not support this. */
   sendLossy?(frame: Frame): boolean;
 
+  /** Opens a second ordered channel of the connection, which ends with this one. Null if there can be none. */
+  openBulk?(): BulkPort | null;
+
   close(): void;
 }
+
+export type BulkPort = Pick<
+  FramePort,
+  'bufferedAmount' | 'onFrame' | 'onDrain' | 'drainAt' | 'send'
+>;
 
 /**
  * How deep the channel's own buffer is filled. Measured: a fresh channel moves its first 16 MiB at
@@ -73,7 +89,12 @@ export class FramedLink implements Link {
   readonly kind: Link['kind'];
   readonly fingerprints: Link['fingerprints'];
   onDisconnected: (() => void) | null = null;
+  onHeard: (() => void) | null = null;
+  onBulkProgress: Link['onBulkProgress'] = null;
   readonly #port: FramePort;
+  #bulkPort: BulkPort | null = null;
+  /** Whether the other side has its end of the bulk channel: frames sent before would be lost. */
+  #hasReceipt = false;
   readonly #reassemblers = {
     usual: new Reassembler(),
     bulk: new Reassembler('bulk'),
@@ -125,7 +146,8 @@ export class FramedLink implements Link {
 
   get queuedBytes(): number {
     const { usual, bulk } = this.#queues;
-    return this.#state === 'open' ? usual.bytes + bulk.bytes + this.#port.bufferedAmount : 0;
+    const bufferedBytes = this.#port.bufferedAmount + (this.#bulkPort?.bufferedAmount ?? 0);
+    return this.#state === 'open' ? usual.bytes + bulk.bytes + bufferedBytes : 0;
   }
 
   get malformedCount(): number {
@@ -146,6 +168,24 @@ export class FramedLink implements Link {
     this.#pump();
     // The port may have turned out to be closed only now.
     return this.#isOpen();
+  }
+
+  separateBulk(): void {
+    const port = this.#isOpen() ? this.#port.openBulk?.() : null;
+    if (!port) return;
+    this.#bulkPort = port;
+    port.onFrame = data => {
+      // Before the message is handled, so that the receipt precedes its answer.
+      this.#sendReceipt(data instanceof ArrayBuffer && isLastFrame(new Uint8Array(data)));
+      this.#onFrame(data);
+    };
+    port.onDrain = () => this.#pump();
+    port.drainAt(this.#bufferBytes / 2);
+    this.#sendReceipt(false);
+  }
+
+  #sendReceipt(isLast: boolean): void {
+    if (this.#isOpen()) this.#port.send(Uint8Array.of(RECEIPT_MARK, Number(isLast)));
   }
 
   #sendLossy(message: Uint8Array): boolean {
@@ -172,25 +212,32 @@ export class FramedLink implements Link {
     while (this.#state === 'open') {
       const frame = this.#next();
       if (frame === null) return;
-      if (!this.#port.send(frame)) {
+      const isBulk = channelOf(frame) === 'bulk';
+      if (!((isBulk && this.#bulkPort) || this.#port).send(frame)) {
         this.#finish('failed'); // Unless the port has just reported a more precise reason.
         return this.#port.close();
       }
       this.#sentBytes += frame.length;
       this.#deepenOnceWarm();
+      if (!isBulk || this.#bulkPort) continue;
+      const count = Number(isLastFrame(frame));
+      queueMicrotask(() => this.onBulkProgress?.(count)); // Never from within `send`.
     }
   }
 
   /** The next frame to send, if the port's buffer has room for it. */
   #next(): Frame | null {
-    if (this.#port.bufferedAmount >= this.#bufferBytes) return null;
-    return this.#queues.usual.shift() ?? this.#queues.bulk.shift();
+    const hasRoom = (port: BulkPort): boolean => port.bufferedAmount < this.#bufferBytes;
+    const usual = hasRoom(this.#port) ? this.#queues.usual.shift() : null;
+    if (usual || (this.#bulkPort && !this.#hasReceipt)) return usual;
+    return hasRoom(this.#bulkPort ?? this.#port) ? this.#queues.bulk.shift() : null;
   }
 
   /** Called while the buffer is being filled: `onDrain` fires only for a buffer that was above its new mark. */
   #deepenOnceWarm(): void {
     if (this.#bufferBytes === WARM_BUFFER_BYTES || this.#sentBytes < WARM_AFTER_BYTES) return;
     this.#bufferBytes = WARM_BUFFER_BYTES;
+    this.#bulkPort?.drainAt(this.#bufferBytes / 2);
     this.#port.drainAt(this.#bufferBytes / 2);
   }
 
@@ -201,13 +248,21 @@ export class FramedLink implements Link {
       return;
     }
     const frame = new Uint8Array(data);
+    if (frame.length === 2 && frame[0] === RECEIPT_MARK) return this.#onReceipt(frame[1] === 1);
     const channel = channelOf(frame);
     const message = this.#reassemblers[channel].take(frame);
-    if (message === null) return;
+    if (message === null) return this.onHeard?.();
     if (this.#onMessage !== null && this.#inbox.length === 0) {
       return this.#onMessage(message, channel);
     }
     this.#keep(message, channel);
+  }
+
+  #onReceipt(isLast: boolean): void {
+    this.#hasReceipt = true;
+    this.#pump();
+    this.onHeard?.();
+    this.onBulkProgress?.(Number(isLast));
   }
 
   #keep(message: Uint8Array, channel: Channel): void {

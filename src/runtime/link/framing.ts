@@ -23,6 +23,18 @@ export const FRAME_MARKS: Readonly<Record<Channel, number>> = {
   media: 0x73,
 };
 
+/**
+ * The mark of a receipt for one frame of a separate bulk channel. Its second and last byte is 1 if that frame ended a
+ * message. A first receipt says that the channel exists.
+ */
+export const RECEIPT_MARK = 0x74;
+
+/** Whether this frame of `cutIntoFrames` is the last of its message. */
+export function isLastFrame(frame: Uint8Array): boolean {
+  const header = parseHeader(frame, FRAME_MARKS[channelOf(frame)]);
+  return header !== null && (header.index + 1) * PAYLOAD_BYTES_MAX >= header.bytes;
+}
+
 /** The channel of a frame by its mark; the channel's reassembler validates the frame. */
 export function channelOf(frame: Uint8Array): Channel {
   if (frame[0] === FRAME_MARKS.media) return 'media';

@@ -28,6 +28,18 @@ export interface Link {
    */
   onDisconnected: (() => void) | null;
 
+  /** Called for each frame that is no whole message: a sign of life. */
+  onHeard: (() => void) | null;
+
+  /**
+   * Called when more `bulk` data has reached the other side, with the number of messages that this completed. Without a
+   * channel for bulk: when it has left this link's queue.
+   */
+  onBulkProgress: ((messageCount: number) => void) | null;
+
+  /** Gives `bulk` a data channel of its own, if the connection has channels. Both sides call it, before they send bulk. */
+  separateBulk(): void;
+
   /** Bytes accepted by `send` that have not left this page's buffers yet. */
   readonly queuedBytes: number;
 

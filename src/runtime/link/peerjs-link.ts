@@ -76,10 +76,15 @@ function linkOver(connection: DataConnection): Link {
     throw notOpened('the other side did not make the connection for a link');
   }
   const over = new AbortController();
-  const port = new ChannelPort(dataChannel, () => {
-    over.abort();
-    connection.close();
-  });
+  const port = new ChannelPort(
+    dataChannel,
+    () => {
+      over.abort();
+      connection.close();
+    },
+    null,
+    connection.peerConnection,
+  );
   connection.on('error', () => port.end('failed'));
   connection.on('close', () => port.end('closed-by-peer'));
   onFailed(connection, () => port.end('failed'), over.signal);

@@ -115,7 +115,7 @@ class SimplePeerNegotiation implements LinkNegotiation {
   #listen(peer: SimplePeer, channel: RTCDataChannel): void {
     channel.onmessage = null; // simple-peer would queue all data in an unread stream.
     const lossy = peer._pc?.createDataChannel('media', LOSSY_CONFIG) ?? null;
-    const port = new ChannelPort(channel, () => peer.destroy(), lossy);
+    const port = new ChannelPort(channel, () => peer.destroy(), lossy, peer._pc ?? null);
     port.onClose = () => this.#fail('the connection closed before it was open');
     this.#port = port;
     // Not simple-peer's own `connect` event, which fires later, after a request for statistics.
