@@ -88,10 +88,10 @@ export class SuspendedPages {
     const held = await this.#held();
     const own = held.find(({ name }) => name === this.#name)?.clientId;
     const members = held.filter(({ name }) => this.#isOfKind(name, 'member', 1));
-    const marks = [this.#lockName('own', peer), this.#lockName('hosted', peer)];
+    const marks = new Set([this.#lockName('own', peer), this.#lockName('hosted', peer)]);
     return held.some(
       ({ name, clientId }) =>
-        marks.includes(name) && clientId !== own && !members.some(one => one.clientId === clientId),
+        marks.has(name) && clientId !== own && !members.some(one => one.clientId === clientId),
     );
   }
 
@@ -113,10 +113,10 @@ export class SuspendedPages {
     await pause(clock, STALL_MS);
     for (const claim of claims) claim?.release();
     // Suspended pages may be first in the queue for a store.
-    const stores = peers.map(peer => storeNameOf(network, peer));
+    const stores = new Set(peers.map(peer => storeNameOf(network, peer)));
     for (let turn = 0; turn < silent.length; turn++) {
       await pause(clock, 0);
-      const stuck = (await this.#locksOf(silent)).filter(name => stores.includes(name));
+      const stuck = (await this.#locksOf(silent)).filter(name => stores.has(name));
       await Promise.all(stuck.map(name => this.#free(name)));
     }
     return true;
@@ -128,11 +128,12 @@ export class SuspendedPages {
     const claim = await stealStore({ network, peer });
     if (!claim) return null;
     try {
-      await claim.store.open().finally(() => claim.store.close());
+      await claim.store.open();
     } catch (error) {
       // Mostly a transaction of the suspended page blocks it; the page that adopts the peer tries again.
       onTrace(`the store of ${peer.slice(0, 6)} cannot be opened: ${String(error)}`);
     }
+    await claim.store.close().catch(() => {}); // Nothing was written through it.
     return claim;
   }
 

@@ -1,7 +1,7 @@
 /** Three people at 100 ms round trip and 1 % loss. With the argument `relay` they reach each other only through coturn. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { Lab, Tab } from '../harness.ts';
+import { Tab, withLab, type Lab } from '../harness.ts';
 import { get, put, ringPath, untilJoined, untilPerfect, withServer } from '../rings.ts';
 import { Hosts, HUB } from './hosts.ts';
 
@@ -77,8 +77,7 @@ try {
     const secret = randomUUID();
     Object.assign(process.env, { TURN_SECRET: secret, TURN_URLS: hosts.startRelay(secret) });
   }
-  const lab = await Lab.start({ signaling: true, host: HUB });
-  await run(lab).finally(() => lab.close());
+  await withLab({ signaling: true, host: HUB }, run);
 } finally {
   await hosts.close();
 }
