@@ -14,6 +14,14 @@ import { nameOfTransaction } from './transaction-name.ts';
  */
 export type CallKind = 'repeatable' | 'write' | 'message';
 
+/** The default timeout of a write grows by a second for each so many bytes of its value. */
+const SLOW_BYTES_PER_SECOND = 32 * 1024;
+
+function transferMs(op: PeerOp): number {
+  const bytes = op.type === 'put' ? (op.value?.length ?? 0) : 0;
+  return Math.floor(bytes / SLOW_BYTES_PER_SECOND) * 1_000;
+}
+
 export interface CallPorts {
   /** Resolves to the session that carries out operations; a restart of the peer replaces it. */
   ready(): Deferred<Session>;
@@ -35,7 +43,7 @@ export class Calls {
 
   /** Resolves to the peer's result, which may be a refusal. */
   async call(op: PeerOp, options: CallOptions, kind: CallKind): Promise<PeerResult> {
-    const timeoutMs = checkCall(options);
+    const timeoutMs = checkCall(options) + (options.timeoutMs === undefined ? transferMs(op) : 0);
     const patience = giveUpAfter(timeoutMs, options.signal);
     try {
       return await this.callWithin(op, patience, kind);
