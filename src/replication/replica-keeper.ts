@@ -2,6 +2,7 @@ import type { Change, PeerId, PeerRef } from '../kernel/machine.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { Roster } from '../ring/roster.ts';
 import type { RingState } from '../ring/ring-state.ts';
+import { BusyCollector } from './content/busy-collector.ts';
 import { Collector } from './content/collector.ts';
 import { ContentServer } from './content/content-server.ts';
 import { Copier } from './content/copier.ts';
@@ -123,6 +124,7 @@ export class ReplicaKeeper {
   readonly #copier: Copier;
   readonly #repair: Repair;
   readonly #collector: Collector;
+  readonly #busyCollector: BusyCollector;
   readonly #quorums: Quorums;
   /** Records of another network, to be deleted. */
   #strange: ReplicaRecords | null;
@@ -214,6 +216,7 @@ export class ReplicaKeeper {
     this.#retainer = new Retainer(this.parts);
     this.#repair = new Repair(this.parts, copier);
     this.#collector = new Collector(this.parts);
+    this.#busyCollector = new BusyCollector(this.parts, copier);
     this.#quorums = new Quorums(this.parts, finder);
     this.register = new RegisterClient(() => ring.self, this.parts, this.#quorums);
     this.partitions = new PartitionReader(
@@ -439,6 +442,8 @@ export class ReplicaKeeper {
         return this.#collector.onRaise(payload, delivery, out);
       case 'collect.drop':
         return this.#collector.onDrop(payload, delivery, out);
+      case 'collect.sync':
+        return this.#busyCollector.onSync(payload, delivery, out);
       case 'lineage.mark':
         return this.dissolver.onMark(payload, delivery, out);
       case 'lineage.survey':
@@ -469,6 +474,7 @@ export class ReplicaKeeper {
         this.parts.lastWords.tidy(out);
         this.parts.confirmations.tidy();
         this.#sweep(out);
+        this.#busyCollector.start(out);
         this.#collector.start(out);
         return this.#wake(out);
       case 'replica.absence':

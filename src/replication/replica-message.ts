@@ -354,6 +354,14 @@ export const collectDrop = v.object({
 
 export const collectDropOk = v.object({ type: v.literal('collect.dropOk') });
 
+/** For slots that are always being written: copy them from their first owner, and confirm those that are sealed. */
+export const collectSync = v.object({
+  type: v.literal('collect.sync'),
+  groups: groups(v.object({ slots: slotRuns, view, floor: count })),
+});
+
+export const collectSyncOk = v.object({ type: v.literal('collect.syncOk'), slots: slotRuns });
+
 /** All these messages are routed: to an anchor, or to an owner by its name. */
 export const replicaRoutedSchemas = [
   viewAsk,
@@ -391,6 +399,8 @@ export const replicaRoutedSchemas = [
   collectRaiseOk,
   collectDrop,
   collectDropOk,
+  collectSync,
+  collectSyncOk,
   ...lineageRoutedSchemas,
   ...observeSchemas,
 ] as const;
@@ -425,6 +435,7 @@ export type ReplicaInspectOk = v.InferOutput<typeof replicaInspectOk>;
 export type CollectRaise = v.InferOutput<typeof collectRaise>;
 export type CollectRaiseOk = v.InferOutput<typeof collectRaiseOk>;
 export type CollectDrop = v.InferOutput<typeof collectDrop>;
+export type CollectSync = v.InferOutput<typeof collectSync>;
 
 export type ReplicaRequest =
   | ViewAsk
@@ -445,6 +456,7 @@ export type ReplicaRequest =
   | ReplicaInspect
   | CollectRaise
   | CollectDrop
+  | CollectSync
   | LineageRequest
   | ObserveRequest;
 
@@ -466,6 +478,7 @@ export type ReplicaAnswer =
   | ReplicaInspectOk
   | CollectRaiseOk
   | v.InferOutput<typeof collectDropOk>
+  | v.InferOutput<typeof collectSyncOk>
   | LineageAnswer
   | ObserveAnswer;
 

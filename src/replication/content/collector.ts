@@ -31,7 +31,7 @@ type Floor = Omit<Collection, 'digests'> & { readonly digest: string };
  * keys up to a floor, and report their content. If that is equal at all of them, none lacks a key below the floor or
  * ever will, and the deletions below it can be dropped. They are dropped only where nothing has changed since: a newer
  * deletion may be at some of the cells only, and if it were forgotten, the deleted value would become the newest one
- * again.
+ * again. Slots that never stand still for so long are left to `BusyCollector`.
  *
  * (The design's single step is not enough: a cell that had missed the first write of one key would
  * take another key's collected deletion for this one's.)
@@ -68,16 +68,18 @@ export class Collector {
   }
 
   onRaise({ groups }: CollectRaise, from: From, out: ReplicaOut): void {
-    const { slots, router } = this.#parts;
+    const { slots, locks, router } = this.#parts;
     const raised = new SlotGroups<{ digest: string; replicas: number[] }>();
     for (const { slots: runs, view, floor } of groups) {
       for (const slot of slotsOf(runs)) {
-        const known = this.#active(slot, view);
+        const known = activeSlot(this.#parts, slot, view);
         if (!known) continue;
         if (floor > known.raised) {
           known.raised = floor;
           slots.touch(slot);
         }
+        // A locked item may have been committed with a counter below the floor, and not have arrived here yet.
+        if (locks.hasAny(slot)) continue;
         const digest = contentDigest(this.#parts, slot);
         const replicas = holdingReplicas(known);
         raised.add(`${digest} ${replicas.join()}`, slot, { digest, replicas });
@@ -91,12 +93,13 @@ export class Collector {
   }
 
   onDrop({ groups }: CollectDrop, from: From, out: ReplicaOut): void {
-    const { slots, items, router } = this.#parts;
+    const { slots, items, locks, router } = this.#parts;
     const gone: string[] = [];
     for (const { slots: runs, view, floor, digest } of groups) {
       for (const slot of slotsOf(runs)) {
-        const known = this.#active(slot, view);
+        const known = activeSlot(this.#parts, slot, view);
         if (!known || floor < known.collected || floor > known.raised) continue;
+        if (locks.hasAny(slot)) continue;
         if (contentDigest(this.#parts, slot) !== digest) continue;
         known.collected = floor;
         slots.touch(slot);
@@ -137,16 +140,6 @@ export class Collector {
     if (agreed.length > 0) out.count('replica.collected');
   }
 
-  /** The slot, if its cells here are active in exactly this view. */
-  #active(slot: number, view: View): Slot | null {
-    const known = this.#parts.slots.get(slot);
-    if (!known || known.accepted || !isSameEpoch(view, known.view)) return null;
-    // A locked item may have been committed with a counter below the floor, and not have arrived here yet.
-    if (this.#parts.locks.hasAny(slot)) return null;
-    if (known.view.isClosed || isUnknownSlot(this.#parts.items, slot)) return null;
-    return holdingReplicas(known).length > 0 ? known : null;
-  }
-
   #byOwner(slots: readonly number[]): Map<PeerId, FloorGroups> {
     const owners = new Map<PeerId, FloorGroups>();
     for (const slot of slots) {
@@ -161,6 +154,15 @@ export class Collector {
     }
     return owners;
   }
+}
+
+/** The slot, if its cells here are active in exactly this view. */
+export function activeSlot(parts: ReplicaParts, slot: number, view: View): Slot | null {
+  const known = parts.slots.get(slot);
+  if (!known || known.accepted || !isSameEpoch(view, known.view)) return null;
+  // In a slot without a copy, a tombstone is the only record that a key was deleted.
+  if (known.view.isClosed || isUnknownSlot(parts.items, slot)) return null;
+  return holdingReplicas(known).length > 0 ? known : null;
 }
 
 class FloorGroups {

@@ -154,12 +154,17 @@ export class ItemTable {
 
   /** The highest counter of the slot's deletions that have been here since before `sinceMs`; or 0. */
   deletedBefore(slot: number, sinceMs: number): number {
-    let highest = 0;
+    const deletions = this.deletionsBefore(slot, sinceMs);
+    return deletions.reduce((highest, { version }) => Math.max(highest, version.counter), 0);
+  }
+
+  /** The slot's deletions that have been here since before `sinceMs`. */
+  deletionsBefore(slot: number, sinceMs: number): Item[] {
+    const deletions: Item[] = [];
     for (const { item, sinceMs: hereMs } of this.#buckets.get(slot)?.entries.values() ?? []) {
-      const isOld = item.value === null && hereMs < sinceMs;
-      if (isOld) highest = Math.max(highest, item.version.counter);
+      if (item.value === null && hereMs < sinceMs) deletions.push(item);
     }
-    return highest;
+    return deletions;
   }
 
   /** Equal for slots that hold the same versions of the same keys; empty when there are none. */
