@@ -27,9 +27,17 @@ type Listener<Type extends Event> = ((event: Type) => void) | undefined;
 export interface ReactElements {
   'tab-ring': Props<
     TabRing,
-    'network' | 'signaling' | 'replicationDegree' | 'store' | 'iceServers' | 'joinRing'
+    | 'network'
+    | 'signaling'
+    | 'replicationDegree'
+    | 'store'
+    | 'iceServers'
+    | 'joinRing'
+    | 'ringRole'
+    | 'label'
   > & {
     readonly 'replication-degree'?: number | string | undefined;
+    readonly 'ring-role'?: TabRing['ringRole'];
     readonly 'ice-servers'?: string | undefined;
     readonly onringready?: Listener<RingReadyEvent>;
     readonly onringerror?: Listener<RingErrorEvent>;

@@ -46,7 +46,10 @@ What is run
                     anew, crash and return, most of the time few of them; with --seeds one such run
                     for each, and another one in which closing tabs have no last words. Tells the
                     share of the time in which somebody could not write, and why. For --duration
-                    seconds (default 180)
+                    seconds (default 180); with --always-on beside an always-on peer
+  --availability S  people who leave and never return; the peers that stay must go on. S is
+                    visitors (short visits to one or two members), always-on (no key is blocked
+                    for more than ten seconds) or closing (all but one close, ten seconds apart)
   --explore         tries orders of messages and timers among a few peers, instead of one run
   --explore-views SCENARIO
                     goes through all states of changes of one slot's view among a few peers
@@ -212,6 +215,8 @@ export function parse(args: readonly string[]) {
         crashes: text,
         load: flag,
         people: flag,
+        'always-on': flag,
+        availability: text,
         explore: flag,
         'explore-views': text,
         'explore-commit': flag,
@@ -311,7 +316,13 @@ const OVERLAY: readonly Option[] = [
 ];
 
 type Exploration =
-  'load' | 'people' | 'explore' | 'explore-views' | 'explore-commit' | 'explore-commit-orders';
+  | 'load'
+  | 'people'
+  | 'availability'
+  | 'explore'
+  | 'explore-views'
+  | 'explore-commit'
+  | 'explore-commit-orders';
 
 /** The options that apply to each kind of run; `json` applies to all. */
 const MEANT = {
@@ -325,7 +336,8 @@ const MEANT = {
   range: OVERLAY,
   store: ['workload', 'nodes', 'seed', 'degree', 'slots', 'keys', 'crashes', 'plain'],
   load: ['load', 'seed', 'seeds'],
-  people: ['people', 'seed', 'seeds', 'plain', 'duration'],
+  people: ['people', 'seed', 'seeds', 'plain', 'duration', 'always-on'],
+  availability: ['availability', 'seed', 'seeds', 'plain'],
   explore: ['explore', 'nodes', 'seed', 'schedules', 'depth', 'scenario', 'schedule'],
   'explore-commit': ['explore-commit', 'seed', 'degree'],
   'explore-commit-orders': [
@@ -354,7 +366,8 @@ export function refuseStrange(values: Values, what: keyof typeof MEANT): void {
   const meant: readonly string[] = MEANT[what];
   const strange = Object.keys(values).find(name => name !== 'json' && !meant.includes(name));
   if (strange === undefined) return;
-  const isExploring = what === 'load' || what === 'people' || what.startsWith('explore');
+  const isExploring =
+    ['load', 'people', 'availability'].includes(what) || what.startsWith('explore');
   throw new UsageError(
     `--${strange} has no meaning with --${isExploring ? what : `workload ${what}`}`,
   );

@@ -22,7 +22,7 @@ export type PeopleFigures = {
  */
 export function peopleRuns(
   [first, last]: readonly [number, number],
-  options: Pick<PeopleOptions, 'hasCodec' | 'durationMs'>,
+  options: Pick<PeopleOptions, 'hasCodec' | 'durationMs' | 'hasAlwaysOn'>,
   onProgress: (text: string, share: number) => void,
   onFailed: (report: PeopleReport) => void,
 ): PeopleFigures {

@@ -17,8 +17,11 @@ import {
   workloadOf,
   type Values,
 } from './cli-options.ts';
+import { AVAILABILITY_SCENARIOS } from './availability-run.ts';
+import { availabilityRuns } from './cli-availability.ts';
 import { loadRuns } from './cli-load.ts';
 import { peopleRuns } from './cli-people.ts';
+import type { PeopleReport } from './people-run.ts';
 import { partOf, progressOn } from './cli-progress.ts';
 import { viewRun } from './cli-views.ts';
 import { commitOrdersRun } from './cli-commit-orders.ts';
@@ -356,18 +359,33 @@ function peopleRun(values: Values, seeds: readonly [number, number]): number {
     seeds,
     {
       hasCodec: values.plain !== true,
+      hasAlwaysOn: values['always-on'] === true,
       ...(durationS !== null && { durationMs: 1_000 * durationS }),
     },
     progressOn(process.stderr),
-    ({ seed, violations }) => {
-      for (const { check, atMs, text } of violations) {
-        console.error(`violation (${check}, ${Math.round(atMs)} ms): ${text}`);
-      }
-      console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
-    },
+    printFailedSeed,
   );
   print(values, figures);
   return figures.violations > 0 ? 1 : 0;
+}
+
+function availabilityRun(values: Values, seeds: readonly [number, number]): number {
+  const scenario = AVAILABILITY_SCENARIOS.find(name => name === values.availability);
+  if (!scenario) {
+    const names = AVAILABILITY_SCENARIOS.join(', ');
+    throw new UsageError(`--availability must be one of ${names}, got "${values.availability}"`);
+  }
+  const options = { scenario, hasCodec: values.plain !== true };
+  const figures = availabilityRuns(seeds, options, progressOn(process.stderr), printFailedSeed);
+  print(values, figures);
+  return figures.violations > 0 ? 1 : 0;
+}
+
+function printFailedSeed({ seed, violations }: Pick<PeopleReport, 'seed' | 'violations'>): void {
+  for (const { check, atMs, text } of violations) {
+    console.error(`violation (${check}, ${Math.round(atMs)} ms): ${text}`);
+  }
+  console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
 }
 
 function main(): number {
@@ -400,6 +418,10 @@ function main(): number {
   if (values.load) {
     refuseStrange(values, 'load');
     return loadRun(values, seeds ?? [seed, seed]);
+  }
+  if (values.availability !== undefined) {
+    refuseStrange(values, 'availability');
+    return availabilityRun(values, seeds ?? [seed, seed]);
   }
   if (values.people) {
     refuseStrange(values, 'people');

@@ -1,4 +1,4 @@
-export { Simulation } from './simulation.ts';
+export { Simulation, type PeerOptions } from './simulation.ts';
 export type { SimulatedPeer, SimulationOptions } from './simulation.ts';
 export { LAN, LINK_FAILURE_MS, type SimulatedNetwork } from './network.ts';
 export { drawLatency, parseLatency, type Latency } from './latency.ts';
@@ -119,6 +119,11 @@ export {
   type ViewExploreReport,
   type ViewScenario,
 } from './view-explorer.ts';
+export {
+  runAvailability,
+  type AvailabilityOptions,
+  type AvailabilityReport,
+} from './availability-run.ts';
 export { Random } from './random.ts';
 export { type CrashedWrites } from './simulated-disk.ts';
 export { SimulatedStore, type SimulatedImage, type WriteOutcome } from './simulated-store.ts';

@@ -1,10 +1,8 @@
-import type { ReplicaConfig } from '../replication/replica-contract.ts';
 import { Random } from './random.ts';
-import { RegisterHistory, type Recorded } from './register-history.ts';
+import { RecordedCalls } from './recorded-calls.ts';
+import type { Recorded } from './register-history.ts';
 import { replicaFaults } from './replica-checks.ts';
-import { ReplicaWatch } from './replica-watch.ts';
-import { RingWatch, type Violation } from './ring-watch.ts';
-import { isInVain } from './simulated-transaction.ts';
+import type { Violation } from './ring-watch.ts';
 import { Simulation, type SimulatedPeer } from './simulation.ts';
 
 export type PeopleOptions = {
@@ -14,6 +12,8 @@ export type PeopleOptions = {
   /** Whether messages are encoded and decoded, which takes a fifth of the time. */
   readonly hasCodec?: boolean;
   readonly durationMs?: number;
+  /** Whether an always-on peer runs beside the people. */
+  readonly hasAlwaysOn?: boolean;
 };
 
 export type PeopleReport = {
@@ -49,7 +49,7 @@ const DURATION_MS = 180_000;
 /** Maximum number of people: two in most runs, six in few. */
 const PEOPLE_MAX = 6;
 
-const KEY_COUNT = 24;
+const KEYS = Array.from({ length: 24 }, (_, i) => `key-${i}`);
 const SLOT_COUNT = 64;
 
 /** Average time for which people stay. */
@@ -69,7 +69,6 @@ const LOCKED_MS = 1_000;
 const ENTER_MS = 2_000;
 
 const SAMPLE_MS = 50;
-const OPERATION_MS = 10_000;
 const READ_SHARE = 0.4;
 
 /** Time limit for all checks after all people have returned. */
@@ -105,37 +104,36 @@ class PeopleRun {
   readonly #options: PeopleOptions;
   readonly #sim: Simulation;
   readonly #random: Random;
-  readonly #watch: RingWatch;
-  readonly #replicas: ReplicaWatch;
-  readonly #history = new RegisterHistory();
+  readonly #calls: RecordedCalls;
   readonly #people: Person[] = [];
   #isOver = false;
-  #valueCount = 0;
   #goodbyes = 0;
   #crashes = 0;
   #thereMs = 0;
   readonly #lockedMs: Record<Reason, number> = { missing: 0, silent: 0, held: 0, late: 0 };
 
-  constructor(options: PeopleOptions, replicas: Partial<ReplicaConfig> = {}) {
+  constructor(options: PeopleOptions) {
     this.#options = options;
     this.#sim = new Simulation({
       seed: options.seed,
       slotCount: SLOT_COUNT,
       hasCodec: options.hasCodec ?? true,
-      config: { replicas },
       tamper: (_, __, message) =>
         message.type === 'view.lastWords' && !options.hasLastWords ? null : message,
     });
     // A separate random source, so that people come and go independently of what their peers do.
     this.#random = new Random(options.seed ^ 0x2f6e2b1);
-    this.#watch = new RingWatch(this.#sim);
-    this.#replicas = new ReplicaWatch(this.#sim, violation => this.#watch.report(violation));
+    this.#calls = new RecordedCalls(this.#sim);
   }
 
   run(): PeopleReport {
     const { seed, durationMs = DURATION_MS } = this.#options;
     const sim = this.#sim;
     const count = 2 + Math.floor((PEOPLE_MAX - 1) * this.#random.next() ** 2);
+    if (this.#options.hasAlwaysOn) {
+      sim.addPeer({ role: 'always-on' });
+      sim.run(1_000);
+    }
     for (let i = 0; i < count; i++) {
       const host = sim.addPeer();
       const person: Person = {
@@ -159,13 +157,13 @@ class PeopleRun {
       seed,
       people: count,
       events: sim.eventCount,
-      acknowledged: this.#history.count('acknowledged'),
-      operations: this.#history.size,
+      acknowledged: this.#calls.history.count('acknowledged'),
+      operations: this.#calls.history.size,
       goodbyes: this.#goodbyes,
       crashes: this.#crashes,
       thereMs: this.#thereMs,
       lockedMs: this.#lockedMs,
-      violations: this.#watch.violations,
+      violations: this.#calls.watch.violations,
     };
   }
 
@@ -227,7 +225,7 @@ class PeopleRun {
     if (!open || !keeper) return 'late';
     const { placement, parts } = keeper;
     const slot = placement.slotOf(open.key);
-    const owners = this.#replicas.newestView(slot)?.owners ?? [];
+    const owners = this.#calls.replicas.newestView(slot)?.owners ?? [];
     const away = this.#people.filter(({ host: { id, peer } }) => !peer && owners.includes(id));
     const thereCount = owners.filter(
       owner => !away.some(({ host: { id } }) => id === owner),
@@ -239,38 +237,14 @@ class PeopleRun {
     return parts.locks.isWriteLocked(open.key) ? 'held' : 'late';
   }
 
-  #call(person: Person, kind: 'read' | 'write'): Recorded {
-    const { host } = person;
-    const sim = this.#sim;
-    const key = `key-${person.work.below(KEY_COUNT)}`;
-    const value = kind === 'write' ? String(++this.#valueCount) : null;
-    const process = `${host.id}.${host.incarnation}`;
-    const recorded = this.#history.begin({ process, key, kind, value, invokedMs: sim.nowMs });
-    if (kind === 'write') person.open = recorded;
-    const bytes = value === null ? null : new TextEncoder().encode(value);
-    const op =
-      kind === 'read'
-        ? ({ type: 'get', key, isLocal: false } as const)
-        : ({ type: 'put', key, value: bytes } as const);
-    sim.call(
-      host,
-      op,
-      result => {
-        recorded.endedMs = sim.nowMs;
-        const isDone = result.type === (kind === 'read' ? 'value' : 'written');
-        recorded.outcome = isDone ? 'acknowledged' : isInVain(result) ? 'refused' : 'unknown';
-        if (result.type === 'value') {
-          recorded.value = result.value && new TextDecoder().decode(result.value);
-        }
-        if (result.type === 'value' || result.type === 'written') recorded.version = result.version;
-        if (result.type === 'written') this.#replicas.onAcknowledged(key, result.version);
-        if (person.open !== recorded) return;
-        person.open = null;
-        if (isDone) person.waitingMs = sim.nowMs;
-      },
-      OPERATION_MS,
-    );
-    return recorded;
+  #call(person: Person, kind: 'read' | 'write'): void {
+    const key = person.work.pick(KEYS);
+    const begun = this.#calls.start(person.host, { kind, key }, recorded => {
+      if (person.open !== recorded) return;
+      person.open = null;
+      if (recorded.outcome === 'acknowledged') person.waitingMs = this.#sim.nowMs;
+    });
+    if (kind === 'write' && begun.endedMs === null) person.open = begun;
   }
 
   /** All people return and stay; then checks that all data is there, and that no work is left. */
@@ -281,30 +255,13 @@ class PeopleRun {
     const isWhole = (): boolean => sim.eventCount % 50 === 0 && replicaFaults(sim).length === 0;
     if (!sim.runUntil(isWhole, CALM_MS_MAX)) {
       const text = replicaFaults(sim).slice(0, 3).join('; ');
-      this.#watch.report({
+      this.#calls.watch.report({
         check: 'replicas',
         text: `all are back, and after ${CALM_MS_MAX} ms ${text}`,
       });
     }
-    for (let i = 0; i < KEY_COUNT; i++) this.#readBack(`key-${i}`);
-    for (const text of this.#history.faults()) this.#watch.report({ check: 'register', text });
-  }
-
-  #readBack(key: string): void {
-    const sim = this.#sim;
-    const host = sim.anyMember(this.#random);
-    if (!host) return;
-    const process = `${host.id}.${host.incarnation}`;
-    const begun = { process, key, kind: 'read', value: null, invokedMs: sim.nowMs } as const;
-    const recorded = this.#history.begin(begun);
-    const result = sim.await(host, { type: 'get', key, isLocal: false }, OPERATION_MS);
-    if (result.type !== 'value') {
-      this.#watch.report({ check: 'register', text: `"${key}" cannot be read: ${result.type}` });
-      return;
-    }
-    recorded.value = result.value && new TextDecoder().decode(result.value);
-    recorded.version = result.version;
-    recorded.endedMs = sim.nowMs;
-    recorded.outcome = 'acknowledged';
+    const reader = sim.anyMember(this.#random);
+    if (reader) this.#calls.requireAll(reader, 'read', KEYS);
+    this.#calls.checkHistory();
   }
 }

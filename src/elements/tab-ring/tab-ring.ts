@@ -4,6 +4,7 @@ import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
 import { Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../kernel/errors.ts';
+import { ROLES, type Role } from '../../ring/traits.ts';
 import { joinStateContext, ringContext } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError, toTabringError } from '../shared/error-text.ts';
@@ -30,6 +31,7 @@ const JOIN_PROPERTIES = [
   'version',
   'secret',
   'mayFound',
+  'label',
 ] as const satisfies readonly (keyof TabRing)[];
 
 /**
@@ -80,6 +82,15 @@ export class TabRing extends LitElement {
 
   /** If false, joins only an existing network. */
   @property({ attribute: false }) mayFound?: boolean;
+
+  /**
+   * Whether this tab keeps replicas: `auto`, `member`, `guest` or `always-on`. A change takes effect without joining
+   * again. It is not called `role`, which belongs to ARIA.
+   */
+  @property({ attribute: 'ring-role' }) ringRole?: Role;
+
+  /** A name for this tab, which other tabs show when they wait for it. */
+  @property() label?: string;
 
   /** The function that joins a ring. Tests, and pages that have a ring already, can replace it. */
   @property({ attribute: false })
@@ -135,7 +146,14 @@ export class TabRing extends LitElement {
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (!this.isConnected) return;
     const hasNewOptions = JOIN_PROPERTIES.some(name => changed.has(name));
-    if (this.#standing.mode === 'idle' || hasNewOptions) this.retry();
+    const { ring } = this;
+    const role = this.ringRole || 'auto';
+    // Joining again reports an invalid role like any other invalid option.
+    const isSettable = ring !== undefined && ROLES.includes(role);
+    const hasNewRole = changed.has('ringRole');
+    if (this.#standing.mode === 'idle' || hasNewOptions || (hasNewRole && !isSettable))
+      this.retry();
+    else if (hasNewRole) ring?.setRole(role);
   }
 
   protected override render(): TemplateResult {
@@ -179,7 +197,7 @@ export class TabRing extends LitElement {
   }
 
   #options(): JoinOptions {
-    const { network, signaling, store, version, secret, mayFound } = this;
+    const { network, signaling, store, version, secret, mayFound, ringRole, label } = this;
     // A removed attribute is null.
     const replicationDegree = this.replicationDegree ?? undefined;
     const given = this.iceServers ?? undefined;
@@ -199,6 +217,8 @@ export class TabRing extends LitElement {
       ...(replicationDegree === undefined ? {} : { replicationDegree }),
       ...(store ? { store } : {}),
       ...(version ? { version } : {}),
+      ...(ringRole ? { role: ringRole } : {}),
+      ...(label ? { label } : {}),
       ...(secret === undefined ? {} : { secret }),
       ...(mayFound === undefined ? {} : { mayFound }),
       ...(iceServers === undefined ? {} : { iceServers }),
