@@ -116,31 +116,42 @@ export class RegisterClient {
     });
   }
 
-  /** Reports the state of the key at each replica, as the owners in the latest view that can be found tell it. */
+  /** Reports the state of the key at each replica, as its owners tell it. */
   inspect(key: string, timeoutMs: number, out: Out, onResult: OnResult): void {
-    const { placement, post, slots } = this.#parts;
+    const { placement, slots } = this.#parts;
     const slot = placement.slotOf(key);
     const untilMs = out.now + timeoutMs;
-    const replicas: (ReplicaReport | null)[] = placement.cellsOf(slot).map(() => null);
-    const askOwners = (view: View | null): void => {
-      if (!view) return onResult({ type: 'replicas', replicas });
-      let openCount = view.owners.length;
-      view.owners.forEach((owner, replica) => {
-        const cell = placement.cell(slot, replica);
-        const leftMs = Math.max(1, untilMs - out.now);
-        post.ask(owner, cell, { type: 'replica.inspect', cell, key }, leftMs, answer => {
-          if (answer?.type === 'replica.inspectOk') replicas[replica] = answer;
-          openCount -= 1;
-          if (openCount === 0) onResult({ type: 'replicas', replicas });
-        });
+    const known = slots.view(slot);
+    const onReports = (replicas: (ReplicaReport | null)[]): void => {
+      const report = (all: typeof replicas): void => onResult({ type: 'replicas', replicas: all });
+      if (replicas.every(one => one?.state === 'active')) return report(replicas);
+      // A former owner says that it is learning, or nothing: the view may be outdated.
+      this.#quorums.finder.find(slot, known, (out.now + untilMs) / 2, out, newer => {
+        if (newer) this.#askOwners(key, newer, untilMs - out.now, report);
+        else report(replicas);
       });
     };
-    // Only an owner hears of every change of the view.
-    if (slots.get(slot)?.cells.size) return askOwners(slots.view(slot));
-    const findMs = out.now + timeoutMs / 2;
-    this.#quorums.finder.find(slot, slots.view(slot), findMs, out, () =>
-      askOwners(slots.view(slot)),
-    );
+    if (known) this.#askOwners(key, known, timeoutMs / 2, onReports);
+    else onReports(placement.cellsOf(slot).map(() => null));
+  }
+
+  #askOwners(
+    key: string,
+    { owners }: View,
+    timeoutMs: number,
+    onDone: (replicas: (ReplicaReport | null)[]) => void,
+  ): void {
+    const { placement, post } = this.#parts;
+    const replicas: (ReplicaReport | null)[] = owners.map(() => null);
+    let openCount = owners.length;
+    owners.forEach((owner, replica) => {
+      const cell = placement.cell(placement.slotOf(key), replica);
+      post.ask(owner, cell, { type: 'replica.inspect', cell, key }, timeoutMs, answer => {
+        if (answer?.type === 'replica.inspectOk') replicas[replica] = answer;
+        openCount -= 1;
+        if (openCount === 0) onDone(replicas);
+      });
+    });
   }
 
   /** Writes the item to replicas that lack it. */

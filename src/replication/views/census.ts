@@ -3,6 +3,7 @@ import type { Roster } from '../../ring/roster.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRouted, ViewAskOk } from '../replica-message.ts';
 import { viewKey, type ReplicaParts } from '../replica-parts.ts';
+import { patience } from './owner-post.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
 import { holdingReplicas } from './slot-table.ts';
 import { isNewer, isSameEpoch, type View } from './view.ts';
@@ -13,11 +14,19 @@ const PAUSE_MS_MAX = 3_200;
 
 const PEER_COUNT_MAX = 1_024;
 
+/** The timeout of a question is a multiple of the time of recent answers, which decays, up to a limit. */
+const ANSWER_FACTOR = 3;
+const ANSWER_DECAY = 0.9;
+const TIMEOUT_MS_MAX = 8_000;
+
+/** A peer whose link shows signs of life is mostly just busy. It counts as absent after so many silences. */
+const SILENCE_COUNT_MAX = 3;
+
 /** `unsure`: the peer has not answered yet, or is gone but may come back in time. */
 export type Presence = 'present' | 'unsure' | 'absent';
 
-/** A peer that may be gone. `isSilent`: it has not answered a question since. */
-type Doubt = { readonly untilMs: number; isSilent: boolean };
+/** A peer that may be gone. `isSilent`: it has left enough questions unanswered since. */
+type Doubt = { readonly sinceMs: number; graceMs: number; silenceCount: number; isSilent: boolean };
 
 /** `nextMs` is Infinity while a question is open. */
 type Pace = { nextMs: number; pauseMs: number };
@@ -35,6 +44,7 @@ export class Census {
   readonly #holding = new Map<number, { readonly epoch: number; readonly replicas: Set<number> }>();
   /** Peers that are to be asked once, although they count as present. */
   readonly #stale = new Set<PeerId>();
+  #answerMs = 0;
 
   constructor(parts: ReplicaParts, roster: Roster) {
     this.#parts = parts;
@@ -43,17 +53,18 @@ export class Census {
 
   presenceOf(peer: PeerId, nowMs: number): Presence {
     const doubt = this.#doubts.get(peer);
-    if (doubt) return doubt.isSilent && doubt.untilMs <= nowMs ? 'absent' : 'unsure';
+    if (doubt) return doubt.isSilent && doubt.sinceMs + doubt.graceMs <= nowMs ? 'absent' : 'unsure';
     return this.#roster.cardOf(peer) || this.#roster.isOlder(peer) ? 'present' : 'unsure';
   }
 
   /** The peer may be gone. It keeps its cells for `graceMs`: a reloaded page is back by then. */
   doubt(peer: PeerId, graceMs: number, nowMs: number): void {
     const known = this.#doubts.get(peer);
-    const untilMs = nowMs + graceMs;
     if (peer === this.#parts.ring.self.peer) return;
-    if (known && (known.isSilent || known.untilMs >= untilMs)) return;
-    remember(this.#doubts, peer, { untilMs, isSilent: false }, PEER_COUNT_MAX);
+    // A goodbye that comes after other evidence still gives the peer the time for a reload.
+    if (known && !known.isSilent && graceMs > known.graceMs) known.graceMs = graceMs;
+    if (known) return;
+    remember(this.#doubts, peer, { sinceMs: nowMs, graceMs, silenceCount: 0, isSilent: false }, PEER_COUNT_MAX);
     this.#hurry(peer);
   }
 
@@ -106,14 +117,18 @@ export class Census {
     remember(this.#paces, peer, pace, PEER_COUNT_MAX);
     this.#stale.delete(peer);
     const doubt = this.#doubts.get(peer);
+    const sentMs = out.now;
+    const usualMs = Math.max(config.requestTimeoutMs, ANSWER_FACTOR * this.#answerMs);
+    const timeoutMs = Math.min(patience(usualMs, doubt?.silenceCount ?? 0), TIMEOUT_MS_MAX);
     const onAnswer = (answer: ReplicaRouted | null): void => {
       const hasNews = answer?.type === 'view.askOk' && this.#onAnswer(peer, asked, answer, out);
-      if (!answer) this.#onSilence(peer, doubt, out);
+      if (answer) this.#answerMs = Math.max(ANSWER_DECAY * this.#answerMs, out.now - sentMs);
+      else this.#onSilence(peer, doubt, out);
       pace.pauseMs = hasNews ? PAUSE_MS : Math.min(2 * pace.pauseMs, PAUSE_MS_MAX);
       pace.nextMs = hasNews ? out.now : out.now + pace.pauseMs;
       this.#parts.wake(out);
     };
-    post.ask(peer, this.#nearCell(peer, asked), message(), config.requestTimeoutMs, onAnswer);
+    post.ask(peer, this.#nearCell(peer, asked), message(), timeoutMs, onAnswer);
   }
 
   #nearCell(peer: PeerId, [slot = 0]: readonly number[]): number {
@@ -125,16 +140,14 @@ export class Census {
     const pace = this.#paces.get(peer);
     if (!pace) return;
     pace.pauseMs = PAUSE_MS;
-    if (pace.nextMs < Infinity) pace.nextMs = 0;
+    pace.nextMs = 0; // An open question may have gone to a former run, and wait for its timeout.
   }
 
   /** `before`: the doubt when the question left. */
   #onSilence(peer: PeerId, before: Doubt | undefined, out: ReplicaOut): void {
-    // A linked peer that gives signs of life is only busy, and gets a second question.
-    if (before) before.isSilent = true;
-    else this.doubt(peer, this.#parts.config.takeoverMs, out.now);
-    const doubt = this.#doubts.get(peer);
-    if (doubt && !before && this.#parts.post.isGone(peer)) doubt.isSilent = true;
+    if (!before) return this.doubt(peer, 0, out.now);
+    before.silenceCount += 1;
+    before.isSilent ||= this.#parts.post.isGone(peer) || before.silenceCount >= SILENCE_COUNT_MAX;
   }
 
   /** Returns whether the answer has changed what is known here. */

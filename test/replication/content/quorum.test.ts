@@ -263,7 +263,7 @@ describe('RegisterClient', () => {
   it('says what each replica has, and null for those that are silent', () => {
     const world = client();
     const call = world.inspect('X', KEY);
-    const [first, second] = world.takeAll(null, 'replica.inspect');
+    const [first, second] = ['A', 'B'].map(owner => world.take(owner, 'replica.inspect'));
     first?.answer({
       type: 'replica.inspectOk',
       cell: 0,
