@@ -53,7 +53,8 @@ export class Census {
 
   presenceOf(peer: PeerId, nowMs: number): Presence {
     const doubt = this.#doubts.get(peer);
-    if (doubt) return doubt.isSilent && doubt.sinceMs + doubt.graceMs <= nowMs ? 'absent' : 'unsure';
+    if (doubt)
+      return doubt.isSilent && doubt.sinceMs + doubt.graceMs <= nowMs ? 'absent' : 'unsure';
     return this.#roster.cardOf(peer) || this.#roster.isOlder(peer) ? 'present' : 'unsure';
   }
 
@@ -64,7 +65,12 @@ export class Census {
     // A goodbye that comes after other evidence still gives the peer the time for a reload.
     if (known && !known.isSilent && graceMs > known.graceMs) known.graceMs = graceMs;
     if (known) return;
-    remember(this.#doubts, peer, { sinceMs: nowMs, graceMs, silenceCount: 0, isSilent: false }, PEER_COUNT_MAX);
+    remember(
+      this.#doubts,
+      peer,
+      { sinceMs: nowMs, graceMs, silenceCount: 0, isSilent: false },
+      PEER_COUNT_MAX,
+    );
     this.#hurry(peer);
   }
 

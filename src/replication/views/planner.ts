@@ -200,11 +200,13 @@ export class Planner {
   }
 
   /**
-   * Owners that a move which can wait does wait for: they are in doubt, or still lack their data. If a second change
-   * overtook a learning owner, the owners that it has to learn from could vanish with it.
+   * The owners that a move waits for, unless it is urgent: those in doubt, and in a slot with visitors those that still
+   * lack their data. If a second change overtook a learning member, it could learn only from visitors, who may vanish.
    */
   #unready(slot: number, { view, doubted, isUnsure }: Verdict): readonly PeerId[] {
     if (isUnsure) return doubted;
+    const isVisitor = (owner: PeerId) => this.#roster.cardOf(owner)?.traits.role === 'probation';
+    if (!view.owners.some(isVisitor)) return [];
     return view.owners.filter(
       (owner, replica) => !doubted.includes(owner) && !this.census.isHolding(slot, replica),
     );
