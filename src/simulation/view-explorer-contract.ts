@@ -14,7 +14,8 @@ import type { Ballot, View } from '../replication/views/view.ts';
  * - `guest`: the same, and a newcomer claims a cell of one of them;
  * - `trio`: one peer owns half of the cells, two the others; the first and the last claim one of each other's;
  * - `junior`: two peers own half of the cells each, and the junior claims one of the senior's;
- * - `juniors`: the senior owns half of the cells, two the others; the last claims one of the senior's.
+ * - `juniors`: the senior owns half of the cells, two the others; the last claims one of the senior's, and only
+ *   the senior opens links. In both, only the senior says goodbye, and the claim comes after that.
  */
 export const VIEW_SCENARIOS = [
   ...(['same', 'different', 'newcomer', 'owner', 'one'] as const),

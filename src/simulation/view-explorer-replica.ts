@@ -498,6 +498,9 @@ export class ExploredReplica implements ExploredNode {
     this.#tick();
     this.#pass(false);
     this.#gone = [];
+    // A renewal of the view that the suspicion has held back is due now.
+    this.#run.timers.set('replica.tick', this.#nowMs);
+    this.#tick();
   }
 
   #endAttempt(): void {

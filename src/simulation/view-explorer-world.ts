@@ -103,6 +103,8 @@ export class ViewWorld {
 
   /** All possible next moves. */
   moves(state: readonly number[]): Move[] {
+    const opening = this.#opening(state);
+    if (opening) return [opening];
     const moves: Move[] = [];
     const mayRestart = this.#left(state, 'restart') > 0;
     const add = (node: number, input: number, isTwice = false): void => {
@@ -134,11 +136,16 @@ export class ViewWorld {
         continue;
       }
       if (may.kept) add(index, encodeInput('kept'));
-      if (may.goodbye && this.#left(state, 'goodbye') > 0) add(index, encodeInput('goodbye'));
+      // In the scenarios of the senior's half only the senior says goodbye, and the claim comes after that.
+      const { scenario } = this.#options;
+      const isOfHalf = scenario === 'junior' || scenario === 'juniors';
+      const mayLeave = this.#left(state, 'goodbye') > 0;
+      if (may.goodbye && mayLeave && (index === 0 || !isOfHalf)) add(index, encodeInput('goodbye'));
       const { goodbyeCount, suspicionCount = 0 } = this.#options;
-      if (goodbyeCount + suspicionCount > 0) this.#addMeetings(add, state, index);
+      const mayMeet = goodbyeCount + suspicionCount > 0 && (index === 0 || scenario !== 'juniors');
+      if (mayMeet) this.#addMeetings(add, state, index);
       if (this.#left(state, 'suspect') > 0) this.#addSuspicions(add, state, index);
-      if (may.claim) add(index, encodeInput('claim'));
+      if (may.claim && !(isOfHalf && mayLeave)) add(index, encodeInput('claim'));
       if (may.retry) add(index, encodeInput('retry'));
       if (may.late && this.#left(state, 'late') > 0) add(index, encodeInput('late'));
       if (mayRestart && durable.epoch > 0) this.#addRestart(moves, state, index);
@@ -149,6 +156,16 @@ export class ViewWorld {
       }
     }
     return moves;
+  }
+
+  /** The scenario `juniors` would be too large without a fixed start: the senior meets the last owner, and leaves. */
+  #opening(state: readonly number[]): Move | null {
+    const { scenario, goodbyeCount } = this.#options;
+    const isStart = goodbyeCount > 0 && this.#left(state, 'goodbye') === goodbyeCount;
+    if (scenario !== 'juniors' || !isStart) return null;
+    const hasMet = this.#local(state, 0).state.met.size > 0;
+    const input = hasMet ? encodeInput('goodbye') : encodeInput('meet', 2 + 16);
+    return { node: 0, input, isTwice: false, durableCount: null };
   }
 
   /** Adds the opening of links to all live peers; only the incarnation at the other end matters. */
@@ -179,7 +196,12 @@ export class ViewWorld {
     const others = bits.reduce((all, bit) => all | bit, 0) & ~(1 << node);
     for (let peers = others; peers > 0; peers = (peers - 1) & others) {
       const cellCount = bits.filter(bit => bit & peers).length;
-      if (2 * cellCount === bits.length) add(node, encodeInput('suspect', peers));
+      if (2 * cellCount !== bits.length) continue;
+      // A suspicion that starts no view change is only a leap, which `late` covers.
+      const input = encodeInput('suspect', peers);
+      const { to } = this.#locals.step(this.#local(state, node), input);
+      const isAlone = 2 * bits.filter(bit => bit === 1 << node).length === bits.length;
+      if (isAlone ? to.state.may.kept : to.state.attempt !== null) add(node, input);
     }
   }
 

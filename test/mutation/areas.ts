@@ -11,6 +11,7 @@ import { observersArea } from './observers.ts';
 import { registersArea } from './registers.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
+import { seniorsHalfArea } from './seniors-half.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { viewsArea } from './views.ts';
 
@@ -24,6 +25,7 @@ export const AREAS: readonly Area[] = [
   broadcastsArea,
   viewsArea,
   lastWordsArea,
+  seniorsHalfArea,
   continuationArea,
   registersArea,
   observersArea,

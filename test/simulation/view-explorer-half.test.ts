@@ -1,0 +1,54 @@
+import { expect } from 'chai';
+import { exploreViews, type ViewExploreOptions } from '../../src/simulation/index.ts';
+import { CONFIRMATION_SURVIVES, CONFIRMS_AFTER_PROMISE } from './view-defects.ts';
+
+const HALF: ViewExploreOptions = {
+  scenario: 'junior',
+  degree: 4,
+  claimCount: 1,
+  crashCount: 0,
+  goodbyeCount: 1,
+  suspicionCount: 1,
+  lateCount: 0,
+  timeoutCount: 0,
+  duplicateCount: 0,
+  hasWriter: false,
+  hasLearners: false,
+  hasRelease: false,
+  stateCountMax: 400_000,
+};
+
+/**
+ * Goal: the senior's half, goodbyes and majorities never choose two views for one epoch. Method: the states of small
+ * worlds in which any owner may take half of the cells for vanished. `test/mutation/seniors-half.ts` has more defects.
+ */
+describe("the explorer of view changes, with the senior's half", function () {
+  this.timeout(120_000);
+
+  const worlds: [string, Partial<ViewExploreOptions>][] = [
+    ['two owners that suspect each other', { goodbyeCount: 0, suspicionCount: 2 }],
+    ['two owners, a goodbye and a suspicion', {}],
+  ];
+  for (const [name, options] of worlds) {
+    it(`finds nothing wrong with ${name}`, () => {
+      const report = exploreViews({ ...HALF, ...options });
+      expect(report.found).to.deep.equal([]);
+      expect(report.isExhaustive, `all of ${report.states} states`).to.equal(true);
+      expect(report.statesByEpoch.length, 'epochs that came to serve').to.be.at.least(2);
+    });
+  }
+
+  it('finds nothing wrong in the first states of three owners, a goodbye and a suspicion', () => {
+    expect(exploreViews({ ...HALF, scenario: 'juniors' }).found).to.deep.equal([]);
+  });
+
+  const planted = [
+    ['a confirmation by a peer that has promised', CONFIRMS_AFTER_PROMISE],
+    ["a confirmation that survives the senior's restart", CONFIRMATION_SURVIVES],
+  ] as const;
+  for (const [name, defect] of planted) {
+    it(`finds ${name}`, () => {
+      expect(exploreViews({ ...HALF, defect }).found[0]?.text).to.match(/^view: epoch 2 is /);
+    });
+  }
+});

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { withLab, type Tab } from './harness.ts';
+import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
+
+const PATIENCE_MS = 60_000;
+
+function owns(tab: Tab, cellCount: number): Promise<unknown> {
+  return tab.waitFor(
+    (wanted: number) => {
+      const { activeCells, learningCells } = window.ring!.snapshot().replicas;
+      return activeCells === wanted && learningCells === 0;
+    },
+    { arg: cellCount, what: `${tab.name} owns ${cellCount} cells`, timeoutMs: PATIENCE_MS },
+  );
+}
+
+describe('two browsers, of which the junior is killed', () => {
+  it('leaves the senior reading and writing', () =>
+    withLab({ signaling: true }, async lab => {
+      const here = await lab.launch({ profile: true });
+      const there = await lab.launch({ profile: true });
+      const [senior] = (await openRing(here, 1, withServer(lab))) as [Tab];
+      const [junior] = (await openRing(there, 1, withServer(lab))) as [Tab];
+      await untilPerfect([senior, junior]);
+      for (const tab of [senior, junior]) await owns(tab, 2_048);
+      await put(junior, 'shared', 'before');
+      await there.kill();
+      await owns(senior, 4_096);
+      assert.equal(await get(senior, 'shared'), 'before');
+      await put(senior, 'shared', 'after');
+      assert.equal(await get(senior, 'shared'), 'after');
+      assert.deepEqual(await senior.evaluate(() => window.ring!.waitingFor), []);
+    }));
+});
