@@ -93,7 +93,9 @@ export class ViewWorld {
       if (count > BUDGET_MAX) throw new RangeError(`at most ${BUDGET_MAX} of anything`);
       budget += count * 16 ** i;
     }
-    const first = [...this.#cast.map(({ index }) => index), budget, 0, this.#log.empty];
+    let first = [...this.#cast.map(({ index }) => index), budget, 0, this.#log.empty];
+    const hasOpening = this.#options.scenario === 'juniors' && goodbyeCount > 0;
+    if (hasOpening) first = this.#afterOpening(first);
     if (!this.#options.hasWriter) return first;
     // The writer's state does not change before the first answer, so it can begin at once.
     const node = this.#cast.length - 1;
@@ -103,8 +105,6 @@ export class ViewWorld {
 
   /** All possible next moves. */
   moves(state: readonly number[]): Move[] {
-    const opening = this.#opening(state);
-    if (opening) return [opening];
     const moves: Move[] = [];
     const mayRestart = this.#left(state, 'restart') > 0;
     const add = (node: number, input: number, isTwice = false): void => {
@@ -158,14 +158,28 @@ export class ViewWorld {
     return moves;
   }
 
-  /** The scenario `juniors` would be too large without a fixed start: the senior meets the last owner, and leaves. */
-  #opening(state: readonly number[]): Move | null {
-    const { scenario, goodbyeCount } = this.#options;
-    const isStart = goodbyeCount > 0 && this.#left(state, 'goodbye') === goodbyeCount;
-    if (scenario !== 'juniors' || !isStart) return null;
-    const hasMet = this.#local(state, 0).state.met.size > 0;
-    const input = hasMet ? encodeInput('goodbye') : encodeInput('meet', 2 + 16);
-    return { node: 0, input, isTwice: false, durableCount: null };
+  /**
+   * The scenario `juniors` would be too large without a fixed start: the senior says goodbye to the last owner only,
+   * returns, and is confirmed by the other one.
+   */
+  #afterOpening(first: number[]): number[] {
+    let state = first;
+    const step = (node: number, input: number): void => {
+      state = this.after(state, { node, input, isTwice: false, durableCount: null }).next;
+    };
+    const deliverAll = (): void => {
+      for (let id = state[this.#messagesAt]; id !== undefined; id = state[this.#messagesAt]) {
+        step(this.#messages.get(id).to, encodeInput('deliver', id));
+      }
+    };
+    step(0, encodeInput('meet', 2 + 16));
+    deliverAll();
+    step(0, encodeInput('goodbye'));
+    deliverAll();
+    step(0, encodeInput('return'));
+    step(0, encodeInput('meet', 1 + 16));
+    deliverAll();
+    return state;
   }
 
   /** Adds the opening of links to all live peers; only the incarnation at the other end matters. */

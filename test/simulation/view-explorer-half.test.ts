@@ -28,6 +28,7 @@ describe("the explorer of view changes, with the senior's half", function () {
   const worlds: [string, Partial<ViewExploreOptions>][] = [
     ['two owners that suspect each other', { goodbyeCount: 0, suspicionCount: 2 }],
     ['two owners, a goodbye and a suspicion', {}],
+    ['three owners, a goodbye and a suspicion', { scenario: 'juniors' }],
   ];
   for (const [name, options] of worlds) {
     it(`finds nothing wrong with ${name}`, () => {
@@ -37,10 +38,6 @@ describe("the explorer of view changes, with the senior's half", function () {
       expect(report.statesByEpoch.length, 'epochs that came to serve').to.be.at.least(2);
     });
   }
-
-  it('finds nothing wrong in the first states of three owners, a goodbye and a suspicion', () => {
-    expect(exploreViews({ ...HALF, scenario: 'juniors' }).found).to.deep.equal([]);
-  });
 
   const planted = [
     ['a confirmation by a peer that has promised', CONFIRMS_AFTER_PROMISE],
