@@ -1,6 +1,7 @@
 import { TabringError } from '../kernel/errors.ts';
 import { assert } from '../kernel/machine.ts';
 import type { PeerOp, PeerResult } from '../peer/contract.ts';
+import { isDeletion } from '../peer/deletion-lane.ts';
 import type { Deferred } from '../runtime/wait.ts';
 import type { Session } from '../runtime/session.ts';
 import { checkCall, giveUpAfter, type GivingUp } from './give-up.ts';
@@ -33,7 +34,7 @@ export interface CallPorts {
 export class Calls {
   readonly #ports: CallPorts;
   /** Reject the writes under way, for when only this peer could have confirmed them. */
-  readonly #failWrites = new Set<(error: TabringError) => void>();
+  readonly #failWrites = new Map<(error: TabringError) => void, PeerOp>();
   readonly #line = new WaitingLine();
   #storeProblem: { readonly error: TabringError; readonly atMs: number } | null = null;
 
@@ -55,7 +56,7 @@ export class Calls {
   /** Like `call`, for one of several operations that share a timeout. */
   async callWithin(op: PeerOp, patience: GivingUp, kind: CallKind): Promise<PeerResult> {
     const { givenUp, reject } = patience;
-    if (kind === 'write') this.#failWrites.add(reject);
+    if (kind === 'write') this.#failWrites.set(reject, op);
     const beganMs = performance.now();
     let hasBegun = false;
     let withdraw = (): void => undefined;
@@ -167,7 +168,9 @@ export class Calls {
   onStoreProblem(error: TabringError, isAlone: boolean): boolean {
     const isKnown = this.#storeProblem?.error.code === error.code;
     this.#storeProblem = { error, atMs: performance.now() };
-    if (isAlone) for (const fail of this.#failWrites) fail(error);
+    for (const [fail, op] of isAlone ? this.#failWrites : []) {
+      if (error.code !== 'store-full' || !makesRoom(op)) fail(error);
+    }
     return !isKnown;
   }
 
@@ -184,4 +187,10 @@ export class Calls {
     const problem = this.#storeProblem;
     return problem && problem.atMs >= sinceMs ? problem.error : null;
   }
+}
+
+/** Whether the operation is a deletion, which a full store accepts. */
+function makesRoom(op: PeerOp): boolean {
+  if (op.type === 'put') return op.value === null;
+  return op.type === 'commit' && isDeletion(op.items.map(({ value }) => value));
 }

@@ -10,6 +10,7 @@ import { parseItem } from '../replication/content/item-table.ts';
 import type { Placement } from '../replication/views/placement.ts';
 import { slotsOfBlock } from '../replication/views/slot-records.ts';
 import type { SlotRuns } from '../replication/views/slot-runs.ts';
+import { DeletionLane, mayUseReserve } from './deletion-lane.ts';
 import type { PeerMessage } from './protocol.ts';
 
 /**
@@ -35,6 +36,8 @@ export interface GateStore {
   write(changes: readonly Change[], durability: Durability, onDone: OnWritten): void;
   /** Takes the store over again, which it requires after a refusal, and writes; does nothing once `isOver`. */
   writeAgain(changes: readonly Change[], isOver: () => boolean, onDone: OnWritten): void;
+  /** Like `writeAgain`, into the store's reserve; missing if it has none. See `PeerStore.makeRoom`. */
+  readonly makeRoom?: GateStore['writeAgain'] | undefined;
 }
 
 export type WriteGateOptions = {
@@ -64,7 +67,7 @@ type Waiting = { readonly ticket: number; readonly go: () => void };
  * 1. A promise is sent only when every write before it is durable, strictly. While the store is full the
  *    peer sends only such promises about its replicas as are true without the refused writes.
  * 2. The durable writes are a prefix of all writes, whatever the store does: after a refusal all remaining
- *    changes are written in order, and nothing else.
+ *    changes are written at once. Only those of `DeletionLane` may be written ahead of them.
  */
 export class WriteGate {
   readonly #options: WriteGateOptions;
@@ -87,6 +90,8 @@ export class WriteGate {
   readonly #refusedViews = new Set<number>();
   /** About how many bytes of items are only in memory. */
   #refusedBytes = 0;
+  /** Null unless the store is full, and has a reserve. */
+  #lane: DeletionLane | null = null;
   #retryMs = RETRY_MS;
   #isRetrying = false;
   #cancelRetry: () => void = () => undefined;
@@ -155,17 +160,21 @@ export class WriteGate {
     if (isStrict ? this.#durableCount === ticket : this.#pending.length === 0) return;
     this.#cancelIssue?.();
     this.#cancelIssue = null;
-    const latest = new Map<string, Change>();
-    for (const { changes } of this.#pending) {
-      for (const change of changes) latest.set(`${change.table} ${change.key}`, change);
-    }
     this.#isWriting = true;
-    this.#options.store.write([...latest.values()], durability, error => {
+    this.#options.store.write(this.#latestChanges(), durability, error => {
       this.#isWriting = false;
       if (error) this.#onFailed(error);
       else this.#onWritten(ticket, isStrict);
       this.#tellWaiting();
     });
+  }
+
+  #latestChanges(): Change[] {
+    const latest = new Map<string, Change>();
+    for (const { changes } of this.#pending) {
+      for (const change of changes) latest.set(`${change.table} ${change.key}`, change);
+    }
+    return [...latest.values()];
   }
 
   #issueSoon(): void {
@@ -203,14 +212,19 @@ export class WriteGate {
     this.#cancelIssue?.();
     this.#cancelIssue = null;
     this.#retryMs = RETRY_MS;
+    this.#lane = this.#options.store.makeRoom ? new DeletionLane() : null;
     for (const write of this.#pending) this.#note(write);
     this.#release(({ message }) => this.#isTrueAnyway(message));
-    this.#tellFull(error);
+    if (!this.#lane || !mayUseReserve(this.#latestChanges())) this.#tellFull(error);
+    // The store may be full of replaced values only.
+    if (this.#lane && !this.#isStopped) this.#retry(true);
   }
 
   #note({ changes }: Write): void {
     const placement = this.#options.placement();
-    for (const { table, key, value, isTidying = false } of changes) {
+    for (const change of changes) {
+      const { table, key, value, isTidying = false } = change;
+      this.#lane?.note(change);
       if (table === 'cells' && !isTidying) {
         for (const slot of slotsOfBlock(Number(key))) this.#refusedViews.add(slot);
       }
@@ -230,25 +244,56 @@ export class WriteGate {
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
   }
 
-  /** Writes all pending changes, in order. */
-  #retry(): void {
+  /** Tries to write all pending changes; where they do not fit, the deletions among them. */
+  #retry(isFirst = false): void {
     if (this.#isRetrying) return;
+    const ticket = this.#count;
+    const all = this.#latestChanges();
+    const onAllWritten = (): void => this.#onRoom(ticket);
+    if (this.#lane && mayUseReserve(all)) {
+      this.#attempt('makeRoom', all, onAllWritten);
+    } else if (isFirst || this.#deletions().length > 0) this.#writeDeletions();
+    else this.#attempt('writeAgain', all, onAllWritten);
+  }
+
+  #deletions(): Change[] {
+    const placement = this.#options.placement();
+    if (!this.#lane || !placement) return [];
+    return this.#lane.portion(key => !this.#refusedViews.has(placement.slotOf(key)));
+  }
+
+  #writeDeletions(): void {
+    const portion = this.#deletions();
+    const onWritten = (): void => {
+      this.#lane?.onWritten(portion);
+      this.#release(({ message }) => this.#isTrueAnyway(message));
+      if (!this.#isStopped) this.#retry();
+    };
+    this.#attempt('makeRoom', portion, onWritten, true);
+  }
+
+  #attempt(
+    method: 'writeAgain' | 'makeRoom',
+    changes: readonly Change[],
+    onWritten: () => void,
+    isOnlyDeletions = false,
+  ): void {
     this.#isRetrying = true;
     this.#cancelRetry();
-    const ticket = this.#count;
-    const changes = this.#pending.flatMap(write => write.changes);
     const isOver = (): boolean => this.#isStopped;
-    this.#options.store.writeAgain(changes, isOver, error => {
+    this.#options.store[method]?.(changes, isOver, error => {
       this.#isRetrying = false;
       if (this.#isStopped) return;
-      if (!error) return this.#onRoom(ticket);
-      if (error.code === 'store-full') this.#tellFull(error);
-      else this.#lose(error);
+      if (!error) onWritten();
+      else if (error.code !== 'store-full') this.#lose(error);
+      else if (!isOnlyDeletions && this.#deletions().length > 0) this.#writeDeletions();
+      else this.#tellFull(error);
     });
   }
 
   #onRoom(ticket: number): void {
     this.#refusal = null;
+    this.#lane = null;
     this.#refusedSlots.clear();
     this.#refusedViews.clear();
     this.#refusedBytes = 0;
@@ -273,6 +318,10 @@ export class WriteGate {
 
   /** Whether a promise does not depend on a refused write. */
   #isTrueAnyway(message: PeerMessage): boolean {
+    const isRouted = message.type === 'route.answer' || message.type === 'route.forward';
+    if (isRouted && message.payload.type === 'transaction.vote') {
+      return this.#lane?.hasDurableVotes(message.payload.id) ?? false;
+    }
     if (message.type !== 'route.answer') return false;
     const { payload } = message;
     switch (payload.type) {

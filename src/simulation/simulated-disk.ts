@@ -117,9 +117,18 @@ export class SimulatedDisk implements GateStore {
     this.write(changes, 'strict', onDone);
   }
 
-  #commit(changes: readonly Change[]): TabringError | null {
+  get makeRoom(): GateStore['makeRoom'] {
+    if (!this.#options.store.hasReserve) return undefined;
+    return (changes, _, onDone) => {
+      this.#world.after(this.#world.random.between(0, this.#options.writeMsMax), () => {
+        if (!this.#isOver) onDone(this.#commit(changes, true));
+      });
+    };
+  }
+
+  #commit(changes: readonly Change[], usesReserve = false): TabringError | null {
     const { store, incarnation } = this.#options;
-    const outcome = store.commit(changes, incarnation);
+    const outcome = store.commit(changes, incarnation, usesReserve);
     if (outcome === 'written') return null;
     if (outcome === 'full') return new TabringError('store-full', 'the store is full');
     return new TabringError('superseded', 'another run has the store');

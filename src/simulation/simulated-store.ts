@@ -30,6 +30,8 @@ export class SimulatedStore {
   #isWiped = false;
   /** While true, all writes are refused. */
   isFull = false;
+  /** Whether it accepts deletions even while it is full, as a browser's store does. */
+  hasReserve = false;
 
   /** `image`: the content from an earlier simulation. */
   constructor(image?: Pick<SimulatedImage, 'incarnation' | 'records'>) {
@@ -63,9 +65,9 @@ export class SimulatedStore {
   }
 
   /** Makes the changes durable, all or none. */
-  commit(changes: readonly Change[], incarnation: number): WriteOutcome {
+  commit(changes: readonly Change[], incarnation: number, usesReserve = false): WriteOutcome {
     if (incarnation !== this.#incarnation) return 'superseded';
-    if (this.isFull) return 'full';
+    if (this.isFull && !usesReserve) return 'full';
     for (const change of changes) this.#change(change);
     return 'written';
   }

@@ -1,6 +1,7 @@
 import { deleteDB } from 'idb';
 import type { PeerId } from '../../kernel/machine.ts';
 import { pageLocks } from '../page-locks.ts';
+import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
 import { clearFormer } from './own-store.ts';
@@ -84,6 +85,6 @@ function clearLocalStorage(network: string): void {
   for (const key of Object.keys(localStorage)) {
     const isAside = /^tabring\/aside\/[^/]+\/(.*)$/s.exec(key)?.[1] === network;
     const isStore = peerOfStoreName(key, network) !== null;
-    if (isAside || isStore || key === `tabring:browser:${network}`) localStorage.removeItem(key);
+    if (isAside || isStore || key === browserKey(network)) localStorage.removeItem(key);
   }
 }

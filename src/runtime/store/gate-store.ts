@@ -7,10 +7,18 @@ type OnWritten = (error: TabringError | null) => void;
 
 /** Adapts a page's store to the core's write gate, which uses callbacks instead of promises. */
 export class PageGateStore implements GateStore {
+  readonly makeRoom?: GateStore['writeAgain'];
   readonly #store: PeerStore;
 
   constructor(store: PeerStore) {
     this.#store = store;
+    const makeRoom = store.makeRoom?.bind(store);
+    if (!makeRoom) return;
+    this.makeRoom = (changes, isOver, onDone) =>
+      tellEnd(
+        this.#afterOpening(isOver, () => makeRoom(changes)),
+        onDone,
+      );
   }
 
   set onLost(onLost: OnWritten | null) {
@@ -22,15 +30,18 @@ export class PageGateStore implements GateStore {
   }
 
   writeAgain(changes: readonly Change[], isOver: () => boolean, onDone: OnWritten): void {
-    tellEnd(this.#writeAgain(changes, isOver), onDone);
+    tellEnd(
+      this.#afterOpening(isOver, () => this.#store.write(changes, 'strict')),
+      onDone,
+    );
   }
 
-  async #writeAgain(changes: readonly Change[], isOver: () => boolean): Promise<void> {
+  async #afterOpening(isOver: () => boolean, write: () => Promise<void>): Promise<void> {
     const store = this.#store;
     if (!(await store.isCurrent())) throw new TabringError('superseded', 'another tab has it');
     if (isOver()) return; // The peer's next run may have opened it by now.
     await store.open();
-    if (!isOver()) await store.write(changes, 'strict');
+    if (!isOver()) await write();
   }
 }
 

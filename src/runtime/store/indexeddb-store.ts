@@ -4,12 +4,13 @@ import type { Change, Durability, PeerId } from '../../kernel/machine.ts';
 import { parsePlace, PLACE_KEY } from '../../peer/place.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';
-import { emptyRecord, Journal, JOURNAL } from './journal.ts';
+import { emptyRecord, Journal, JOURNAL, type Entry } from './journal.ts';
 import {
   DATABASE_TABLES,
   FLUSH_KEY,
   incarnationOf,
   isDatabaseThere,
+  nameOf,
   openPeerDatabase,
   SELF_KEY,
   storeError,
@@ -19,12 +20,16 @@ import {
 } from './peer-database.ts';
 import type { PortableStore, StoreContent, StoreImage } from './peer-store.ts';
 import { believe, readAtOnce, readEntries, type Found } from './read-records.ts';
+import { hasReserve, releaseReserve, RESERVE_FROM_BYTES } from './reserve.ts';
 import { seal, sealChanges, unseal } from './sealed-record.ts';
 import { storeNameOf } from './store-name.ts';
 import { writeGroup, type Group } from './write-group.ts';
 import { WriteQueue } from './write-queue.ts';
 
 const NOTHING: Found = { tables: [], journal: [] };
+
+/** How long replaced and deleted values may stay in the journal and the tables. */
+const FOLD_AFTER_MS = 10_000;
 
 /**
  * A peer's store in an IndexedDB database of its own.
@@ -36,6 +41,7 @@ const NOTHING: Found = { tables: [], journal: [] };
  * 2. While a transaction runs, only its own requests are awaited (otherwise it would end by itself).
  * 3. After a failed write nothing is written (see `WriteQueue`) until `open` takes over the store again, which a new
  *    run of the peer may do on the same object.
+ * 4. Items and transactions are added only while the store has its reserve, except by `makeRoom`.
  */
 export class IndexedDbStore implements PortableStore {
   readonly kind = 'indexeddb';
@@ -45,6 +51,13 @@ export class IndexedDbStore implements PortableStore {
   readonly #journalBytesMax: number | undefined;
   #database: PeerDatabase | null = null;
   #writes: WriteQueue | null = null;
+  #journal: Journal | null = null;
+  #foldTimer: ReturnType<typeof setTimeout> | undefined;
+  #hasReserve = false;
+  /** Whether the write under way is that of `makeRoom`. */
+  #isTight = false;
+  /** Bytes of items and transactions that were read and written: at least the size of the data. */
+  #dataBytes = 0;
   #incarnation = 0;
   /** When the last successful write began, by `Date.now()`. */
   #ownedAtMs = 0;
@@ -101,6 +114,7 @@ export class IndexedDbStore implements PortableStore {
   }
 
   async open(): Promise<StoreImage> {
+    this.#stopFolding();
     await this.#writes?.drain();
     // A database that has disappeared is not created again: the same identity would start without its data.
     const isThere = await this.connect({ mayCreate: !this.#wasConnected });
@@ -111,13 +125,19 @@ export class IndexedDbStore implements PortableStore {
     try {
       const { incarnation, number } = isNew
         ? { incarnation: 1, number: 0 }
-        : await withinDeadline('taking the store over', takeOver(database, this.peer));
+        : await withinDeadline('taking the store over', takeOverEvenIfFull(database, this.peer));
       this.#incarnation = incarnation; // This run owns the store from now on, even while it is still being read.
       this.#isFlushDue ||= isNew;
       // No other page's writes can come in between: they are refused by now.
       const journal = new Journal(number, this.#journalBytesMax);
       const entries = isNew ? NOTHING : await withinDeadline('reading', readEntries(database));
       const found = believe(entries, journal);
+      this.#hasReserve = !isNew && (await hasReserve(database));
+      this.#dataBytes += dataBytesOf(entries.tables);
+      for (const [, record] of entries.journal) this.#dataBytes += sizeOf(record);
+      this.#journal = journal;
+      // Damage must stay visible until the peer has written what follows from it.
+      if (found.damaged.length === 0) this.#foldSoon();
       this.#writes = new WriteQueue((changes, durability) =>
         this.#commit({ database, peer: this.peer, incarnation, journal, changes, durability }),
       );
@@ -130,6 +150,20 @@ export class IndexedDbStore implements PortableStore {
   async write(changes: readonly Change[], durability: Durability): Promise<void> {
     if (this.#isClosed || this.#writes === null) throw closedError();
     return this.#writes.write(sealChanges(changes), durability);
+  }
+
+  async makeRoom(changes: readonly Change[]): Promise<void> {
+    this.#hasReserve = false;
+    this.#isTight = true;
+    try {
+      await releaseReserve(this.#connected());
+      await this.write(changes, 'strict');
+    } catch (error) {
+      throw storeError(error, 'the store cannot be written');
+    } finally {
+      this.#isTight = false;
+    }
+    await this.#fold();
   }
 
   async isCurrent(): Promise<boolean> {
@@ -181,6 +215,7 @@ export class IndexedDbStore implements PortableStore {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#stopFolding();
     await this.#writes?.drain();
     this.#database?.close();
     this.#database = null;
@@ -202,7 +237,44 @@ export class IndexedDbStore implements PortableStore {
     return this.#database;
   }
 
-  async #commit(group: Group): Promise<void> {
+  #foldSoon(): void {
+    if (this.#foldTimer !== undefined || !this.#journal?.isFilled) return;
+    this.#foldTimer = setTimeout(() => {
+      this.#foldTimer = undefined;
+      void this.#fold();
+    }, FOLD_AFTER_MS);
+  }
+
+  /** Moves the journal to the tables, in portions between other writes. */
+  async #fold(): Promise<void> {
+    const [journal, writes] = [this.#journal, this.#writes];
+    if (!journal?.isFilled || !writes) return;
+    journal.fold();
+    try {
+      while (journal.isFolding && this.#journal === journal) await writes.write([], 'relaxed');
+    } catch {
+      // The queue keeps the error, and rejects the peer's next write with it.
+    }
+  }
+
+  #stopFolding(): void {
+    clearTimeout(this.#foldTimer);
+    this.#foldTimer = undefined;
+    this.#journal = null;
+  }
+
+  async #commit(changed: Group): Promise<void> {
+    const isTight = this.#isTight;
+    const bytes = dataBytesOf(changed.changes);
+    this.#dataBytes += bytes;
+    const needsReserve = !isTight && bytes > 0 && this.#dataBytes > RESERVE_FROM_BYTES;
+    const addsReserve = needsReserve && !this.#hasReserve;
+    await this.#writeGroup({ ...changed, isTight, addsReserve });
+    this.#hasReserve ||= addsReserve;
+    this.#foldSoon();
+  }
+
+  async #writeGroup(group: Group): Promise<void> {
     const isStrict = group.durability === 'strict';
     try {
       const isFlush = isStrict && this.#isFlushDue;
@@ -236,6 +308,30 @@ export class IndexedDbStore implements PortableStore {
     const error = isGone ? lostError() : new TabringError('store-failed', text);
     writes?.fail(error);
     this.onLost?.(error);
+  }
+}
+
+/** The size of the sealed items and transactions among these records. */
+function dataBytesOf(records: readonly Entry[]): number {
+  const data = records.filter(({ table }) => table === 'items' || table === 'transactions');
+  return data.reduce((sum, { value }) => sum + sizeOf(value), 0);
+}
+
+function sizeOf(sealed: unknown): number {
+  return sealed instanceof Uint8Array ? sealed.length : 0;
+}
+
+/** A full store must open, too, or its data could be neither read nor deleted. */
+async function takeOverEvenIfFull(
+  database: PeerDatabase,
+  peer: PeerId,
+): ReturnType<typeof takeOver> {
+  try {
+    return await takeOver(database, peer);
+  } catch (error) {
+    if (nameOf(error) !== 'QuotaExceededError') throw error;
+    await releaseReserve(database);
+    return takeOver(database, peer);
   }
 }
 

@@ -57,6 +57,13 @@ export interface PeerStore {
    */
   write(changes: readonly Change[], durability: Durability): Promise<void>;
 
+  /**
+   * Optional, for a store that keeps a reserve of room: a strict `write` that may use the reserve, after which replaced
+   * values take no room any more. Called after `store-full` and another `open`, with the changes of deletions, and
+   * never while a write is under way. Without it a deletion needs room like any other write.
+   */
+  makeRoom?(changes: readonly Change[]): Promise<void>;
+
   /** Whether no other page has opened the store since. Rejects with `store-failed`. */
   isCurrent(): Promise<boolean>;
 

@@ -10,6 +10,7 @@ import {
   supersededError,
   type PeerDatabase,
 } from './peer-database.ts';
+import { reserveRequest } from './reserve.ts';
 
 /** Browsers keep larger values as blobs, which the page may still have to deliver. */
 const AT_ONCE_BYTES_MAX = 32 * 1024;
@@ -30,6 +31,10 @@ export type Group = {
   /** Sealed. */
   readonly changes: readonly Change[];
   readonly durability: Durability;
+  /** The store is full, and the changes use the room of its reserve. */
+  readonly isTight?: boolean;
+  /** The changes are written only if there is room for a reserve, too. */
+  readonly addsReserve?: boolean;
   /** Something must be written even if there are no changes: otherwise browsers flush nothing. */
   readonly isFlush?: boolean;
   /** When this opener last owned the store for certain, by `Date.now()`; unknown if missing. */
@@ -54,7 +59,8 @@ export function interruptWrites(): void {
 export function writeGroup(group: Group): Promise<void> {
   return new Promise((resolve, reject) => {
     const { database, peer, incarnation, journal, changes, durability, isFlush = false } = group;
-    const requests = journal.write(changes);
+    const requests = journal.write(changes, group.isTight);
+    if (group.addsReserve) requests.push(reserveRequest());
     // All transactions share the table `self`, so they run one after the other; each further table costs some time.
     const tables = new Set(['self', ...requests.map(({ table }) => table)]);
     const transaction = unwrap(database).transaction([...tables], 'readwrite', { durability });
@@ -110,7 +116,7 @@ function issue(request: StoreRequest, records: IDBObjectStore): void {
   if (request.type === 'add') records.add(request.value, request.key);
   else if (request.type === 'put') records.put(request.value, request.key);
   else if (request.type === 'delete') records.delete(request.key);
-  else records.delete(IDBKeyRange.upperBound(request.upTo));
+  else records.delete(IDBKeyRange.bound(request.from, request.upTo));
 }
 
 function abortIfRunning(transaction: IDBTransaction): void {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import type { Change, StoreTable } from '../../../src/kernel/machine.ts';
-import { Journal, JOURNAL, type Entry } from '../../../src/runtime/store/journal.ts';
+import { emptyRecord, Journal, JOURNAL, type Entry } from '../../../src/runtime/store/journal.ts';
 import { seal, unseal } from '../../../src/runtime/store/sealed-record.ts';
 
 /** What lies on the disk: changed by whole transactions, or not at all. */
@@ -18,18 +18,23 @@ class Disk {
       const { table } = request;
       if (request.type === 'add') expect(this.journal.has(request.key)).to.equal(false);
       if (request.type === 'cut') {
-        for (const key of this.journal.keys()) if (key <= request.upTo) this.journal.delete(key);
+        for (const key of this.journal.keys()) {
+          if (key >= request.from && key <= request.upTo) this.journal.delete(key);
+        }
       } else if (request.type === 'delete') this.tables.delete(`${table} ${request.key}`);
       else if (table === JOURNAL) this.journal.set(Number(request.key), request.value);
       else {
         const { key, value } = request;
-        this.tables.set(`${table} ${key}`, { table, key, value });
+        this.tables.set(`${table} ${key}`, { table: table as StoreTable, key, value });
       }
     }
   }
 
   open(bytesMax?: number): { journal: Journal; content: Map<string, unknown> } {
-    const journal = new Journal(Math.max(0, ...this.journal.keys()), bytesMax);
+    // As in a real store, taking over adds an empty record, unless the store is new.
+    const number = this.journal.size > 0 ? Math.max(...this.journal.keys()) + 1 : 0;
+    if (number > 0) this.journal.set(number, emptyRecord(number));
+    const journal = new Journal(number, bytesMax);
     const { entries, damaged } = journal.read([...this.tables.values()], [...this.journal]);
     expect(damaged).to.deep.equal([]);
     const content = new Map<string, unknown>();

@@ -1,0 +1,37 @@
+import { expect } from 'chai';
+import { openDB } from 'idb';
+import type { Change } from '../../../src/kernel/machine.ts';
+import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
+import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
+
+/** Whether any record of the database has this text in it. */
+async function holds(name: string, text: string): Promise<boolean> {
+  const database = await openDB(name);
+  const tables = await Promise.all([...database.objectStoreNames].map(one => database.getAll(one)));
+  database.close();
+  const records = tables.flat().filter(record => record instanceof Uint8Array);
+  return records.some(record => new TextDecoder('latin1').decode(record).includes(text));
+}
+
+const item = (key: string, value: string | undefined): Change => ({ table: 'items', key, value });
+
+describe('a store that is not written any more', () => {
+  it('removes replaced and deleted values by itself, and still fences its former opener', async function () {
+    this.timeout(60_000);
+    const options = { network: 'folding', peer: createPeerId() };
+    const name = storeNameOf(options.network, options.peer);
+    const [former, store] = [new IndexedDbStore(options), new IndexedDbStore(options)];
+    await former.open();
+    const large = 'private'.repeat(5_000);
+    await former.write([item('a', 'private'), item('b', large), item('c', 'kept')], 'strict');
+    await former.write([item('a', undefined), item('b', 'replaced')], 'strict');
+    await store.open();
+    expect(await holds(name, 'private')).to.equal(true);
+    while (await holds(name, 'private')) await new Promise(resolve => setTimeout(resolve, 500));
+    const late = await former.write([item('c', 'late')], 'strict').catch((error: unknown) => error);
+    expect(late).to.have.property('code', 'superseded');
+    expect((await store.open()).records).to.deep.equal([item('b', 'replaced'), item('c', 'kept')]);
+    await former.close();
+    await store.destroy();
+  });
+});
