@@ -186,12 +186,12 @@ const QUOTA_BYTES = 6_000_000;
 const VALUES_MAX = 60;
 
 /** Stores values until one is refused. Returns the keys of those that were not, and the refusal. */
-async function fillDisk(tab: Tab): Promise<{ keys: string[]; code: string }> {
+async function fillDisk(tab: Tab, name = 'value'): Promise<{ keys: string[]; code: string }> {
   const keys: string[] = [];
   for (let i = 0; i < VALUES_MAX; i++) {
-    const code = await putCode(tab, `value ${i}`, VALUE_BYTES);
+    const code = await putCode(tab, `${name} ${i}`, VALUE_BYTES);
     if (code !== 'done') return { keys, code };
-    keys.push(`value ${i}`);
+    keys.push(`${name} ${i}`);
   }
   throw new Error('the disk does not become full');
 }
@@ -215,12 +215,16 @@ describe('a full disk', () => {
         // A tab that holds no replica of the key only knows that the others did not confirm.
         const refused = tabCount === 1 ? /^store-full$/ : /^(store-full|outcome-unknown)$/;
         assert.match(code, refused);
+        // After a refusal a store frees what it can, which may be room for another value.
+        await setQuota(QUOTA_BYTES / 2);
+        const more = await fillDisk(tabs.at(-1)!, 'another');
+        assert.match(more.code, refused);
+        keys.push(...more.keys);
         // Every one that was confirmed, from every tab, while there is no room.
         for (const tab of tabs) {
           const found = await lengths(tab, keys);
           assert.deepEqual(found, Array(keys.length).fill(VALUE_BYTES), tab.name);
         }
-        assert.match(await putCode(tabs.at(-1)!, 'another', VALUE_BYTES), refused);
         const problems = await Promise.all(tabs.map(tab => tab.evaluate(() => window.problems)));
         assert.ok(problems.flat().includes('store-full'), 'somebody is told of it');
 
