@@ -204,6 +204,18 @@ describe('<tab-ring>', () => {
     expect(element.ring).to.equal(ring);
   });
 
+  it('changes the role without joining again', async () => {
+    const element = page.add(make({ network: 'demo', 'ring-role': 'guest', label: 'Kitchen' }));
+    const roles: string[] = [];
+    Object.assign(await element.ready, { setRole: (role: string) => roles.push(role) });
+    element.setAttribute('ring-role', 'member');
+    await element.updateComplete;
+    expect(joins.asked.map(({ role, label }) => [role, label])).to.deep.equal([
+      ['guest', 'Kitchen'],
+    ]);
+    expect(roles).to.deep.equal(['member']);
+  });
+
   it('keeps its promise over a change of attributes before it has joined', async () => {
     let open = (): void => {};
     joins.gate = new Promise(resolve => (open = resolve));

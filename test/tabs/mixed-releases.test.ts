@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { releasedPage } from '../releases/page.ts';
-import { MIXED } from '../scale.ts';
+import { isLong, MIXED } from '../scale.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/ring.ts';
-import { get, ringPath, untilJoined, untilPerfect } from './rings.ts';
+import { get, put, ringPath, untilCells, untilJoined, untilPerfect, withServer } from './rings.ts';
 
-const FIRST = '/protocol-2.html';
+const FIRST = '/released.html';
 const KINDS = [FIRST, ringPath()] as const;
 
 /** How often a tab is closed or killed, and another one of its kind opened. */
@@ -54,51 +54,80 @@ async function noted(tab: Tab): Promise<Readonly<Record<string, number>>> {
   return Object.fromEntries(all.map(([what, count]) => [what, Number(count)]));
 }
 
-describe('tabs of the first release that speaks this protocol, and of today’s', () => {
-  it('are one ring: they serve each other while both come and go, and nothing is lost with the old ones', () =>
-    withLab({ pages: { [FIRST]: releasedPage('protocol-2') } }, async lab => {
-      const browser: TabBrowser = await lab.launch({ profile: true });
-      let openedCount = 0;
-      const open = async (kind: string): Promise<Tab> => {
-        const tab = await browser.openTab(kind);
-        await untilJoined(tab);
-        await work(tab, `tab ${openedCount++}`);
-        return tab;
-      };
-      const tabs: { kind: string; tab: Tab }[] = [];
-      for (let i = 0; i < MIXED.tabCount; i++) {
-        for (const kind of KINDS) tabs.push({ kind, tab: await open(kind) });
-      }
-      await untilPerfect(tabs.map(({ tab }) => tab));
-      const endMs = performance.now() + MIXED.busyMs;
-      for (let i = 0; performance.now() < endMs; i++) {
-        await wait(CHANGE_MS);
-        const { kind, tab } = tabs.shift()!; // The kinds take turns, and so do the ends.
-        await (i % 4 < 2 ? tab.close() : tab.kill());
-        tabs.push({ kind, tab: await open(kind) });
-      }
-      const left = tabs.filter(({ kind }) => kind !== FIRST).map(({ tab }) => tab);
-      await left[0]!.evaluate(() => localStorage.setItem('over', '1'));
-      await left[0]!.waitFor(
-        names => names.every(name => localStorage.getItem(`done ${name}`) !== null),
-        { arg: Array.from({ length: tabs.length }, (_, i) => `tab ${openedCount - 1 - i}`) },
-      );
-      for (const { kind, tab } of tabs) if (kind === FIRST) await tab.close();
-      await untilPerfect(left);
-      const notes = await noted(left[0]!);
-      const sum = (prefix: string): number =>
-        Object.entries(notes).reduce(
-          (all, [what, n]) => all + (what.startsWith(prefix) ? n : 0),
-          0,
+describe('tabs of an earlier release and of today’s', () => {
+  for (const release of isLong ? (['9cdab27', 'protocol-2'] as const) : (['9cdab27'] as const)) {
+    it(`are one ring while both come and go, and nothing is lost with the old ones (${release})`, () =>
+      withLab({ pages: { [FIRST]: releasedPage(release) } }, async lab => {
+        const browser: TabBrowser = await lab.launch({ profile: true });
+        let openedCount = 0;
+        const open = async (kind: string): Promise<Tab> => {
+          const tab = await browser.openTab(kind);
+          await untilJoined(tab);
+          await work(tab, `tab ${openedCount++}`);
+          return tab;
+        };
+        const tabs: { kind: string; tab: Tab }[] = [];
+        for (let i = 0; i < MIXED.tabCount; i++) {
+          for (const kind of KINDS) tabs.push({ kind, tab: await open(kind) });
+        }
+        await untilPerfect(tabs.map(({ tab }) => tab));
+        const endMs = performance.now() + MIXED.busyMs;
+        for (let i = 0; performance.now() < endMs; i++) {
+          await wait(CHANGE_MS);
+          const { kind, tab } = tabs.shift()!; // The kinds take turns, and so do the ends.
+          await (i % 4 < 2 ? tab.close() : tab.kill());
+          tabs.push({ kind, tab: await open(kind) });
+        }
+        const left = tabs.filter(({ kind }) => kind !== FIRST).map(({ tab }) => tab);
+        await left[0]!.evaluate(() => localStorage.setItem('over', '1'));
+        await left[0]!.waitFor(
+          names => names.every(name => localStorage.getItem(`done ${name}`) !== null),
+          { arg: Array.from({ length: tabs.length }, (_, i) => `tab ${openedCount - 1 - i}`) },
         );
-      const keys = Object.keys(notes).flatMap(what =>
-        what.startsWith('put ') ? what.slice(4) : [],
-      );
-      assert.ok(keys.length > 10, `${keys.length} keys were written`);
-      for (const key of keys) assert.equal(await get(left[0]!, key), key);
-      const count = Number(await get(left[1]!, 'count'));
-      assert.ok(sum('counted ') <= count && count <= sum('tried '), `${count}: ${sum('counted ')}`);
-      assert.equal(notes['went back'], undefined, 'an observer saw the count go back');
-      console.log(`${keys.length} keys and ${count} transactions by ${openedCount} tabs`);
+        for (const { kind, tab } of tabs) if (kind === FIRST) await tab.close();
+        await untilPerfect(left);
+        const notes = await noted(left[0]!);
+        const sum = (prefix: string): number =>
+          Object.entries(notes).reduce(
+            (all, [what, n]) => all + (what.startsWith(prefix) ? n : 0),
+            0,
+          );
+        const keys = Object.keys(notes).flatMap(what =>
+          what.startsWith('put ') ? what.slice(4) : [],
+        );
+        assert.ok(keys.length > 10, `${keys.length} keys were written`);
+        for (const key of keys) assert.equal(await get(left[0]!, key), key);
+        const count = Number(await get(left[1]!, 'count'));
+        assert.ok(
+          sum('counted ') <= count && count <= sum('tried '),
+          `${count}: ${sum('counted ')}`,
+        );
+        assert.equal(notes['went back'], undefined, 'an observer saw the count go back');
+        console.log(`${keys.length} keys and ${count} transactions by ${openedCount} tabs`);
+      }));
+  }
+
+  it('do not fight for cells across browsers, and go on when the old browser is killed', () =>
+    withLab({ signaling: true, pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
+      const query = new URLSearchParams(withServer(lab));
+      const tabs: Tab[] = [];
+      for (const path of [
+        ringPath(withServer(lab)),
+        `${FIRST}?${query}`,
+        ...Array<string>(2).fill(ringPath({ ...withServer(lab), role: 'member' })),
+      ]) {
+        const browser = await lab.launch();
+        tabs.push(await browser.openTab(path));
+        await untilJoined(tabs.at(-1)!);
+      }
+      await untilPerfect(tabs);
+      const [founder, old] = tabs as [Tab, Tab];
+      for (const tab of tabs) await untilCells(tab, 1_024);
+      await put(old, 'greeting', 'from the old tab');
+      await old.kill();
+      await put(founder, 'reply', 'from a new tab');
+      const rest = tabs.filter(tab => tab !== old);
+      await untilCells(rest[1]!, 2_048);
+      assert.equal(await get(rest[2]!, 'greeting'), 'from the old tab');
     }));
 });

@@ -70,6 +70,22 @@ export async function untilRing(
   );
 }
 
+/** Waits until the tab owns this many cells, all of them active. */
+export async function untilCells(tab: Tab, count: number): Promise<void> {
+  await tab.waitFor(
+    wanted => {
+      const { activeCells, learningCells, frozenCells } = window.ring!.snapshot().replicas;
+      return activeCells === wanted && learningCells + frozenCells === 0;
+    },
+    {
+      arg: count,
+      what: `${tab.name} owns ${count} cells`,
+      timeoutMs: 30_000,
+      state: () => window.ring?.snapshot().replicas,
+    },
+  );
+}
+
 export function put(tab: Tab, key: string, value: string): Promise<void> {
   return tab.evaluate(([k, v]) => window.ring?.put(k, v), [key, value] as const) as Promise<void>;
 }
