@@ -214,6 +214,28 @@ describe('a network that goes on without its majority (simulated)', () => {
     });
   }
 
+  it('keeps the changes of a visitor that was left without any replica (seed 9)', () => {
+    const sim = new Simulation({ seed: 9, slotCount: 16 });
+    const all = Array.from({ length: 6 }, () => {
+      const host = sim.addPeer({ role: 'auto' });
+      sim.run(700);
+      return host;
+    });
+    const expected = new Map<string, string | null>(fill(sim, 20));
+    sim.run(5_000);
+    const [last, ...gone] = all.toReversed() as [SimulatedPeer, ...SimulatedPeer[]];
+    const founder = last.peer?.ring.state.terms?.founder as PeerId;
+    for (const host of gone) sim.crash(host);
+    sim.run(10_000);
+    expect(last.peer?.keeper?.awaited().share).to.equal(1);
+    const alone = goOn(sim, last);
+    [...expected.keys()].forEach((key, i) => expected.set(key, i % 2 ? null : 'new'));
+    for (const [key, value] of expected) put(sim, alone, key, value);
+    for (const host of gone) sim.restart(host);
+    expectOne(sim, founder);
+    expectValues(sim, expected);
+  });
+
   it('tells every peer who is missing, and takes the copies of all that are left (seed 3)', () => {
     const { sim } = world(3, 8);
     const expected = fill(sim, 40);

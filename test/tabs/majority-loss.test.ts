@@ -17,11 +17,7 @@ function reads(tab: Tab, key: string, value: string): Promise<unknown> {
 
 /** Uses `<ring-status>` by keyboard, once it names the missing tab. */
 async function pressContinue(tab: Tab): Promise<void> {
-  await tab.evaluate(async path => {
-    await import(path);
-    const status = Object.assign(document.createElement('ring-status'), { ring: window.ring });
-    document.body.append(status);
-  }, '/src/elements/ring-status/ring-status.ts');
+  await tab.evaluate(() => window.showStatus());
   await tab.page.getByText('Ann missing since').waitFor();
   await tab.page.getByRole('button', { name: 'Continue without them' }).press('Enter');
   await tab.page.getByText('Continuing without the others').waitFor();

@@ -5,10 +5,9 @@ import type { MissingTabs } from '../../api/continuer.ts';
 const NAMED_COUNT_MAX = 5;
 
 const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
-  majority: 'Some data can be neither read nor changed until these tabs return:',
-  merge:
-    'The data was being moved to another network of this name. It waits for a tab of that one:',
-  'no-copy': 'Some data is stored only in these tabs, and cannot be read until they return:',
+  majority: 'Some data can be neither read nor changed meanwhile.',
+  merge: 'The data was being moved to another network of this name, whose tabs are gone.',
+  'no-copy': 'Some data has no copy here, and cannot be read meanwhile.',
 };
 
 export type MissingView = {

@@ -18,6 +18,8 @@ declare global {
     /** Codes of problems and lines of the log. */
     problems: string[];
     lines: string[];
+    /** Adds a `<ring-status>` for the ring. */
+    showStatus(): Promise<void>;
   }
 }
 
@@ -27,6 +29,10 @@ window.Tabring = Tabring;
 window.TabringError = TabringError;
 window.problems = [];
 window.lines = [];
+window.showStatus = async () => {
+  const { RingStatusElement } = await import('../../../src/elements/ring-status/ring-status.ts');
+  document.body.append(Object.assign(new RingStatusElement(), { ring: window.ring }));
+};
 
 async function join(): Promise<void> {
   try {
