@@ -69,7 +69,9 @@ const LOCKED_MS = 1_000;
 const ENTER_MS = 2_000;
 
 const SAMPLE_MS = 50;
-const READ_SHARE = 0.4;
+/** The pause between two writes of a person. It does not count as waiting. */
+const PAUSE_MS = 400;
+const READ_SHARE = 0.2;
 
 /** Time limit for all checks after all people have returned. */
 const CALM_MS_MAX = 120_000;
@@ -86,8 +88,10 @@ type Person = {
   sinceMs: number | null;
   /** The open write. */
   open: Recorded | null;
-  /** When the last write succeeded; for a new page, when it should have found its ring. */
+  /** When the pause after the last successful write ended; for a new page, when it should have found its ring. */
   waitingMs: number;
+  /** When the next write is due. */
+  nextMs: number;
 };
 
 /**
@@ -144,6 +148,7 @@ class PeopleRun {
         sinceMs: sim.nowMs,
         open: null,
         waitingMs: sim.nowMs,
+        nextMs: 0,
       };
       this.#people.push(person);
       sim.run(i === 0 ? 1_000 : 3_000);
@@ -215,7 +220,7 @@ class PeopleRun {
     for (const person of there) {
       const isMember = person.host.peer?.ring.state.standing === 'member';
       if (!isMember) continue;
-      if (!person.open) this.#call(person, 'write');
+      if (!person.open && person.nextMs <= nowMs) this.#call(person, 'write');
       if (person.work.next() < READ_SHARE * (SAMPLE_MS / 200)) this.#call(person, 'read');
     }
   }
@@ -242,7 +247,9 @@ class PeopleRun {
     const begun = this.#calls.start(person.host, { kind, key }, recorded => {
       if (person.open !== recorded) return;
       person.open = null;
-      if (recorded.outcome === 'acknowledged') person.waitingMs = this.#sim.nowMs;
+      if (recorded.outcome !== 'acknowledged') return;
+      person.nextMs = this.#sim.nowMs + PAUSE_MS;
+      person.waitingMs = person.nextMs;
     });
     if (kind === 'write' && begun.endedMs === null) person.open = begun;
   }

@@ -11,8 +11,8 @@ const KEYS = ['a', 'b', 'c'];
 /** Nobody observes this one. */
 const ALL = [...KEYS, 'd'];
 
-/** Observes all of `KEYS` at a peer, and gives what it is told. */
-function observe(sim: Simulation, host: SimulatedPeer): (readonly KeyChange[])[] {
+/** Observes all of `KEYS` at a peer, and gives what it is told. The first key starts `lateMs` after the others. */
+function observe(sim: Simulation, host: SimulatedPeer, lateMs = 0): (readonly KeyChange[])[] {
   const calls: (readonly KeyChange[])[] = [];
   const commits = new ObservedCommits(KEYS, {
     read: (key, onVersion) =>
@@ -28,7 +28,9 @@ function observe(sim: Simulation, host: SimulatedPeer): (readonly KeyChange[])[]
     commits.onChange({ key, version, isGap, value: value && new TextDecoder().decode(value) });
   });
   KEYS.forEach((key, observation) => {
-    sim.call(host, { type: 'observe', observation, key, after: null }, () => undefined);
+    sim.after(observation === 0 ? lateMs : 0, () =>
+      sim.call(host, { type: 'observe', observation, key, after: null }, () => undefined),
+    );
   });
   return calls;
 }
@@ -106,12 +108,18 @@ describe('observing several keys (simulated)', function () {
     });
   }
 
-  // Two commits split the votes of the three owners that are left, and hold a key until their managers lead. The late
-  // observer's first read of it takes longer than the other keys of its commit wait.
-  it('marks the parts of a commit as gaps where one key is locked for too long (seed 4)', () => {
-    const [first, late] = run(4, 1).calls.map(told => told.flat().filter(({ isGap }) => isGap));
-    expect(first).to.deep.equal([]);
-    expect(late!.map(({ key }) => key)).to.have.members(KEYS);
-    expect(new Set(late!.map(({ value }) => value)).size, 'commits').to.equal(1);
+  it('marks the parts of a commit as gaps where one key arrives too late', () => {
+    const sim = grow(8, { seed: 4, hasCodec: false });
+    const [first, late, writer] = [...sim.hosts.values()];
+    const calls = [observe(sim, first!)];
+    sim.run(500);
+    const items = KEYS.map(key => ({ key, base: null, value: bytes('1') }));
+    expect(sim.await(writer!, { type: 'commit', items, attempt: 0 }).type).to.equal('committed');
+    calls.push(observe(sim, late!, 4_000));
+    sim.run(8_000);
+    const [ofFirst, ofLate] = calls.map(told => told.flat().filter(({ isGap }) => isGap));
+    expect(ofFirst).to.deep.equal([]);
+    expect(ofLate!.map(({ key }) => key)).to.have.members(KEYS);
+    expect(new Set(ofLate!.map(({ value }) => value)).size, 'commits').to.equal(1);
   });
 });
