@@ -233,8 +233,9 @@ class AvailabilityRun {
     do sim.run(500);
     while (cellFaults(sim).length > 0 && sim.nowMs < untilMs);
     const faults = cellFaults(sim);
-    if (faults.length > 0)
+    if (faults.length > 0) {
       this.#report(`${SETTLE_MS} ms ${when}: ${faults.slice(0, 3).join('; ')}`);
+    }
   }
 
   #report(text: string): void {

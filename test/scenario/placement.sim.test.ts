@@ -48,12 +48,12 @@ describe('placement by browser (simulated)', () => {
   });
 
   it('gives a browser with many tabs no more than another one', () => {
-    const { sim, hosts } = ringOf([...Array<PeerOptions>(5).fill({ browser: 'many' }), {}]);
+    const { sim, hosts } = ringOf([...Array.from({ length: 5 }, () => ({ browser: 'many' })), {}]);
     expect(shares(sim, hosts.slice(-1))).to.equal('2');
   });
 
   it('leaves half to a lone member until the probation of the others is over', () => {
-    const { sim, hosts } = ringOf(Array<PeerOptions>(4).fill({ role: 'auto' }));
+    const { sim, hosts } = ringOf(Array.from({ length: 4 }, () => ({ role: 'auto' })));
     expect(shares(sim, hosts)).to.equal('2:1:1:0');
     sim.run(60_000);
     settle(sim);

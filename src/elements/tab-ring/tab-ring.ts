@@ -151,9 +151,9 @@ export class TabRing extends LitElement {
     // Joining again reports an invalid role like any other invalid option.
     const isSettable = ring !== undefined && ROLES.includes(role);
     const hasNewRole = changed.has('ringRole');
-    if (this.#standing.mode === 'idle' || hasNewOptions || (hasNewRole && !isSettable))
+    if (this.#standing.mode === 'idle' || hasNewOptions || (hasNewRole && !isSettable)) {
       this.retry();
-    else if (hasNewRole) ring?.setRole(role);
+    } else if (hasNewRole) ring?.setRole(role);
   }
 
   protected override render(): TemplateResult {

@@ -187,7 +187,9 @@ function moveOf(situation: Situation, to: Candidate, taken: readonly number[]): 
     all[seniorSeat(all)]?.traits?.role === 'probation';
   const isProtected = !isOnProbation(before) && to.traits.role !== 'probation';
   // Renewing does not help if all cells of members are new, too. The peers on probation get their cells back later.
-  while (isProtected && isOnProbation(seats) && usurpers(seats, nextEpoch).length === 0) {
+  const mustTakeSenior = (): boolean =>
+    isProtected && isOnProbation(seats) && usurpers(seats, nextEpoch).length === 0;
+  while (mustTakeSenior()) {
     replicas.push(seniorSeat(seats));
     seats = given(seats, seniorSeat(seats), to, nextEpoch);
   }

@@ -53,8 +53,9 @@ export class Census {
 
   presenceOf(peer: PeerId, nowMs: number): Presence {
     const doubt = this.#doubts.get(peer);
-    if (doubt)
+    if (doubt) {
       return doubt.isSilent && doubt.sinceMs + doubt.graceMs <= nowMs ? 'absent' : 'unsure';
+    }
     return this.#roster.cardOf(peer) || this.#roster.isOlder(peer) ? 'present' : 'unsure';
   }
 

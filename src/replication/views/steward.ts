@@ -135,8 +135,9 @@ export class Steward {
     for (const [slot, all] of hosted) {
       const view = slots.view(slot);
       const replicas = all.filter(replica => view?.owners[replica] !== ring.self.peer);
-      if (view && !view.isClosed && replicas.length > 0)
+      if (view && !view.isClosed && replicas.length > 0) {
         wishes.set(slot, { replicas, renewed: [] });
+      }
     }
     return { wishes, isBusy: false };
   }
