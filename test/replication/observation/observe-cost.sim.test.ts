@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { OBSERVE_CONFIG } from '../../../src/replication/observation/observe-contract.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
-import { bytes, grow } from '../../scenario/helpers.ts';
+import { bytes, get, grow } from '../../scenario/helpers.ts';
 
 const KEY_COUNT = 250;
 const MINUTE_MS = 60_000;
@@ -55,6 +55,8 @@ function observers(peerCount: number, keyCount = KEY_COUNT) {
       expect(type).to.equal('committed');
     }
   };
+  // The writer may have cached views from while the ring grew, and a commit with an old view has to be repeated.
+  for (const key of keys) get(sim, writer, key);
   write();
   const observe = (host: SimulatedPeer): void =>
     keys.forEach((key, observation) => {
