@@ -46,6 +46,8 @@ export interface Page<Row> {
 export interface ObserveRowsOptions {
   /** Rows that are told at most. Default 50; up to 1,000. */
   readonly size?: number;
+  /** Also calls back when only `hasMore` has changed. Default false. */
+  readonly watchHasMore?: boolean;
   /** Stops the observation, as calling what `observe` returned does. */
   readonly signal?: AbortSignal;
   /** Hears why the rows cannot be read at the moment. It is tried again, unless it never can. */
@@ -173,6 +175,7 @@ export class Query<Row> {
     checkSize(size);
     if (typeof observer !== 'function') throw invalid('observe is given a function');
     const { from, to } = this.#plan() ?? WHOLE; // Throws what would fail each time.
+    let told: readonly Row[] | null = null;
     const live = new LiveRows(this.#context.layout.store, {
       schema: this.#context.layout.name,
       range: { from, to },
@@ -180,7 +183,11 @@ export class Query<Row> {
         const { found, end } = await this.#read(size, undefined, {}, { onRun, onBacklog });
         return { rows: await this.#present(found), hasMore: end !== null };
       },
-      tell: ({ rows, hasMore }) => observer(rows, { hasMore }),
+      tell: ({ rows, hasMore }) => {
+        if (!options.watchHasMore && isSameValue(rows, told)) return;
+        told = rows;
+        observer(rows, { hasMore });
+      },
       onError: options.onError,
     });
     return live.start(options.signal);

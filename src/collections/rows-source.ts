@@ -57,7 +57,7 @@ export class RowsSource<Row> {
           const rows = keepIdentity(this.#state.rows, found, this.#query.key);
           change({ rows, isLoading: false, hasMore, error: null });
         },
-        { ...size, onError },
+        { ...size, onError, watchHasMore: true },
       );
     } catch (error) {
       onError(error); // No index serves the query: a view shows that as other errors.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { withLab, type Tab } from './harness.ts';
-import { get, put, untilJoined, untilPerfect, untilRing } from './rings.ts';
+import { get, put, untilCells, untilJoined, untilPerfect, untilRing } from './rings.ts';
 import type {} from './pages/cut.ts';
 import { ONLY_LONG } from '../scale.ts';
 
@@ -45,6 +45,8 @@ const KEYS = Array.from({ length: 24 }, (_, i) => `key ${i}`);
 /** Two groups of equal size, each of which owns a majority of the replicas of as many keys as possible. */
 async function withMajorities(tabs: readonly Tab[]): Promise<[Tab[], Tab[]]> {
   const ids = await peerIds(tabs);
+  // The ring is perfect before the cells have reached their places.
+  await Promise.all(tabs.map(tab => untilCells(tab, 4_096 / tabs.length)));
   const owners = await tabs[0]!.evaluate(async keys => {
     const replicas = await Promise.all(keys.map(key => window.ring!.replicas(key)));
     return replicas.map(all => all.map(({ owner }) => String(owner?.peer)));
@@ -94,8 +96,13 @@ describe('two groups of real tabs that are cut off from each other', () => {
   it('work on as a ring each, and find each other and merge when the cut is over', ONLY_LONG, () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
-      const tabs = await browser.openTabs(8, '/test/tabs/pages/cut.html?localLinks=never');
-      await Promise.all(tabs.map(tab => untilJoined(tab)));
+      // One after the other, so that each halves the widest range.
+      const tabs: Tab[] = [];
+      while (tabs.length < 8) {
+        tabs.push(await browser.openTab('/test/tabs/pages/cut.html?localLinks=never'));
+        await untilJoined(tabs.at(-1)!);
+        await untilPerfect(tabs);
+      }
       await untilPerfect(tabs);
       await put(tabs[0]!, 'before', 'the cut');
 
