@@ -21,9 +21,6 @@ const FILE_TIMEOUT_MS = 10 * 60_000;
 /** Files that open many tabs at once, each of which takes all of two cores for a while. */
 const CROWDED = /^test\/tabs\/(adoption|bank|lifecycle|merge|ring)\.test\.ts$/;
 
-/** Files that open few tabs or none, and wait for others most of the time. */
-const PATIENT = /^test\/(signaling|simulation)\//;
-
 /** Files that flood a server: that takes a core for seconds, which they do not get beside browsers. */
 const FLOODING = /^test\/signaling\/server\.test\.ts$/;
 
@@ -37,17 +34,10 @@ const paths = all.filter(path => !floods.includes(path));
 await Promise.all([runFiles(floods, 1), buildPages()]); // The pages once for all files.
 if (files.some(file => OF_PACKAGE.test(file))) buildPackage(); // Before two of them do at once.
 const isCrowded = (path: string): boolean => isLong || CROWDED.test(fromRoot(path));
-const isPatient = (path: string): boolean => PATIENT.test(fromRoot(path));
-const others = paths.filter(path => !isCrowded(path) && !isPatient(path));
-// Much of it is waiting: several at a time, as far as a small machine has room for them.
-await Promise.all([
-  runFiles(paths.filter(isCrowded), 1),
-  runFiles(
-    paths.filter(path => !isCrowded(path) && isPatient(path)),
-    1,
-  ),
-  runFiles(others, 2),
-]);
+const others = paths.filter(path => !isCrowded(path));
+// Crowded files run alone: beside others their tabs stand still for seconds, and count as suspended.
+await runFiles(paths.filter(isCrowded), 1);
+await runFiles(others, 2);
 console.log(`node: ${inWords(total)}`);
 writeSummary(summaryPath, total);
 

@@ -59,9 +59,10 @@ export function nextMove(situation: Situation): Move | null {
   return renewal(situation) ?? homecoming(situation);
 }
 
-/** Whether a known candidate could lower the cost with any cell: then another peer is about to change the view. */
-export function isImprovable(situation: Situation): boolean {
-  return situation.candidates.some(one => improvements(situation, one).length > 0);
+/** The known candidates that could lower the cost with any cell: each of them is about to change the view. */
+export function improvers(situation: Situation): PeerId[] {
+  const able = situation.candidates.filter(one => improvements(situation, one).length > 0);
+  return able.map(({ peer }) => peer);
 }
 
 function costOf(seats: readonly Seat[]): Cost {

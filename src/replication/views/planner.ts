@@ -5,13 +5,16 @@ import { isEligible, type Card, type Traits } from '../../ring/traits.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ViewOffer } from '../replica-message.ts';
 import { viewKey, type ReplicaParts } from '../replica-parts.ts';
-import { isImprovable, nextMove, type Candidate, type Move, type Seat } from './balance.ts';
+import { improvers, nextMove, type Candidate, type Move, type Seat } from './balance.ts';
 import { Census } from './census.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
 import { isSameEpoch, type View } from './view.ts';
 
 /** An offer that is not repeated within this time is void. Its sender repeats it at least twice as often. */
 const OFFER_MS = 8_000;
+
+/** The longest time for which a move gives way to that of another peer, which may never come. */
+const TURN_MS = 4_000;
 
 /** Cells that this peer should take in the slot's next view, and cells that get a new `since` there. */
 export type Wish = Pick<Move, 'replicas' | 'renewed'> & { readonly isPlanned?: true };
@@ -29,6 +32,8 @@ type Verdict = {
   readonly isUnsure: boolean;
   /** The view is about to be changed by another peer. */
   readonly isImprovable: boolean;
+  /** Another peer's move comes first. Competing proposals would keep the slot frozen while they overtake each other. */
+  readonly isSecond: boolean;
 };
 
 type Offer = { readonly view: View } & Wish;
@@ -46,6 +51,8 @@ export class Planner {
   readonly #offered = new Map<number, Offer & { readonly untilMs: number }>();
   /** The epochs of the hosted slots in the last plan. */
   readonly #planned = new Map<number, number>();
+  /** By slot, when a move that gives way in this epoch is made all the same. */
+  readonly #turns = new Map<number, { readonly epoch: number; readonly atMs: number }>();
   #hosted: ReadonlyMap<number, readonly number[]> = new Map();
   #isSettled = false;
 
@@ -151,7 +158,7 @@ export class Planner {
       if (move || verdict.isUnsure) this.#isSettled = false;
       const awaited = move && !move.isUrgent ? this.#unready(slot, verdict) : [];
       for (const peer of [...awaited, ...this.#toAsk(slot, verdict)]) addQuestion(peer, slot);
-      if (!move || awaited.length > 0) continue;
+      if (!move || awaited.length > 0 || this.#waitsForTurn(slot, verdict, out.now)) continue;
       const { peer, replicas, renewed } = move;
       if (peer === ring.self.peer) wishes.set(slot, { replicas, renewed, isPlanned: true });
       else {
@@ -171,6 +178,14 @@ export class Planner {
     this.census.keepStale(questions);
     for (const [peer, asked] of questions) this.#send(peer, asked, offers.get(peer), out);
     return { wishes, isBusy: !this.#isSettled || questions.size > 0 };
+  }
+
+  #waitsForTurn(slot: number, { view, isSecond }: Verdict, nowMs: number): boolean {
+    if (!isSecond) return false;
+    const known = this.#turns.get(slot);
+    const turn = known?.epoch === view.epoch ? known : { epoch: view.epoch, atMs: nowMs + TURN_MS };
+    this.#turns.set(slot, turn);
+    return nowMs < turn.atMs;
   }
 
   #validOffers(nowMs: number): Map<number, Wish> {
@@ -250,6 +265,8 @@ export class Planner {
       .sort((a, b) => away(a) - away(b));
     const situation = { seats, nextEpoch: view.epoch + 1, hosted, ...this.#homes(slot, present) };
     const move = nextMove(situation);
+    const rivals = move?.isUrgent ? [] : improvers(situation);
+    const isFirst = (peer: PeerId) => rivals.every(rival => peer <= rival && rivals.includes(peer));
     return {
       view,
       hosted,
@@ -258,7 +275,8 @@ export class Planner {
       move,
       doubted: view.owners.filter((_, replica) => presences[replica] !== 'present'),
       isUnsure: presences.includes('unsure'),
-      isImprovable: move === null && isImprovable(situation),
+      isImprovable: rivals.some(rival => rival !== move?.peer),
+      isSecond: move !== null && !isFirst(move.peer),
     };
   }
 
