@@ -27,7 +27,7 @@ describe('the simulator’s command, exploring view changes', () => {
     const cases: [string[], RegExp][] = [
       [
         ['dance'],
-        /--explore-views is one of same, different, newcomer, owner, one, pair, guest, trio, not "dance"/,
+        /--explore-views is one of same, different, newcomer, owner, one, pair, guest, trio, junior, juniors, not "dance"/,
       ],
       [['same', '--degree', '6'], /--degree is an integer from 2 to 5, not "6"/],
       [['same', '--late', '3'], /--late is an integer from 0 to 2, not "3"/],
