@@ -124,10 +124,18 @@ describe('tabs of an earlier release and of today’s', () => {
       const [founder, old] = tabs as [Tab, Tab];
       for (const tab of tabs) await untilCells(tab, 1_024);
       await put(old, 'greeting', 'from the old tab');
+      const oldId = await old.evaluate(() => String(window.ring!.id));
       await old.kill();
       await put(founder, 'reply', 'from a new tab');
       const rest = tabs.filter(tab => tab !== old);
-      await untilCells(rest[1]!, 2_048);
+      // Which of the three gets the spare cells depends on the cells that the old tab had taken.
+      await founder.waitFor(
+        async id => {
+          const replicas = await window.ring!.replicas('greeting', { timeoutMs: 1_000 });
+          return replicas.every(({ owner, state }) => state === 'active' && owner?.peer !== id);
+        },
+        { arg: oldId, what: 'the old tab is replaced', timeoutMs: 30_000 },
+      );
       assert.equal(await get(rest[2]!, 'greeting'), 'from the old tab');
     }));
 });
