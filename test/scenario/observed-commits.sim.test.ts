@@ -5,7 +5,7 @@ import {
 } from '../../src/replication/observation/observed-commits.ts';
 import { compareVersions } from '../../src/replication/content/version.ts';
 import type { SimulatedPeer, Simulation } from '../../src/simulation/index.ts';
-import { bytes, grow } from './helpers.ts';
+import { bytes, get, grow } from './helpers.ts';
 
 const KEYS = ['a', 'b', 'c'];
 /** Nobody observes this one. */
@@ -113,6 +113,7 @@ describe('observing several keys (simulated)', function () {
     const [first, late, writer] = [...sim.hosts.values()];
     const calls = [observe(sim, first!)];
     sim.run(500);
+    for (const key of KEYS) get(sim, writer!, key); // Brings its cached views up to date.
     const items = KEYS.map(key => ({ key, base: null, value: bytes('1') }));
     expect(sim.await(writer!, { type: 'commit', items, attempt: 0 }).type).to.equal('committed');
     calls.push(observe(sim, late!, 4_000));
