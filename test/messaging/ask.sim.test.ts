@@ -106,7 +106,9 @@ describe('questions to all (simulated)', function () {
       const origin = anyone(sim);
       const call = begin(sim, origin, OP);
       const others = sim.members.filter(host => host !== origin);
-      sim.random.sample(others, 4).forEach((victim, i) => {
+      // Peers that the origin has links to get the largest parts, so their crashes leave most to pass on.
+      const delegates = others.filter(({ id }) => origin.peer!.links.isOpen(id));
+      sim.random.sample(delegates, 5).forEach((victim, i) => {
         sim.after(sim.random.between(0, 25 * i), () => sim.crash(victim));
       });
       expect(sim.runUntil(() => call.result !== null, 9_000)).to.equal(true);
