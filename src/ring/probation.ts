@@ -20,6 +20,8 @@ export class Probation {
   readonly #lengthMs: number;
   #profile: Profile;
   #servedMs: number;
+  /** The tenure at this peer's start plus its own time since. Tabs that are open together must not add theirs up. */
+  #countedMs: number;
   /** The founder of the peer's network; null until the peer has a place. */
   #founder: PeerId | null = null;
 
@@ -28,6 +30,7 @@ export class Probation {
     this.#lengthMs = lengthMs;
     this.#profile = profile;
     this.#servedMs = profile.servedMs ?? (hadPlace ? lengthMs : 0);
+    this.#countedMs = this.#servedMs;
   }
 
   get traits(): Traits {
@@ -57,12 +60,13 @@ export class Probation {
   }
 
   onTimer(out: Out): void {
-    if (this.#profile.role !== 'guest') this.#servedMs += this.#stepMs;
+    if (this.#profile.role !== 'guest') this.#countedMs += this.#stepMs;
+    this.#servedMs = Math.max(this.#servedMs, this.#countedMs);
     this.#record(out);
   }
 
   get #stepMs(): number {
-    return Math.max(0, Math.min(STEP_MS, this.#lengthMs - this.#servedMs));
+    return Math.max(0, Math.min(STEP_MS, this.#lengthMs - this.#countedMs));
   }
 
   #record(out: Out): void {

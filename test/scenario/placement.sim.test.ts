@@ -73,6 +73,15 @@ describe('placement by browser (simulated)', () => {
     expect(roles()).to.deep.equal(['member', 'member', 'probation']);
   });
 
+  it('does not add up the time of tabs that are open together', () => {
+    const visitor = { role: 'auto', browser: 'visitor' } as const;
+    const { sim, hosts } = ringOf([{}, visitor, visitor, visitor]);
+    sim.run(45_000);
+    expect(hosts[1]!.peer!.roster.own.traits.role).to.equal('probation');
+    sim.run(20_000);
+    expect(hosts[3]!.peer!.roster.own.traits.role).to.equal('member');
+  });
+
   it('changes no view for a visitor of a healthy network', () => {
     const { sim, add } = ringOf([{}, {}, {}, {}]);
     const before = viewsOf(sim);
