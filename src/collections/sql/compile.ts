@@ -47,6 +47,12 @@ type Parts = Pick<Term, 'kind' | 'operands' | 'types' | 'evaluate'> & {
 /** For terms without aggregates. */
 export const NO_GROUP: readonly Tuple[] = [];
 
+/**
+ * A chain of operators is as deep as it is long, and is compiled and evaluated on the call stack. This depth needs
+ * less than half of the stack that V8 has.
+ */
+const DEPTH_MAX = 500;
+
 /** Resolves the names in expressions, checks their types, and turns them into functions. */
 export class Compiler {
   /** Aliases of the `SELECT` list, in lower case. As in SQLite, a column of the same name comes first. */
@@ -54,6 +60,7 @@ export class Compiler {
   readonly #scope: Scope;
   readonly #text: QueryText;
   readonly #ids = new Map<string, number>();
+  #depth = 0;
 
   constructor(scope: Scope, text: QueryText) {
     this.#scope = scope;
@@ -61,6 +68,17 @@ export class Compiler {
   }
 
   compile(expression: Expression): Term {
+    if (this.#depth === DEPTH_MAX) {
+      const problem = 'the chain of operators is too long (over 500): pass a list as IN ${array}';
+      throw this.#text.error(problem, expression.at);
+    }
+    this.#depth += 1;
+    const term = this.#compile(expression);
+    this.#depth -= 1;
+    return term;
+  }
+
+  #compile(expression: Expression): Term {
     switch (expression.type) {
       case 'constant': {
         const { value } = expression;
@@ -149,7 +167,8 @@ export class Compiler {
   #operation(operation: Operation): Term {
     const rule = OPERATIONS[operation.name];
     if (!rule) throw new Error(`the parser produced the unknown operation ${operation.name}`);
-    const operands = operation.operands.map(operand => this.compile(operand));
+    const operands: Term[] = [];
+    for (const operand of operation.operands) operands.push(this.compile(operand));
     for (const operand of operands) this.check(operand, rule.need);
     const [first, ...others] = operands;
     if (first && rule.need === 'comparable') {

@@ -19,7 +19,7 @@ type TokenContent =
 export type Token = Span & TokenContent;
 
 const CHARACTERS_MAX = 1_000_000;
-/** A chain of operators is as deep as it is long, and is evaluated on the stack. */
+/** Far above a query written by hand. A list of any length is one token. */
 const TOKENS_MAX = 4_000;
 
 const IGNORED = /\s+|--[^\n]*|\/\*[^]*?(?:\*\/|$)/y;

@@ -126,9 +126,14 @@ describe('a refused query', () => {
 });
 
 describe('a large query', () => {
-  it('may chain as many operators as it has tokens for', async () => {
-    assert.deepEqual(await where(`${'id = 1 AND '.repeat(990)} 1`), [{ id: 1 }]);
-    assert.deepEqual(await where(`${'0 + '.repeat(1_990)} id = 1`), [{ id: 1 }]);
+  it('may chain up to 500 operators', async () => {
+    assert.deepEqual(await where(`${'id = 1 AND '.repeat(498)} 1`), [{ id: 1 }]);
+    assert.deepEqual(await where(`${'0 + '.repeat(498)} id = 1`), [{ id: 1 }]);
+    await assert.rejects(where(`${'0 + '.repeat(1_990)} id = 1`), /chain of operators is too long/);
+    await assert.rejects(
+      where(`id${' IS NOT NULL'.repeat(1_300)}`),
+      /chain of operators is too long/,
+    );
   });
 
   // Each of these would not end, or would be refused, if its cost grew faster than its input.
