@@ -1,7 +1,7 @@
-export { Simulation, type PeerOptions } from './simulation.ts';
-export type { SimulatedPeer, SimulationOptions } from './simulation.ts';
-export { LAN, LINK_FAILURE_MS, type SimulatedNetwork } from './network.ts';
-export { drawLatency, parseLatency, type Latency } from './latency.ts';
+export { Simulation, type PeerOptions } from './world/simulation.ts';
+export type { SimulatedPeer, SimulationOptions } from './world/simulation.ts';
+export { LAN, LINK_FAILURE_MS, type SimulatedNetwork } from './world/network.ts';
+export { drawLatency, parseLatency, type Latency } from './world/latency.ts';
 export {
   FAULT_KINDS,
   parsePlan,
@@ -14,8 +14,8 @@ export {
   type Place,
   type PlanOptions,
   type Sessions,
-} from './fault-plan.ts';
-export { FaultPlayer } from './fault-player.ts';
+} from './faults/fault-plan.ts';
+export { FaultPlayer } from './faults/fault-player.ts';
 export {
   fingerFaults,
   OverlapCounter,
@@ -24,24 +24,28 @@ export {
   OwnerIndex,
   ringFaults,
   sortedMembers,
-} from './checks.ts';
-export { cycleFault } from './cycle.ts';
-export { RingWatch, type Violation } from './ring-watch.ts';
+} from './checkers/checks.ts';
+export { cycleFault } from './checkers/cycle.ts';
+export { RingWatch, type Violation } from './checkers/ring-watch.ts';
 export {
   checkLinearizability,
   describeOperation,
   type LinearizabilityOptions,
   type LinearizabilityVerdict,
-} from './linearizability.ts';
-export type { RegisterOperation } from './register-operation.ts';
+} from './checkers/linearizability.ts';
+export type { RegisterOperation } from './checkers/register-operation.ts';
 export {
   checkSerializability,
   type CycleType,
   type SerializabilityReport,
   type SerializabilityViolation,
-} from './serializability.ts';
-export { type ListOp, type ListTransaction, type TransactionOutcome } from './list-history.ts';
-export { ListPlanner, type ListPlan, type ListPlanOptions } from './list-planner.ts';
+} from './checkers/serializability.ts';
+export {
+  type ListOp,
+  type ListTransaction,
+  type TransactionOutcome,
+} from './checkers/list-history.ts';
+export { ListPlanner, type ListPlan, type ListPlanOptions } from './workloads/list-planner.ts';
 export {
   checkBank,
   drawBankPlan,
@@ -51,7 +55,7 @@ export {
   type BankReport,
   type BankTransaction,
   type BankViolation,
-} from './bank.ts';
+} from './workloads/bank.ts';
 export {
   checkSets,
   SetPlanner,
@@ -61,35 +65,35 @@ export {
   type SetReport,
   type SetValue,
   type SetViolation,
-} from './value-sets.ts';
-export { checkRanges, type RangeOp, type RangeTransaction } from './range-history.ts';
-export { AimedCrashes } from './aimed-crashes.ts';
+} from './workloads/value-sets.ts';
+export { checkRanges, type RangeOp, type RangeTransaction } from './checkers/range-history.ts';
+export { AimedCrashes } from './faults/aimed-crashes.ts';
 export {
   exploreCommit,
   type CommitExplorerOptions,
   type CommitExplorerReport,
-} from './commit-explorer.ts';
+} from './explorers/commit-explorer.ts';
 export {
   COMMIT_SCENARIOS,
   exploreCommitOrders,
   replayCommitOrder,
   type CommitOrdersOptions,
   type CommitScenario,
-} from './commit-orders.ts';
-export { LossGuard } from './loss-guard.ts';
-export { RegisterHistory, type Outcome, type Recorded } from './register-history.ts';
-export { RegisterWorkload, type RegisterOptions } from './register-workload.ts';
-export { cellFaults, replicaFaults, transactionFaults } from './replica-checks.ts';
-export { ReplicaWatch, type KeptSlot } from './replica-watch.ts';
-export { BroadcastWorkload } from './broadcast-workload.ts';
+} from './explorers/commit-orders.ts';
+export { LossGuard } from './faults/loss-guard.ts';
+export { RegisterHistory, type Outcome, type Recorded } from './checkers/register-history.ts';
+export { RegisterWorkload, type RegisterOptions } from './workloads/register-workload.ts';
+export { cellFaults, replicaFaults, transactionFaults } from './checkers/replica-checks.ts';
+export { ReplicaWatch, type KeptSlot } from './checkers/replica-watch.ts';
+export { BroadcastWorkload } from './workloads/broadcast-workload.ts';
 export {
   runSimulated,
   type ReadValues,
   type SimulatedTransaction,
   type TransactionEnd,
-} from './simulated-transaction.ts';
-export { TransactionWorkload } from './transaction-workload.ts';
-export { LookupWorkload, Tally, type Workload } from './workload.ts';
+} from './world/simulated-transaction.ts';
+export { TransactionWorkload } from './workloads/transaction-workload.ts';
+export { LookupWorkload, Tally, type Workload } from './workloads/workload.ts';
 export {
   FINGER_MS_MAX,
   HEAL_MS_MAX,
@@ -98,10 +102,10 @@ export {
   type OverlayReport,
   type OverlayRunOptions,
   type WorkloadName,
-} from './overlay-run.ts';
-export { runLoad, type LoadReport, type LoadRunOptions } from './load-run.ts';
-export { PAGES, type ProcessorOptions } from './processors.ts';
-export { shrinkRun, type Shrunk } from './shrink.ts';
+} from './workloads/overlay-run.ts';
+export { runLoad, type LoadReport, type LoadRunOptions } from './workloads/load-run.ts';
+export { PAGES, type ProcessorOptions } from './world/processors.ts';
+export { shrinkRun, type Shrunk } from './workloads/shrink.ts';
 export {
   explore,
   EXPLORE_SCENARIOS,
@@ -109,7 +113,7 @@ export {
   type ExploreOptions,
   type ExploreReport,
   type ExploreScenario,
-} from './explorer.ts';
+} from './explorers/explorer.ts';
 export {
   exploreViews,
   VIEW_SCENARIOS,
@@ -118,15 +122,15 @@ export {
   type ViewExploreOptions,
   type ViewExploreReport,
   type ViewScenario,
-} from './view-explorer.ts';
+} from './explorers/view-explorer.ts';
 export {
   runAvailability,
   type AvailabilityOptions,
   type AvailabilityReport,
-} from './availability-run.ts';
-export { Random } from './random.ts';
-export { type CrashedWrites } from './simulated-disk.ts';
-export { SimulatedStore, type SimulatedImage, type WriteOutcome } from './simulated-store.ts';
+} from './workloads/availability-run.ts';
+export { Random } from './world/random.ts';
+export { type CrashedWrites } from './world/simulated-disk.ts';
+export { SimulatedStore, type SimulatedImage, type WriteOutcome } from './world/simulated-store.ts';
 export type { PeerEvent, PeerOp, PeerResult } from '../peer/contract.ts';
 export type { PeerMessage } from '../peer/protocol.ts';
 export type { RegisterResult } from '../replication/content/register-client.ts';

@@ -1,7 +1,7 @@
 import { randomId, type Id } from '../../src/kernel/identifier.ts';
 import { Placement } from '../../src/replication/views/placement.ts';
-import { Random } from '../../src/simulation/random.ts';
-import { Simulation } from '../../src/simulation/simulation.ts';
+import { Random } from '../../src/simulation/world/random.ts';
+import { Simulation } from '../../src/simulation/world/simulation.ts';
 import type { Progress } from './grow.ts';
 
 /** `(from, to]`; the whole circle when both are the same. */

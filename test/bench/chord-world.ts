@@ -1,7 +1,7 @@
 import type { PeerId } from '../../src/kernel/machine.ts';
-import { EventQueue } from '../../src/simulation/event-queue.ts';
-import { Network, type SimulatedNetwork } from '../../src/simulation/network.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { EventQueue } from '../../src/simulation/world/event-queue.ts';
+import { Network, type SimulatedNetwork } from '../../src/simulation/world/network.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 import { ChordPeer, type ChordInput, type ChordMessage, type ChordOut } from './chord.ts';
 import { ClaimMeter } from './claims.ts';
 import type { Happening } from './schedule.ts';

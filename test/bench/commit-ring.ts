@@ -1,9 +1,9 @@
 import type { PeerId } from '../../src/kernel/machine.ts';
 import type { PeerMessage } from '../../src/peer/protocol.ts';
-import { cellFaults } from '../../src/simulation/replica-checks.ts';
-import { ringFaults } from '../../src/simulation/checks.ts';
-import type { SimulatedNetwork } from '../../src/simulation/network.ts';
-import { Simulation } from '../../src/simulation/simulation.ts';
+import { cellFaults } from '../../src/simulation/checkers/replica-checks.ts';
+import { ringFaults } from '../../src/simulation/checkers/checks.ts';
+import type { SimulatedNetwork } from '../../src/simulation/world/network.ts';
+import { Simulation } from '../../src/simulation/world/simulation.ts';
 
 /* The simulated ring on which commits are measured. */
 

@@ -1,7 +1,7 @@
 import type { PeerConfig } from '../../src/peer/contract.ts';
 import { LINK_KEEPER_CONFIG } from '../../src/routing/link-keeper.ts';
-import type { SimulatedNetwork } from '../../src/simulation/network.ts';
-import { Simulation } from '../../src/simulation/simulation.ts';
+import type { SimulatedNetwork } from '../../src/simulation/world/network.ts';
+import { Simulation } from '../../src/simulation/world/simulation.ts';
 import { RingOrder } from './ring-order.ts';
 
 /** Tells how far a measurement is. */

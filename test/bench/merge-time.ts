@@ -1,5 +1,5 @@
 import { DETECTOR_CONFIG, type DetectorConfig } from '../../src/ring/failure-detector.ts';
-import type { SimulatedPeer } from '../../src/simulation/simulation.ts';
+import type { SimulatedPeer } from '../../src/simulation/world/simulation.ts';
 import { growRing, untilPerfect, type GrownRing, type Progress } from './grow.ts';
 
 export type MergeOptions = {

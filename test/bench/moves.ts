@@ -1,8 +1,8 @@
 import { encodeMessage } from '../../src/peer/protocol.ts';
 import { itemBytes } from '../../src/replication/content/item-table.ts';
-import { ringFaults } from '../../src/simulation/checks.ts';
-import { cellFaults } from '../../src/simulation/replica-checks.ts';
-import { Simulation, type SimulatedPeer } from '../../src/simulation/simulation.ts';
+import { ringFaults } from '../../src/simulation/checkers/checks.ts';
+import { cellFaults } from '../../src/simulation/checkers/replica-checks.ts';
+import { Simulation, type SimulatedPeer } from '../../src/simulation/world/simulation.ts';
 import { heapBytes } from './heap.ts';
 import type { Progress } from './grow.ts';
 

@@ -1,10 +1,10 @@
 import { randomId } from '../../src/kernel/identifier.ts';
 import type { PeerMessage } from '../../src/peer/protocol.ts';
 import { FINGER_CONFIG } from '../../src/routing/finger-table.ts';
-import { fingerFaults } from '../../src/simulation/checks.ts';
-import type { Random } from '../../src/simulation/random.ts';
-import type { SimulatedPeer, Simulation } from '../../src/simulation/simulation.ts';
-import { Tally } from '../../src/simulation/workload.ts';
+import { fingerFaults } from '../../src/simulation/checkers/checks.ts';
+import type { Random } from '../../src/simulation/world/random.ts';
+import type { SimulatedPeer, Simulation } from '../../src/simulation/world/simulation.ts';
+import { Tally } from '../../src/simulation/workloads/workload.ts';
 import {
   growRing,
   QUICK_KEEPER,

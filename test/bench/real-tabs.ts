@@ -6,7 +6,7 @@ import { build } from 'vite';
 import viteConfig from '../../vite.config.ts';
 import type { PeerId, PeerRef } from '../../src/kernel/machine.ts';
 import { ADOPTION_CONFIG } from '../../src/runtime/adoption/adoption.ts';
-import { growStoreCrash } from '../../src/simulation/grow-store-crash.ts';
+import { growStoreCrash } from '../../src/simulation/workloads/grow-store-crash.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from '../tabs/harness.ts';
 import { measureHotKey, measureImport, measureWrites, type Row } from './busy-tabs.ts';
 import { measureQuiet } from './quiet-tabs.ts';

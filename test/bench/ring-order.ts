@@ -1,6 +1,6 @@
 import type { PeerId } from '../../src/kernel/machine.ts';
-import { sortedMembers } from '../../src/simulation/checks.ts';
-import type { SimulatedPeer, Simulation } from '../../src/simulation/simulation.ts';
+import { sortedMembers } from '../../src/simulation/checkers/checks.ts';
+import type { SimulatedPeer, Simulation } from '../../src/simulation/world/simulation.ts';
 
 /** Who is to stand right after and right before a peer. */
 type Place = { readonly succ: PeerId; readonly pred: PeerId };

@@ -1,4 +1,4 @@
-import { EventQueue } from '../../src/simulation/event-queue.ts';
+import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 
 export type TwoPhaseFigures = {
   /** From the call until the answer, and until every lock is gone, in message delays. */

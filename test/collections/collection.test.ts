@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import { collection } from '../../src/collections/index.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 import { LABS } from './labs.ts';
 import { codeOf, messageOf, task, tasksOf, type Task } from './tasks.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { collection, type Page, type Query } from '../../src/collections/index.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 import { LABS } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, messageOf, task, TASK, tasksOf, type Task, until, untilQuiet } from './tasks.ts';

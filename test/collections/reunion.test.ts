@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { collection, type PartitionStore } from '../../src/collections/index.ts';
 import { rowKey } from '../../src/collections/index-entry.ts';
 import type { Value } from '../../src/index.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, task, TASK_OPTIONS, tasksOf, until, type Task } from './tasks.ts';
 import { MovingTab, putBack } from './two-networks.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { collection, type PartitionStore } from '../../src/collections/index.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 import { LABS } from './labs.ts';
 import { codeOf, messageOf, task, TASK, until } from './tasks.ts';
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { SortedMap, WHOLE, type MapEntry } from '../../src/collections/sorted-map.ts';
 import { compareKeys, encodeKey } from '../../src/collections/sort-key.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 import { MemoryStore } from './memory-store.ts';
 
 const NAME = 'map';

@@ -1,5 +1,5 @@
 import type { PartitionStore, StoreChange } from '../../src/collections/store.ts';
-import type { Random } from '../../src/simulation/random.ts';
+import type { Random } from '../../src/simulation/world/random.ts';
 import type { MemoryStore } from './memory-store.ts';
 
 type Observation = { begin(): void };

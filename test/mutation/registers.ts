@@ -237,7 +237,7 @@ const runs: readonly Mutant[] = [
   },
   {
     name: 'store-takes-writes-of-a-former-run',
-    file: 'src/simulation/simulated-store.ts',
+    file: 'src/simulation/world/simulated-store.ts',
     source: `if (incarnation !== this.#incarnation) return 'superseded';`,
     replacement: `if (incarnation > this.#incarnation) return 'superseded';`,
     why: 'Two live runs of one peer promise different things, and each believes its disk.',

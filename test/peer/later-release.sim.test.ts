@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { encode } from '../../src/kernel/codec.ts';
 import type { Value } from '../../src/kernel/value.ts';
-import { likeLaterRelease } from '../../src/simulation/later-release.ts';
+import { likeLaterRelease } from '../../src/simulation/faults/later-release.ts';
 import { runOverlay, type SimulatedPeer, type Simulation } from '../../src/simulation/index.ts';
 import { grow } from '../scenario/helpers.ts';
 

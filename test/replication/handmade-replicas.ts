@@ -37,7 +37,7 @@ import {
 import type { Ballot, Lineage, View } from '../../src/replication/views/view.ts';
 import { RingState } from '../../src/ring/ring-state.ts';
 import { MESSAGE_BYTES_MAX } from '../../src/runtime/link/link.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 import type { WriteResult } from '../../src/transaction/client.ts';
 import {
   TRANSACTION_CONFIG,

@@ -6,7 +6,7 @@ import {
   type DetectorEvent,
 } from '../../src/ring/failure-detector.ts';
 import type { DetectorMessage } from '../../src/ring/link-message.ts';
-import { EventQueue } from '../../src/simulation/event-queue.ts';
+import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 import { Random } from '../../src/simulation/index.ts';
 import { Recorder } from './recorder.ts';
 

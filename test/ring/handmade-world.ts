@@ -13,7 +13,7 @@ import * as keeping from '../../src/peer/keeping.ts';
 import { Peer } from '../../src/peer/peer.ts';
 import { decodeMessage, encodeMessage, type PeerMessage } from '../../src/peer/protocol.ts';
 import type { RingState } from '../../src/ring/ring-state.ts';
-import { Random } from '../../src/simulation/random.ts';
+import { Random } from '../../src/simulation/world/random.ts';
 
 /** Peers are called by their names, which are their identities. */
 export type Name = string;

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { randomId, type Id } from '../../src/kernel/identifier.ts';
 import { FINGER_CONFIG } from '../../src/routing/finger-table.ts';
-import { fingerFaults, OwnerIndex, sortedMembers } from '../../src/simulation/checks.ts';
+import { fingerFaults, OwnerIndex, sortedMembers } from '../../src/simulation/checkers/checks.ts';
 import {
   ringFaults,
   Simulation,

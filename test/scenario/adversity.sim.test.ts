@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { toId } from '../../src/kernel/identifier.ts';
 import type { PeerId } from '../../src/kernel/machine.ts';
-import { OverlapCounter } from '../../src/simulation/checks.ts';
+import { OverlapCounter } from '../../src/simulation/checkers/checks.ts';
 import { Simulation, type SimulatedPeer } from '../../src/simulation/index.ts';
 import { seedsTo } from '../scale.ts';
 import { anyone, bytes, expectAll, fill, grow, put, settle, SLOT_COUNT } from './helpers.ts';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { randomId, SPACE, toId } from '../../src/kernel/identifier.ts';
 import type { PeerId } from '../../src/kernel/machine.ts';
 import { encodeMessage } from '../../src/peer/protocol.ts';
-import { OverlapCounter } from '../../src/simulation/checks.ts';
+import { OverlapCounter } from '../../src/simulation/checkers/checks.ts';
 import {
   Simulation,
   type SimulatedPeer,

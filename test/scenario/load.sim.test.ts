@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { runLoad } from '../../src/simulation/load-run.ts';
+import { runLoad } from '../../src/simulation/workloads/load-run.ts';
 import { seeds } from '../scale.ts';
 
 /**

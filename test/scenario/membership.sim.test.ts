@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { distance, SPACE, type Id } from '../../src/kernel/identifier.ts';
-import { OverlapCounter } from '../../src/simulation/checks.ts';
+import { OverlapCounter } from '../../src/simulation/checkers/checks.ts';
 import { cellFaults, LAN, Simulation, type SimulatedPeer } from '../../src/simulation/index.ts';
 import { seedsTo } from '../scale.ts';
 import { anyone, expectAll, fill, get, grow, put, settle, SLOT_COUNT } from './helpers.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { seniorOf, type View } from '../../src/replication/views/view.ts';
-import { AVAILABILITY_SCENARIOS } from '../../src/simulation/availability-run.ts';
+import { AVAILABILITY_SCENARIOS } from '../../src/simulation/workloads/availability-run.ts';
 import {
   runAvailability,
   Simulation,

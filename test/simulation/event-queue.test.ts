@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { EventQueue } from '../../src/simulation/event-queue.ts';
+import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 import { Random } from '../../src/simulation/index.ts';
 
 describe('EventQueue', () => {

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../src/kernel/machine.ts';
 import type { PeerInput } from '../../src/peer/contract.ts';
-import { EventQueue } from '../../src/simulation/event-queue.ts';
-import { LinkLayer, type LinkEnd } from '../../src/simulation/link-layer.ts';
-import { Network, type SimulatedNetwork } from '../../src/simulation/network.ts';
+import { EventQueue } from '../../src/simulation/world/event-queue.ts';
+import { LinkLayer, type LinkEnd } from '../../src/simulation/world/link-layer.ts';
+import { Network, type SimulatedNetwork } from '../../src/simulation/world/network.ts';
 
 /** Two ends, `a` and `b`, with a link between them, and what each of them heard, in order. */
 function world(options: SimulatedNetwork = {}) {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { EventQueue } from '../../src/simulation/event-queue.ts';
-import { Processors, type ProcessorOptions } from '../../src/simulation/processors.ts';
+import { EventQueue } from '../../src/simulation/world/event-queue.ts';
+import { Processors, type ProcessorOptions } from '../../src/simulation/world/processors.ts';
 
 /** Machines in virtual time. */
 function machines(options: ProcessorOptions) {

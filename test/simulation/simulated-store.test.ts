@@ -6,8 +6,8 @@ import { copyChanges, copyValue } from '../../src/runtime/store/changes.ts';
 import type { PeerStore, StoreImage } from '../../src/runtime/store/peer-store.ts';
 import { WriteQueue } from '../../src/runtime/store/write-queue.ts';
 import { Random } from '../../src/simulation/index.ts';
-import { SimulatedDisk, type CrashedWrites } from '../../src/simulation/simulated-disk.ts';
-import { SimulatedStore } from '../../src/simulation/simulated-store.ts';
+import { SimulatedDisk, type CrashedWrites } from '../../src/simulation/world/simulated-disk.ts';
+import { SimulatedStore } from '../../src/simulation/world/simulated-store.ts';
 import { put, runStoreConformance } from '../conformance/store.ts';
 
 /** A simulated store as a tab would use it: one that knows promises, and copies. */

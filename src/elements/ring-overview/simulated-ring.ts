@@ -3,7 +3,7 @@ import { peerSnapshot } from '../../api/take-snapshot.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import type { CommitTrace } from '../../transaction/transaction-contract.ts';
 import type { TransactionSource } from '../ring-transaction/transaction-source.ts';
-import type { SimulatedPeer, Simulation } from '../../simulation/simulation.ts';
+import type { SimulatedPeer, Simulation } from '../../simulation/world/simulation.ts';
 import type { OverviewPeer, RingOverview, RingSource } from './ring-source.ts';
 
 /** How much virtual time the end of a suspicion is shown. */

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { codeOf, isBusy } from '../../../src/collections/errors.ts';
 import { collection, type Collection } from '../../../src/collections/index.ts';
 import { Layout } from '../../../src/collections/layout.ts';
-import type { Random } from '../../../src/simulation/random.ts';
+import type { Random } from '../../../src/simulation/world/random.ts';
 import { auditRow } from './index-audit.ts';
 import type { SimulatedTab } from './simulated-tab.ts';
 

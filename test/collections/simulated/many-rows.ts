@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { collection } from '../../../src/collections/index.ts';
-import { Simulation } from '../../../src/simulation/simulation.ts';
+import { Simulation } from '../../../src/simulation/world/simulation.ts';
 import { task, TASK, type Task } from '../tasks.ts';
 import { SimulatedTab } from './simulated-tab.ts';
 import { VirtualTime } from './virtual-time.ts';

@@ -8,7 +8,7 @@ import type { PeerOp, PeerResult } from '../../../src/peer/contract.ts';
 import { keepingPart } from '../../../src/runtime/driver.ts';
 import type { Session } from '../../../src/runtime/session.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
-import type { SimulatedPeer, Simulation } from '../../../src/simulation/simulation.ts';
+import type { SimulatedPeer, Simulation } from '../../../src/simulation/world/simulation.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 await keepingPart.load(); // As `Tabring.join` does.

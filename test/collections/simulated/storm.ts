@@ -1,13 +1,17 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { AimedCrashes } from '../../../src/simulation/aimed-crashes.ts';
-import { FAULT_KINDS, planFaults, STORE_FAULT_KINDS } from '../../../src/simulation/fault-plan.ts';
-import { FaultPlayer } from '../../../src/simulation/fault-player.ts';
-import { LossGuard } from '../../../src/simulation/loss-guard.ts';
-import { COLLECTING, HEAL_MS_MAX } from '../../../src/simulation/overlay-run.ts';
-import type { Random } from '../../../src/simulation/random.ts';
-import { ReplicaWatch } from '../../../src/simulation/replica-watch.ts';
-import { RingWatch } from '../../../src/simulation/ring-watch.ts';
-import { Simulation, type SimulatedPeer } from '../../../src/simulation/simulation.ts';
+import { AimedCrashes } from '../../../src/simulation/faults/aimed-crashes.ts';
+import {
+  FAULT_KINDS,
+  planFaults,
+  STORE_FAULT_KINDS,
+} from '../../../src/simulation/faults/fault-plan.ts';
+import { FaultPlayer } from '../../../src/simulation/faults/fault-player.ts';
+import { LossGuard } from '../../../src/simulation/faults/loss-guard.ts';
+import { COLLECTING, HEAL_MS_MAX } from '../../../src/simulation/workloads/overlay-run.ts';
+import type { Random } from '../../../src/simulation/world/random.ts';
+import { ReplicaWatch } from '../../../src/simulation/checkers/replica-watch.ts';
+import { RingWatch } from '../../../src/simulation/checkers/ring-watch.ts';
+import { Simulation, type SimulatedPeer } from '../../../src/simulation/world/simulation.ts';
 import { CardWork, isExpected, openPage, type Card, type Page } from './card-work.ts';
 import { auditAll } from './index-audit.ts';
 import { SimulatedTab } from './simulated-tab.ts';

@@ -1,6 +1,6 @@
 import { setImmediate as afterPromises } from 'node:timers/promises';
 import { pageClock } from '../../../src/runtime/clock.ts';
-import type { Simulation } from '../../../src/simulation/simulation.ts';
+import type { Simulation } from '../../../src/simulation/world/simulation.ts';
 
 type Timer = { isWanted: boolean };
 

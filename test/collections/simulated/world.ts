@@ -1,7 +1,7 @@
-import { overlayFaults } from '../../../src/simulation/checks.ts';
-import { HEAL_MS_MAX } from '../../../src/simulation/overlay-run.ts';
-import { replicaFaults } from '../../../src/simulation/replica-checks.ts';
-import type { Simulation } from '../../../src/simulation/simulation.ts';
+import { overlayFaults } from '../../../src/simulation/checkers/checks.ts';
+import { HEAL_MS_MAX } from '../../../src/simulation/workloads/overlay-run.ts';
+import { replicaFaults } from '../../../src/simulation/checkers/replica-checks.ts';
+import type { Simulation } from '../../../src/simulation/world/simulation.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 const LOOK_MS = 1_000;

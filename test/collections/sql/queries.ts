@@ -1,4 +1,4 @@
-import type { Random } from '../../../src/simulation/random.ts';
+import type { Random } from '../../../src/simulation/world/random.ts';
 
 /*
  * Generates tables, and queries over the subset of docs/sql.md. In the text of a query, `@name` stands for a

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import initSqlite, { type Database } from '@sqlite.org/sqlite-wasm';
 import * as v from 'valibot';
 import { collection, CollectionError, sql } from '../../../src/collections/index.ts';
-import { Random } from '../../../src/simulation/random.ts';
+import { Random } from '../../../src/simulation/world/random.ts';
 import { isLong } from '../../scale.ts';
 import { MemoryStore } from '../memory-store.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { SimulatedPeer, Simulation } from '../../../src/simulation/simulation.ts';
+import type { SimulatedPeer, Simulation } from '../../../src/simulation/world/simulation.ts';
 import { seedsTo } from '../../scale.ts';
 import { bytes, get, grow, put, settle } from '../../scenario/helpers.ts';
 import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';

@@ -5,9 +5,9 @@ import type { PeerMessage } from '../../../src/peer/protocol.ts';
 import { OBSERVE_CONFIG } from '../../../src/replication/observation/observe-contract.ts';
 import { textOf } from '../../../src/replication/locks/plan.ts';
 import { compareVersions } from '../../../src/replication/content/version.ts';
-import { Random } from '../../../src/simulation/random.ts';
-import { SimulatedDisk } from '../../../src/simulation/simulated-disk.ts';
-import { SimulatedStore } from '../../../src/simulation/simulated-store.ts';
+import { Random } from '../../../src/simulation/world/random.ts';
+import { SimulatedDisk } from '../../../src/simulation/world/simulated-disk.ts';
+import { SimulatedStore } from '../../../src/simulation/world/simulated-store.ts';
 import type { WriteResult } from '../../../src/transaction/client.ts';
 import {
   ballotOf,

@@ -3,7 +3,7 @@ import type { ObservedAfter } from '../../../src/replication/observation/observe
 import { compareVersions, type Version } from '../../../src/replication/content/version.ts';
 import type { View } from '../../../src/replication/views/view.ts';
 import type { Simulation, SimulatedPeer } from '../../../src/simulation/index.ts';
-import { hasLocked } from '../../../src/simulation/replica-watch.ts';
+import { hasLocked } from '../../../src/simulation/checkers/replica-watch.ts';
 
 type Told = {
   readonly version: Version;

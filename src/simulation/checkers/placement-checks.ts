@@ -1,0 +1,102 @@
+import { seniorOf, type View } from '../../replication/views/view.ts';
+import { isEligible, type Card } from '../../ring/traits.ts';
+
+/**
+ * Checks views at rest against the rules of placement, given the cards of all present peers. It counts cells and
+ * shares no code with the planner.
+ */
+export class PlacementCheck {
+  readonly #cards: ReadonlyMap<string, Card>;
+  readonly #alwaysOn: readonly string[];
+  readonly #members: readonly string[];
+  readonly #onProbation: readonly string[];
+
+  constructor(present: readonly Card[]) {
+    const eligible = present.filter(({ traits }) => isEligible(traits));
+    const browsersOf = (role: string): string[] => [
+      ...new Set(eligible.filter(one => one.traits.role === role).map(one => one.traits.browser)),
+    ];
+    this.#cards = new Map(eligible.map(card => [card.ref.peer, card]));
+    this.#alwaysOn = browsersOf('always-on');
+    this.#members = browsersOf('member');
+    this.#onProbation = browsersOf('probation');
+  }
+
+  /** The first rule that the view breaks; null if there is none. */
+  faultOf(view: View): string | null {
+    if (this.#cards.size === 0) return null; // Only guests are left: the cells have nowhere to go.
+    const owners = view.owners.flatMap(owner => this.#cards.get(owner) ?? []);
+    const stranger = view.owners.find(owner => !this.#cards.has(owner));
+    if (stranger) return `${stranger} is absent or a guest`;
+    const fault = this.#alwaysOn.length > 0 ? this.#ruleOfAlwaysOn(owners) : this.#rules(owners);
+    return fault ?? this.#ruleOfTabs(owners) ?? this.#ruleOfSenior(view, owners);
+  }
+
+  #ruleOfAlwaysOn(owners: readonly Card[]): string | null {
+    const own = owners.filter(({ traits }) => traits.role === 'always-on');
+    const due = this.#members.length > 0 ? Math.floor(owners.length / 2) + 1 : owners.length;
+    if (own.length !== due) return `always-on peers own ${own.length} cells, expected ${due}`;
+    if (owners.some(({ traits }) => traits.role === 'probation')) {
+      return 'a browser on probation owns a cell beside an always-on peer';
+    }
+    return unevenness(browsersIn(own), this.#alwaysOn.length);
+  }
+
+  #rules(owners: readonly Card[]): string | null {
+    const [memberCount, visitorCount] = [this.#members.length, this.#onProbation.length];
+    const visitors = owners.filter(({ traits }) => traits.role === 'probation');
+    if (memberCount === 0) return unevenness(browsersIn(owners), visitorCount);
+    const half = Math.floor(owners.length / 2);
+    if (visitors.length > half) return `browsers on probation own ${visitors.length} cells`;
+    // With one member, the limit for visitors overrides the even spread.
+    const members = owners.filter(({ traits }) => traits.role === 'member');
+    const due = Math.min(owners.length, memberCount + Math.min(visitorCount, half));
+    const count = new Set(browsersIn(owners)).size;
+    if (count < due) return `${count} browsers own cells, expected ${due}`;
+    return visitorCount > 0 && memberCount + visitorCount > 2
+      ? unevenness(browsersIn(members), memberCount)
+      : unevenness(browsersIn(owners), memberCount + visitorCount);
+  }
+
+  #ruleOfTabs(owners: readonly Card[]): string | null {
+    for (const { traits } of owners) {
+      const isSibling = (other: Card): boolean =>
+        other.traits.browser === traits.browser && other.traits.role === traits.role;
+      const tabs = owners.filter(isSibling).map(({ ref }) => ref.peer);
+      if (tabs.length === 1) continue;
+      const fault = unevenness(tabs, [...this.#cards.values()].filter(isSibling).length);
+      if (fault) return fault;
+    }
+    return null;
+  }
+
+  #ruleOfSenior(view: View, owners: readonly Card[]): string | null {
+    const senior = this.#cards.get(seniorOf(view))?.traits;
+    if (!senior || owners.length % 2 === 1) return null;
+    const members = owners.filter(({ traits }) => traits.role !== 'probation');
+    if (senior.role === 'probation' && members.length > 0) return 'the senior is on probation';
+    if (!senior.isReliable && members.some(({ traits }) => traits.isReliable)) {
+      return 'the senior has an unreliable goodbye';
+    }
+    const browsers = browsersIn(owners);
+    const isOfThree = owners.length === 4 && members.length === 4 && new Set(browsers).size === 3;
+    const hasSpare = browsers.filter(browser => browser === senior.browser).length > 1;
+    return isOfThree && hasSpare && this.#alwaysOn.length === 0
+      ? 'the senior has the spare cell'
+      : null;
+  }
+}
+
+function browsersIn(owners: readonly Card[]): string[] {
+  return owners.map(({ traits }) => traits.browser);
+}
+
+/** Describes how these holders of cells are less evenly spread than `availableCount` holders could be. */
+function unevenness(holders: readonly string[], availableCount: number): string | null {
+  const due = Math.min(holders.length, availableCount);
+  const distinct = [...new Set(holders)];
+  if (distinct.length < due) return `${holders.join(', ')} could be spread over ${due}`;
+  const most = Math.ceil(holders.length / due);
+  const greedy = distinct.find(one => holders.filter(other => other === one).length > most);
+  return greedy === undefined ? null : `${greedy} owns more than ${most} cells`;
+}

@@ -1,0 +1,392 @@
+import * as v from 'valibot';
+import { Random } from '../world/random.ts';
+
+/**
+ * The target of a fault: a place in the simulated network, counted from 1. A peer that replaces a departed one takes
+ * its place. So a plan keeps its meaning when faults are removed from it.
+ */
+export type Place = number;
+
+/** The link of a peer to which a fault applies. */
+export type Neighbour = 'succ' | 'pred' | 'any';
+
+/** One fault, `atMs` after the storm begins. Times are in milliseconds. */
+export type Fault = { readonly atMs: number } & (
+  | {
+      /** The tab crashes without a message, and returns after `downMs`: with its store, or without it. */
+      readonly kind: 'crash';
+      readonly place: Place;
+      /** Null if it never returns. */
+      readonly downMs: number | null;
+      readonly isWiped: boolean;
+    }
+  | {
+      /** The network is partitioned into two sides: at random, or by halves of the circle. */
+      readonly kind: 'partition';
+      readonly forMs: number;
+      /** The share of the peers on the first side, 0 to 1. */
+      readonly share: number;
+      readonly by: 'chance' | 'position';
+      readonly salt: number;
+    }
+  | {
+      /** A live neighbour is suspected. */
+      readonly kind: 'suspect';
+      readonly place: Place;
+      readonly whom: Neighbour;
+      /** How long the suspicion lasts. */
+      readonly forMs: number;
+    }
+  /** The tab is frozen: it resumes with its old state, and then receives the messages that arrived meanwhile. */
+  | { readonly kind: 'pause'; readonly place: Place; readonly forMs: number }
+  | {
+      /** A session ends, and another peer takes the place after `pauseMs`; null if none does. */
+      readonly kind: 'churn';
+      readonly place: Place;
+      /** `leave`: with a hand-over. `close`: with a goodbye. `crash`: without a message. */
+      readonly how: 'leave' | 'close' | 'crash';
+      readonly pauseMs: number | null;
+    }
+  | {
+      /** A link ends. `drop`: both ends notice. `lose`: neither does. */
+      readonly kind: 'link';
+      readonly how: 'drop' | 'lose';
+      readonly place: Place;
+      readonly whom: Neighbour;
+    }
+  | {
+      /** No messages pass between one peer and a neighbour, in one direction or both. */
+      readonly kind: 'block';
+      readonly place: Place;
+      readonly whom: Neighbour;
+      readonly isOneWay: boolean;
+      readonly forMs: number;
+    }
+  | {
+      /** Two groups cannot reach each other; all other peers can reach both. */
+      readonly kind: 'rift';
+      readonly places: readonly (readonly Place[])[];
+      readonly forMs: number;
+    }
+  /** The peer's clock runs `rate` times as fast, from now on. */
+  | { readonly kind: 'drift'; readonly place: Place; readonly rate: number }
+  /** `count` new peers join at once, at new places. */
+  | { readonly kind: 'flash'; readonly count: number }
+  /** Every message takes `factor` times as long. */
+  | { readonly kind: 'latency'; readonly forMs: number; readonly factor: number }
+  /**
+   * The tab and its store are lost for good; another peer takes the place after `pauseMs`. With a `LossGuard` the
+   * fault waits until the data would survive it.
+   */
+  | { readonly kind: 'loss'; readonly place: Place; readonly pauseMs: number }
+  | {
+      /**
+       * The disk fails. `full`: it accepts no writes for `forMs`. The others crash the tab during a write, for the
+       * same time. `prefix`: only the first of the writes under way are kept. `torn`: likewise, and some records of
+       * the next write are unreadable. `damage`: some other records are unreadable.
+       */
+      readonly kind: 'disk';
+      readonly how: 'full' | 'prefix' | 'torn' | 'damage';
+      readonly place: Place;
+      readonly forMs: number;
+    }
+);
+
+/** The faults of a run, in order of time. Plain data that can be stored as JSON. */
+export type FaultPlan = readonly Fault[];
+
+/** The kinds of faults that can be requested by name; `link` includes lost links, one-way blocks and rifts. */
+export const FAULT_KINDS = [
+  'crash',
+  'partition',
+  'suspect',
+  'pause',
+  'churn',
+  'link',
+  'drift',
+  'flash',
+  'latency',
+] as const;
+
+/** The kinds of store faults, which apply only where peers keep data. */
+export const STORE_FAULT_KINDS = ['loss', 'disk'] as const;
+
+export type FaultKind = (typeof FAULT_KINDS | typeof STORE_FAULT_KINDS)[number];
+
+/**
+ * The distribution of session lengths: `exponential`, so that peers join and leave as a Poisson process, or `pareto`,
+ * as measured in file-sharing networks: most are short, a few very long.
+ */
+export type Sessions =
+  | { readonly type: 'exponential'; readonly meanMs: number }
+  | { readonly type: 'pareto'; readonly leastMs: number; readonly shape: number };
+
+export type PlanOptions = {
+  readonly seed: number;
+  readonly nodes: number;
+  readonly durationMs: number;
+  readonly kinds: readonly FaultKind[];
+  /** Default: exponential or heavy-tailed, depending on the seed, with a mean of four times the duration. */
+  readonly sessions?: Sessions;
+};
+
+/** Makes a plan. The same options give the same plan. */
+export function planFaults(options: PlanOptions): Fault[] {
+  const random = new Random(options.seed ^ 0x5f3759df);
+  const plan: Fault[] = [];
+  // Each kind has its own random source, so that its faults do not depend on the other kinds.
+  for (const kind of [...FAULT_KINDS, ...STORE_FAULT_KINDS]) {
+    const own = random.fork();
+    if (options.kinds.includes(kind)) plan.push(...MAKERS[kind](options, own));
+  }
+  return plan.sort((a, b) => a.atMs - b.atMs);
+}
+
+type Maker = (options: PlanOptions, random: Random) => Fault[];
+
+const NEIGHBOURS: readonly Neighbour[] = ['succ', 'pred', 'any'];
+
+/** Creates faults at random times, at least one. */
+function scatter(
+  { nodes, durationMs }: PlanOptions,
+  random: Random,
+  perPeerAndMinute: number,
+  make: (place: Place, atMs: number) => Fault,
+): Fault[] {
+  const count = Math.max(1, Math.round((nodes * durationMs * perPeerAndMinute) / 60_000));
+  return Array.from({ length: count }, () =>
+    make(1 + random.below(nodes), Math.floor(random.between(0, durationMs))),
+  );
+}
+
+/** A random duration, uniform in its logarithm: from short delays to longer than any link survives. */
+function someMs(random: Random, leastMs: number, mostMs: number): number {
+  return Math.round(leastMs * (mostMs / leastMs) ** random.next());
+}
+
+const MAKERS: Readonly<Record<FaultKind, Maker>> = {
+  crash: (options, random) =>
+    scatter(options, random, 0.2, (place, atMs) => ({
+      kind: 'crash',
+      atMs,
+      place,
+      downMs: random.next() < 0.2 ? null : someMs(random, 50, 20_000),
+      isWiped: random.next() < 0.3,
+    })),
+  partition: ({ durationMs }, random) => {
+    const plan: Fault[] = [];
+    let atMs = random.between(0, durationMs / 2);
+    while (atMs < durationMs) {
+      const forMs = someMs(random, 2_000, 40_000);
+      plan.push({
+        kind: 'partition',
+        atMs: Math.floor(atMs),
+        forMs,
+        share: random.pick([0.5, 0.5, 0.25, 0.1]),
+        by: random.pick(['chance', 'position']),
+        salt: random.below(2 ** 31),
+      });
+      atMs += forMs + random.between(5_000, 30_000);
+    }
+    return plan;
+  },
+  suspect: (options, random) =>
+    scatter(options, random, 0.5, (place, atMs) => ({
+      kind: 'suspect',
+      atMs,
+      place,
+      whom: random.pick(NEIGHBOURS),
+      forMs: someMs(random, 10, 10_000),
+    })),
+  pause: (options, random) =>
+    scatter(options, random, 0.2, (place, atMs) => ({
+      kind: 'pause',
+      atMs,
+      place,
+      forMs: someMs(random, 300, 40_000),
+    })),
+  churn: planChurn,
+  link: (options, random) => [
+    ...scatter(options, random, 0.2, (place, atMs) => ({
+      kind: 'link',
+      atMs,
+      place,
+      how: random.pick(['drop', 'lose']),
+      whom: random.pick(NEIGHBOURS),
+    })),
+    ...scatter(options, random, 0.1, (place, atMs) => ({
+      kind: 'block',
+      atMs,
+      place,
+      whom: random.pick(NEIGHBOURS),
+      isOneWay: random.next() < 0.5,
+      forMs: someMs(random, 1_000, 40_000),
+    })),
+    ...(options.nodes < 3 ? [] : [planRift(options, random)]),
+  ],
+  drift: (options, random) =>
+    scatter(options, random, 0.2, (place, atMs) => ({
+      kind: 'drift',
+      atMs,
+      place,
+      rate: Math.round(random.between(0.8, 1.25) * 1_000) / 1_000,
+    })),
+  flash: ({ nodes, durationMs }, random) => [
+    {
+      kind: 'flash',
+      atMs: Math.floor(random.between(0, durationMs)),
+      count: Math.max(1, Math.min(Math.round(nodes * random.between(0.1, 0.5)), 1_000)),
+    },
+  ],
+  latency: ({ durationMs }, random) => [
+    {
+      kind: 'latency',
+      atMs: Math.floor(random.between(0, durationMs)),
+      forMs: someMs(random, 1_000, 20_000),
+      factor: Math.round(someMs(random, 5, 60)),
+    },
+  ],
+  loss: (options, random) =>
+    scatter(options, random, 0.2, (place, atMs) => ({
+      kind: 'loss',
+      atMs,
+      place,
+      pauseMs: someMs(random, 10, 5_000),
+    })),
+  disk: (options, random) =>
+    scatter(options, random, 0.3, (place, atMs) => ({
+      kind: 'disk',
+      atMs,
+      place,
+      how: random.pick(['full', 'prefix', 'torn', 'damage']),
+      forMs: someMs(random, 50, 15_000),
+    })),
+};
+
+function planRift({ nodes, durationMs }: PlanOptions, random: Random): Fault {
+  const places = Array.from({ length: nodes }, (_, i) => i + 1);
+  const chosen = random.sample(places, Math.min(nodes - 1, 32));
+  const half = Math.ceil(chosen.length / 2);
+  return {
+    kind: 'rift',
+    atMs: Math.floor(random.between(0, durationMs)),
+    places: [chosen.slice(0, half), chosen.slice(half)],
+    forMs: someMs(random, 2_000, 40_000),
+  };
+}
+
+/** Plans successive sessions at every place. */
+function planChurn(options: PlanOptions, random: Random): Fault[] {
+  const { nodes, durationMs } = options;
+  const meanMs = 4 * durationMs;
+  // With a shape of 1.5 the mean is three times the minimum.
+  const sessions: Sessions =
+    options.sessions ??
+    random.pick([
+      { type: 'exponential', meanMs },
+      { type: 'pareto', leastMs: meanMs / 3, shape: 1.5 },
+    ]);
+  const lengthMs = () =>
+    sessions.type === 'exponential'
+      ? random.exponential(sessions.meanMs)
+      : random.pareto(sessions.leastMs, sessions.shape);
+  const plan: Fault[] = [];
+  for (let place = 1; place <= nodes; place++) {
+    // The first session began earlier: only a part of its length remains.
+    let atMs = lengthMs() * random.next();
+    while (atMs < durationMs) {
+      const how = random.pick(['leave', 'close', 'crash'] as const);
+      const pauseMs = someMs(random, 10, 5_000);
+      plan.push({ kind: 'churn', atMs: Math.floor(atMs), place, how, pauseMs });
+      atMs += pauseMs + lengthMs();
+    }
+  }
+  return plan;
+}
+
+const place = v.pipe(v.number(), v.integer(), v.minValue(1));
+const ms = v.pipe(v.number(), v.minValue(0));
+const whom = v.picklist(['succ', 'pred', 'any']);
+const share = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
+
+const fault: v.GenericSchema<unknown, Fault> = v.variant('kind', [
+  v.strictObject({
+    kind: v.literal('crash'),
+    atMs: ms,
+    place,
+    downMs: v.nullable(ms),
+    isWiped: v.boolean(),
+  }),
+  v.strictObject({
+    kind: v.literal('partition'),
+    atMs: ms,
+    forMs: ms,
+    share,
+    by: v.picklist(['chance', 'position']),
+    salt: v.pipe(v.number(), v.integer(), v.minValue(0)),
+  }),
+  v.strictObject({ kind: v.literal('suspect'), atMs: ms, place, whom, forMs: ms }),
+  v.strictObject({ kind: v.literal('pause'), atMs: ms, place, forMs: ms }),
+  v.strictObject({
+    kind: v.literal('churn'),
+    atMs: ms,
+    place,
+    how: v.picklist(['leave', 'close', 'crash']),
+    pauseMs: v.nullable(ms),
+  }),
+  v.strictObject({
+    kind: v.literal('link'),
+    atMs: ms,
+    how: v.picklist(['drop', 'lose']),
+    place,
+    whom,
+  }),
+  v.strictObject({
+    kind: v.literal('block'),
+    atMs: ms,
+    place,
+    whom,
+    isOneWay: v.boolean(),
+    forMs: ms,
+  }),
+  v.strictObject({ kind: v.literal('rift'), atMs: ms, places: v.array(v.array(place)), forMs: ms }),
+  v.strictObject({
+    kind: v.literal('drift'),
+    atMs: ms,
+    place,
+    rate: v.pipe(v.number(), v.minValue(0.01), v.maxValue(100)),
+  }),
+  v.strictObject({
+    kind: v.literal('flash'),
+    atMs: ms,
+    count: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(10_000)),
+  }),
+  v.strictObject({
+    kind: v.literal('latency'),
+    atMs: ms,
+    forMs: ms,
+    factor: v.pipe(v.number(), v.minValue(0)),
+  }),
+  v.strictObject({ kind: v.literal('loss'), atMs: ms, place, pauseMs: ms }),
+  v.strictObject({
+    kind: v.literal('disk'),
+    atMs: ms,
+    how: v.picklist(['full', 'prefix', 'torn', 'damage']),
+    place,
+    forMs: ms,
+  }),
+]);
+
+/** Parses a plan from JSON, in order of time; or returns a description of the error. */
+export function parsePlan(text: string): FaultPlan | string {
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+  const result = v.safeParse(v.array(fault), json);
+  if (result.success) return [...result.output].sort((a, b) => a.atMs - b.atMs);
+  const [issue] = result.issues;
+  return `${v.getDotPath(issue) ?? 'the whole'}: ${issue.message}`;
+}

@@ -1,0 +1,319 @@
+import { SPACE } from '../../kernel/identifier.ts';
+import type { PeerId } from '../../kernel/machine.ts';
+import { unreachable } from '../../kernel/machine.ts';
+import type { Fault, FaultPlan, Neighbour, Place } from './fault-plan.ts';
+import type { LossGuard } from './loss-guard.ts';
+import { Random } from '../world/random.ts';
+import type { CrashedWrites } from '../world/simulated-disk.ts';
+import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
+
+/** The current peer of a place. */
+type Occupant = { host: SimulatedPeer };
+
+/** Pause before a loss is tried again that the data would not have survived. */
+const SAFETY_RETRY_MS = 500;
+
+/** How long a crash during writes waits for a write. */
+const WRITES_MS_MAX = 5_000;
+
+/** Maximum number of records that become unreadable at once. */
+const DAMAGE_COUNT_MAX = 4;
+
+/**
+ * Applies a fault plan to a simulation. Faults without a target are skipped and counted: the peer may be down, or
+ * have no such link.
+ *
+ * With a `LossGuard` no data is lost that has to survive: a `loss` waits until it is safe. If another fault would
+ * remove a store while that is not safe, the peer returns with its store instead, at the latest when all faults end.
+ */
+export class FaultPlayer {
+  readonly #sim: Simulation;
+  readonly #places = new Map<Place, Occupant>();
+  readonly #counts = new Map<Fault['kind'], number>();
+  /** Actions at the end of each fault; `mend` runs them at once. */
+  readonly #pending = new Set<() => void>();
+  readonly #guard: LossGuard | null;
+  /** Peers that crash at their next write, with the action that crashes them. */
+  readonly #armed = new Map<SimulatedPeer, () => void>();
+  #skippedCount = 0;
+  #slownessCount = 0;
+  #healCount = 0;
+  #isMended = false;
+
+  /** `hosts` take the places 1, 2, … in order. */
+  constructor(sim: Simulation, hosts: readonly SimulatedPeer[], guard: LossGuard | null = null) {
+    this.#sim = sim;
+    this.#guard = guard;
+    sim.onStep.push(host => {
+      if (this.#armed.size > 0 && sim.isWriting(host)) this.#armed.get(host)?.();
+    });
+    hosts.forEach((host, i) => this.#places.set(i + 1, { host }));
+  }
+
+  /** Number of applied faults by kind. */
+  get counts(): Readonly<Record<string, number>> {
+    return Object.fromEntries(this.#counts);
+  }
+
+  get skippedCount(): number {
+    return this.#skippedCount;
+  }
+
+  /** Schedules the faults of a plan, starting now. */
+  play(plan: FaultPlan): void {
+    for (const fault of plan) {
+      this.#sim.after(fault.atMs, () => this.#try(fault));
+    }
+  }
+
+  #try(fault: Fault): void {
+    if (this.#isMended) return; // The storm ended before its plan.
+    if (fault.kind === 'loss') {
+      const host = this.#at(fault.place);
+      if (host && !this.#canLose(host)) {
+        return this.#sim.after(SAFETY_RETRY_MS, () => this.#try(fault));
+      }
+    }
+    if (this.#happen(fault)) {
+      this.#counts.set(fault.kind, (this.#counts.get(fault.kind) ?? 0) + 1);
+    } else {
+      this.#skippedCount += 1;
+    }
+  }
+
+  /**
+   * Ends the storm: no more faults begin, all faults that can end do so, and all peers that were to return are
+   * restarted. Clock rates stay as they are.
+   */
+  mend(): void {
+    this.#isMended = true;
+    for (const happening of this.#pending) happening();
+    this.#healCount += 1;
+    this.#sim.heal();
+    this.#sim.setSlowness(1);
+    for (const host of this.#sim.livePeers) this.#sim.pause(host, 0);
+    for (const host of this.#sim.hosts.values()) host.store.isFull = false;
+    this.#armed.clear();
+  }
+
+  /** Applies a fault. Returns false when there is no target. */
+  #happen(fault: Fault): boolean {
+    const sim = this.#sim;
+    switch (fault.kind) {
+      case 'crash':
+        return this.#crash(fault.place, fault);
+      case 'partition':
+        return this.#partition(fault);
+      case 'suspect': {
+        const host = this.#at(fault.place);
+        const other = host && this.#neighbour(host, fault.whom);
+        return Boolean(host && other && sim.suspect(host, other.id, fault.forMs));
+      }
+      case 'pause': {
+        const host = this.#at(fault.place);
+        if (host) sim.pause(host, fault.forMs);
+        return host !== null;
+      }
+      case 'churn':
+        return this.#churn(fault.place, fault.how, fault.pauseMs);
+      case 'link': {
+        const host = this.#at(fault.place);
+        const other = host && this.#neighbour(host, fault.whom);
+        if (!host || !other) return false;
+        return fault.how === 'drop' ? sim.dropLink(host, other) : sim.loseLink(host, other);
+      }
+      case 'block': {
+        const host = this.#at(fault.place);
+        const other = host && this.#neighbour(host, fault.whom);
+        if (!host || !other) return false;
+        this.#cut([host.id], [other.id], fault.isOneWay, fault.forMs);
+        return true;
+      }
+      case 'rift': {
+        const [one = [], two = []] = fault.places.map(places =>
+          places.map(place => this.#at(place)?.id).filter(id => id !== undefined),
+        );
+        if (one.length === 0 || two.length === 0) return false;
+        this.#cut(one, two, false, fault.forMs);
+        return true;
+      }
+      case 'drift': {
+        const host = this.#at(fault.place);
+        if (host) sim.setClockRate(host, fault.rate);
+        return host !== null;
+      }
+      case 'flash':
+        for (let i = 0; i < fault.count; i++) {
+          this.#places.set(this.#places.size + 1, { host: sim.addPeer() });
+        }
+        return true;
+      case 'latency': {
+        sim.setSlowness(fault.factor);
+        const turn = ++this.#slownessCount;
+        sim.after(fault.forMs, () => {
+          if (turn === this.#slownessCount) sim.setSlowness(1);
+        });
+        return true;
+      }
+      case 'loss': {
+        const occupant = this.#places.get(fault.place);
+        if (!occupant?.host.peer) return false;
+        this.#lose(occupant.host);
+        this.#later(fault.pauseMs, () => (occupant.host = this.#sim.addPeer()));
+        return true;
+      }
+      case 'disk':
+        return this.#disk(fault);
+      default:
+        return unreachable(fault);
+    }
+  }
+
+  /** Runs an action once: at its time, or when all faults end. */
+  #later(delayMs: number, happening: () => void): void {
+    const once = (): void => {
+      if (this.#pending.delete(once)) happening();
+    };
+    this.#pending.add(once);
+    if (delayMs !== Infinity) this.#sim.after(delayMs, once);
+  }
+
+  #at(place: Place): SimulatedPeer | null {
+    const host = this.#places.get(place)?.host;
+    return host?.peer ? host : null;
+  }
+
+  #crash(place: Place, how: { downMs: number | null; isWiped: boolean }): boolean {
+    const occupant = this.#places.get(place);
+    if (!occupant?.host.peer) return false;
+    const { host } = occupant;
+    this.#sim.crash(host);
+    if (how.downMs === null && !this.#guard) {
+      this.#sim.abandon(host);
+      return true;
+    }
+    this.#later(how.downMs ?? Infinity, () => {
+      if (host.peer) return; // The end of another fault has restarted it.
+      // Another peer may have its position by now, if it was leaving: then it returns with its remaining data.
+      if (!how.isWiped || !this.#canLose(host)) return this.#sim.restart(host);
+      this.#lose(host);
+      if (occupant.host === host) occupant.host = this.#sim.addPeer();
+    });
+    return true;
+  }
+
+  #churn(place: Place, how: 'leave' | 'close' | 'crash', pauseMs: number | null): boolean {
+    const occupant = this.#places.get(place);
+    if (!occupant?.host.peer) return false;
+    const { host } = occupant;
+    const isLost = how === 'leave' || this.#canLose(host);
+    this.#sim[how](host);
+    // A leaving peer no longer counts as a reliable owner, even if it does not finish leaving.
+    if (how === 'leave') this.#guard?.leave(host);
+    else if (isLost) this.#guard?.lose(host);
+    if (!this.#guard) this.#sim.abandon(host);
+    if (pauseMs === null && isLost) return true;
+    this.#later(pauseMs ?? Infinity, () => {
+      if (isLost) occupant.host = this.#sim.addPeer();
+      else this.#sim.restart(host);
+    });
+    return true;
+  }
+
+  #canLose(host: SimulatedPeer): boolean {
+    return this.#guard?.canLose(host) ?? true;
+  }
+
+  #lose(host: SimulatedPeer): void {
+    this.#guard?.lose(host);
+    this.#sim.destroy(host);
+  }
+
+  #disk({ how, place, forMs }: Fault & { kind: 'disk' }): boolean {
+    const host = this.#at(place);
+    if (!host) return false;
+    if (how === 'full') {
+      host.store.isFull = true;
+      this.#later(forMs, () => (host.store.isFull = false));
+      return true;
+    }
+    if (this.#armed.has(host)) return false;
+    const strike = (): void => {
+      if (!this.#armed.delete(host)) return;
+      // Deferred, because steps are never interrupted.
+      this.#sim.after(0, () => this.#crashDisk(host, how, forMs));
+    };
+    this.#armed.set(host, strike);
+    this.#sim.after(WRITES_MS_MAX, strike);
+    return true;
+  }
+
+  #crashDisk(host: SimulatedPeer, how: 'prefix' | 'torn' | 'damage', forMs: number): void {
+    if (!host.peer) return;
+    // Unreadable records are lost cells, which is like a lost peer until other owners have replaced them.
+    const isSafe = how === 'prefix' || this.#canLose(host);
+    const writes: CrashedWrites = how === 'torn' && isSafe ? 'torn' : 'prefix';
+    this.#sim.crash(host, writes);
+    const { random } = this.#sim;
+    if (how === 'damage' && isSafe) {
+      host.store.damageAny(random, 1 + random.below(DAMAGE_COUNT_MAX), random.next() < 0.1);
+    }
+    if (how !== 'prefix' && isSafe) this.#guard?.lose(host);
+    this.#later(forMs, () => {
+      if (host.peer) return;
+      this.#guard?.regain(host);
+      this.#sim.restart(host);
+    });
+  }
+
+  #partition(fault: Fault & { kind: 'partition' }): boolean {
+    const hosts = [...this.#sim.hosts.values()];
+    const turned = (fault.salt / 2 ** 31) * SPACE;
+    const isFirst = (host: SimulatedPeer): boolean => {
+      const position = host.peer?.ring.state.self.position ?? 0;
+      if (fault.by === 'position') return (position + turned) % SPACE < fault.share * SPACE;
+      return new Random(fault.salt + host.number).next() < fault.share;
+    };
+    const ids = (list: readonly SimulatedPeer[]): PeerId[] => list.map(({ id }) => id);
+    const sides = [hosts.filter(isFirst), hosts.filter(host => !isFirst(host))];
+    if (sides.some(side => side.every(({ peer }) => peer === null))) return false;
+    this.#sim.partition(sides.map(ids));
+    const turn = ++this.#healCount;
+    this.#sim.after(fault.forMs, () => {
+      if (turn === this.#healCount) this.#sim.heal();
+    });
+    return true;
+  }
+
+  #cut(one: readonly PeerId[], two: readonly PeerId[], isOneWay: boolean, forMs: number): void {
+    const sim = this.#sim;
+    const each = (does: (from: PeerId, to: PeerId) => void): void => {
+      for (const from of one) for (const to of two) does(from, to);
+    };
+    each((from, to) => {
+      sim.block(from, to);
+      if (!isOneWay) sim.block(to, from);
+    });
+    this.#later(forMs, () =>
+      each((from, to) => {
+        sim.unblock(from, to);
+        if (!isOneWay) sim.unblock(to, from);
+      }),
+    );
+  }
+
+  #neighbour(host: SimulatedPeer, whom: Neighbour): SimulatedPeer | null {
+    const peer = host.peer;
+    if (!peer) return null;
+    const { succ, pred } = peer.ring.state;
+    const open = [...peer.links.openLinks.keys()];
+    const id =
+      whom === 'succ'
+        ? succ.peer
+        : whom === 'pred'
+          ? pred.peer
+          : open[this.#sim.random.below(Math.max(1, open.length))];
+    const other = id === undefined ? undefined : this.#sim.hosts.get(id);
+    return other && other !== host && other.peer ? other : null;
+  }
+}

@@ -1,0 +1,25 @@
+import type { PeerId } from '../../kernel/machine.ts';
+import type { Value } from '../../kernel/value.ts';
+import type { PeerMessage } from '../../peer/protocol.ts';
+import type { SimulatedPeer } from '../world/simulation.ts';
+
+/**
+ * A `tamper` function for simulations: every second peer sends messages like a later release, with additional fields
+ * that this one does not know.
+ */
+export function likeLaterRelease(
+  host: SimulatedPeer,
+  _to: PeerId,
+  message: PeerMessage,
+): PeerMessage {
+  return host.number % 2 === 1 ? (saidMore(message) as PeerMessage) : message;
+}
+
+function saidMore(value: Value): Value {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  if (Array.isArray(value)) return value.map(saidMore);
+  const more = Object.entries(value as Record<string, Value>).map(
+    ([name, each]) => [name, saidMore(each)] as const,
+  );
+  return { ...Object.fromEntries(more), later: { by: 'a release to come' } };
+}

@@ -1,0 +1,258 @@
+import type { PeerId } from '../../kernel/machine.ts';
+import { BulkQueue } from '../../peer/bulk-queue.ts';
+import type { PeerInput } from '../../peer/contract.ts';
+import { encodeMessage, type PeerMessage } from '../../peer/protocol.ts';
+import type { Network, Node } from './network.ts';
+
+/** One run of one peer, as its links see it. */
+export interface LinkEnd extends Node {
+  /** The links that this end considers open, by the peer at the other end. */
+  readonly links: Map<PeerId, Link>;
+  readonly isOver: boolean;
+}
+
+type Held = { readonly input: PeerInput; readonly isBulk: boolean };
+
+type Transfer = { readonly queue: BulkQueue; readonly left: { input: PeerInput; bytes: number }[] };
+
+/** The size of the fragments of a bulk message, as on real links. */
+const FRAME_BYTES = 16 * 1024;
+
+/** One direction of a link. */
+type Lane = {
+  readonly to: LinkEnd;
+  /** The last time of arrival: later messages do not arrive earlier, so the order is kept. */
+  lastArrivalMs: number;
+  /** The same for `bulk` messages. */
+  lastBulkMs: number;
+  isCut: boolean;
+  /** Whether the lane was stalled explicitly, besides the effects of the network. */
+  isStalled: boolean;
+  held: Held[];
+  /** Only with a limited rate: the unconfirmed bulk, and the messages whose frames are still to be sent. */
+  transfer?: Transfer;
+};
+
+export type Link = {
+  readonly a: LinkEnd;
+  readonly b: LinkEnd;
+  readonly toA: Lane;
+  readonly toB: Lane;
+  /** Whether the link is permanently dead, but neither end has noticed. */
+  isLost: boolean;
+  isOver: boolean;
+  /** Number of times that it was cut, so that a failure scheduled for an earlier cut can be ignored. */
+  cutCount: number;
+};
+
+/** What the links need of their environment. */
+export interface LinkWorld {
+  readonly nowMs: number;
+  at(atMs: number, happening: () => void): void;
+  step(end: LinkEnd, input: PeerInput): void;
+  /** A link has failed: neither end has hung up. */
+  onLinkFailed(): void;
+}
+
+/** Factor for the delay of `bulk` messages. */
+const BULK_DELAYS = 3;
+
+/** Maximum difference between the times at which the two ends notice a failure, relative to the time that it takes. */
+const FAILURE_SPREAD = 0.1;
+
+/**
+ * Links as data channels behave (SCTP over ICE): reliable and in order while open. Messages sent during a cut are
+ * held, and delivered in order if the cut ends soon. If it lasts, the link fails at both ends, and the held messages
+ * are lost.
+ */
+export class LinkLayer {
+  readonly #network: Network;
+  readonly #world: LinkWorld;
+
+  constructor(network: Network, world: LinkWorld) {
+    this.#network = network;
+    this.#world = world;
+  }
+
+  /** Opens a link between two ends, unless they have a live one. */
+  open(a: LinkEnd, b: LinkEnd): void {
+    const known = a.links.get(b.id);
+    if (known && !known.isOver && known === b.links.get(a.id) && !known.isLost) return;
+    const link: Link = {
+      a,
+      b,
+      toA: { to: a, lastArrivalMs: 0, lastBulkMs: 0, isCut: false, isStalled: false, held: [] },
+      toB: { to: b, lastArrivalMs: 0, lastBulkMs: 0, isCut: false, isStalled: false, held: [] },
+      isLost: false,
+      isOver: false,
+      cutCount: 0,
+    };
+    for (const old of [known, b.links.get(a.id)]) if (old) old.isOver = true;
+    a.links.set(b.id, link);
+    b.links.set(a.id, link);
+    this.#refresh(link);
+  }
+
+  /**
+   * Sends a message. Returns false, and sends nothing, when the sender has no link. `isBulk`: later messages may
+   * arrive earlier.
+   */
+  send(from: LinkEnd, to: PeerId, input: PeerInput, isBulk = false): boolean {
+    const link = from.links.get(to);
+    if (!link) return false;
+    const lane = link.a === from ? link.toB : link.toA;
+    if (lane.isCut || lane.isStalled) lane.held.push({ input, isBulk });
+    else this.#launch(link, from, lane, { input, isBulk });
+    return true;
+  }
+
+  /** Sends a message frame by frame if it is bulk and the network limits the rate; otherwise returns false. */
+  transfer(from: LinkEnd, to: PeerId, message: PeerMessage): boolean {
+    const link = from.links.get(to);
+    const rate = this.#network.bulkBytesPerSecond;
+    if (!link || rate === null) return false;
+    const lane = link.a === from ? link.toB : link.toA;
+    const world = this.#world;
+    const step = (end: LinkEnd, input: PeerInput): void => {
+      if (!end.isOver) world.step(end, input);
+    };
+    const { queue, left } = (lane.transfer ??= {
+      queue: new BulkQueue(report =>
+        world.at(world.nowMs, () => step(from, { type: 'bulk', ...report })),
+      ),
+      left: [],
+    });
+    const bytes = encodeMessage(message);
+    const way = queue.classify(message, bytes);
+    if (way !== 'bulk') return way === 'duplicate';
+    queue.add(message, bytes);
+    left.push({ input: { type: 'plainMessage', from: from.id, message }, bytes: bytes.length });
+    const sendFrame = (): void => {
+      const [first] = left;
+      if (!first) return;
+      world.at(world.nowMs + (1_000 * Math.min(first.bytes, FRAME_BYTES)) / rate, () => {
+        if (link.isOver || from.isOver || from.links.get(to) !== link) return;
+        if (lane.isCut || lane.isStalled || lane.to.isOver) return sendFrame();
+        first.bytes -= FRAME_BYTES;
+        const isLast = first.bytes <= 0;
+        if (isLast) left.shift();
+        this.send(from, to, isLast ? first.input : { type: 'linkHeard', peer: from.id });
+        const roundTripMs = 2 * this.#network.delayMs(from, lane.to);
+        world.at(world.nowMs + roundTripMs, () => queue.onProgress(Number(isLast), world.nowMs));
+        this.send(lane.to, from.id, { type: 'linkHeard', peer: to });
+        sendFrame();
+      });
+    };
+    if (left.length === 1) sendFrame();
+    return true;
+  }
+
+  /** Closes a link from one end; the other end notices after all messages sent before. */
+  hangUp(from: LinkEnd, to: PeerId): void {
+    const link = from.links.get(to);
+    if (!link) return;
+    from.links.delete(to);
+    const lane = link.a === from ? link.toB : link.toA;
+    if (lane.isCut) return; // The other end finds out when the link fails.
+    lane.lastArrivalMs = Math.max(lane.lastArrivalMs, lane.lastBulkMs);
+    this.#whenArrived(link, from, lane, () => this.#down(link, lane.to, from.id));
+  }
+
+  /** Closes the channel; both ends notice at once. */
+  drop(a: LinkEnd, b: LinkEnd): boolean {
+    const link = a.links.get(b.id);
+    if (!link || link.isOver) return false;
+    link.isOver = true;
+    this.#world.onLinkFailed();
+    this.#down(link, a, b.id);
+    this.#down(link, b, a.id);
+    return true;
+  }
+
+  /** Makes a link drop all messages; neither end notices until the link fails. */
+  lose(a: LinkEnd, b: LinkEnd): boolean {
+    const link = a.links.get(b.id);
+    if (!link || link.isOver) return false;
+    link.isLost = true;
+    this.#refresh(link);
+    return true;
+  }
+
+  /** Stalls one direction of a link, or releases it. */
+  stall(from: LinkEnd, to: PeerId, isStalled: boolean): boolean {
+    const link = from.links.get(to);
+    if (!link || link.isOver) return false;
+    const lane = link.a === from ? link.toB : link.toA;
+    lane.isStalled = isStalled;
+    this.#flush(link, lane);
+    return true;
+  }
+
+  /** Updates which links are cut, after a change of the network. */
+  refresh(ends: Iterable<LinkEnd>): void {
+    for (const end of ends) {
+      for (const link of end.links.values()) if (link.a === end) this.#refresh(link);
+    }
+  }
+
+  #refresh(link: Link): void {
+    const wasCut = link.toA.isCut || link.toB.isCut;
+    link.toA.isCut = link.isLost || this.#network.isCut(link.b.id, link.a.id);
+    link.toB.isCut = link.isLost || this.#network.isCut(link.a.id, link.b.id);
+    this.#flush(link, link.toA);
+    this.#flush(link, link.toB);
+    const isCut = link.toA.isCut || link.toB.isCut;
+    if (!isCut && wasCut) link.cutCount += 1;
+    if (isCut && !wasCut) this.#failLater(link);
+  }
+
+  #flush(link: Link, lane: Lane): void {
+    if (lane.isCut || lane.isStalled || lane.held.length === 0) return;
+    const held = lane.held;
+    lane.held = [];
+    const from = lane === link.toA ? link.b : link.a;
+    for (const one of held) this.#launch(link, from, lane, one);
+  }
+
+  #failLater(link: Link): void {
+    const { linkFailureMs } = this.#network;
+    const { cutCount } = link;
+    this.#world.at(this.#world.nowMs + linkFailureMs, () => {
+      if (link.cutCount !== cutCount || link.isOver) return;
+      link.isOver = true;
+      link.toA.held = [];
+      link.toB.held = [];
+      this.#world.onLinkFailed();
+      this.#down(link, link.a, link.b.id);
+      const spreadMs =
+        (FAILURE_SPREAD * linkFailureMs * ((link.a.number + link.b.number) % 16)) / 16;
+      this.#world.at(this.#world.nowMs + spreadMs, () => this.#down(link, link.b, link.a.id));
+    });
+  }
+
+  #launch(link: Link, from: LinkEnd, lane: Lane, { input, isBulk }: Held): void {
+    const arrive = (): void => {
+      // A link that this end has replaced or closed delivers no more messages.
+      if (lane.to.isOver || lane.to.links.get(from.id) !== link) return;
+      this.#world.step(lane.to, input);
+    };
+    if (!isBulk) return this.#whenArrived(link, from, lane, arrive);
+    if (link.isOver) return;
+    const delayMs = BULK_DELAYS * this.#network.delayMs(from, lane.to);
+    lane.lastBulkMs = Math.max(this.#world.nowMs + delayMs, lane.lastBulkMs);
+    this.#world.at(lane.lastBulkMs, arrive);
+  }
+
+  #whenArrived(link: Link, from: LinkEnd, lane: Lane, happening: () => void): void {
+    if (link.isOver) return;
+    const arrivalMs = this.#world.nowMs + this.#network.delayMs(from, lane.to);
+    lane.lastArrivalMs = Math.max(arrivalMs, lane.lastArrivalMs);
+    this.#world.at(lane.lastArrivalMs, happening);
+  }
+
+  #down(link: Link, end: LinkEnd, other: PeerId): void {
+    if (end.isOver || end.links.get(other) !== link) return;
+    end.links.delete(other);
+    this.#world.step(end, { type: 'linkDown', peer: other });
+  }
+}

@@ -1,0 +1,150 @@
+import type { PeerId } from '../../kernel/machine.ts';
+import { drawLatency, type Latency } from './latency.ts';
+import { Random } from './random.ts';
+
+/** Properties of the simulated network. Defaults are those of `LAN`. */
+export type SimulatedNetwork = {
+  /** The one-way delay of a message. */
+  readonly latency?: Latency;
+  /**
+   * If true, each pair of peers draws its own latency once, and its messages take 0.9 to 1.2 times that. Otherwise
+   * each message draws a new one.
+   */
+  readonly isPerPair?: boolean;
+  /**
+   * The rate at which each link carries bulk in each direction: large values, and copies of replicas. Unlimited by
+   * default. Ignored with `processors`.
+   */
+  readonly bulkBytesPerSecond?: number;
+  /** Peers are in `count` regions; a message between two regions takes `farMs` longer. */
+  readonly regions?: { readonly count: number; readonly farMs: number };
+  /**
+   * A link that is cut fails after this time at both ends, and the messages on their way are lost. In WebRTC, ICE
+   * reports `failed` some 15 s after the last response.
+   */
+  readonly linkFailureMs?: number;
+  /** Pairs that can never have a link (two symmetric NATs and no relay). Must be symmetric. */
+  readonly canLink?: (a: PeerId, b: PeerId) => boolean;
+  /** The share of pairs, 0 to 1, that can never have a link: drawn from the seed. */
+  readonly unlinkableShare?: number;
+};
+
+/** Tabs on one continent. */
+export const LAN: SimulatedNetwork = { latency: { type: 'uniform', minMs: 1, maxMs: 20 } };
+
+/** ICE reports `failed` some 15 s after the last response. */
+export const LINK_FAILURE_MS = 15_000;
+
+/** A node of the network: a small permanent number, and an id. */
+export type Node = { readonly id: PeerId; readonly number: number };
+
+/** Determines which peers can reach each other, and the delay of messages. */
+export class Network {
+  readonly linkFailureMs: number;
+  readonly bulkBytesPerSecond: number | null;
+  /** Factor for all delays. */
+  slowness = 1;
+  readonly #options: SimulatedNetwork;
+  readonly #latency: Latency;
+  readonly #random: Random;
+  readonly #seed: number;
+  readonly #blocked = new Map<PeerId, Set<PeerId>>();
+  #sides: Map<PeerId, number> | null = null;
+  #sideCount = 0;
+
+  constructor(options: SimulatedNetwork, seed: number) {
+    this.#options = options;
+    this.#latency = options.latency ?? { type: 'uniform', minMs: 1, maxMs: 20 };
+    this.#random = new Random(seed);
+    this.#seed = seed;
+    this.bulkBytesPerSecond = options.bulkBytesPerSecond ?? null;
+    if (!((this.bulkBytesPerSecond ?? 1) > 0)) {
+      throw new RangeError(`bulkBytesPerSecond must be positive, got ${this.bulkBytesPerSecond}`);
+    }
+    this.linkFailureMs = options.linkFailureMs ?? LINK_FAILURE_MS;
+  }
+
+  /** Draws the delay of a message from one node to another, in milliseconds. */
+  delayMs(from: Node, to: Node): number {
+    const { isPerPair, regions } = this.#options;
+    let delayMs = isPerPair
+      ? drawLatency(this.#latency, this.#pairRandom(from, to)) * this.#random.between(0.9, 1.2)
+      : drawLatency(this.#latency, this.#random);
+    if (regions && from.number % regions.count !== to.number % regions.count) {
+      delayMs += regions.farMs;
+    }
+    return delayMs * this.slowness;
+  }
+
+  /** Partitions the peers; those in no group form another one. Replaces an existing partition. */
+  partition(groups: readonly (readonly PeerId[])[], all: Iterable<PeerId>): void {
+    const sides = new Map<PeerId, number>();
+    groups.forEach((group, side) => group.forEach(peer => sides.set(peer, side)));
+    this.#sideCount = groups.length;
+    for (const peer of all) {
+      if (sides.has(peer)) continue;
+      sides.set(peer, groups.length);
+      this.#sideCount = groups.length + 1;
+    }
+    this.#sides = sides;
+  }
+
+  /** Ends the partition and every block. */
+  heal(): void {
+    this.#sides = null;
+    this.#blocked.clear();
+  }
+
+  /** Assigns a new peer to a random part of a partitioned network. */
+  place(peer: PeerId): void {
+    if (this.#sides && !this.#sides.has(peer)) {
+      this.#sides.set(peer, this.#random.below(this.#sideCount));
+    }
+  }
+
+  block(from: PeerId, to: PeerId): void {
+    const blocked = this.#blocked.get(from) ?? new Set();
+    this.#blocked.set(from, blocked.add(to));
+  }
+
+  unblock(from: PeerId, to: PeerId): void {
+    this.#blocked.get(from)?.delete(to);
+  }
+
+  /** Whether there is no partition and no block now. */
+  get isWhole(): boolean {
+    if (this.#sides) return false;
+    for (const blocked of this.#blocked.values()) if (blocked.size > 0) return false;
+    return true;
+  }
+
+  /** The part of a partitioned network in which the peer is; 0 when there is no partition. */
+  sideOf(peer: PeerId): number {
+    return this.#sides?.get(peer) ?? 0;
+  }
+
+  isCut(from: PeerId, to: PeerId): boolean {
+    if (this.#sides && this.#sides.get(from) !== this.#sides.get(to)) return true;
+    return this.#blocked.get(from)?.has(to) ?? false;
+  }
+
+  /** Whether a new link between these two could open now. */
+  canOpen(a: Node, b: Node): boolean {
+    return !this.isCut(a.id, b.id) && !this.isCut(b.id, a.id) && this.canLink(a, b);
+  }
+
+  /** Whether a link between these two is possible without partitions and blocks. */
+  canLink(a: Node, b: Node): boolean {
+    const { canLink, unlinkableShare = 0 } = this.#options;
+    if (canLink && !canLink(a.id, b.id)) return false;
+    return unlinkableShare === 0 || this.#pairRandom(a, b).next() >= unlinkableShare;
+  }
+
+  /** A random source that always gives the same values for the same pair, without any stored state. */
+  #pairRandom(a: Node, b: Node): Random {
+    const [low, high] = a.number < b.number ? [a.number, b.number] : [b.number, a.number];
+    return new Random(
+      Math.imul(low + 1, 0x9e3779b1) ^ Math.imul(high + 1, 0x85ebca6b) ^ this.#seed,
+    );
+  }
+}

@@ -1,0 +1,850 @@
+import type { Id } from '../../kernel/identifier.ts';
+import type { PeerId, PeerRef, SessionId } from '../../kernel/machine.ts';
+import {
+  decodeMessage,
+  encodeMessage,
+  isOfLaterRelease,
+  isStrange,
+  type PeerMessage,
+  isBulk,
+} from '../../peer/protocol.ts';
+import * as keeping from '../../peer/keeping.ts';
+import { Peer } from '../../peer/peer.ts';
+import type {
+  PeerConfig,
+  PeerEffect,
+  PeerEvent,
+  PeerInput,
+  PeerOp,
+  PeerResult,
+} from '../../peer/contract.ts';
+import { memberProfile, type Profile, type Role, type Tenure } from '../../ring/traits.ts';
+import { BusyPages } from './busy-pages.ts';
+import { Dialings } from './dialing.ts';
+import { EventQueue } from './event-queue.ts';
+import { FirstContacts } from './first-contacts.ts';
+import { IndexedSet } from './indexed-set.ts';
+import { LinkLayer } from './link-layer.ts';
+import { LAN, Network, type SimulatedNetwork } from './network.ts';
+import type { PeerRun, SimulatedPeer } from './peer-run.ts';
+import type { ProcessorOptions } from './processors.ts';
+import { Random } from './random.ts';
+import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
+import { SimulatedStore, type SimulatedImage } from './simulated-store.ts';
+import { TraceHash } from './trace-hash.ts';
+
+export type { SimulatedPeer } from './peer-run.ts';
+
+export type SimulationOptions = {
+  readonly seed: number;
+  /** Latency, failure times, pairs without a link; default `LAN`. */
+  readonly network?: SimulatedNetwork;
+  /** Maximum time until a write is durable. */
+  readonly writeMsMax?: number;
+  readonly degree?: number;
+  readonly slotCount?: number;
+  /** Whether every message is encoded and decoded, as on a real link; off for large runs. */
+  readonly hasCodec?: boolean;
+  /** Whether all peers are tabs of one browser profile, whose locks show each of them when another one is gone. */
+  readonly isOneBrowser?: boolean;
+  readonly config?: PeerConfig;
+  /**
+   * Simulates the processor time of each step, as in real pages: `{}` for that of ordinary pages. Default: peers are
+   * infinitely fast.
+   */
+  readonly processors?: ProcessorOptions;
+  /**
+   * Lets each part of a partitioned network found its own ring, as happens when founders cannot reach each other.
+   * Otherwise newcomers that reach no member wait.
+   */
+  readonly hasManyFounders?: boolean;
+  /**
+   * Makes a newcomer wait while all other peers are down with their stores, for checks that know one network only.
+   * Otherwise it founds another one, as a tab of another browser does.
+   */
+  readonly hasOneNetwork?: boolean;
+  /**
+   * Called with every message before it is sent; may change it, or drop it by returning null: a planted defect, to
+   * test whether a check detects it.
+   */
+  readonly tamper?: (host: SimulatedPeer, to: PeerId, message: PeerMessage) => PeerMessage | null;
+};
+
+export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLasting'>> & {
+  readonly position?: Id;
+  /** The store of the peer with the same number in an earlier simulation, which returns with it. */
+  readonly store?: SimulatedStore;
+  /** Default `'member'`, so that a ring spreads its replicas without a minute of probation. */
+  readonly role?: Role;
+  /** Tabs with the same name are one failure domain. Default: a browser of its own, unless `isOneBrowser`. */
+  readonly browser?: string;
+};
+
+/** A clock that may run fast or slow: since `sinceMs` it runs `rate` times as fast as virtual time. */
+type Clock = { readonly rate: number; readonly sinceMs: number; readonly shownMs: number };
+
+type Happening = () => void;
+
+/** Minimum delay of timers that are not due at once; those of a page are a thousand times coarser. */
+const TIMER_MS_MIN = 0.001;
+
+/** The minimum advance of a peer's clock between two readings, even at the same virtual time. */
+const CLOCK_STEP_MS = 0.001;
+
+/** Delay until tabs of the same profile notice that one is gone. */
+const LOCK_MS = 24;
+
+/** Delay until a tab of the same profile adopts the peer of a closed one. */
+const ADOPTION_MS = 500;
+
+/**
+ * Simulates complete peers in virtual time on a seeded network: the same seed gives the same run, event for event. No
+ * code here waits or reads a real clock.
+ */
+export class Simulation {
+  readonly random: Random;
+  readonly hosts = new Map<PeerId, SimulatedPeer>();
+  /** Called after every step of every peer, to check invariants. */
+  readonly onStep: ((host: SimulatedPeer) => void)[] = [];
+  /** Called with every message sent over a link, and its sender. */
+  readonly onSend: ((host: SimulatedPeer, message: PeerMessage) => void)[] = [];
+  /** Called when a peer is down: it crashed, closed or left. */
+  readonly onDown: ((host: SimulatedPeer) => void)[] = [];
+  /** Called when a link has failed, before its ends notice; not when one of them has closed it. */
+  readonly onLinkFailed: (() => void)[] = [];
+  /** Called when a peer starts, with the damaged records of its store. */
+  readonly onUp: ((host: SimulatedPeer, damaged: SimulatedImage['damaged']) => void)[] = [];
+  readonly onEvent: ((host: SimulatedPeer, event: PeerEvent) => void)[] = [];
+  /** The terms of the next network to be founded. */
+  terms: { readonly degree: number; readonly slotCount: number };
+  messageCount = 0;
+  messageBytes = 0;
+  readonly #network: Network;
+  readonly #links: LinkLayer;
+  readonly #writeMsMax: number;
+  readonly #hasCodec: boolean;
+  readonly #isOneBrowser: boolean;
+  readonly #config: PeerConfig;
+  readonly #tamper: SimulationOptions['tamper'];
+  /** Null if processors are infinitely fast. */
+  readonly #pages: BusyPages | null;
+  readonly #dialings: Dialings;
+  readonly #contacts: FirstContacts;
+  readonly #queue = new EventQueue<Happening>();
+  readonly #abandoned = new Set<SimulatedPeer>();
+  /** The tabs of each browser. */
+  readonly #browsers = new Map<string, readonly SimulatedPeer[]>();
+  readonly #runs = new Map<PeerId, PeerRun>();
+  readonly #members = new IndexedSet<PeerRun>();
+  readonly #clocks = new Map<PeerId, Clock>();
+  readonly #timerGrains = new Map<PeerId, number>();
+  /** Stalls of messages that make a peer suspect another: by the suspecting peer, then by the suspected one. */
+  readonly #stalls = new Map<PeerId, Map<PeerId, number>>();
+  readonly #trace = new TraceHash();
+  #nowMs = 0;
+  #eventCount = 0;
+  #nextTimer = 1;
+  #nextCall = 1;
+  #nextPeer = 1;
+
+  /** Throws `RangeError` when the options of the network are invalid. */
+  constructor(options: SimulationOptions) {
+    this.random = new Random(options.seed);
+    const network = new Network(options.network ?? LAN, this.random.fork().below(2 ** 32));
+    this.#network = network;
+    this.#writeMsMax = options.writeMsMax ?? 4;
+    this.#hasCodec = options.hasCodec ?? true;
+    this.#isOneBrowser = options.isOneBrowser ?? false;
+    this.#config = options.config ?? {};
+    this.#tamper = options.tamper;
+    const now = () => this.#nowMs;
+    const after = (delayMs: number, happening: Happening) => this.after(delayMs, happening);
+    this.#links = new LinkLayer(network, {
+      get nowMs() {
+        return now();
+      },
+      at: (atMs, happening) => this.#queue.push(atMs, happening),
+      // All link ends are `PeerRun`s, because this simulation has created them.
+      step: (end, input) => this.#stepRun(end as PeerRun, input),
+      onLinkFailed: () => this.onLinkFailed.forEach(listener => listener()),
+    });
+    this.#pages = options.processors
+      ? new BusyPages(options.processors, {
+          now,
+          after,
+          take: (run, input) => this.#take(run, input),
+          carryOut: (run, effects) => this.#end(run, effects),
+          send: (run, to, frame) => this.#links.send(run, to, frame),
+        })
+      : null;
+    this.#dialings = new Dialings(network, {
+      now,
+      after,
+      step: (run, input) => this.#stepRun(run, input),
+      open: (a, b, session) => this.#open(a, b, session),
+    });
+    this.terms = { degree: options.degree ?? 4, slotCount: options.slotCount ?? 1_024 };
+    this.#contacts = new FirstContacts({
+      now,
+      after,
+      network,
+      random: this.random,
+      terms: () => this.terms,
+      hasManyFounders: options.hasManyFounders ?? false,
+      hasOneNetwork: options.hasOneNetwork ?? false,
+      runs: this.#runs,
+      members: this.#members,
+      isPlaceKept: () =>
+        [...this.hosts.values()].some(
+          host => !host.peer && host.store.recordCount > 0 && !this.#abandoned.has(host),
+        ),
+      command: (run, command) => this.#stepRun(run, { type: 'command', command }),
+      open: (a, b) => this.#open(a, b, null),
+      restart: run => this.restart(run.host),
+    });
+  }
+
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
+  /** Number of steps so far. */
+  get eventCount(): number {
+    return this.#eventCount;
+  }
+
+  /** A hash of all steps with their peers and times. */
+  get traceHash(): string {
+    return this.#trace.text;
+  }
+
+  get livePeers(): SimulatedPeer[] {
+    return Array.from(this.#runs.values(), run => run.host);
+  }
+
+  /** Number of future events: messages on their way, and timers, including cancelled ones. */
+  get pendingCount(): number {
+    return this.#queue.size;
+  }
+
+  get liveCount(): number {
+    return this.#runs.size;
+  }
+
+  /** Peers that have a place on a ring. */
+  get members(): SimulatedPeer[] {
+    return this.livePeers.filter(host => host.peer?.ring.state.standing === 'member');
+  }
+
+  /** Number of peers that have a place on a ring; cheap at any size. */
+  get memberCount(): number {
+    return this.#members.size;
+  }
+
+  /** A random peer that has a place on a ring; null when there is none. */
+  anyMember(random: Random = this.random): SimulatedPeer | null {
+    return this.#members.size === 0
+      ? null
+      : this.#members.at(random.below(this.#members.size)).host;
+  }
+
+  /** Whether there is no partition and no block. Lost links are ignored. */
+  get isWhole(): boolean {
+    return this.#network.isWhole;
+  }
+
+  /** The number of the peer's part in a partitioned network. */
+  sideOf(host: SimulatedPeer): number {
+    return this.#network.sideOf(host.id);
+  }
+
+  /** Whether two peers could have a link without partitions and blocks. */
+  canLink(a: SimulatedPeer, b: SimulatedPeer): boolean {
+    return this.#network.canLink(a, b);
+  }
+
+  isPaused(host: SimulatedPeer): boolean {
+    return (this.#runs.get(host.id)?.pausedUntilMs ?? 0) > this.#nowMs;
+  }
+
+  /** Adds a new tab, which joins the ring, or founds one if there is no other member. */
+  addPeer(options: PeerOptions = {}): SimulatedPeer {
+    const number = this.#nextPeer++;
+    const id = `peer-${String(number).padStart(4, '0')}` as PeerId;
+    const { store = new SimulatedStore(), position = null, role = 'member', ...given } = options;
+    const { browser = this.#isOneBrowser ? 'browser' : id } = given;
+    const tabs = this.#browsers.get(browser) ?? [];
+    const fresh = { ...memberProfile(browser), sinceMs: this.#nowMs };
+    const known = tabs[0]?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
+    const profile = { ...known, ...given, role };
+    const host: SimulatedPeer = { id, number, store, profile, peer: null, incarnation: 0 };
+    this.hosts.set(id, host);
+    this.#browsers.set(browser, [...tabs, host]);
+    this.#network.place(id);
+    this.#start(host, position);
+    return host;
+  }
+
+  /** Changes the role of a tab, like `Tabring.setRole`. */
+  setRole(host: SimulatedPeer, role: Role): void {
+    this.#setProfile(host, { ...host.profile, role });
+  }
+
+  #setProfile(host: SimulatedPeer, profile: Profile): void {
+    host.profile = profile;
+    this.#step(host.id, { type: 'command', command: { type: 'profile', profile } });
+  }
+
+  /** Crashes the tab, without notice to other peers. Writes that are not durable are lost: see `CrashedWrites`. */
+  crash(host: SimulatedPeer, writes: CrashedWrites = 'lost'): void {
+    const run = this.#runs.get(host.id);
+    if (!run) return;
+    run.isOver = true;
+    run.disk.crash(writes);
+    this.#runs.delete(host.id);
+    this.#members.delete(run);
+    this.#stalls.delete(host.id);
+    // The other peers keep their ends of the links, which are dead.
+    run.links.clear();
+    run.timers.clear();
+    host.peer = null;
+    if (this.#isOneBrowser) {
+      const { id, incarnation } = host;
+      this.after(LOCK_MS, () => this.releaseLock({ id, incarnation }));
+    }
+    for (const listener of this.onDown) listener(host);
+  }
+
+  /**
+   * Releases the lock of the peer's last run, by which tabs of the same browser profile notice at once that it is
+   * gone. Informs all peers that have a link to it.
+   */
+  releaseLock({ id: peer, incarnation }: Pick<SimulatedPeer, 'id' | 'incarnation'>): void {
+    for (const run of [...this.#runs.values()]) {
+      if (!run.links.has(peer)) continue;
+      this.#stepRun(run, { type: 'evidence', peer, incarnation, evidence: 'lockReleased' });
+    }
+  }
+
+  /**
+   * Another tab of the profile adopts the peer of a closed one: runs it with its store at its former place, and makes
+   * it leave, which hands everything over.
+   */
+  adopt(host: SimulatedPeer): void {
+    this.restart(host);
+    this.#leaveOnceThere(host);
+  }
+
+  /** Closes the tab, after a goodbye on every link. */
+  close(host: SimulatedPeer): void {
+    const run = this.#runs.get(host.id);
+    if (!run) return;
+    const isAsleep = run.pausedUntilMs > this.#nowMs || run.backlog.length > 0;
+    if (!isAsleep) {
+      // A closing page sends its goodbye at once, however busy it is.
+      this.#stepAwake(run, { type: 'command', command: { type: 'goodbye' } });
+      this.#pages?.sendAll(run);
+    }
+    this.crash(host);
+  }
+
+  /** Restarts the tab with its store. */
+  restart(host: SimulatedPeer): void {
+    this.crash(host);
+    this.#start(host, null);
+  }
+
+  /**
+   * Removes the tab and its browser profile, which contained its id and place. Returns the new peer that replaces it.
+   */
+  wipe(host: SimulatedPeer): SimulatedPeer {
+    this.destroy(host);
+    return this.addPeer();
+  }
+
+  /** Marks a peer that will not be started again once it is gone, whatever its store still contains. */
+  abandon(host: SimulatedPeer): void {
+    this.#abandoned.add(host);
+  }
+
+  /** Removes the tab and its store for good. */
+  destroy(host: SimulatedPeer): void {
+    this.crash(host);
+    host.store.wipe();
+  }
+
+  /** Whether the peer's store is writing. */
+  isWriting(host: SimulatedPeer): boolean {
+    return this.#runs.get(host.id)?.disk.isWriting ?? false;
+  }
+
+  /** Calls `happening` once all writes of the peer so far are durable; never if it crashes before. */
+  whenDurable(host: SimulatedPeer, happening: () => void): void {
+    this.#runs.get(host.id)?.disk.whenDurable(happening);
+  }
+
+  /**
+   * Partitions the network into groups that cannot reach each other; peers in none of them form another group. Later
+   * peers are assigned to a random one. Replaces an existing partition; `heal` ends it.
+   */
+  partition(groups: readonly (readonly PeerId[])[]): void {
+    this.#network.partition(groups, this.hosts.keys());
+    this.#links.refresh(this.#runs.values());
+  }
+
+  /** Ends the partition and every block. Links that have failed meanwhile stay down. */
+  heal(): void {
+    this.#network.heal();
+    this.#links.refresh(this.#runs.values());
+  }
+
+  /**
+   * Blocks messages from one peer to the other, but not in the reverse direction. No new link between them can open.
+   * ICE needs both directions, so an existing link fails at both ends if this lasts.
+   */
+  block(from: PeerId, to: PeerId): void {
+    this.#network.block(from, to);
+    this.#refreshLinksOf(from);
+    this.#refreshLinksOf(to);
+  }
+
+  unblock(from: PeerId, to: PeerId): void {
+    this.#network.unblock(from, to);
+    this.#refreshLinksOf(from);
+    this.#refreshLinksOf(to);
+  }
+
+  /** Closes the channel between two peers; both notice. Returns false when there was none. */
+  dropLink(a: SimulatedPeer, b: SimulatedPeer): boolean {
+    const [aRun, bRun] = [this.#runs.get(a.id), this.#runs.get(b.id)];
+    return aRun !== undefined && bRun !== undefined && this.#links.drop(aRun, bRun);
+  }
+
+  /**
+   * Makes the link between two peers drop all messages; neither notices until it fails. A new one may open meanwhile.
+   * Returns false when there was none.
+   */
+  loseLink(a: SimulatedPeer, b: SimulatedPeer): boolean {
+    const [aRun, bRun] = [this.#runs.get(a.id), this.#runs.get(b.id)];
+    return aRun !== undefined && bRun !== undefined && this.#links.lose(aRun, bRun);
+  }
+
+  /**
+   * Makes `host` suspect a live peer: messages of that peer are delayed until `host` suspects it, and for `forMs`
+   * after that; then all of them arrive. Returns false when there is no link.
+   */
+  suspect(host: SimulatedPeer, peer: PeerId, forMs = 500): boolean {
+    const [run, from] = [this.#runs.get(host.id), this.#runs.get(peer)];
+    if (!run || !from || !this.#links.stall(from, host.id, true)) return false;
+    const stalls = this.#stalls.get(host.id) ?? new Map<PeerId, number>();
+    this.#stalls.set(host.id, stalls.set(peer, forMs));
+    // Ends the stall even if the peer is never suspected.
+    this.after(this.#network.linkFailureMs, () => this.#links.stall(from, host.id, false));
+    return true;
+  }
+
+  /** Sets the factor for the delay of every message from now on; 1 is normal. */
+  setSlowness(factor: number): void {
+    this.#network.slowness = factor;
+  }
+
+  /**
+   * Makes the peer's clock, and the timers that it sets, run `rate` times as fast as those of other peers from now
+   * on. Throws `RangeError` unless `rate` is above zero.
+   */
+  setClockRate(host: SimulatedPeer, rate: number): void {
+    if (!(rate > 0) || !Number.isFinite(rate)) throw new RangeError(`no clock rate: ${rate}`);
+    const shownMs = this.#clockMs(host.id);
+    this.#clocks.set(host.id, { rate, sinceMs: this.#nowMs, shownMs });
+  }
+
+  /** Sets the factor by which all work of the page takes longer than that of others, from now on. */
+  setPageSlowness(host: SimulatedPeer, factor: number): void {
+    const run = this.#runs.get(host.id);
+    if (run) run.slowness = factor;
+  }
+
+  /**
+   * Makes the peer's timers fire only at multiples of `grainMs` from now on, as browsers throttle those of hidden
+   * tabs: 1,000, and 60,000 after some minutes. Messages still arrive at once, and timers that are already set are
+   * not changed. Throws `RangeError` unless `grainMs` is above zero.
+   */
+  throttleTimers(host: SimulatedPeer, grainMs: number): void {
+    if (!(grainMs > 0) || !Number.isFinite(grainMs)) {
+      throw new RangeError(`timers cannot fire every ${grainMs} ms`);
+    }
+    this.#timerGrains.set(host.id, grainMs);
+  }
+
+  /**
+   * Pauses the tab, like one that is frozen or starved; its inputs wait. Other peers cannot distinguish this from a
+   * crash.
+   */
+  pause(host: SimulatedPeer, forMs: number): void {
+    const run = this.#runs.get(host.id);
+    if (!run) return;
+    run.pausedUntilMs = this.#nowMs + forMs;
+    this.after(forMs, () => this.#wake(run));
+  }
+
+  /** Makes the tab leave gracefully; it is gone once everything has been handed over. */
+  leave(host: SimulatedPeer): void {
+    this.#step(host.id, { type: 'command', command: { type: 'leave' } });
+  }
+
+  /** Merges this peer's ring with that of `ref`. */
+  merge(host: SimulatedPeer, ref: PeerRef): void {
+    this.#step(host.id, { type: 'command', command: { type: 'merge', ref } });
+  }
+
+  /** Makes one call of the API, and calls back with its result in virtual time. */
+  call(
+    host: SimulatedPeer,
+    op: PeerOp,
+    onResult: (result: PeerResult) => void,
+    timeoutMs = 10_000,
+  ): void {
+    const run = this.#runs.get(host.id);
+    if (!run) return onResult({ type: 'nothing' });
+    const call = this.#nextCall++;
+    run.calls.set(call, onResult);
+    this.#step(host.id, { type: 'command', command: { type: 'call', call, timeoutMs, op } });
+  }
+
+  /** Makes a call, and runs the simulation until there is an answer. */
+  await(host: SimulatedPeer, op: PeerOp, timeoutMs = 10_000): PeerResult {
+    let result: PeerResult | null = null;
+    this.call(host, op, answer => (result = answer), timeoutMs);
+    this.runUntil(() => result !== null, timeoutMs + 1_000);
+    return result ?? { type: 'nothing' };
+  }
+
+  /** Delivers bytes to a peer as if `from` had sent them. */
+  inject(host: SimulatedPeer, from: PeerId, bytes: Uint8Array): void {
+    this.#step(host.id, { type: 'message', from, bytes });
+  }
+
+  /** Runs the simulation for this much virtual time. */
+  run(durationMs: number): void {
+    const endMs = this.#nowMs + durationMs;
+    while (this.#queue.nextMs <= endMs) this.#happen();
+    this.#nowMs = endMs;
+  }
+
+  /** Runs the simulation until the condition holds; returns false at the time limit. */
+  runUntil(isDone: () => boolean, withinMs: number): boolean {
+    const endMs = this.#nowMs + withinMs;
+    while (!isDone()) {
+      if (this.#queue.nextMs > endMs) return false;
+      this.#happen();
+    }
+    return true;
+  }
+
+  /** Schedules an action at a later virtual time. */
+  after(delayMs: number, happening: () => void): void {
+    this.#queue.push(this.#nowMs + delayMs, happening);
+  }
+
+  #happen(): void {
+    const next = this.#queue.pop();
+    if (!next) return;
+    this.#nowMs = next.atMs;
+    next.item();
+  }
+
+  #start(host: SimulatedPeer, position: Id | null): void {
+    const { incarnation, records, damaged } = host.store.open();
+    const random = this.random.fork();
+    let readMs = 0;
+    const peer = new Peer({
+      peer: host.id,
+      incarnation,
+      records,
+      damaged,
+      // The clock advances while the peer works.
+      now: () => (readMs = Math.max(this.#clockMs(host.id), readMs + CLOCK_STEP_MS)),
+      random: () => random.next(),
+      config: this.#config,
+      profile: host.profile,
+      keeping: () => keeping,
+    });
+    const process = this.#pages?.processOf(host.number) ?? null;
+    const run: PeerRun = {
+      id: host.id,
+      process,
+      outgoing: new Map(),
+      slowness: 1,
+      number: host.number,
+      links: new Map(),
+      peer,
+      host,
+      timers: new Map(),
+      disk: new SimulatedDisk(
+        { store: host.store, incarnation, writeMsMax: this.#writeMsMax },
+        {
+          random: this.random,
+          after: (delayMs, happening) => this.after(delayMs, happening),
+          send: (to, message) => this.#deliver(run, to, message),
+          placement: () => peer.keeper?.placement ?? null,
+          count: name => void peer.counters.set(name, (peer.counters.get(name) ?? 0) + 1),
+          lose: () => this.after(0, () => void (run.isOver || this.restart(host))),
+          ...(process && { write: (go: () => void) => this.#pages?.write(process, go) }),
+        },
+      ),
+      calls: new Map(),
+      pausedUntilMs: 0,
+      backlog: [],
+      isOver: false,
+    };
+    host.peer = peer;
+    host.incarnation = incarnation;
+    this.#runs.set(host.id, run);
+    for (const listener of this.onUp) listener(host, damaged);
+    this.#carryOut(run, peer.start());
+    this.#contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
+  }
+
+  #step(id: PeerId, input: PeerInput): void {
+    const run = this.#runs.get(id);
+    if (!run || run.isOver) return;
+    this.#stepRun(run, input);
+  }
+
+  #stepRun(run: PeerRun, input: PeerInput): void {
+    if (run.isOver) return;
+    if (run.pausedUntilMs > this.#nowMs || run.backlog.length > 0) {
+      run.backlog.push(input);
+      return;
+    }
+    this.#stepSoon(run, input);
+  }
+
+  /** Makes a step: at once if processors are infinitely fast, otherwise when the page is free. */
+  #stepSoon(run: PeerRun, input: PeerInput): void {
+    if (this.#pages && run.process) this.#pages.step(run, run.process, input);
+    else this.#stepAwake(run, input);
+  }
+
+  #wake(run: PeerRun): void {
+    if (run.pausedUntilMs > this.#nowMs) return; // The peer was paused again, for longer.
+    const backlog = run.backlog;
+    // Inputs caused by the peer's own steps come after those that wait.
+    for (let i = 0; i < backlog.length; i++) {
+      if (run.isOver || run.pausedUntilMs > this.#nowMs) {
+        run.backlog = backlog.slice(i);
+        return;
+      }
+      this.#stepSoon(run, backlog[i] as PeerInput);
+    }
+    run.backlog = [];
+  }
+
+  #stepAwake(run: PeerRun, input: PeerInput): void {
+    this.#end(run, this.#begin(run, input));
+  }
+
+  /** Passes an input to the peer; null when the page has been paused since: then the input waits. */
+  #take(run: PeerRun, input: PeerInput): readonly PeerEffect[] | null {
+    if (run.pausedUntilMs <= this.#nowMs) return this.#begin(run, input);
+    run.backlog.push(input);
+    return null;
+  }
+
+  #begin(run: PeerRun, input: PeerInput): readonly PeerEffect[] {
+    this.#eventCount += 1;
+    this.#trace.add(this.#nowMs, run.number, input);
+    return run.peer.step(input);
+  }
+
+  #end(run: PeerRun, effects: readonly PeerEffect[]): void {
+    if (run.isOver) return;
+    this.#carryOut(run, effects);
+    if (!run.isOver && run.peer.ring.state.standing === 'member') this.#members.add(run);
+    else this.#members.delete(run);
+    for (const check of this.onStep) check(run.host);
+  }
+
+  #carryOut(run: PeerRun, effects: readonly PeerEffect[]): void {
+    for (const effect of effects) this.#apply(run, effect);
+  }
+
+  #apply(run: PeerRun, effect: PeerEffect): void {
+    switch (effect.type) {
+      case 'send':
+        return run.disk.send(effect.to, effect.message, effect.hold);
+      case 'setTimer':
+        return this.#setTimer(run, effect.name, effect.delayMs);
+      case 'clearTimer':
+        return void run.timers.delete(effect.name);
+      case 'persist':
+        return run.disk.persist(effect.changes, effect.durability);
+      case 'emit':
+        return this.#onEvent(run, effect.event);
+      case 'dial':
+        return this.#dialings.dial(run, effect.peer, effect.session);
+      case 'signal':
+        return this.#dialings.signal(run, effect.peer, effect.session, effect.data);
+      case 'cancel':
+        return this.#dialings.cancel(effect.session);
+      case 'hangUp':
+        return this.#links.hangUp(run, effect.peer);
+    }
+  }
+
+  #setTimer(run: PeerRun, name: string, delayMs: number): void {
+    const token = this.#nextTimer++;
+    run.timers.set(name, token);
+    const dueMs = delayMs / (this.#clocks.get(run.id)?.rate ?? 1);
+    // A drifting clock is rounded: a timer with a tiny remaining delay would be set again and again.
+    const soonMs = dueMs > 0 ? Math.max(dueMs, TIMER_MS_MIN) : 0;
+    const grainMs = this.#timerGrains.get(run.id);
+    const waitMs = grainMs
+      ? Math.ceil((this.#nowMs + soonMs) / grainMs) * grainMs - this.#nowMs
+      : soonMs;
+    this.after(waitMs, () => {
+      if (run.isOver || run.timers.get(name) !== token) return;
+      run.timers.delete(name);
+      this.#stepRun(run, { type: 'timer', name });
+    });
+  }
+
+  #deliver(run: PeerRun, to: PeerId, original: PeerMessage): void {
+    const message = this.#tamper ? this.#tamper(run.host, to, original) : original;
+    if (!message) return;
+    const from = run.host.id;
+    if (to === from) {
+      this.after(0, () => {
+        if (!run.isOver) this.#stepRun(run, { type: 'plainMessage', from, message });
+      });
+      return;
+    }
+    if (!run.links.has(to)) return;
+    this.messageCount += 1;
+    for (const listener of this.onSend) listener(run.host, message);
+    const sentBytes = this.messageBytes;
+    const received = this.#onTheWire(message);
+    if (this.#pages && run.process) {
+      this.#pages.send(run, run.process, to, received, this.messageBytes - sentBytes);
+    } else if (!this.#links.transfer(run, to, received)) {
+      const input = { type: 'plainMessage', from, message: received } as const;
+      this.#links.send(run, to, input, isBulk(received));
+    }
+  }
+
+  #onTheWire(message: PeerMessage): PeerMessage {
+    if (!this.#hasCodec) return message;
+    const bytes = encodeMessage(message);
+    this.messageBytes += bytes.length;
+    // Checked here and not by the receiver, which would only count malformed messages.
+    const decoded = decodeMessage(bytes);
+    const payload = decoded && 'payload' in decoded ? decoded.payload : null;
+    const isOurs = decoded && !(payload && isStrange(payload) && !isOfLaterRelease(payload));
+    if (!isOurs) throw new Error(`a message of ours does not decode: ${JSON.stringify(message)}`);
+    return decoded;
+  }
+
+  #open(a: PeerRun, b: PeerRun, session: SessionId | null): void {
+    this.#links.open(a, b);
+    this.#up(a, b, session);
+    this.#up(b, a, session);
+  }
+
+  #up(run: PeerRun, other: PeerRun, session: SessionId | null): void {
+    this.#stepRun(run, {
+      type: 'linkUp',
+      peer: other.host.id,
+      session,
+      incarnation: other.host.incarnation,
+      kind: 'simulated',
+    });
+    if (!this.#isOneBrowser) return;
+    const { id: peer, incarnation } = other.host;
+    this.#stepRun(run, { type: 'evidence', peer, incarnation, evidence: 'lockHeld' });
+  }
+
+  #clockMs(peer: PeerId): number {
+    const clock = this.#clocks.get(peer);
+    return clock ? clock.shownMs + (this.#nowMs - clock.sinceMs) * clock.rate : this.#nowMs;
+  }
+
+  #refreshLinksOf(peer: PeerId): void {
+    const run = this.#runs.get(peer);
+    if (run) this.#links.refresh([run]);
+  }
+
+  #onEvent(run: PeerRun, event: PeerEvent): void {
+    for (const listener of this.onEvent) listener(run.host, event);
+    switch (event.type) {
+      case 'call.done':
+        run.calls.get(event.call)?.(event.result);
+        return void run.calls.delete(event.call);
+      case 'roster.tenure':
+        return this.#shareTenure(run.host, event.tenure);
+      case 'ring.joinFailed':
+        return this.after(200, () => {
+          if (!run.isOver) this.#contacts.enter(run, run.peer.formerPlace?.position ?? null);
+        });
+      case 'ring.isolated':
+        return this.#contacts.onIsolated(run);
+      case 'detector.suspect':
+        return this.#onSuspect(run, event.peer);
+      case 'ring.probe':
+        return this.#contacts.onProbe(run, event.peers);
+      case 'lineage.over':
+        return this.whenDurable(run.host, () => {
+          this.close(run.host);
+          this.restart(run.host);
+        });
+      case 'replica.drained':
+        return this.after(0, () => this.#onDrained(run, event.isComplete));
+      default:
+        return;
+    }
+  }
+
+  /** All tabs of a browser share its tenure. */
+  #shareTenure({ profile: { browser } }: SimulatedPeer, { servedMs, founder }: Tenure): void {
+    for (const tab of this.#browsers.get(browser) ?? []) {
+      const known = tab.profile;
+      tab.profile = {
+        ...known,
+        servedMs: Math.max(known.servedMs ?? 0, servedMs ?? 0),
+        founder: founder ?? known.founder,
+      };
+      if (known.role === 'auto') this.after(0, () => this.#setProfile(tab, tab.profile));
+    }
+  }
+
+  /** Closes the tab. If data is left in its store, another tab of its profile adopts its peer. */
+  #onDrained(run: PeerRun, isComplete: boolean): void {
+    if (run.isOver) return;
+    const { host } = run;
+    this.close(host);
+    if (isComplete) return;
+    this.after(ADOPTION_MS, () => {
+      if (!host.peer) this.adopt(host);
+    });
+  }
+
+  #leaveOnceThere(host: SimulatedPeer): void {
+    const { peer } = host;
+    if (!peer) return;
+    if (peer.ring.state.standing === 'member') return this.leave(host);
+    this.after(ADOPTION_MS, () => {
+      if (host.peer === peer) this.#leaveOnceThere(host);
+    });
+  }
+
+  /** The peer is suspected, as intended: releases the delayed messages some time later. */
+  #onSuspect(run: PeerRun, peer: PeerId): void {
+    const stalls = this.#stalls.get(run.id);
+    const forMs = stalls?.get(peer);
+    if (forMs === undefined) return;
+    stalls?.delete(peer);
+    this.after(forMs, () => {
+      const from = this.#runs.get(peer);
+      if (from) this.#links.stall(from, run.id, false);
+    });
+  }
+}
