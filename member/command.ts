@@ -1,4 +1,4 @@
-import { whenParentEnds } from '../demo/parent.ts';
+import { whenParentEnds } from './parent.ts';
 import { startSignaling, type SignalingServer } from '../signaling/server.ts';
 import { Member, messageOf } from './member.ts';
 import {

@@ -2,9 +2,9 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { whenParentEnds } from '../demo/parent.ts';
-import { parseArguments, UsageError } from './arguments.ts';
-import { findChromium } from './chromium.ts';
+import { whenParentEnds } from '../member/parent.ts';
+import { parseArguments, UsageError } from '../scripts/arguments.ts';
+import { findChromium } from '../scripts/chromium.ts';
 import { ROOT, testFiles, type RunnerName } from './runner/files.ts';
 import { inWords, readSummary, type Summary } from './runner/summary.ts';
 
@@ -104,7 +104,7 @@ async function runRunner(
 
 /** Runs one of our scripts to its end; tells how it ended. */
 function runProcess(args: readonly string[], timeoutMs: number): Promise<string> {
-  const guard = ['--import', 'tsx', '--import', './test/runner/node-guard.ts'];
+  const guard = ['--import', 'tsx', '--import', './scripts/node-guard.ts'];
   // Nothing may wait for a keyboard, and a log file wants no colours.
   const colours = process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: undefined };
   const child = spawn(process.execPath, [...guard, ...args], {

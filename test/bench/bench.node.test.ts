@@ -5,22 +5,28 @@ import { describe, it } from 'node:test';
 import { ONLY_LONG } from '../scale.ts';
 import type { Id } from '../../src/kernel/identifier.ts';
 import { ROOT } from '../runner/files.ts';
-import { ChordWorld } from './chord-world.ts';
-import { ClaimMeter } from './claims.ts';
-import { UsageError } from '../arguments.ts';
-import { readOptions } from './options.ts';
-import { measureMerge } from './merge-time.ts';
-import type { Figures } from './rows.ts';
-import { measurePaths } from './commit-paths.ts';
-import { measureCost } from './commits.ts';
-import { makeSchedule } from './schedule.ts';
-import { runTwoPhase } from './two-phase.ts';
-import { balanceTables, claimsTable, commitTables, movesTable, overlayTables } from './tables.ts';
-import { compareClaims } from './two-claimants.ts';
+import { ChordWorld } from '../../bench/chord-world.ts';
+import { ClaimMeter } from '../../bench/claims.ts';
+import { UsageError } from '../../scripts/arguments.ts';
+import { readOptions } from '../../bench/options.ts';
+import { measureMerge } from '../../bench/merge-time.ts';
+import type { Figures } from '../../bench/rows.ts';
+import { measurePaths } from '../../bench/commit-paths.ts';
+import { measureCost } from '../../bench/commits.ts';
+import { makeSchedule } from '../../bench/schedule.ts';
+import { runTwoPhase } from '../../bench/two-phase.ts';
+import {
+  balanceTables,
+  claimsTable,
+  commitTables,
+  movesTable,
+  overlayTables,
+} from '../../bench/tables.ts';
+import { compareClaims } from '../../bench/two-claimants.ts';
 
 /** Runs the command; its output, and its exit code. */
 function bench(...args: readonly string[]) {
-  const command = ['--import', 'tsx', 'test/bench/run.ts', ...args];
+  const command = ['--import', 'tsx', 'bench/run.ts', ...args];
   const { status, stdout, stderr } = spawnSync(process.execPath, command, {
     cwd: ROOT,
     encoding: 'utf8',
@@ -95,7 +101,7 @@ describe('npm run bench', () => {
 
   it('has written the tables of BENCHMARKS.md', () => {
     const read = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8');
-    const figures = JSON.parse(read('figures.json')) as Figures;
+    const figures = JSON.parse(read('../../bench/figures.json')) as Figures;
     const text = read('../../BENCHMARKS.md');
     const between = (name: string) =>
       text.split(`<!-- ${name} -->`)[1]?.split(`<!-- /${name} -->`)[0]?.trim();

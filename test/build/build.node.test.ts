@@ -21,7 +21,7 @@ import { ROOT } from '../runner/files.ts';
 import { Page } from '../signaling/clients.ts';
 import { withLab } from '../tabs/harness.ts';
 import { COLLECTIONS, REACT, RELEASED, TYPED } from './consumers.ts';
-import { overBudget, type EntryName, type Size } from './sizes.ts';
+import { overBudget, type EntryName, type Size } from '../../scripts/build/sizes.ts';
 
 const BUILD_MS = 5 * 60_000;
 
@@ -41,7 +41,7 @@ describe('the build', () => {
 
   /** What npm runs after `npm install`, called in this folder. */
   const prepare = (calledIn: string) =>
-    run(['test/build/prepare.mjs'], clone, { INIT_CWD: calledIn });
+    run(['scripts/build/prepare.mjs'], clone, { INIT_CWD: calledIn });
 
   /** An application that has installed the package, and the types of one version of React or none. */
   function makeConsumer(name: string, react: string | null): string {

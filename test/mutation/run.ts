@@ -1,5 +1,5 @@
-import { whenParentEnds } from '../../demo/parent.ts';
-import { integer, parseArguments, UsageError } from '../arguments.ts';
+import { whenParentEnds } from '../../member/parent.ts';
+import { integer, parseArguments, UsageError } from '../../scripts/arguments.ts';
 import { AREAS } from './areas.ts';
 import type { Area } from './mutant.ts';
 import { runMutants, type Trial } from './run-mutants.ts';

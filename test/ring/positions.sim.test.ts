@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ringFaults, Simulation, type SimulatedPeer } from '../../src/simulation/index.ts';
 import { Placement } from '../../src/replication/views/placement.ts';
-import { balanceOf, rangesOf, type Balance } from '../bench/balance.ts';
+import { balanceOf, rangesOf, type Balance } from '../../bench/balance.ts';
 
 const SLOT_COUNT = 1_024;
 

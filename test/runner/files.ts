@@ -1,9 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { ROOT } from '../../scripts/root.ts';
 
-/** The folder of package.json. */
-export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+export { ROOT };
 
 export type RunnerName = 'core' | 'page' | 'node';
 

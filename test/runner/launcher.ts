@@ -1,5 +1,5 @@
 import { PlaywrightLauncher, type playwright } from '@web/test-runner-playwright';
-import { CHROMIUM_FLAGS, ONLY_THIS_MACHINE } from '../chromium.ts';
+import { CHROMIUM_FLAGS, ONLY_THIS_MACHINE } from '../../scripts/chromium.ts';
 
 type Page = playwright.Page;
 

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { startTestRunner } from '@web/test-runner';
-import { findChromium } from '../chromium.ts';
+import { findChromium } from '../../scripts/chromium.ts';
 import { servedTests } from './built.ts';
 import { longestFirst, ROOT } from './files.ts';
 import { pageTests } from './page-config.ts';

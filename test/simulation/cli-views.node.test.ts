@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { builtCommand } from '../runner/built.ts';
 import { ROOT } from '../runner/files.ts';
 
-const COMMAND = await builtCommand('src/simulation/command/cli.ts');
+const COMMAND = await builtCommand('src/simulation/cli.ts');
 
 function explore(...args: string[]) {
   const command = [COMMAND, '--explore-views', ...args];

@@ -5,7 +5,7 @@ import { ONLY_LONG } from '../scale.ts';
 import { builtCommand } from '../runner/built.ts';
 import { ROOT } from '../runner/files.ts';
 
-const COMMAND = await builtCommand('src/simulation/command/cli.ts');
+const COMMAND = await builtCommand('src/simulation/cli.ts');
 
 function simulate(...args: string[]) {
   const command = [COMMAND, ...args];

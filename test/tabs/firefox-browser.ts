@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
-import { newProfile, removeProfile } from './browser.ts';
-import { within } from './processes.ts';
+import { newProfile, removeProfile } from '../../scripts/lab/browser.ts';
+import { within } from '../../scripts/lab/processes.ts';
 
 const TIMEOUT_MS = 60_000;
 

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { findFirefox } from '../firefox.ts';
 import { Firefox, type AnyTab } from './firefox-browser.ts';
 import { Lab } from './harness.ts';
-import { untilTrue } from './processes.ts';
+import { untilTrue } from '../../scripts/lab/processes.ts';
 import { ringPath } from './rings.ts';
 
 const WAIT_MS = 30_000;

@@ -1,8 +1,8 @@
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
-import { isAlive } from './processes.ts';
+import { isAlive } from '../../scripts/lab/processes.ts';
 import { withLab } from './harness.ts';
-import { newProfile } from './browser.ts';
+import { newProfile } from '../../scripts/lab/browser.ts';
 import { ONLY_LONG } from '../scale.ts';
 
 const PAGE = '/test/tabs/pages/plain.html';

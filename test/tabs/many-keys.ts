@@ -1,5 +1,5 @@
 import { KEY_COUNT } from '../scale.ts';
-import type { Tab } from './tab.ts';
+import type { Tab } from '../../scripts/lab/tab.ts';
 
 const LANES = 16;
 

@@ -8,12 +8,12 @@ import { createInterface } from 'node:readline';
 import { after, before, describe, it } from 'node:test';
 import { Member } from '../../member/member.ts';
 import { Site } from '../../member/site.ts';
-import { findChromium, ONLY_THIS_MACHINE } from '../chromium.ts';
+import { findChromium, ONLY_THIS_MACHINE } from '../../scripts/chromium.ts';
 import { ROOT } from '../runner/files.ts';
 import { buildPackage, DIST } from '../runner/package.ts';
 import { ONLY_LONG } from '../scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
-import { untilTrue, within } from './processes.ts';
+import { untilTrue, within } from '../../scripts/lab/processes.ts';
 import { get, put, ringPath, withServer } from './rings.ts';
 
 const START_MS = 90_000;
@@ -217,7 +217,7 @@ describe('tabring-member', () => {
 
   it('runs from the sources as `npm run member`', ONLY_LONG, async () => {
     const args = ['--network', 'test', '--serve-signaling', '0', '--data', join(folder, 'd')];
-    const fromClone = ['--import', 'tsx', 'member/cli.ts', ...args];
+    const fromClone = ['--import', 'tsx', 'scripts/member.ts', ...args];
     await withMember(fromClone, { cwd: ROOT, signal: 'SIGINT' }, ({ said }) =>
       said(/^tab 1: is on the ring/),
     );

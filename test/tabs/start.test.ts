@@ -7,14 +7,14 @@ import { createInterface } from 'node:readline';
 import { describe, it } from 'node:test';
 import { ONLY_LONG } from '../scale.ts';
 import { expect } from 'chai';
-import { builtPages } from '../../demo/built-pages.ts';
-import { readStartOptions, UsageError } from '../../demo/start-options.ts';
+import { builtPages } from '../../scripts/start/built-pages.ts';
+import { readStartOptions, UsageError } from '../../scripts/start/start-options.ts';
 import type {} from '../../src/elements/index.ts';
 import { ROOT } from '../runner/files.ts';
 import { TabBrowser } from './harness.ts';
-import { isAlive, untilEnded, untilTrue, within } from './processes.ts';
+import { isAlive, untilEnded, untilTrue, within } from '../../scripts/lab/processes.ts';
 
-const COMMAND = ['--import', 'tsx', 'demo/start.ts'];
+const COMMAND = ['--import', 'tsx', 'scripts/start/start.ts'];
 const START_MS = 60_000;
 const END_MS = 10_000;
 

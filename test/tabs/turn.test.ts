@@ -9,7 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { iceIssuerFrom } from '../../signaling/ice.ts';
 import { ONLY_LONG } from '../scale.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
-import { untilTrue } from './processes.ts';
+import { untilTrue } from '../../scripts/lab/processes.ts';
 import { get, put, ringPath } from './rings.ts';
 import type {} from './pages/ring.ts';
 

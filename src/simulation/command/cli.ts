@@ -392,7 +392,7 @@ function printFailedSeed({ seed, violations }: Pick<PeopleReport, 'seed' | 'viol
   console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
 }
 
-function main(): number {
+export function main(): number {
   const values = parse(process.argv.slice(2));
   if (values.help) {
     console.log(USAGE);
@@ -437,12 +437,4 @@ function main(): number {
   const workload = workloadOf(values);
   if (seeds) return batch(values, seeds);
   return workload === 'store' ? storeRun(values, seed) : overlayRun(values, seed);
-}
-
-try {
-  process.exitCode = main();
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  console.error(`${error.message}\n\nnpm run sim -- --help tells all options.`);
-  process.exitCode = 2;
 }

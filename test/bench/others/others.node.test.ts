@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { ROOT } from '../../runner/files.ts';
-import { UsageError } from '../../arguments.ts';
-import type { Figures } from './comparison.ts';
-import { RECORDS, TABLES } from './comparisons.ts';
-import { readOptions } from './options.ts';
-import { cell, othersTable } from './table.ts';
+import { UsageError } from '../../../scripts/arguments.ts';
+import type { Figures } from '../../../bench/others/comparison.ts';
+import { RECORDS, TABLES } from '../../../bench/others/comparisons.ts';
+import { readOptions } from '../../../bench/others/options.ts';
+import { cell, othersTable } from '../../../bench/others/table.ts';
 
 const FIGURES: Figures = {
   joinBeside: [310, 290, 4_000],
@@ -20,7 +20,7 @@ const FIGURES: Figures = {
 
 /** Runs the command; its output, and its exit code. */
 function run(...args: readonly string[]) {
-  const command = ['--import', 'tsx', 'test/bench/others/run.ts', ...args];
+  const command = ['--import', 'tsx', 'bench/others/run.ts', ...args];
   return spawnSync(process.execPath, command, { cwd: ROOT, encoding: 'utf8' });
 }
 

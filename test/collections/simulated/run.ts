@@ -1,4 +1,4 @@
-import { integer, parseArguments, UsageError } from '../../arguments.ts';
+import { integer, parseArguments, UsageError } from '../../../scripts/arguments.ts';
 import { runManyRows } from './many-rows.ts';
 import { runStorm } from './storm.ts';
 

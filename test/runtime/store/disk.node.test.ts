@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import type { PeerStore } from '../../../src/runtime/store/peer-store.ts';
 import { withLab } from '../../tabs/harness.ts';
 import type {} from '../../tabs/pages/stores.ts';
-import type { Tab } from '../../tabs/tab.ts';
+import type { Tab } from '../../../scripts/lab/tab.ts';
 
 /**
  * What a page alone cannot try: a disk that is really full, a tab and a browser that are killed.

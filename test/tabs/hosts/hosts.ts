@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chromium, type Browser } from 'playwright-core';
-import { CHROMIUM_FLAGS, findChromium } from '../../chromium.ts';
-import { untilTrue } from '../processes.ts';
+import { CHROMIUM_FLAGS, findChromium } from '../../../scripts/chromium.ts';
+import { untilTrue } from '../../../scripts/lab/processes.ts';
 
 /** The address of the bridge, where the servers listen. The range is reserved for tests. */
 export const HUB = '198.18.0.1';

@@ -1,7 +1,7 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { CHROMIUM_FLAGS } from '../../chromium.ts';
+import { CHROMIUM_FLAGS } from '../../../scripts/chromium.ts';
 import { ROOT } from '../../runner/files.ts';
 
 /** `loopback`: nothing but that. `interface`: what `.ci/netns` gives a command, to be taken away. */

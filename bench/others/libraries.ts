@@ -1,0 +1,87 @@
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { SignalingProcess } from '../../scripts/signaling-process.ts';
+import type { Library } from './comparison.ts';
+import type { Server } from './servers/server.ts';
+import { serveTrystero } from './servers/trystero.ts';
+import { serveYjs } from './servers/yjs.ts';
+import { version } from './versions.ts';
+
+export const QUESTIONS = [
+  'a write is done when',
+  'another tab reads',
+  'two writes at once',
+  'what is written is kept',
+] as const;
+
+async function serveTabring(): Promise<Server> {
+  const server = await SignalingProcess.start({ port: 0, host: '127.0.0.1' });
+  return { address: server.url, close: () => server.stop() };
+}
+
+/** In a process of its own, since only files of the other folder can import libp2p. */
+async function serveLibp2p(installed: string): Promise<Server> {
+  const before = pathToFileURL(join(installed, 'servers/node-20.js')).href;
+  const child = fork(join(installed, 'servers/libp2p.js'), { execArgv: ['--import', before] });
+  const ended = once(child, 'exit');
+  const address = await Promise.race([
+    once(child, 'message').then(([text]) => String(text)),
+    ended.then(([code]) => Promise.reject(new Error(`the relay of libp2p ended with ${code}`))),
+  ]);
+  return {
+    address,
+    async close() {
+      if (child.connected) child.disconnect();
+      await ended;
+    },
+  };
+}
+
+export const LIBRARY: Readonly<Record<string, Library>> = {
+  tabring: {
+    title: 'tabring',
+    serve: serveTabring,
+    isConfirming: true,
+    promises: [
+      'a majority of its 4 replicas has it on disk',
+      'the last value: linearizable',
+      'one after the other; transactions of several keys',
+      'on disk, in 4 tabs',
+    ],
+  },
+  yjs: {
+    title: `Yjs ${version('yjs')}, y-webrtc ${version('y-webrtc')}`,
+    serve: serveYjs,
+    isConfirming: false,
+    promises: [
+      'this tab has it; nothing is confirmed',
+      'what has reached it so far',
+      'merged alike everywhere; nobody is told of a conflict',
+      'in memory, in all tabs (y-indexeddb is not used)',
+    ],
+  },
+  trystero: {
+    title: `Trystero ${version('trystero')}`,
+    serve: serveTrystero,
+    isConfirming: false,
+    promises: [
+      'it is on its way; nothing is confirmed',
+      'messages, no values',
+      'up to the application',
+      'nowhere: messages only',
+    ],
+  },
+  libp2p: {
+    title: `libp2p ${version('libp2p')}, kad-dht ${version('@libp2p/kad-dht')}`,
+    serve: serveLibp2p,
+    isConfirming: true,
+    promises: [
+      'the nearest peers were told',
+      'what the peers have that it asks, maybe an old value',
+      'one of them stays; nobody is told of a conflict',
+      'in memory, at the 20 nearest peers',
+    ],
+  },
+};

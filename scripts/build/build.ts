@@ -1,0 +1,208 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, resolve } from 'node:path';
+import { build } from 'vite';
+import { parseArguments, UsageError } from '../arguments.ts';
+import { ROOT } from '../root.ts';
+import { inBuild } from './config.ts';
+import { buildDemo } from './demo.ts';
+import { buildMemberPage } from './member.ts';
+import { describeSizes, overBudget, sizeOf } from './sizes.ts';
+import { WHOLE_PARTS } from './whole-parts.ts';
+
+const USAGE = `npm run build -- [--out FOLDER] [--any-size]
+
+Builds into dist/ (or FOLDER):
+  index.js, elements.js, simulation.js,  for bundlers: dependencies stay imports
+  elements-simulation.js,
+  collections.js, react.js
+  types/                                 declarations of the same
+  tabring-elements.js                    all in one file, for a page without a bundler;
+                                         the licenses of what is in it are beside it
+  tabring-signaling.js                   the signaling server, a command that needs nothing but Node
+  tabring-member.js, member/             the always-on peer, which also needs a Chromium, and its page
+  demo/                                  the demo, for any static host
+  sizes.json                             bytes of the library alone, and with elements
+Fails when an entry point is larger than its budget, unless told that any size will do.`;
+
+/** Entry points of the package, by the name of their file. */
+const ENTRIES = {
+  index: 'src/index.ts',
+  elements: 'src/elements/index.ts',
+  'elements-simulation': 'src/elements/simulation.ts',
+  simulation: 'src/simulation/index.ts',
+  collections: 'src/collections/index.ts',
+  react: 'src/react/index.ts',
+};
+
+type Options = { readonly out: string; readonly isAnySizeFine: boolean };
+
+/** Null when it is to explain itself. */
+function parseOptions(args: readonly string[]): Options | null {
+  const { values } = parseArguments({
+    args: [...args],
+    options: {
+      out: { type: 'string' },
+      'any-size': { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help === true) return null;
+  const out = resolve(values.out ?? join(ROOT, 'dist'));
+  return { out, isAnySizeFine: values['any-size'] === true };
+}
+
+/** What is installed with the package; helpers of the compiler are not. */
+function isDependency(id: string): boolean {
+  const manifest = readFileSync(join(ROOT, 'package.json'), 'utf8');
+  const { dependencies, peerDependencies } = JSON.parse(manifest) as Readonly<
+    Record<'dependencies' | 'peerDependencies', Readonly<Record<string, string>>>
+  >;
+  return Object.keys({ ...dependencies, ...peerDependencies }).some(
+    name => id === name || id.startsWith(`${name}/`),
+  );
+}
+
+/** Dependencies stay imports, so that a bundler shares them with the rest of its application. */
+async function buildForBundlers(out: string): Promise<void> {
+  const entry = Object.fromEntries(
+    Object.entries(ENTRIES).map(([name, path]) => [name, join(ROOT, path)]),
+  );
+  await build(
+    inBuild(out, {
+      build: {
+        lib: { entry, formats: ['es'], fileName: (_, name) => `${name}.js` },
+        minify: false,
+        sourcemap: true,
+        rolldownOptions: {
+          external: isDependency,
+          output: { chunkFileNames: 'chunks/[name]-[hash].js' },
+        },
+      },
+    }),
+  );
+}
+
+interface BundleOptions {
+  /** Written to this folder, with the licenses of what is in it beside it; else only measured. */
+  readonly out?: string;
+  /** Whether what is imported dynamically gets files of its own. */
+  readonly split?: boolean;
+}
+
+/** An entry point with everything it needs, minified. Returns its files, the first one first. */
+async function bundle(name: string, path: string, { out, split = false }: BundleOptions = {}) {
+  const outputs = await build(
+    inBuild(out ?? join(ROOT, 'dist'), {
+      plugins: split ? [] : [WHOLE_PARTS],
+      build: {
+        write: out !== undefined,
+        license: { fileName: `${name}.licenses.md` },
+        rolldownOptions: {
+          input: { [name]: join(ROOT, path) },
+          preserveEntrySignatures: 'exports-only',
+          output: { codeSplitting: split, entryFileNames: '[name].js', format: 'es' },
+        },
+      },
+    }),
+  );
+  const files = [outputs].flat().flatMap(result => ('output' in result ? result.output : []));
+  return files.filter(file => file.type === 'chunk');
+}
+
+/** The code of an entry point in one file. */
+async function bundleAsOne(name: string, path: string, out?: string): Promise<string> {
+  const [chunk, ...others] = await bundle(name, path, out === undefined ? {} : { out });
+  if (chunk === undefined || others.length > 0) throw new Error(`${path} is not one file`);
+  return chunk.code;
+}
+
+/** The files of an entry point that a page loads at once: the entry, and what it imports statically. */
+async function bundleAtStart(name: string, path: string): Promise<string[]> {
+  const chunks = await bundle(name, path, { split: true });
+  const loaded = new Set(chunks.filter(chunk => chunk.isEntry));
+  for (const { imports } of loaded) {
+    for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
+  }
+  return [...loaded].map(chunk => chunk.code);
+}
+
+/**
+ * A command with all that it needs in one file: as dependencies, Express and the like would be
+ * four times as many packages as the library has, for all who install it.
+ */
+async function buildCommand(name: string, source: string, out: string): Promise<void> {
+  await build(
+    inBuild(out, {
+      ssr: { noExternal: true },
+      build: {
+        ssr: join(ROOT, source),
+        target: 'node20',
+        license: { fileName: `${name}.licenses.md` },
+        rolldownOptions: { output: { entryFileNames: `${name}.js` } },
+      },
+    }),
+  );
+}
+
+/** TypeScript leaves `.ts` in the imports of declarations, where nothing of that name will be. */
+function buildTypes(out: string): void {
+  const types = join(out, 'types');
+  const tsc = join(packageFolder('typescript'), 'bin/tsc');
+  const project = join(ROOT, 'scripts/build/tsconfig.json');
+  const { status } = spawnSync(process.execPath, [tsc, '-p', project, '--outDir', types], {
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
+  if (status !== 0) throw new Error('the declarations cannot be built');
+  for (const name of readdirSync(types, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith('.d.ts')) continue;
+    const path = join(types, name);
+    const text = readFileSync(path, 'utf8');
+    writeFileSync(path, text.replaceAll(/(['"])(\.{1,2}\/[^'"\n]*)\.ts\1/g, '$1$2.js$1'));
+  }
+}
+
+function packageFolder(name: string): string {
+  return dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
+}
+
+/** A mistyped `--out` must not cost anybody a folder. */
+function assertOurs(out: string): void {
+  const isOurs = out === join(ROOT, 'dist') || existsSync(join(out, 'sizes.json'));
+  if (isOurs || !existsSync(out) || readdirSync(out).length === 0) return;
+  throw new UsageError(`${out} is not empty and not of an earlier build: it would be overwritten`);
+}
+
+async function main({ out, isAnySizeFine }: Options): Promise<void> {
+  assertOurs(out);
+  rmSync(out, { recursive: true, force: true });
+  mkdirSync(out, { recursive: true });
+  buildTypes(out);
+  await buildForBundlers(out);
+  const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
+  await buildCommand('tabring-signaling', 'signaling/cli.ts', out);
+  await buildCommand('tabring-member', 'member/bin.ts', out);
+  await buildMemberPage(join(out, 'member'));
+  await buildDemo(join(out, 'demo'));
+  const sizes = {
+    library: sizeOf(await bundleAsOne('library', ENTRIES.index)),
+    libraryAtStart: sizeOf(...(await bundleAtStart('library', ENTRIES.index))),
+    elements: sizeOf(elements),
+  };
+  writeFileSync(join(out, 'sizes.json'), `${JSON.stringify(sizes, null, 2)}\n`);
+  console.log(`\n${describeSizes(sizes)}\n\nbuilt into ${out}`);
+  const excess = overBudget(sizes);
+  if (excess.length > 0 && !isAnySizeFine) throw new Error(excess.join('\n'));
+}
+
+try {
+  const options = parseOptions(process.argv.slice(2));
+  if (options === null) console.log(USAGE);
+  else await main(options);
+} catch (error) {
+  const isUsage = error instanceof UsageError;
+  const reason = error instanceof Error ? error.message : String(error);
+  console.error(isUsage ? `${reason}\n\n${USAGE}` : `the build failed: ${reason}`);
+  process.exitCode = isUsage ? 2 : 1;
+}

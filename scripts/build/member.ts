@@ -1,0 +1,38 @@
+import { join } from 'node:path';
+import { build } from 'vite';
+import { ROOT } from '../root.ts';
+import { cachedBuild } from './cached-build.ts';
+import { inBuild } from './config.ts';
+
+/** `tabring` and `collections` are what an application's module imports; they share their code with `main`. */
+const ENTRIES = {
+  main: join(ROOT, 'member/page/main.ts'),
+  tabring: join(ROOT, 'src/index.ts'),
+  collections: join(ROOT, 'src/collections/index.ts'),
+};
+
+/** Builds the files that the tabs of `tabring-member` load. */
+export async function buildMemberPage(outDir: string): Promise<void> {
+  await build(
+    inBuild(outDir, {
+      build: {
+        license: { fileName: 'licenses.md' },
+        chunkSizeWarningLimit: Infinity,
+        rolldownOptions: {
+          input: ENTRIES,
+          preserveEntrySignatures: 'allow-extension',
+          output: { entryFileNames: '[name].js' },
+        },
+      },
+    }),
+  );
+  // A classic script, because it must run before the page's own.
+  const input = join(ROOT, 'member/page/host.ts');
+  const output = { format: 'iife', entryFileNames: 'host.js' } as const;
+  await build(inBuild(outDir, { build: { rolldownOptions: { input, output } } }));
+}
+
+/** The folder with these files for the sources as they are. */
+export function cachedMemberPage(): Promise<string> {
+  return cachedBuild({ name: 'member', sources: ['member/page'], build: buildMemberPage });
+}

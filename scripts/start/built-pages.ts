@@ -1,0 +1,22 @@
+import { cachedBuild } from '../build/cached-build.ts';
+import { buildDemo } from '../build/demo.ts';
+
+/** What the pages are told when they are built, or served as sources: see `address.ts`. */
+const SIGNALING_VARIABLE = 'VITE_SIGNALING';
+
+/** Has the pages ask for a signaling server at this path of theirs; null: at none. */
+export function tellPages(signalingPath: string | null): void {
+  if (signalingPath === null) delete process.env[SIGNALING_VARIABLE];
+  else process.env[SIGNALING_VARIABLE] = signalingPath;
+}
+
+/** The folder with the demo's pages, built if need be. */
+export function builtPages(signalingPath: string | null): Promise<string> {
+  tellPages(signalingPath);
+  return cachedBuild({
+    name: 'demo',
+    sources: ['index.html', 'demo'],
+    variant: signalingPath ?? 'none',
+    build: buildDemo,
+  });
+}

@@ -1,0 +1,10 @@
+import { UsageError } from './command/cli-options.ts';
+import { main } from './command/cli.ts';
+
+try {
+  process.exitCode = main();
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  console.error(`${error.message}\n\nnpm run sim -- --help tells all options.`);
+  process.exitCode = 2;
+}
