@@ -139,15 +139,15 @@ export class Browser {
     const output = this.#output.trim();
     if (/on another computer/.test(output)) {
       return new Error(
-        `${data} is locked by a member on another host or container. If that one has ended, delete SingletonLock in the folder.`,
+        `${data} is locked by a member on another host or container. If that member has stopped, delete SingletonLock in the folder.`,
       );
     }
     if (code === PROFILE_IN_USE || /ProcessSingleton|existing browser session/i.test(output)) {
-      return new Error(`${data} is in use by another member: name another folder with --data.`);
+      return new Error(`${data} is in use by another member: choose another folder with --data.`);
     }
     const advice = /sandbox|namespace/i.test(output)
       ? '\nIf this system has no sandbox for it, as in many containers, pass --browser-flag=--no-sandbox.'
       : '';
-    return new Error(`${executable} does not start (exit code ${code}):\n${output}${advice}`);
+    return new Error(`${executable} failed to start (exit code ${code}):\n${output}${advice}`);
   }
 }

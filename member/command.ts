@@ -50,9 +50,9 @@ async function run(options: CommandOptions, installation: Installation): Promise
     const settings = { network, signaling, defaultSignaling: DEFAULT_SIGNALING, secret, degree };
     const site = new Site(pageFolder, application, settings);
     const member = await Member.start({ ...options, site, executable, report: console.log });
-    console.log('  to end it: Ctrl+C');
+    console.log('  press Ctrl+C to stop');
     await stopRequested;
-    console.log('ending: the tabs say goodbye');
+    console.log('shutting down');
     await member.stop();
   } finally {
     await server?.close();
@@ -75,6 +75,8 @@ async function serve(address: NonNullable<CommandOptions['serve']>): Promise<Sig
     console.log(`tabring signaling server: ${server.url}`);
     return server;
   } catch (cause) {
-    throw new Error(`--serve-signaling: the server does not start: ${messageOf(cause)}`, { cause });
+    throw new Error(`--serve-signaling: the server failed to start: ${messageOf(cause)}`, {
+      cause,
+    });
   }
 }

@@ -112,7 +112,7 @@ export class Member {
         if (this.#isStopping) return;
       }
       const waitMs = backOff.next();
-      report(`the browser has ended; it is started again in ${waitMs / 1_000} s`);
+      report(`the browser has exited; restarting it in ${waitMs / 1_000} s`);
       await pause(waitMs, this.#stopping.signal);
       if (this.#isStopping) return;
       browser = await this.#launch().catch((error: unknown) => {
@@ -139,7 +139,7 @@ export class Member {
       if (this.#tabs.get(number) === tab) this.#tabs.delete(number);
       if (signal.aborted) return;
       const waitMs = backOff.next();
-      this.#say(number, `${why}; it is opened again in ${waitMs / 1_000} s`);
+      this.#say(number, `${why}; reopening it in ${waitMs / 1_000} s`);
       await tab?.close();
       await pause(waitMs, signal);
     }
@@ -175,19 +175,19 @@ export class Member {
   }
 }
 
-const NOT_BEGUN = `has not joined the network within ${BEGIN_TIMEOUT_MS / 1_000} s: its page must call Tabring.join without a user, and use this release of tabring`;
+const NOT_BEGUN = `has not joined the network within ${BEGIN_TIMEOUT_MS / 1_000} s: its page must call Tabring.join without user interaction, and use this release of tabring`;
 
 const STATUS_TEXTS: Readonly<Record<string, string>> = {
   joining: 'is joining',
   alone: 'is on the ring, alone',
   joined: 'is on the ring, with others',
-  isolated: 'has lost all others, and looks for them',
+  isolated: 'has lost all other peers and is reconnecting',
   paused: 'is paused',
 };
 
 function describe(report: Exclude<Report, { type: 'began' | 'ended' }>): string {
   if (report.type === 'status') return `${STATUS_TEXTS[report.status]} (${shortName(report.id)})`;
-  return report.type === 'failed' ? `could not join, and tries again: ${report.text}` : report.text;
+  return report.type === 'failed' ? `could not join, retrying: ${report.text}` : report.text;
 }
 
 /** Calls a method of each tab's `Control`. A tab that fails or hangs counts as false. */
@@ -221,7 +221,7 @@ function prepareFolder(data: string): void {
   try {
     mkdirSync(data, { recursive: true, mode: 0o700 });
   } catch (cause) {
-    throw new Error(`No data can be kept in ${data}: ${messageOf(cause)}`, { cause });
+    throw new Error(`Cannot create the data folder ${data}: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -16,7 +16,7 @@ export const USAGE = `tabring-member --network NAME [--signaling URL] [OPTION â€
 In a clone of the repository: npm run member -- --network NAME â€¦
 
 Runs an always-on peer: headless tabs that keep a network's data available.
-  --network NAME        the network, as the application names it when it joins (that of the demo: demo)
+  --network NAME        the network name that the application joins with (the demo uses "demo")
   --signaling URL       the application's signaling server (default ${DEFAULT_SIGNALING})
   --serve-signaling [HOST:]PORT
                         runs the signaling server too, at /signaling (default host 127.0.0.1); it reads
@@ -26,12 +26,12 @@ Runs an always-on peer: headless tabs that keep a network's data available.
   --degree N            replicas of each value, 1 to 8, if this peer founds the network (default 4)
   --module FILE         an ES module whose default export is called with the ring
   --page URL|FILE       the application's own page; its Tabring.join becomes the always-on peer
-  --leave-ms N          time for handing the replicas over at the end (default ${LEAVE_MS}); with 0 they
+  --leave-ms N          time to hand the replicas over at shutdown (default ${LEAVE_MS}); with 0 they
                         stay in the folder
-  --browser-flag=FLAG   a further flag for the browser; may be repeated
-  --help                this text
+  --browser-flag=FLAG   an extra flag for the browser; may be repeated
+  --help                print this help
 Environment: TABRING_SECRET, the secret of a closed network; CHROME_PATH, the path of Chromium or Chrome.
-On Ctrl+C or SIGTERM it hands its replicas to the members present; without any they stay in the folder.`;
+On Ctrl+C or SIGTERM it hands its replicas to other members; if none is online they stay in the folder.`;
 
 export class UsageError extends Error {}
 
@@ -76,9 +76,9 @@ function parse(args: readonly string[], home: string): CommandOptions | null {
     },
   });
   if (values.help === true) return null;
-  if (values.network === undefined) throw new Error('--network is missing');
+  if (values.network === undefined) throw new Error('--network is required');
   const network = checkNetwork(values.network);
-  if (values.data?.trim() === '') throw new Error('--data is a folder, not ""');
+  if (values.data?.trim() === '') throw new Error('--data must not be empty');
   const { degree, 'serve-signaling': serve } = values;
   return {
     network,
@@ -104,7 +104,7 @@ function addressOf(text: string): { host: string; port: number } {
 
 function applicationOf({ page, module }: { page?: string; module?: string }): Application | null {
   if (page !== undefined && module !== undefined) {
-    throw new Error('give --page or --module, not both');
+    throw new Error('--page and --module cannot be combined');
   }
   if (module !== undefined) {
     if (/\.m?js$/.test(module)) return { type: 'module', path: fileOf('--module', module) };
@@ -127,13 +127,13 @@ function applicationOf({ page, module }: { page?: string; module?: string }): Ap
 
 function fileOf(name: string, path: string): string {
   if (statSync(path, { throwIfNoEntry: false })?.isFile()) return resolve(path);
-  throw new Error(`${name}: there is no file ${resolve(path)}`);
+  throw new Error(`${name}: file not found: ${resolve(path)}`);
 }
 
 function integer(name: string, text: string, [min, max]: readonly [number, number]): number {
   const value = /^\d+$/.test(text) ? Number(text) : NaN;
   if (value >= min && value <= max) return value;
-  throw new Error(`${name} is a whole number from ${min} to ${max}, not "${text}"`);
+  throw new Error(`${name} must be an integer from ${min} to ${max}, got "${text}"`);
 }
 
 /** A network may have any name; a folder may not. */

@@ -5,13 +5,13 @@ import { pathOf, startSignaling, type SignalingOptions } from './server.ts';
 const USAGE = `tabring-signaling [--port 9000] [--host 127.0.0.1] [--path /signaling]
 In a clone of the repository: npm run signaling -- [--port 9000] …
 
-The server through which the tabs of a network meet for the first time.
-  --port N       port to listen at (default 9000; 0 takes any free one)
-  --host NAME    address to listen at (default 127.0.0.1: this machine alone; 0.0.0.0: everybody)
-  --path PATH    base path of everything (default /signaling)
-  --grace-ms N   how long no tab is told to found a network after the server's start, and after a member
-                 was lost, so that tabs that are already in one come back first (default 3000)
-  --help         this text
+Runs the signaling server, through which tabs of different browsers find each other.
+  --port N       port to listen on (default 9000; 0 picks a free port)
+  --host NAME    address to listen on (default 127.0.0.1, this machine only; 0.0.0.0 for all interfaces)
+  --path PATH    base path of all routes (default /signaling)
+  --grace-ms N   how long founding a network is delayed after the server starts or loses a member,
+                 so that existing members can reconnect first (default 3000)
+  --help         print this help
 Environment, for links across networks (by default tabs get no STUN or TURN server):
   STUN_URLS, TURN_URLS             addresses, separated by commas
   TURN_SECRET or TURN_SECRET_FILE  coturn's static-auth-secret; tabs get credentials that expire
@@ -65,7 +65,7 @@ function checkPath(path: string | undefined): void {
 function integer(name: string, text: string, max: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : NaN;
   if (value <= max) return value;
-  throw new UsageError(`${name} is a whole number from 0 to ${max}, not "${text}"`);
+  throw new UsageError(`${name} must be an integer from 0 to ${max}, got "${text}"`);
 }
 
 async function main(): Promise<void> {
@@ -82,7 +82,9 @@ async function main(): Promise<void> {
 function explain(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   if (code === 'EADDRINUSE') return 'The port is in use: choose another one with --port.';
-  if (code === 'EACCES') return 'This port needs more rights: choose one above 1023 with --port.';
+  if (code === 'EACCES') {
+    return 'Permission denied for this port: choose one above 1023 with --port.';
+  }
   if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND') {
     return 'This machine has no such address: choose another one with --host.';
   }

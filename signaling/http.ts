@@ -38,7 +38,7 @@ export function requireMethod(
 ): void {
   if (methods.includes(request.method ?? '')) return;
   response.setHeader('allow', methods.join(', '));
-  throw new Refusal(405, 'method-not-allowed', `Use ${methods.join(' or ')}.`);
+  throw new Refusal(405, 'method-not-allowed', `The method must be ${methods.join(' or ')}.`);
 }
 
 /** The whole body as text; throws a `Refusal` if it is too large, broken off or not UTF-8. */
@@ -56,17 +56,17 @@ export async function readBody(
       chunks.push(chunk as Buffer);
     }
   } catch (cause) {
-    throw new Refusal(400, 'malformed', `The body broke off: ${String(cause)}`);
+    throw new Refusal(400, 'malformed', `The request body is incomplete: ${String(cause)}`);
   }
   if (bytes > bytesMax) {
     // What still comes is thrown away, so that the sender gets to read the answer.
     request.resume();
     response.setHeader('connection', 'close');
-    throw new Refusal(413, 'too-large', `The body has more than ${bytesMax} bytes.`);
+    throw new Refusal(413, 'too-large', `The request body must be at most ${bytesMax} bytes.`);
   }
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks));
   } catch {
-    throw new Refusal(400, 'malformed', 'The body is not UTF-8.');
+    throw new Refusal(400, 'malformed', 'The request body must be UTF-8.');
   }
 }

@@ -27,8 +27,8 @@ const SECRET_BYTES_MAX = 4_096;
 
 /** Reads the ICE configuration; throws an `Error` that names the wrong variable, and never contains the secret. */
 export function iceIssuerFrom(environment: IceEnvironment): IceIssuer {
-  const stunUrls = urlsFrom('STUN_URLS', environment.STUN_URLS, /^stuns?:\S+$/);
-  const urls = urlsFrom('TURN_URLS', environment.TURN_URLS, /^turns?:\S+$/);
+  const stunUrls = urlsFrom('STUN_URLS', environment.STUN_URLS, 'stun');
+  const urls = urlsFrom('TURN_URLS', environment.TURN_URLS, 'turn');
   const stun: IceServer[] = stunUrls.length > 0 ? [{ urls: stunUrls }] : [];
   const { TURN_USERNAME: username = '', TURN_CREDENTIAL: credential = '' } = environment;
   const secret = secretFrom(environment);
@@ -95,9 +95,12 @@ function ttlFrom(text = ''): number {
   );
 }
 
-function urlsFrom(name: string, value: string | undefined, pattern: RegExp): readonly string[] {
+function urlsFrom(name: string, value: string | undefined, scheme: string): readonly string[] {
+  const pattern = new RegExp(`^${scheme}s?:\\S+$`);
   const urls = (value ?? '').split(/[\s,]+/).filter(url => url !== '');
   const wrong = urls.find(url => !pattern.test(url));
-  if (wrong !== undefined) throw new Error(`${name} has "${wrong}", which is not such an address`);
+  if (wrong !== undefined) {
+    throw new Error(`${name} must list URLs such as ${scheme}:host:3478, got "${wrong}"`);
+  }
   return urls;
 }

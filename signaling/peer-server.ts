@@ -147,10 +147,12 @@ export class PeerServer {
     // Named twice, PeerServer would take the other one.
     const [id = '', ...ids] = searchParams.getAll('id');
     const [token = '', ...tokens] = searchParams.getAll('token');
-    if (ids.length > 0 || tokens.length > 0) answer(false, 400, 'More than one id or token');
-    else if (!ID_PATTERN.test(id) || !ID_PATTERN.test(token)) answer(false, 400, 'Bad id or token');
-    else if (this.#pages.size >= this.#options.clientCountMax && !this.#pages.has(id)) {
-      answer(false, 503, 'Too many pages');
+    if (ids.length > 0 || tokens.length > 0) {
+      answer(false, 400, 'The id and the token must be given once');
+    } else if (!ID_PATTERN.test(id) || !ID_PATTERN.test(token)) {
+      answer(false, 400, 'The id and the token must be 1 to 64 letters, digits, - or _');
+    } else if (this.#pages.size >= this.#options.clientCountMax && !this.#pages.has(id)) {
+      answer(false, 503, 'The server has reached its connection limit');
     } else answer(true);
   }
 

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 
-/** Grows when an older page could not understand the answers any more. */
+/** The protocol version. It increases when older pages could not understand the answers. */
 export const PROTOCOL = 1;
 
-/** Where the rendezvous is, below the base path. */
+/** The route of the rendezvous, below the base path. */
 export const RENDEZVOUS_PATH = '/rendezvous';
 
 /** The route for load balancers and monitors, below the base path. */
@@ -18,7 +18,7 @@ export const BODY_BYTES_MAX = 4 * 1024;
 /** UTF-16 units of a network's name. */
 export const NETWORK_CHARS_MAX = 128;
 
-/** Failed contacts told in one request. */
+/** The maximum number of failed contacts in one request. */
 export const FAILED_COUNT_MAX = 8;
 
 /** What the PeerServer client takes for an id, within a bound: it also goes into a URL. */
@@ -58,7 +58,7 @@ export type RendezvousAnswer =
   | { readonly type: 'members'; readonly members: readonly string[] }
   | { readonly type: 'withdrawn' };
 
-/** What a page may pass to `RTCPeerConnection`. */
+/** A STUN or TURN server, as `RTCPeerConnection` takes it. */
 export type IceServer = {
   readonly urls: readonly string[];
   readonly username?: string;
@@ -72,7 +72,7 @@ export type IceOffer = {
   readonly ttlSeconds?: number;
 };
 
-/** Why a request was refused, besides its HTTP status. */
+/** The error code in the body of a refusal. */
 export type RefusalCode =
   | 'malformed'
   | 'too-large'
@@ -102,7 +102,7 @@ export function parseRequest(body: string): RendezvousRequest {
   try {
     json = JSON.parse(body);
   } catch {
-    throw new Refusal(400, 'malformed', 'The body is not JSON.');
+    throw new Refusal(400, 'malformed', 'The request body must be JSON.');
   }
   const result = v.safeParse(requestSchema, json, { abortEarly: true });
   if (result.success) return result.output;

@@ -1,34 +1,31 @@
 import { evict, pickMembers, type Member } from './members.ts';
 
-/** All times are milliseconds of one clock that never runs backwards: `now` of every call. */
+/** Timeouts and limits of the rendezvous. Times are in ms of a monotonic clock. */
 export type RendezvousConfig = {
-  /** Until a page with a store, opened at the same moment, has asked: it goes first. */
+  /** How long a page without stored data waits for a page with data, which founds first. */
   readonly collectMs: number;
   /**
-   * After the start, and after a page that was or perhaps had become a member was lost without a
-   * goodbye, no founder is named for this long: those that live on come back within two seconds, and
-   * in a hidden tab within three.
+   * How long founding is delayed after the server starts, and after a possible member is lost without a goodbye. Live
+   * pages reconnect within two seconds, hidden tabs within three.
    */
   readonly graceMs: number;
-  /**
-   * A founder that has not renewed for this long is replaced; a candidate that has not asked again,
-   * or a joiner that has not registered, is no longer waited for.
-   */
+  /** The lease of founders, candidates and joiners. One that is silent for this long is dropped. */
   readonly leaseMs: number;
-  /** How often a founder is to renew. A hidden tab's timers come once a second. */
+  /** How often a founder must renew its lease. Timers of a hidden tab fire once a second. */
   readonly renewMs: number;
-  /** How soon to ask again while somebody else is founding. Founding takes some 100 ms. */
+  /** The polling interval while another page is founding, which takes about 100 ms. */
   readonly pollMs: number;
   /** How many members a newcomer is given: several, because one may just have died. */
   readonly contactCountMax: number;
-  /** Members heard within this time are all equally recent. */
+  /** Members that were heard within this time rank as equally recent. */
   readonly freshMs: number;
   /** A report of a failed contact counts for this long. */
   readonly failureMs: number;
+  /** The maximum number of networks. */
   readonly networkCountMax: number;
-  /** Members listed in one network; more are welcome on the ring, and not needed here. */
+  /** The maximum number of listed members in a network. The ring itself may have more. */
   readonly memberCountMax: number;
-  /** Candidates, or joiners, remembered in one network; more only have to ask again. */
+  /** The maximum number of candidates, and of joiners, in a network. Further pages must ask again. */
   readonly candidateCountMax: number;
 };
 

@@ -17,36 +17,38 @@ import {
 } from './protocol.ts';
 import { Rendezvous, type RendezvousConfig } from './rendezvous.ts';
 
+/** Options of `startSignaling`. */
 export type SignalingOptions = {
-  /** 0 takes any free port. */
+  /** The port to listen on; 0 picks a free port. */
   readonly port: number;
-  /** The address to listen at; this machine alone by default. */
+  /** The address to listen on. Default `127.0.0.1`. */
   readonly host?: string;
-  /** The base path of everything; `/signaling` by default. */
+  /** The base path of all routes. Default `/signaling`. */
   readonly path?: string;
-  /** What pages pass to WebRTC; by default what `STUN_URLS` and `TURN_URLS` in the environment say. */
+  /** The STUN and TURN servers for pages. By default they are read from `STUN_URLS` and `TURN_URLS`. */
   readonly iceServers?: readonly IceServer[];
-  /** Pages connected at once, 5000 by default; further ones are refused. */
+  /** The maximum number of connected pages. Default 5,000. */
   readonly clientCountMax?: number;
-  /** Silence of a websocket after which it is pinged; after three times this it is closed. */
+  /** A websocket is pinged after this long without traffic, and closed after three times as long. Default 10,000. */
   readonly pingMs?: number;
-  /** How long a page that somebody could not reach has to answer a ping. */
+  /** How long a page that was reported unreachable has to answer a ping. Default 3,000. */
   readonly probeMs?: number;
-  /** Times and bounds of the rendezvous. */
+  /** Timeouts and limits of the rendezvous. */
   readonly rendezvous?: Partial<RendezvousConfig>;
-  /** Called with what should never happen: an error in the server itself. */
+  /** Called with internal errors of the server. */
   readonly onError?: (error: unknown) => void;
 };
 
+/** A running signaling server. */
 export type SignalingServer = {
   /** The address to give to `Tabring.join` as `signaling`. */
   readonly url: string;
   readonly port: number;
-  /** Ends all connections and frees the port. */
+  /** Closes all connections and frees the port. */
   close(): Promise<void>;
 };
 
-/** A request that takes longer is somebody holding a connection. */
+/** Closes connections that a client holds open without finishing its request. */
 const REQUEST_TIMEOUT_MS = 10_000;
 
 /** How often requests that take too long are looked for. */
@@ -58,7 +60,7 @@ const CHECK_MS = 1_000;
  */
 const BACKLOG = 4_096;
 
-/** Looking after websockets and networks; cheap, and the grain of all times of that kind. */
+/** The interval of housekeeping, and so the resolution of all timeouts of websockets and networks. */
 const SWEEP_MS = 500;
 
 const DEFAULTS = {
@@ -69,10 +71,7 @@ const DEFAULTS = {
   probeMs: 3_000,
 };
 
-/**
- * Starts the server of first contact. Rejects when an option is wrong or the port cannot be had;
- * once it listens, nothing that a client sends ends it.
- */
+/** Starts the signaling server. Rejects if an option is invalid or the port is unavailable. */
 export async function startSignaling(options: SignalingOptions): Promise<SignalingServer> {
   const server = createServer({ connectionsCheckingInterval: CHECK_MS });
   const signaling = new Signaling(server, options);
@@ -146,7 +145,7 @@ class Signaling {
     } catch (error) {
       if (error instanceof Refusal) return sendRefusal(response, error);
       this.#options.onError?.(error);
-      sendRefusal(response, new Refusal(500, 'internal', 'The server failed.'));
+      sendRefusal(response, new Refusal(500, 'internal', 'Internal server error.'));
     }
   }
 
@@ -165,7 +164,7 @@ class Signaling {
         requireMethod(request, response, ['GET', 'HEAD']);
         return this.#pages.handle(request, response);
       default:
-        throw new Refusal(404, 'not-found', `Nothing is here. Try ${this.#path || '/'}.`);
+        throw new Refusal(404, 'not-found', `Unknown path. The base path is ${this.#path || '/'}.`);
     }
   }
 
@@ -211,7 +210,11 @@ class Signaling {
       throw new Refusal(409, 'not-connected', 'Open the PeerServer websocket of this id first.');
     }
     if (token !== expected) {
-      throw new Refusal(403, 'wrong-token', 'The token is not that of the id.');
+      throw new Refusal(
+        403,
+        'wrong-token',
+        'The token must match the token of the websocket with this id.',
+      );
     }
   }
 
@@ -232,7 +235,9 @@ class Signaling {
 function orFull<Answer extends { type: string }>(
   answer: Answer,
 ): Exclude<Answer, { type: 'full' }> {
-  if (answer.type === 'full') throw new Refusal(503, 'full', 'There are too many networks.');
+  if (answer.type === 'full') {
+    throw new Refusal(503, 'full', 'The server has reached its limit of networks.');
+  }
   return answer as Exclude<Answer, { type: 'full' }>;
 }
 
@@ -241,15 +246,15 @@ function pathOfRequest(request: IncomingMessage): string {
   try {
     return new URL(request.url ?? '', 'http://signaling').pathname.replace(/\/$/, '');
   } catch {
-    throw new Refusal(400, 'malformed', 'The address is malformed.');
+    throw new Refusal(400, 'malformed', 'The request URL is malformed.');
   }
 }
 
-/** Throws unless it is one; `''` is the root. */
+/** Validates and normalises the base path; `''` is the root. */
 export function pathOf({ path = DEFAULTS.path }: Pick<SignalingOptions, 'path'>): string {
   const trimmed = path.replace(/\/+$/, '');
   if (trimmed !== '' && !/^(\/[A-Za-z0-9._~-]+)+$/.test(trimmed)) {
-    throw new Error(`path must look like ${DEFAULTS.path}, not "${path}"`);
+    throw new Error(`path must look like ${DEFAULTS.path}, got "${path}"`);
   }
   return trimmed;
 }

@@ -72,7 +72,7 @@ function watch(one: Joined): Tabring {
     report({ type: 'problem', text: problem });
   });
   ring.on('memoryonly', () =>
-    report({ type: 'problem', text: 'this browser keeps nothing on disk' }),
+    report({ type: 'problem', text: 'this browser cannot store data on disk' }),
   );
   ring.on('statuschange', ({ status }) => {
     if (status !== 'left') return report({ type: 'status', status, id: ring.id });

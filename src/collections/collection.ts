@@ -1,4 +1,4 @@
-import { CollectionError, invalid } from './errors.ts';
+import { CollectionError, invalid, kindOf } from './errors.ts';
 import { contexts } from './files/contexts.ts';
 import type { Folded } from './folded.ts';
 import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
@@ -44,28 +44,31 @@ const LOCAL_TIMEOUT_MS = 10_000;
 type FieldOf<Row> = keyof Row & string;
 type IndexField<Row> = FieldOf<Row> | Folded<FieldOf<Row>>;
 
+/** Options of `collection`. */
 export interface CollectionOptions<Schema extends StandardSchema> {
-  /** Checks each row before it is stored: any validator of Standard Schema. */
+  /** Validates each row before it is stored. Any Standard Schema validator works. */
   readonly row: Schema;
-  /** The field that is the key of the rows: a string or a number. Default `id`. */
+  /** The primary key field, whose values are strings or numbers. Default `id`. */
   readonly key?: FieldOf<OutputOf<Schema>>;
-  /** Fields whose rows are kept side by side, in their order, under names of your choice. */
+  /** Secondary indexes, by names of your choice. Each lists the fields that it sorts by, in order. */
   readonly indexes?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
-  /** The same for fields whose values no two rows share. Null, or a missing field, equals nothing. */
+  /**
+   * Unique indexes: no two rows may have the same values in these fields. Rows with a null or missing field are exempt.
+   */
   readonly unique?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
-  /** The version of the rows that this page stores, a whole number. Default 0. */
+  /** The version of the rows that this page stores, a non-negative integer. Default 0. */
   readonly version?: number;
   /**
    * Converts a row that was stored with a lower `version`. Returns the row as it is to be stored: the result does not
    * pass through the validator. May be called more than once for a row.
    */
   upgrade?(stored: Record<string, unknown>, version: number): object | Promise<object>;
-  /** Fields with the words that `search` finds. */
+  /** The fields that `search` looks in. */
   readonly search?: readonly FieldOf<OutputOf<Schema>>[];
   /**
-   * Decides where two networks meet that were founded apart, and `theirs`, a row of the one that stays, has the key of
-   * `mine` or a value that no two rows share. Returns what `mine` becomes, with its own key. Without a decision, a row
-   * with the same key stays as it is, and `mine` loses a value that is taken. May be called more than once.
+   * Resolves a conflict when two separately founded networks merge. `theirs` is a row of the network that stays; it has
+   * the same key as `mine`, or one of its unique values. Return the row to store under the key of `mine`. By default
+   * `theirs` wins a key, and `mine` loses a unique field. May be called more than once for a row.
    */
   readonly onConflict?: (
     mine: OutputOf<Schema>,
@@ -73,7 +76,7 @@ export interface CollectionOptions<Schema extends StandardSchema> {
   ) => InputOf<Schema> | undefined | Promise<InputOf<Schema> | undefined>;
 }
 
-/** The same without types of fields. */
+/** `CollectionOptions` without the types of the fields. */
 interface UntypedOptions extends Versioning {
   readonly row: StandardSchema;
   readonly key?: string;
@@ -83,33 +86,39 @@ interface UntypedOptions extends Versioning {
   readonly onConflict?: ((mine: never, theirs: never) => unknown) | undefined;
 }
 
-/** What each field of the rows is to be: a value, or a range of them. */
+/** The conditions of a query: a value or a range for each field. */
 export type Conditions<Row> = {
   readonly [Field in FieldOf<Row>]?:
     Extract<Row[Field], string | number | boolean | null> | ValueRange;
 } & { readonly [Field in Folded<FieldOf<Row>>]?: string | null | ValueRange };
 
+/** Options of `Collection.where`. */
 export interface WhereOptions {
-  /** Allows to read all rows when no index serves the query. */
+  /** Reads all rows if no index serves the query, instead of rejecting with `no-index`. Default false. */
   readonly scan?: boolean;
 }
 
+/** Options of `Collection.search`. */
 export interface SearchOptions {
-  /** Hits at most. Default 20. */
+  /** The maximum number of hits. Default 20. */
   readonly limit?: number;
-  /** How long to wait for rows that are not in this tab yet. Default 5,000. */
+  /** How long to wait for the local copy to be complete, in ms. Default 5,000. */
   readonly waitMs?: number;
+  /** Cancels the search. */
   readonly signal?: AbortSignal;
 }
 
+/** Options of `Collection.observeSearch`. */
 export interface ObserveSearchOptions extends Pick<SearchOptions, 'limit'> {
-  /** Hears why the search cannot be made at the moment. It is tried again, unless it never can be. */
+  /** Called when a search fails. The search is retried unless the error is permanent. Default `reportError`. */
   readonly onError?: (error: unknown) => void;
 }
 
+/** The result of a search. */
 export interface SearchResult<Row> {
+  /** The matching rows, best first. */
   readonly hits: readonly { readonly row: Row; readonly score: number }[];
-  /** False while rows are still being read, so that some may be missing: ask again. */
+  /** False if the local copy was still loading, so that hits may be missing. */
   readonly isComplete: boolean;
 }
 
@@ -122,12 +131,13 @@ export function collection<Schema extends StandardSchema>(
   return new Collection(ring, name, options);
 }
 
-/** Rows with their indexes, which any tab of the ring can read and change. Made by `collection`. */
+/** A set of rows with indexes, which every tab of the ring can read and write. Created by `collection`. */
 export class Collection<Row, Input = Row> {
+  /** The name that was passed to `collection`. */
   readonly name: string;
   /** The validator of its rows. */
   readonly row: StandardSchema;
-  /** The field that is the key of the rows. */
+  /** The primary key field. */
   readonly key: string;
   readonly #layout: Layout;
   readonly #context: OperationContext;
@@ -138,7 +148,7 @@ export class Collection<Row, Input = Row> {
   readonly #queue: WriteQueue<RowStep>;
   readonly #takeOver: TakeOver;
   readonly #reunion: Reunion;
-  /** Stops hearing of changes of the schema. */
+  /** Stops observing the stored schema. */
   #unfollow: (() => void) | undefined;
   #copy: LocalCopy | undefined;
   #searching: Promise<SearchIndex> | undefined;
@@ -147,15 +157,17 @@ export class Collection<Row, Input = Row> {
 
   constructor(ring: PartitionStore, name: string, options: UntypedOptions) {
     if (typeof ring?.partition !== 'function' || typeof ring.transaction !== 'function') {
-      throw invalid('a collection is given the ring that keeps it: collection(ring, …)');
+      throw invalid(`the first argument of collection must be a ring, got ${kindOf(ring)}`);
     }
     if (typeof options !== 'object' || options === null) {
-      throw invalid("a collection is given options: collection(ring, 'tasks', { row: … })");
+      throw invalid(`options must be an object such as { row: validator }, got ${kindOf(options)}`);
     }
     const { row, key = 'id', indexes, unique, search = [], onConflict } = options;
-    if (!Array.isArray(search)) throw invalid("search is a list of fields: ['title']");
+    if (!Array.isArray(search)) {
+      throw invalid(`search must be an array of fields such as ['title'], got ${kindOf(search)}`);
+    }
     if (onConflict !== undefined && typeof onConflict !== 'function') {
-      throw invalid('onConflict is a function');
+      throw invalid(`onConflict must be a function, got ${kindOf(onConflict)}`);
     }
     this.name = name;
     this.row = row;
@@ -178,14 +190,14 @@ export class Collection<Row, Input = Row> {
     this.#reunion = new Reunion(this.#layout, this.#takeOver);
   }
 
-  /** The row with this key, or undefined. */
+  /** Returns the row with this key, or undefined. */
   async get(id: RowId, options: StoreCallOptions = {}): Promise<Row | undefined> {
     const key = rowKey(checkId(id, this.#context.key));
     if (!this.#hasWarned && this.#layout.store.isInTransaction) {
       this.#hasWarned = true;
       // oxlint-disable-next-line no-console -- The read itself does no harm, so it is not refused.
       console.warn(
-        `tabring: this get is not part of the transaction around it: use ${this.name}.in(tx).get`,
+        `tabring: this get is not part of the enclosing transaction: use ${this.name}.in(tx).get`,
       );
     }
     await this.#open(options);
@@ -195,19 +207,19 @@ export class Collection<Row, Input = Row> {
       : ((await this.#context.validator.read(stored as StoredRow)) as Row);
   }
 
-  /** Adds a row. Throws `duplicate` when its key, or the value of a unique index, is taken. */
+  /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
   insert(row: Input, options: StoreCallOptions = {}): Promise<Row> {
     return this.#write(() => insertStep(this.#context, row), options);
   }
 
-  /** Adds a row, or replaces the one with its key. */
+  /** Adds a row, or replaces the row with the same key. Returns the stored row. */
   put(row: Input, options: StoreCallOptions = {}): Promise<Row> {
     return this.#write(() => putStep(this.#context, row), options);
   }
 
   /**
-   * Adds many rows, some in each transaction: not all at one moment, and if it fails some may be there, of which
-   * `onProgress` tells. With `replace` those that are there are replaced.
+   * Adds many rows in several transactions, and returns their number. The call is not atomic: if it fails, some rows
+   * may be stored. `onProgress` reports how many.
    */
   async insertAll(rows: Iterable<Input>, options: InsertAllOptions = {}): Promise<number> {
     this.#checkOutside();
@@ -222,24 +234,24 @@ export class Collection<Row, Input = Row> {
     return this.#queue.bulk(new Set(ids.map(id => JSON.stringify(id))), work, callOptions(options));
   }
 
-  /** Changes the named fields of a row. Throws `not-found` when there is no such row. */
+  /** Changes the named fields of a row and returns the row. Rejects with `not-found` if it does not exist. */
   update(id: RowId, update: RowUpdate<Row, Input>, options: StoreCallOptions = {}): Promise<Row> {
     return this.#write(() => updateStep(this.#context, id, update), options, true);
   }
 
-  /** Returns whether there was such a row. */
+  /** Deletes a row. Returns whether it existed. */
   delete(id: RowId, options: StoreCallOptions = {}): Promise<boolean> {
     return this.#write(() => deleteStep(this.#context, id), options);
   }
 
-  /** Deletes all rows, some in each transaction. Returns how many. */
+  /** Deletes all rows in several transactions, and returns their number. */
   clear(options: StoreCallOptions = {}): Promise<number> {
     return this.where({}).delete(options);
   }
 
   /**
-   * Removes the index with these fields, and its entries, for all tabs. Returns whether there was one. A page that still
-   * declares it builds it again when it is loaded.
+   * Removes the index with these fields for all tabs, and returns whether it existed. A page that still declares the
+   * index builds it again when it is loaded.
    */
   async dropIndex(
     fields: readonly IndexField<Row>[] | readonly string[],
@@ -250,15 +262,17 @@ export class Collection<Row, Input = Row> {
     return this.#upkeep.drop(index);
   }
 
-  /** The collection within a transaction of the ring: `ring.transaction(tx => tasks.in(tx).insert(…))`. */
+  /** Returns the row operations for a transaction: `ring.transaction(tx => tasks.in(tx).insert(row))`. */
   in(transaction: StoreTransaction): RowOperations<Row, Input> {
     if (typeof transaction?.partition !== 'function') {
-      throw invalid('in is given what the function of a transaction is given');
+      throw invalid(
+        `the argument of in must be a transaction, as in ring.transaction(tx => ${this.name}.in(tx).get(id))`,
+      );
     }
     return new RowOperations(this.#context, transaction);
   }
 
-  /** Rows by the values of their fields; all of them for `{}`. */
+  /** Creates a query for the rows that meet the conditions; `{}` matches all rows. Reads nothing yet. */
   where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): Query<Row> {
     const context: QueryContext = {
       ...this.#context,
@@ -275,8 +289,8 @@ export class Collection<Row, Input = Row> {
   }
 
   /**
-   * Resolves when all declared indexes are complete, and helps to complete them. Throws `duplicate` when rows
-   * share a value that is to be unique from now on.
+   * Builds the declared indexes and upgrades old rows, and resolves when that is done. Rejects with `duplicate` if
+   * existing rows violate a new unique index.
    */
   async ready(): Promise<void> {
     await this.#open({});
@@ -284,8 +298,8 @@ export class Collection<Row, Input = Row> {
   }
 
   /**
-   * Makes all indexes anew from the rows, which are found again bit by bit meanwhile: what others delete before it
-   * resolves may come back. Not needed after a reunion: indexes are repaired automatically then.
+   * Rebuilds all indexes from the rows. Rows reappear gradually while it runs, and a row that is deleted meanwhile may
+   * come back. It is not needed after networks merge: indexes are then repaired automatically.
    */
   async rebuild(): Promise<void> {
     await this.#open({});
@@ -296,14 +310,18 @@ export class Collection<Row, Input = Row> {
   }
 
   /**
-   * Rows with all of these words in their `search` fields, the best first. Words may be cut off or have a typing
-   * error. Finds them in a copy of the collection in this tab, which the first call makes.
+   * Finds the rows that have all words of the text in their `search` fields, best first. Words may be unfinished or
+   * mistyped. It searches a local copy of the collection, which the first call loads.
    */
   async search(text: string, options: SearchOptions = {}): Promise<SearchResult<Row>> {
     const { limit = HITS_MAX, waitMs = SEARCH_WAIT_MS, signal } = options;
-    if (typeof text !== 'string') throw invalid('search is given a text');
+    if (typeof text !== 'string') {
+      throw invalid(`the search text must be a string, got ${kindOf(text)}`);
+    }
     if (this.#searchFields.length === 0) {
-      throw invalid(`${this.name} has no fields to search in: declare search: ['title']`);
+      throw invalid(
+        `${this.name} has no searchable fields: add an option such as search: ['title']`,
+      );
     }
     const copy = this.#openCopy();
     this.#searching ??= loadSearch(copy, this.#searchFields).catch((error: unknown) => {
@@ -318,13 +336,15 @@ export class Collection<Row, Input = Row> {
     };
   }
 
-  /** Tells what `search` finds, now and whenever that is something else. Returns what stops it. */
+  /** Calls back with the result of `search`, and again when it changes. Returns an unsubscribe function. */
   observeSearch(
     text: string,
     observer: (result: SearchResult<Row>) => void,
     { onError = reportError, ...options }: ObserveSearchOptions = {},
   ): () => void {
-    if (typeof observer !== 'function') throw invalid('observeSearch is given a function');
+    if (typeof observer !== 'function') {
+      throw invalid(`observer must be a function, got ${kindOf(observer)}`);
+    }
     const search = new LiveSearch<SearchResult<Row>>({
       search: () => this.search(text, options),
       tell: observer,
@@ -339,20 +359,20 @@ export class Collection<Row, Input = Row> {
   }
 
   /**
-   * All rows, in no order, from the copy of the collection in this tab, which the first call makes: later ones
-   * read only what has changed. Throws `incomplete` when it is not complete in time.
+   * Returns all rows, unordered, from a local copy of the collection. The first call loads the copy; later calls read
+   * only what has changed. Rejects with `incomplete` if the copy is not complete within `timeoutMs` (default 10,000).
    */
   async localRows(options: StoreCallOptions = {}): Promise<readonly Row[]> {
     const { timeoutMs = LOCAL_TIMEOUT_MS, signal } = options;
     const copy = this.#openCopy();
     if (await within(copy.refresh(), timeoutMs, signal)) return copy.rows() as readonly Row[];
-    const text = `the copy of ${this.name} in this tab was not complete within ${timeoutMs} ms`;
+    const text = `the local copy of ${this.name} was not complete within ${timeoutMs} ms`;
     throw new CollectionError('incomplete', text);
   }
 
   /**
-   * Lets go of the copy that `search`, `localRows` and `sql` have made; calls that are reading it reject with `aborted`.
-   * They make it again when needed; searches that are observed are told nothing more until then.
+   * Releases the local copy and stops background work. Calls that are reading the copy reject with `aborted`. The next
+   * `search`, `localRows` or `sql` loads it again; until then `observeSearch` does not call back.
    */
   close(): void {
     this.#reunion.stop();
@@ -428,7 +448,9 @@ export class Collection<Row, Input = Row> {
 function declarations(indexes: unknown, isUnique: boolean): IndexDeclaration[] {
   if (indexes === undefined) return [];
   if (typeof indexes !== 'object' || indexes === null || Array.isArray(indexes)) {
-    throw invalid("indexes are given by names: { agenda: ['owner', 'due'] }");
+    throw invalid(
+      `${isUnique ? 'unique' : 'indexes'} must be an object such as { agenda: ['owner', 'due'] }, got ${kindOf(indexes)}`,
+    );
   }
   return Object.entries(indexes).map(([name, fields]: [string, unknown]) => {
     const isList = Array.isArray(fields) && fields.length > 0;
@@ -439,7 +461,7 @@ function declarations(indexes: unknown, isUnique: boolean): IndexDeclaration[] {
     ) {
       throw new CollectionError(
         'invalid-argument',
-        `the index ${name} is a list of different fields`,
+        `the index ${name} must be a non-empty array of distinct field names`,
       );
     }
     return { fields, isUnique };

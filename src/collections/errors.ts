@@ -1,20 +1,19 @@
 /**
- * Why a call of a collection was rejected, beside the codes of `TabringError`, which pass through.
- * - `aborted`: thrown when the caller's `AbortSignal` fired while it waited for the local copy, or the collection
- *   was closed meanwhile.
- * - `invalid-argument`: thrown when an option, a condition or a key is not as documented.
- * - `invalid-row`: thrown when the validator refuses a row, or a field cannot be indexed.
- * - `duplicate`: thrown when another row has this key, or this value of a unique index.
- * - `not-found`: thrown when the row to update is not there.
- * - `changed`: thrown when a row that is to be undone is another one by now, so that it would be overwritten.
- * - `outdated`: thrown when a later `version` of the page has stored the row, and this one cannot make the change.
- * - `timeout`: thrown when a write waited for earlier ones until its `timeoutMs` was over.
- * - `no-index`: thrown when no index serves a query: the message names the one to declare.
- * - `index-building`: thrown when the index that a query needs is not complete yet.
- * - `incomplete`: thrown when the local copy that a query reads was not complete in time.
- * - `syntax`: thrown when a query in SQL cannot be read; `position` says where.
- * - `invalid-file`: thrown when a file to import cannot be read for certain; `line` says where.
- * - `busy`: thrown when the layout of the collection changed again and again during one call.
+ * The code of a `CollectionError`. Calls of a collection can also reject with a `TabringError`.
+ * - `aborted`: the caller's `AbortSignal` fired, or the collection was closed while its local copy was read.
+ * - `invalid-argument`: an option, a condition or a key is not valid.
+ * - `invalid-row`: the validator rejected the row, or a field cannot be indexed.
+ * - `duplicate`: another row has the same key, or the same value in a unique index.
+ * - `not-found`: the row to update does not exist.
+ * - `changed`: undo or redo would overwrite a later change.
+ * - `outdated`: the row was stored with a higher `version`, and this page cannot make the change.
+ * - `timeout`: a write waited for this tab's earlier writes until its `timeoutMs` expired.
+ * - `no-index`: no index serves the query. The message names the index to declare.
+ * - `index-building`: the index that the query needs is not complete yet.
+ * - `incomplete`: the local copy was not complete in time.
+ * - `syntax`: an SQL query was refused; `position` says where.
+ * - `invalid-file`: a file cannot be imported; `line` says where.
+ * - `busy`: the collection was reorganised too often during one call.
  */
 export type CollectionErrorCode =
   | 'aborted'
@@ -38,12 +37,13 @@ interface Details {
   readonly line?: number;
 }
 
-/** The error class of collections: `code` says why, `message` says what to do about it. */
+/** The error class of collections. Branch on `code`; `message` is for people and may change. */
 export class CollectionError extends Error {
+  /** The kind of error. */
   readonly code: CollectionErrorCode;
-  /** Of `syntax`: the place in the text of the query, in characters from 0. */
+  /** For `syntax`: the offset in the query text, from 0. Otherwise null. */
   readonly position: number | null;
-  /** Of `invalid-file`: the line of the file, from 1. */
+  /** For errors in an imported file: the line number, from 1. Otherwise null. */
   readonly line: number | null;
 
   constructor(code: CollectionErrorCode, message: string, details: Details = {}) {
@@ -60,14 +60,20 @@ export function invalid(message: string): CollectionError {
   return new CollectionError('invalid-argument', message);
 }
 
+/** The type of a wrong argument, for messages. */
+export function kindOf(value: unknown): string {
+  if (value === null) return 'null';
+  return Array.isArray(value) ? 'array' : typeof value;
+}
+
 const BUSY_CODES = new Set<unknown>(['conflict', 'timeout', 'no-majority', 'outcome-unknown']);
 
-/** The code of an error of a ring or a collection; undefined of others. */
+/** The code of a `TabringError` or `CollectionError`; undefined for errors without a code. */
 export function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined;
 }
 
-/** Others were in the way, or the ring was slow: the same may succeed later. */
+/** Whether the error is transient, so that the same call may succeed later. */
 export function isBusy(error: unknown): boolean {
   return BUSY_CODES.has(codeOf(error));
 }

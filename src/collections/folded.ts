@@ -1,7 +1,7 @@
 import type { Value } from '../index.ts';
 import type { StoredRow } from './index-entry.ts';
 
-/** A field whose case and accents are ignored, in an index, a condition or an order: `'folded(name)'`. */
+/** A field without case and accents, for use in an index, a condition or an order: `'folded(name)'`. */
 export type Folded<Field extends string> = `folded(${Field})`;
 
 const PREFIX = 'folded(';

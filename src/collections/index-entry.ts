@@ -1,5 +1,5 @@
 import type { Value } from '../index.ts';
-import { CollectionError } from './errors.ts';
+import { CollectionError, kindOf } from './errors.ts';
 import type { IndexDeclaration, RowShape } from './layout.ts';
 import { encodeKey, type KeyPart } from './sort-key.ts';
 import { sizeOf, utf8Length } from './value-size.ts';
@@ -26,7 +26,7 @@ export function hasEntry({ wants }: IndexDeclaration, row: StoredRow): boolean {
   return !wants || isBehind(row, wants);
 }
 
-/** What a row is called by. */
+/** The primary key of a row. */
 export type RowId = string | number;
 
 /**
@@ -69,7 +69,7 @@ export function indexKey(
 export function partOf(row: StoredRow, field: string): KeyPart {
   const value = row[field] ?? null;
   if (typeof value === 'object' && value !== null) {
-    const text = `${field} is in an index: it must be null, a boolean, a number or a string`;
+    const text = `${field} is indexed, so it must be null, a boolean, a number or a string, got ${kindOf(value)}`;
     throw new CollectionError('invalid-row', text);
   }
   return value;
@@ -78,6 +78,6 @@ export function partOf(row: StoredRow, field: string): KeyPart {
 function checkLength(key: string, what: string): string {
   const length = utf8Length(key);
   if (length <= KEY_BYTES_MAX) return key;
-  const text = `${what} takes ${length} bytes in an index: at most ${KEY_BYTES_MAX} are allowed`;
+  const text = `${what} is too long for an index: ${length} bytes, and the limit is ${KEY_BYTES_MAX}`;
   throw new CollectionError('invalid-row', text);
 }

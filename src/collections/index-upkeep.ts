@@ -109,9 +109,7 @@ export class IndexUpkeep {
     if (!(error instanceof Error) || this.#warned.has(error.message)) return;
     this.#warned.add(error.message);
     // oxlint-disable-next-line no-console -- No call is there to reject.
-    console.warn(
-      `tabring: an index of ${this.#context.name} cannot take all rows: ${error.message}`,
-    );
+    console.warn(`tabring: some rows of ${this.#context.name} cannot be indexed: ${error.message}`);
   }
 
   #build(): Promise<void> {

@@ -17,11 +17,13 @@ const BYTES_MAX = 2 ** 20;
 const PLANNED_ROWS_MAX = 10_000;
 const PLANNED_BYTES_MAX = 2 ** 24;
 
+/** Options of `Collection.insertAll`. `timeoutMs` applies to each transaction. */
 export interface InsertAllOptions extends StoreCallOptions {
+  /** Replaces existing rows with the same key, instead of rejecting with `duplicate`. Default false. */
   readonly replace?: boolean;
-  /** If false, the rows are taken as reads return them, and do not pass through the validator. Default true. */
+  /** If false, the rows skip the validator; they must be in the form that reads return. Default true. */
   readonly validate?: boolean;
-  /** Hears how many rows are there, counted from the first one without a gap. */
+  /** Called with the number of leading rows that are stored. Some later rows may be stored too. */
   readonly onProgress?: (count: number) => void;
 }
 
@@ -101,7 +103,10 @@ async function writeRows(
   for (const { id, row } of rows) {
     await writeRow(layout, tx, id, before => {
       if (!before || replace) return validator.replace(before, row);
-      throw new CollectionError('duplicate', `there is a row with the key ${JSON.stringify(id)}`);
+      throw new CollectionError(
+        'duplicate',
+        `a row with the key ${JSON.stringify(id)} already exists`,
+      );
     });
   }
 }

@@ -1,6 +1,6 @@
 import { isSameValue } from './same-value.ts';
 
-/** The new rows, with the former object for each that has not changed: views compare rows by identity. */
+/** Returns `rows`, reusing the object from `former` for each unchanged row, so that views can compare by identity. */
 export function keepIdentity<Row>(
   former: readonly Row[],
   rows: readonly Row[],

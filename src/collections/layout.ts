@@ -77,10 +77,12 @@ export class Layout {
 
   constructor(store: PartitionStore, name: string) {
     if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
-      throw invalid('a collection has a name: a text that is not empty');
+      throw invalid('the name of a collection must be a non-empty, well-formed string');
     }
     if (utf8Length(name) > NAME_BYTES_MAX) {
-      throw invalid(`the name of a collection takes at most ${NAME_BYTES_MAX} bytes`);
+      throw invalid(
+        `the name of a collection must be at most ${NAME_BYTES_MAX} bytes, got ${utf8Length(name)}`,
+      );
     }
     this.store = store;
     this.name = `collection/${name}`;
@@ -210,7 +212,7 @@ export class Layout {
 
   #otherKey(stored: string | undefined, declared: string): Error {
     const text = `the key field of ${this.name.slice(this.name.indexOf('/') + 1)} is ${stored}, and cannot become ${declared}`;
-    return invalid(`${text}: copy the rows into a collection of another name`);
+    return invalid(`${text}: copy the rows into a new collection`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { CollectionError, invalid } from './errors.ts';
+import { CollectionError, invalid, kindOf } from './errors.ts';
 import { fold, isFolded, sourceOf } from './folded.ts';
 import type { IndexDeclaration } from './layout.ts';
 import {
@@ -11,10 +11,13 @@ import {
   type KeyPart,
 } from './sort-key.ts';
 
-/** Values of one type: those from `from` to below `to`, and texts that begin with `prefix`. */
+/** A range condition. It matches values of one type only. */
 export interface ValueRange {
+  /** The lower bound, inclusive. */
   readonly from?: KeyPart;
+  /** The upper bound, exclusive. */
   readonly to?: KeyPart;
+  /** Matches strings that start with this. Cannot be combined with `from` or `to`. */
   readonly prefix?: string;
 }
 
@@ -35,13 +38,17 @@ export interface Plan {
 /** Reads the object that `where` is given. */
 export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | 'ranges'> {
   if (typeof conditions !== 'object' || conditions === null) {
-    throw invalid("where is given an object: where({ owner: 'ann' })");
+    throw invalid(
+      `conditions must be an object such as { owner: 'ann' }, got ${kindOf(conditions)}`,
+    );
   }
   const equal = new Map<string, KeyPart>();
   const ranges = new Map<string, ValueRange>();
   for (const [field, condition] of Object.entries(conditions) as [string, unknown][]) {
     if (condition === undefined) {
-      throw invalid(`the condition for ${field} is undefined: leave it out, or ask for null`);
+      throw invalid(
+        `the condition for ${field} is undefined: omit it, or use null to match a missing field`,
+      );
     }
     if (typeof condition === 'object' && condition !== null) {
       const range = checkRange(field, condition);
@@ -58,14 +65,20 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
 function checkRange(field: string, range: object): ValueRange {
   const names = Object.keys(range);
   if (names.length === 0 || names.some(name => !['from', 'to', 'prefix'].includes(name))) {
-    throw invalid(`the condition for ${field} is a value, or an object with from, to or prefix`);
+    throw invalid(
+      `the condition for ${field} must be a value, or an object with from, to or prefix`,
+    );
   }
   const { from, to, prefix } = range as ValueRange;
   if (prefix !== undefined && (typeof prefix !== 'string' || names.length > 1)) {
-    throw invalid(`the prefix for ${field} is a text, without from and to`);
+    throw invalid(
+      `the prefix for ${field} must be a string, and cannot be combined with from or to`,
+    );
   }
   if (from !== undefined && to !== undefined && typeof from !== typeof to) {
-    throw invalid(`from and to for ${field} are of one type`);
+    throw invalid(
+      `from and to for ${field} must have the same type, got ${kindOf(from)} and ${kindOf(to)}`,
+    );
   }
   for (const bound of [from, to]) if (bound !== undefined) encodeKey([bound]);
   return range;
@@ -130,7 +143,7 @@ export function noIndex(collection: string, spec: QuerySpec): CollectionError {
   const isEnough =
     spec.ranges.size < 2 && planQuery(spec, [{ fields, isUnique: false }], '') !== null;
   const advice = isEnough
-    ? `declare indexes: { ${name}: [${list}] }, or allow to read all rows: { scan: true }`
-    : 'no index can: allow to read all rows with { scan: true }, or ask for less and filter';
+    ? `declare indexes: { ${name}: [${list}] }, or pass { scan: true } to read all rows`
+    : 'an index supports one range, on the first field of the order; pass { scan: true } to read all rows';
   return new CollectionError('no-index', `no index of ${collection} serves this query: ${advice}`);
 }

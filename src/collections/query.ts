@@ -1,6 +1,6 @@
 import type { Value } from '../index.ts';
 import { deleteInBatches } from './delete-all.ts';
-import { CollectionError, invalid } from './errors.ts';
+import { CollectionError, invalid, kindOf } from './errors.ts';
 import { withFolded, type Folded } from './folded.ts';
 import {
   indexKey,
@@ -30,27 +30,31 @@ import { callOptions, type StoreCallOptions } from './store.ts';
 const PAGE_SIZE = 50;
 const PAGE_SIZE_MAX = 1_000;
 
+/** Options of `Query.page`. */
 export interface PageOptions extends StoreCallOptions {
-  /** Rows of the page, at most. Default 50; up to 1,000. */
+  /** The maximum number of rows, 1 to 1,000. Default 50. */
   readonly size?: number;
-  /** The `end` of the page before. After null, the end of the last page, there is nothing. */
+  /** The `end` of the previous page. Omit it for the first page; null gives an empty page. */
   readonly after?: string | null;
 }
 
+/** One page of a query's rows. */
 export interface Page<Row> {
+  /** The rows, in the order of the query. */
   readonly rows: readonly Row[];
-  /** Where the next page begins; null when there is none. */
+  /** The cursor to pass as `after` for the next page; null on the last page. */
   readonly end: string | null;
 }
 
+/** Options of `Query.observe`. */
 export interface ObserveRowsOptions {
-  /** Rows that are told at most. Default 50; up to 1,000. */
+  /** The maximum number of rows, 1 to 1,000. Default 50. */
   readonly size?: number;
   /** Also calls back when only `hasMore` has changed. Default false. */
   readonly watchHasMore?: boolean;
-  /** Stops the observation, as calling what `observe` returned does. */
+  /** Unsubscribes when it fires. */
   readonly signal?: AbortSignal;
-  /** Hears why the rows cannot be read at the moment. It is tried again, unless it never can. */
+  /** Called when a read fails. The read is retried unless the error is permanent. Default `reportError`. */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -79,45 +83,47 @@ type Rest = Pick<Plan, 'from' | 'to'>;
 type FoundPage = { readonly found: readonly Found[]; readonly end: string | null };
 
 /**
- * Rows of a collection by conditions, in an order. Nothing is read before `page`, `all`, `count` or `observe`
- * is called; each of these reads what is stored then.
+ * An immutable query on a collection. Creating it reads nothing; `page`, `all`, `count` and `observe` each read the
+ * current rows.
  */
 export class Query<Row> {
   readonly #context: QueryContext;
   readonly #options: QueryOptions;
 
-  /** Made by `Collection.where`. */
+  /** Use `Collection.where` to create a query. */
   constructor(context: QueryContext, options: QueryOptions) {
     this.#context = context;
     this.#options = options;
   }
 
-  /** The field that is the key of the rows. */
+  /** The primary key field of the collection. */
   get key(): string {
     return this.#context.key;
   }
 
-  /** Whether this asks the same collection for the same rows in the same order. */
+  /** Whether both queries have the same collection, conditions and order. */
   isSameAs(other: Query<Row>): boolean {
     const isOneCollection = this.#context.layout === other.#context.layout;
     return isOneCollection && isSameValue(plain(this.#options), plain(other.#options));
   }
 
-  /** The same rows in the order of a field or several; the last ones first with `reverse`. */
+  /** Returns a query that sorts by these fields: ascending, or descending with `reverse`. */
   orderBy(
     fields: OrderField<Row> | readonly OrderField<Row>[],
     { reverse = false }: { readonly reverse?: boolean } = {},
   ): Query<Row> {
     const order = typeof fields === 'string' ? [fields] : fields;
     if (!Array.isArray(order) || !order.every(field => typeof field === 'string')) {
-      throw invalid("orderBy is given a field or an array of them: orderBy('due')");
+      throw invalid(
+        "orderBy must be called with a field name or an array of field names, as in orderBy('due')",
+      );
     }
     return new Query(this.#context, { ...this.#options, order, isReversed: reverse });
   }
 
   /**
-   * Some rows, and where the next ones begin. Going on from page to page shows each row that stays where it
-   * is exactly once, whatever is inserted or deleted meanwhile.
+   * Reads one page of rows. Paging returns each row that keeps its position exactly once, even while other rows are
+   * inserted or deleted.
    */
   async page(options: PageOptions = {}): Promise<Page<Row>> {
     const { size = PAGE_SIZE, after } = options;
@@ -127,7 +133,7 @@ export class Query<Row> {
     return { rows: await this.#present(found), end };
   }
 
-  /** All rows. */
+  /** Reads all matching rows. */
   async all(options: StoreCallOptions = {}): Promise<Row[]> {
     const parts: (readonly Found[])[] = [];
     for await (const found of this.#readAll(callOptions(options))) parts.push(found);
@@ -135,7 +141,7 @@ export class Query<Row> {
     return this.#options.isReversed ? rows.reverse() : rows;
   }
 
-  /** How many rows there are. Reads their index, but not the rows themselves where these are large. */
+  /** Counts the matching rows by reading their index entries. */
   async count(options: StoreCallOptions = {}): Promise<number> {
     let count = 0;
     const plan = this.#plan();
@@ -150,8 +156,8 @@ export class Query<Row> {
   }
 
   /**
-   * Deletes the rows, some in each transaction, and returns how many. A row that no longer meets the conditions when its
-   * turn comes is kept. If the call fails, some rows may be deleted.
+   * Deletes the matching rows in several transactions, and returns their number. A row that has stopped matching by
+   * then is kept. If the call fails, some rows may be deleted.
    */
   async delete(options: StoreCallOptions = {}): Promise<number> {
     const call = callOptions(options);
@@ -164,8 +170,8 @@ export class Query<Row> {
   }
 
   /**
-   * Tells the first rows now and whenever they are others, as long as it is not stopped. Changes that follow
-   * fast on each other may be told as one.
+   * Calls back with the first rows, and again when they change. Changes in quick succession may be reported together.
+   * Returns an unsubscribe function.
    */
   observe(
     observer: (rows: readonly Row[], more: { readonly hasMore: boolean }) => void,
@@ -173,7 +179,9 @@ export class Query<Row> {
   ): () => void {
     const { size = PAGE_SIZE } = options;
     checkSize(size);
-    if (typeof observer !== 'function') throw invalid('observe is given a function');
+    if (typeof observer !== 'function') {
+      throw invalid(`observer must be a function, got ${kindOf(observer)}`);
+    }
     const { from, to } = this.#plan() ?? WHOLE; // Throws what would fail each time.
     let told: readonly Row[] | null = null;
     const live = new LiveRows(this.#context.layout.store, {
@@ -238,10 +246,10 @@ export class Query<Row> {
       return layout.entries(index);
     }
     if (!index) {
-      const text = `the index of ${name} by ${plan.index.fields.join(', ')} was dropped, or has failed`;
+      const text = `the index of ${name} by ${plan.index.fields.join(', ')} was dropped or could not be built`;
       throw new CollectionError(
         'no-index',
-        `${text}: ready() builds it again, or says why it cannot`,
+        `${text}: call ready() to build it again or to get the cause`,
       );
     }
     const text = `the index of ${name} by ${plan.index.fields.join(', ')} is not complete yet: await ready()`;
@@ -342,7 +350,7 @@ function plain({ equal, ranges, ...others }: QueryOptions): object {
 /** What is behind the end of a page. */
 function cut({ from, to }: Plan, after: string, reverse: boolean): Rest {
   if (typeof after !== 'string' || compareKeys(after, from) < 0 || compareKeys(after, to) > 0) {
-    throw invalid('after is the end of a page of the same query');
+    throw invalid('after must be the end of a page of the same query');
   }
   return reverse ? { from, to: after } : { from: after, to };
 }
@@ -362,5 +370,5 @@ const isSame = (value: Value, expected: KeyPart): boolean => value === expected;
 
 function checkSize(size: number): void {
   if (Number.isInteger(size) && size >= 1 && size <= PAGE_SIZE_MAX) return;
-  throw invalid(`size is an integer from 1 to 1,000, not ${size}`);
+  throw invalid(`size must be an integer from 1 to 1,000, got ${size}`);
 }

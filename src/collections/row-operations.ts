@@ -1,4 +1,4 @@
-import { CollectionError, invalid } from './errors.ts';
+import { CollectionError, invalid, kindOf } from './errors.ts';
 import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
 import type { OperationContext } from './operation-context.ts';
 import { checkId, visible } from './row-validator.ts';
@@ -6,7 +6,9 @@ import { keepRoomFor, prepareRow, writeRow } from './row-writer.ts';
 import type { StoreTransaction } from './store.ts';
 import { changesOf } from './undo/row-changes.ts';
 
-/** New values of some fields, or a function that makes the new row of the old one. */
+/**
+ * An update: new values for some fields, or a function that returns the new row. The function may run more than once.
+ */
 export type RowUpdate<Row, Input> = Partial<Input> | ((row: Row) => Input | Promise<Input>);
 
 /** One call's change of a row. */
@@ -25,7 +27,10 @@ export async function insertStep(
   const { id, row } = await validator.validate(input);
   const change: RowStep['change'] = async before => {
     if (!before) return row;
-    throw new CollectionError('duplicate', `there is a row with the ${key} ${JSON.stringify(id)}`);
+    throw new CollectionError(
+      'duplicate',
+      `a row with the ${key} ${JSON.stringify(id)} already exists`,
+    );
   };
   return { id, row, change };
 }
@@ -41,7 +46,9 @@ export async function updateStep(
   update: unknown,
 ): Promise<RowStep> {
   if (typeof update !== 'function' && (typeof update !== 'object' || update === null)) {
-    throw invalid('update is given the new values of some fields, or a function');
+    throw invalid(
+      `an update must be an object with new values, or a function, got ${kindOf(update)}`,
+    );
   }
   // The caller may reuse its object while this call waits.
   const own = typeof update === 'function' ? update : { ...update };
@@ -99,18 +106,18 @@ export async function applySteps(
   return results;
 }
 
-/** The rows of a collection within a transaction: all that is done there takes effect together, or not at all. */
+/** Reads and writes rows inside a transaction. All its writes commit together or not at all. */
 export class RowOperations<Row, Input> {
   readonly #context: OperationContext;
   readonly #tx: StoreTransaction;
 
-  /** Made by `Collection.in`. */
+  /** Use `Collection.in` to get this object. */
   constructor(context: OperationContext, tx: StoreTransaction) {
     this.#context = context;
     this.#tx = tx;
   }
 
-  /** The row with this key, or undefined. */
+  /** Returns the row with this key, or undefined. */
   async get(id: RowId): Promise<Row | undefined> {
     const { layout, validator, key: field } = this.#context;
     const key = rowKey(checkId(id, field));
@@ -119,22 +126,22 @@ export class RowOperations<Row, Input> {
     return value === undefined ? undefined : ((await validator.read(value as StoredRow)) as Row);
   }
 
-  /** Adds a row. Throws `duplicate` when its key, or the value of a unique index, is taken. */
+  /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
   insert(input: Input): Promise<Row> {
     return this.#apply(insertStep(this.#context, input));
   }
 
-  /** Adds a row, or replaces the one with its key. */
+  /** Adds a row, or replaces the row with the same key. Returns the stored row. */
   put(input: Input): Promise<Row> {
     return this.#apply(putStep(this.#context, input));
   }
 
-  /** Changes the named fields of a row. Throws `not-found` when there is no such row. */
+  /** Changes the named fields of a row and returns the row. Rejects with `not-found` if it does not exist. */
   update(id: RowId, update: RowUpdate<Row, Input>): Promise<Row> {
     return this.#apply(updateStep(this.#context, id, update));
   }
 
-  /** Returns whether there was such a row. */
+  /** Deletes a row. Returns whether it existed. */
   delete(id: RowId): Promise<boolean> {
     return this.#apply(deleteStep(this.#context, id));
   }

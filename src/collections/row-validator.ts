@@ -1,5 +1,5 @@
 import type { Value } from '../index.ts';
-import { CollectionError, invalid } from './errors.ts';
+import { CollectionError, invalid, kindOf } from './errors.ts';
 import { isFolded } from './folded.ts';
 import { VERSION, versionOf, type RowId, type StoredRow } from './index-entry.ts';
 import type { NewRow } from './row-writer.ts';
@@ -124,7 +124,10 @@ export class RowValidator {
 
   #changesBy(before: StoredRow, returned: unknown): Fields {
     if (typeof returned !== 'object' || returned === null) {
-      throw new CollectionError('invalid-row', 'the function of an update must return the row');
+      throw new CollectionError(
+        'invalid-row',
+        `the update function must return the row, got ${kindOf(returned)}`,
+      );
     }
     const row = returned as Fields;
     return Object.fromEntries(changedFields(before, row).map(field => [field, row[field]]));
@@ -170,7 +173,7 @@ export class RowValidator {
 
   #store(output: unknown, version: number): NewRow {
     if (typeof output !== 'object' || output === null) {
-      throw new CollectionError('invalid-row', 'a row is an object');
+      throw new CollectionError('invalid-row', `a row must be an object, got ${kindOf(output)}`);
     }
     // What is undefined is not stored: it is the same as missing.
     const fields = Object.entries(output).filter(
@@ -204,5 +207,8 @@ export function visible(row: StoredRow): StoredRow {
 /** The key of a row as it was given to a call. */
 export function checkId(id: unknown, key: string): RowId {
   if (typeof id === 'string' || typeof id === 'number') return id;
-  throw new CollectionError('invalid-row', `${key}, the key of a row, is a string or a number`);
+  throw new CollectionError(
+    'invalid-row',
+    `the key field ${key} must be a string or a number, got ${kindOf(id)}`,
+  );
 }

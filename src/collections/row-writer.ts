@@ -107,7 +107,9 @@ export async function writeRow(
     }
     return after;
   }
-  throw invalid(`the row ${JSON.stringify(id)} is changed again and again while it is updated`);
+  throw invalid(
+    `the row ${JSON.stringify(id)} keeps changing within this transaction: an update function must not write its own row`,
+  );
 }
 
 /** Notes the index of an error in `refusedBy`. */
@@ -184,7 +186,10 @@ async function planPut(
   const other = (value as IndexEntry | undefined)?.id ?? id;
   if (other !== id) {
     const fields = index.fields.map(field => `${field} ${JSON.stringify(row[field])}`).join(', ');
-    throw new CollectionError('duplicate', `the row ${JSON.stringify(other)} has this ${fields}`);
+    throw new CollectionError(
+      'duplicate',
+      `${fields} must be unique, but the row ${JSON.stringify(other)} already has it`,
+    );
   }
   return () => run.put(key, entry);
 }

@@ -3,13 +3,13 @@ import type { Query } from './query.ts';
 import { RowsSource, type RowsState } from './rows-source.ts';
 
 /**
- * Keeps a Lit element up to date with the rows of a query, as long as it is in the page:
+ * A Lit controller that updates its element with the rows of a query while the element is connected:
  *
  * ```ts
  * #tasks = new RowsController(this, () => tasks.where({ owner: this.owner }), { size: 20 });
  * ```
  *
- * The query is made again at each update, so it may depend on the element's properties.
+ * The query is created again at each update, so it may depend on the element's properties.
  */
 export class RowsController<Row> implements ReactiveController {
   readonly #host: ReactiveControllerHost;
@@ -29,10 +29,12 @@ export class RowsController<Row> implements ReactiveController {
     host.addController(this);
   }
 
+  /** The rows and their loading state. */
   get state(): RowsState<Row> {
     return this.#source?.state ?? { rows: [], isLoading: true, hasMore: false, error: null };
   }
 
+  /** Shorthand for `state.rows`. */
   get rows(): readonly Row[] {
     return this.state.rows;
   }

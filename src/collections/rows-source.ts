@@ -1,18 +1,19 @@
 import { keepIdentity } from './keep-identity.ts';
 import type { Query } from './query.ts';
 
-/** What is known of the rows of a query. Another object whenever that changes. */
+/** An immutable snapshot of a query's rows and loading state. */
 export interface RowsState<Row> {
-  /** The newest ones; none before the first have been read. */
+  /** The latest rows; empty before the first read. */
   readonly rows: readonly Row[];
+  /** True until the first read has succeeded or failed. */
   readonly isLoading: boolean;
-  /** Whether there are rows after these, which a larger size would show. */
+  /** Whether a larger `size` would return more rows. */
   readonly hasMore: boolean;
-  /** Why the rows cannot be read at the moment; those of before are still there. */
+  /** The error of the last read, or null. `rows` keeps its previous value after an error. */
   readonly error: unknown;
 }
 
-/** The rows of a query for a view: read while there is a listener, and remembered in between. */
+/** Adapts a query to any view library. It observes the query while it has a listener, and keeps the last rows. */
 export class RowsSource<Row> {
   readonly #query: Query<Row>;
   readonly #size: number | undefined;
@@ -34,16 +35,17 @@ export class RowsSource<Row> {
     this.#size = size;
   }
 
+  /** The current snapshot. Each change creates a new object. */
   get state(): RowsState<Row> {
     return this.#state;
   }
 
-  /** Whether it is for these rows: views make the same query again each time they are drawn. */
+  /** Whether this source has an equal query and size, so that a view can reuse it. */
   isFor(query: Query<Row>, size?: number): boolean {
     return size === this.#size && this.#query.isSameAs(query);
   }
 
-  /** Calls the listener whenever `state` is another one. Returns what stops it. */
+  /** Calls the listener when `state` changes. Returns an unsubscribe function. */
   listen(listener: () => void): () => void {
     const change = (state: RowsState<Row>): void => {
       this.#state = state;

@@ -49,7 +49,12 @@ export class RunDirectory {
     const range = { to: isBelow ? key : behind(key), reverse: true, limit: 1 };
     const { entries } = await this.#store.partition(this.name).range({ ...range, ...options });
     const [first] = entries;
-    if (!first) throw new CollectionError('not-found', `the directory ${this.name} is gone`);
+    if (!first) {
+      throw new CollectionError(
+        'not-found',
+        `the index directory ${this.name} does not exist: the index may have been dropped`,
+      );
+    }
     const found = readDirectoryEntry(...first);
     this.#learn(found);
     return found;

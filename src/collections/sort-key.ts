@@ -1,6 +1,6 @@
 import { invalid } from './errors.ts';
 
-/** What a sort key is made of. They compare as null < false < true < numbers < strings. */
+/** One part of a sort key. Parts compare as null < false < true < numbers < strings. */
 export type KeyPart = null | boolean | number | string;
 
 /*
@@ -30,7 +30,7 @@ const ALL_BITS = 2n ** 64n - 1n;
 
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** A text whose UTF-8 bytes compare as these values do, part by part. −0 is 0. */
+/** Encodes values as a sort key whose UTF-8 bytes compare like the values, part by part. −0 is encoded as 0. */
 export function encodeKey(parts: readonly KeyPart[]): string {
   return parts.map(encodePart).join('');
 }
@@ -45,13 +45,17 @@ function encodePart(part: KeyPart): string {
     case 'string':
       return encodeBeginning(part) + END;
     default:
-      throw invalid(`a key is made of null, booleans, numbers and strings, not of ${typeof part}`);
+      throw invalid(
+        `a key or indexed value must be null, a boolean, a number or a string, got ${typeof part}`,
+      );
   }
 }
 
 /** The beginning of the keys of all strings that begin so. */
 export function encodeBeginning(text: string): string {
-  if (!text.isWellFormed()) throw invalid('a text in a key has half of a surrogate pair');
+  if (!text.isWellFormed()) {
+    throw invalid('a key or indexed string must not contain a lone surrogate');
+  }
   // oxlint-disable-next-line no-control-regex -- These are what has to be escaped.
   return STRING + text.replaceAll(/[\u0000-\u0003]/g, moveUp);
 }
@@ -62,7 +66,9 @@ function moveUp(character: string): string {
 
 /** Most numbers end in zeros, which are left out: the end compares below them. */
 function digitsOf(number: number): string {
-  if (!Number.isFinite(number)) throw invalid(`a key is made of finite numbers, not of ${number}`);
+  if (!Number.isFinite(number)) {
+    throw invalid(`a key or indexed number must be finite, got ${number}`);
+  }
   scratch.setFloat64(0, number === 0 ? 0 : number);
   const bits = scratch.getBigUint64(0);
   // Floats compare like their bits once the sign is turned round, negative ones with all others, too.
@@ -70,7 +76,7 @@ function digitsOf(number: number): string {
   return ordered.toString(32).padStart(DIGIT_COUNT, '0').replace(/0+$/, '');
 }
 
-/** The values that a key was made of. */
+/** Decodes a result of `encodeKey`. Throws `invalid-argument` for a malformed key. */
 export function decodeKey(key: string): KeyPart[] {
   const parts: KeyPart[] = [];
   for (let at = 0; at < key.length; at++) {
@@ -81,7 +87,9 @@ export function decodeKey(key: string): KeyPart[] {
       const end = key.indexOf(END, at);
       const content = key.slice(at + 1, end);
       const isText = type === STRING;
-      if (end < 0 || (!isText && type !== NUMBER)) throw invalid('the text is not an encoded key');
+      if (end < 0 || (!isText && type !== NUMBER)) {
+        throw invalid('the argument of decodeKey must be a result of encodeKey');
+      }
       parts.push(isText ? unescape(content) : numberOf(content));
       at = end;
     }

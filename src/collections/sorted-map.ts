@@ -231,7 +231,7 @@ export class SortedMap {
     }
     throw new CollectionError(
       'busy',
-      `the runs of ${this.name} changed again and again: try later`,
+      `${this.name} was reorganised ${STALE_COUNT_MAX} times during this call: try again later`,
     );
   }
 }

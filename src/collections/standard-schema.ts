@@ -12,6 +12,7 @@ export type StandardResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly StandardIssue[] };
 
+/** A validator that implements Standard Schema, such as those of Valibot, Zod and ArkType. */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {
     readonly version: 1;
@@ -21,9 +22,11 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
+/** The type that a validator accepts. */
 export type InputOf<Schema extends StandardSchema> = NonNullable<
   Schema['~standard']['types']
 >['input'];
+/** The type that a validator returns. */
 export type OutputOf<Schema extends StandardSchema> = NonNullable<
   Schema['~standard']['types']
 >['output'];

@@ -5,8 +5,11 @@ import type { Value } from '../index.ts';
  * serializable transactions.
  */
 
+/** Options of every call that reads or writes the ring. */
 export interface StoreCallOptions {
+  /** Cancels the call. */
   readonly signal?: AbortSignal;
+  /** The deadline, in ms. */
   readonly timeoutMs?: number;
 }
 
@@ -16,16 +19,16 @@ export interface StoreRange {
   readonly from?: string;
   /** The end, exclusive. */
   readonly to?: string;
-  /** Continues behind this sort key, in the direction of reading. */
+  /** Continues after this sort key, in the direction of reading. */
   readonly after?: string;
   readonly reverse?: boolean;
-  /** Entries of the page, at most 1,000. */
+  /** The maximum number of entries, up to 1,000. */
   readonly limit?: number;
 }
 
 export interface StorePage {
   readonly entries: readonly (readonly [sortKey: string, value: Value])[];
-  /** To be given as `after`; null when there is nothing more. */
+  /** Pass it as `after` for the next page; null on the last page. */
   readonly next: string | null;
 }
 
@@ -37,7 +40,7 @@ export interface StorePartition {
   get(sortKey: string, options?: StoreCallOptions): Promise<Value | undefined>;
   /** One linearizable read. */
   range(range: StoreRange & StoreCallOptions): Promise<StorePage>;
-  /** Tells commit by commit, beginning with what is there. Returns what stops it. */
+  /** Calls back with the current entries, then with the changes of each commit. Returns an unsubscribe function. */
   observe(
     range: { readonly from?: string; readonly to?: string },
     observer: (changes: readonly StoreChange[]) => void,
@@ -46,23 +49,25 @@ export interface StorePartition {
 
 export interface StoreTransactionPartition {
   get(sortKey: string): Promise<Value | undefined>;
-  /** The commit fails if the range holds something else by then. */
+  /** Reads a range. The transaction runs again if the range changes before the commit. */
   range(range: StoreRange): Promise<StorePage>;
   put(sortKey: string, value: Value): void;
   delete(sortKey: string): void;
 }
 
+/** The part of a transaction that collections use. */
 export interface StoreTransaction {
   partition(name: string): StoreTransactionPartition;
   /** Throws `reason`; the transaction writes nothing, even if its function catches that. */
   abort(reason: unknown): never;
 }
 
+/** The part of a `Tabring` that collections use: ordered partitions and serializable transactions. */
 export interface PartitionStore {
   /** Whether the calling code is part of a transaction's function, where the store can tell. */
   readonly isInTransaction?: boolean;
   partition(name: string): StorePartition;
-  /** Runs the function again when others have changed what it has read. */
+  /** Runs `work` atomically. It runs again if another transaction has changed what it read. */
   transaction<T>(
     work: (transaction: StoreTransaction) => Promise<T>,
     options?: StoreCallOptions,
@@ -81,7 +86,7 @@ export async function* pagesOf<Range extends StoreRange>(
   }
 }
 
-/** Only these, whatever else the options of a call have: they are mixed with those of ranges. */
+/** Picks the call options, so that they can be spread into the options of a range. */
 export function callOptions({ signal, timeoutMs }: StoreCallOptions): StoreCallOptions {
   return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
 }

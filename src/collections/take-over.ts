@@ -134,7 +134,7 @@ export class TakeOver {
         return await validator.update(base, () => decided);
       }
       throw invalid(
-        `onConflict is to return a row with the ${this.#context.key} ${JSON.stringify(id)}`,
+        `onConflict must return a row with the ${this.#context.key} ${JSON.stringify(id)}`,
       );
     } catch (error) {
       reportError(error); // The rows are not to wait until somebody has mended that.

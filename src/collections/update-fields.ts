@@ -1,4 +1,4 @@
-import { CollectionError } from './errors.ts';
+import { CollectionError, kindOf } from './errors.ts';
 import { isSameValue } from './same-value.ts';
 import type { SchemaParts } from './schema-parts.ts';
 import { describeIssues, type StandardIssue, type StandardSchema } from './standard-schema.ts';
@@ -10,7 +10,7 @@ export async function outputOf(schema: StandardSchema, input: unknown): Promise<
   const result = await schema['~standard'].validate(input);
   if (result.issues) throw new CollectionError('invalid-row', describeIssues(result.issues));
   if (typeof result.value === 'object' && result.value !== null) return result.value as Fields;
-  throw new CollectionError('invalid-row', 'a row is an object');
+  throw new CollectionError('invalid-row', `a row must be an object, got ${kindOf(result.value)}`);
 }
 
 /** The fields in which two rows differ. */

@@ -140,7 +140,7 @@ async function inTime(
   else if (!(await within(promise, leftMs, signal))) {
     throw new CollectionError(
       'timeout',
-      `the write could not begin within ${timeoutMs} ms: nothing was written`,
+      `the write could not start within ${timeoutMs} ms: nothing was written`,
     );
   }
 }

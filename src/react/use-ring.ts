@@ -1,6 +1,7 @@
 import { useCallback, useEffect, useSyncExternalStore } from 'react';
 import { Tabring, type JoinOptions } from '../index.ts';
 
+/** The result of `useRing`. */
 export interface RingState {
   /** The ring; null until the tab has joined. */
   readonly ring: Tabring | null;

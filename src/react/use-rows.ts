@@ -10,7 +10,7 @@ import {
 const LOADING: RowsState<never> = { rows: [], isLoading: true, hasMore: false, error: null };
 
 /**
- * The first rows of a query; renders again when they change. The query may be created at each rendering. Pass null
+ * The first rows of a query; renders again when they change. The query may be created on each render. Pass null
  * while there is no ring:
  *
  * ```tsx
@@ -35,6 +35,7 @@ export function useRows<Row>(
   return useSyncExternalStore(listen, state, state);
 }
 
+/** The result of `useRow`. */
 export interface RowState<Row> extends Omit<RowsState<Row>, 'rows' | 'hasMore'> {
   /** The row; undefined while it is being read, and when there is none. */
   readonly row: Row | undefined;

@@ -52,7 +52,7 @@ for (const lab of LABS) {
       expect(ends.map(({ status }) => status).toSorted()).to.deep.equal(['fulfilled', 'rejected']);
       const refused = ends.find(end => end.status === 'rejected');
       expect(refused?.reason).to.include({ code: 'duplicate' });
-      expect(String(refused?.reason)).to.match(/row "t[01]" has this slug "plants"/);
+      expect(String(refused?.reason)).to.match(/slug "plants" must be unique, but the row "t[01]"/);
       const [tasks] = tabs;
       const [winner] = await tasks!.where({ slug: 'plants' }).all();
       expect(await tasks!.where({}).all()).to.deep.equal([winner]);

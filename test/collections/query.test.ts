@@ -81,7 +81,7 @@ for (const lab of LABS) {
       expect(ids(await two.all())).to.deep.equal(['b', 'c']);
       expect(
         await messageOf(tasks.where({ title: { from: 'b' }, due: { to: '3' } }).all()),
-      ).to.include('no index can');
+      ).to.include('an index supports one range');
     });
 
     it('neither repeats nor skips rows that stay, while others come and go', async () => {

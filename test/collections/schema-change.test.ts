@@ -73,7 +73,9 @@ for (const lab of LABS) {
       const former = yesterdays(await lab.openTab());
       for (const id of ['a', 'b']) await former.put(task(id, { slug: 'same' }));
       const tasks = todays(await lab.openTab());
-      expect(await messageOf(tasks.ready())).to.equal('the row "a" has this slug "same"');
+      expect(await messageOf(tasks.ready())).to.equal(
+        'slug "same" must be unique, but the row "a" already has it',
+      );
       await former.update('b', { slug: 'other' });
       await tasks.ready();
       expect((await tasks.where({ slug: 'other' }).all()).map(({ id }) => id)).to.deep.equal(['b']);

@@ -55,7 +55,9 @@ for (const lab of LABS) {
       await tasksOf(yours).update('b', { title: 'Yours' });
       const refused = undo.undo();
       expect(await codeOf(refused)).to.equal('changed');
-      expect(await messageOf(refused)).to.equal('the row "b" of tasks has been changed since');
+      expect(await messageOf(refused)).to.equal(
+        'the row "b" of tasks has been changed since this step',
+      );
       const now = [task('a', { title: 'Second' }), task('b', { title: 'Yours' })] as const;
       expect(await tasks.where({}).all()).to.deep.equal(now);
       // Nor is “a” as the first step has left it.

@@ -76,7 +76,7 @@ describe('npm run signaling', () => {
 
   it('says what is wrong with its options', TEST, async () => {
     const wrong: [string[], RegExp][] = [
-      [['--port', 'x'], /--port is a whole number from 0 to 65535, not "x"/],
+      [['--port', 'x'], /--port must be an integer from 0 to 65535, got "x"/],
       [['--port', '70000'], /--port/],
       [['--bogus'], /--bogus/],
       [['extra'], /extra/],

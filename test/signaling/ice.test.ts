@@ -58,7 +58,7 @@ describe('the ICE configuration', () => {
   it('is refused with the name of the wrong variable, and without the secret', () => {
     const withSecret = { TURN_URLS, TURN_SECRET: SECRET };
     const wrong: [IceEnvironment, RegExp][] = [
-      [{ STUN_URLS: 'example.org' }, /STUN_URLS has "example.org"/],
+      [{ STUN_URLS: 'example.org' }, /STUN_URLS must list URLs .* got "example.org"/],
       [{ TURN_URLS }, /TURN_SECRET.*TURN_USERNAME/],
       [{ TURN_URLS: 'stun:a' }, /TURN_URLS/],
       [{ TURN_SECRET: SECRET }, /TURN_URLS is empty/],

@@ -201,8 +201,8 @@ describe('tabring-member', () => {
       });
       try {
         for (const [method, line] of [
-          ['Page.crash', /^tab 1: has crashed; it is opened again/],
-          ['Browser.crash', /^the browser has ended; it is started again/],
+          ['Page.crash', /^tab 1: has crashed; reopening it/],
+          ['Browser.crash', /^the browser has exited; restarting it/],
         ] as const) {
           await untilSaid(lines, /^tab 1: is on the ring/);
           lines.length = 0;
@@ -224,15 +224,15 @@ describe('tabring-member', () => {
   });
 
   const mistakes = [
-    { args: '', reason: '--network is missing', code: 2 },
+    { args: '', reason: '--network is required', code: 2 },
     { args: '--network=', reason: 'network', code: 2 },
-    { args: '--network a --tabs 0', reason: '--tabs is a whole number from 1', code: 2 },
+    { args: '--network a --tabs 0', reason: '--tabs must be an integer from 1', code: 2 },
     { args: '--network a --signaling ftp://a', reason: 'http or https', code: 2 },
     { args: '--network a --serve-signaling http', reason: 'port of --serve-signaling', code: 2 },
-    { args: '--network a --module none.js', reason: 'there is no file', code: 2 },
+    { args: '--network a --module none.js', reason: 'file not found', code: 2 },
     { args: '--network a --module app.ts', reason: 'compile TypeScript first', code: 2 },
     { args: '--network a --page ftp://127.0.0.1/', reason: 'must be an https URL', code: 2 },
-    { args: '--network a --data package/package.json', reason: 'No data can be', code: 1 },
+    { args: '--network a --data package/package.json', reason: 'Cannot create the data', code: 1 },
   ];
   for (const { args, reason, code } of mistakes) {
     it(`refuses ${args || 'to begin without a network'}`, () => {

@@ -99,7 +99,7 @@ function partsOf(date: string, { dayFirst }: DateFormat): Parts | null {
     const advice = ['dayFirst', 'set { dayFirst: true } or { dayFirst: false }'] as const;
     doubt = { problem: 'may begin with the day or the month', advice };
   } else if (dayFirst && dayFirst.value !== isDayFirst) {
-    doubt = { problem: `has day and month in another order than ${dayFirst.source}` };
+    doubt = { problem: `has day and month in a different order than ${dayFirst.source}` };
   }
   return { year, month, day, doubt };
 }

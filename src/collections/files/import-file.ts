@@ -93,7 +93,7 @@ async function* tableRows({ text, reader, key, options, pacer }: Job): FileRows 
     const record = records.recordOf(line, cells.map(withoutMark));
     const row = await reader.read(record);
     if (row[key] === '' && !record.cells.some(cell => cell.column === key && cell.isStored)) {
-      throw new FileError(line, `${key}, the key of the row, is empty`);
+      throw new FileError(line, `the key field ${key} is empty`);
     }
     yield [line, row];
   }

@@ -49,11 +49,14 @@ export function readNumber(
   const plain = digits.replaceAll(decimal === ',' ? '.' : ',', '').replace(',', '.');
   const value = Number(sign + plain + exponent);
   if (known && proven && proven !== known.value) {
-    return { value, doubt: { problem: `has another decimal sign than ${known.source}` } };
+    return { value, doubt: { problem: `has a different decimal sign than ${known.source}` } };
   }
   if (decimal === null && /[.,]/.test(digits)) {
     const advice = ['decimal', "set { decimal: ',' } or { decimal: '.' }"] as const;
-    return { value, doubt: { problem: 'may be a fraction or thousands', advice } };
+    return {
+      value,
+      doubt: { problem: 'is ambiguous: its separator may mark decimals or thousands', advice },
+    };
   }
   if (isExact(plain + exponent)) return { value };
   return { value, doubt: { problem: 'has more digits than a number can hold' } };

@@ -19,10 +19,13 @@ export interface CellFormats {
   readonly yearsFrom?: number;
 }
 
+/** The type and formats of one field in an imported file. */
 export interface ColumnOptions extends CellFormats {
+  /** The type that the cells are converted to. */
   readonly type?: ColumnType;
 }
 
+/** Options of `importFile`. `timeoutMs` applies to each call to the ring. */
 export interface ImportFileOptions extends StoreCallOptions, CellFormats {
   /** Detected by default. `jsonl` is one object a line, or one array of objects. */
   readonly format?: 'csv' | 'jsonl';
@@ -47,11 +50,13 @@ export interface ImportFileOptions extends StoreCallOptions, CellFormats {
   readonly replace?: boolean;
   /** Called while the file is read and checked, with a ratio from 0 to 1. Nothing is written yet. */
   readonly onCheckProgress?: (ratio: number) => void;
-  /** Called while rows are written, with the number written so far, counted from the first without a gap. */
+  /** Called with the number of leading rows that are written, and the number of all rows. */
   readonly onProgress?: (count: number, total: number) => void;
 }
 
+/** Options of `exportFile`. */
 export interface ExportFileOptions extends StoreCallOptions {
+  /** CSV, or JSON Lines. */
   readonly format: 'csv' | 'jsonl';
   /** For CSV. Default a comma. With a semicolon, numbers get a decimal comma. */
   readonly separator?: ',' | ';' | '\t';

@@ -31,7 +31,7 @@ function sizeOf(value: unknown, depth: number, refuse: (what: string) => never):
     return value < 0 ? headOf(-2 * value, 65) : headOf(value, 128);
   }
   if (typeof value === 'string') {
-    if (!value.isWellFormed()) refuse('half of a surrogate pair');
+    if (!value.isWellFormed()) refuse('a lone surrogate');
     const length = utf8Length(value);
     return headOf(length, 32) + length;
   }

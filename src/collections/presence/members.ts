@@ -5,16 +5,19 @@ import type { PointerMessage } from './pointer-sender.ts';
 /** As many as a group of the ring has. */
 const MEMBERS_MAX = 1_024;
 
+/** The default type of a pointer position. */
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-/** Another tab that is here. Another object whenever something of it changes. */
+/** An immutable snapshot of another tab that is present. */
 export interface Member<State = Value, Pointer = Point> {
+  /** The id of the tab's peer. */
   readonly peer: PeerId;
+  /** The state that the tab has set. */
   readonly state: State;
-  /** Null while it is nowhere. */
+  /** The tab's last pointer position, or null if it has none. */
   readonly pointer: Pointer | null;
 }
 

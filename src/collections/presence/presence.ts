@@ -1,5 +1,5 @@
 import type { Group, InterceptedMessage, PeerId, Storable, Tabring, Value } from '../../index.ts';
-import { codeOf, invalid } from '../errors.ts';
+import { codeOf, invalid, kindOf } from '../errors.ts';
 import { inTurn } from './in-turn.ts';
 import { Members, type Member, type Point } from './members.ts';
 import { PointerSender, readPointer } from './pointer-sender.ts';
@@ -16,11 +16,11 @@ const NAME_LENGTH_MAX = 50;
 type Word = { readonly isHere: boolean; readonly state: Value };
 
 /**
- * Who else has the same thing open, with a small state of each, such as a name, and the place of its pointer. This tab
- * is here itself as long as there is a listener. Nothing is stored.
+ * Tracks the other tabs that use the same presence name. Each has a small state, such as a user name, and a pointer
+ * position. This tab is present while it has a listener. Nothing is stored.
  *
- * A tab that comes, goes or has another state says so in a group of the ring. One that was silent for long, or that
- * the ring suspects to be gone, is asked, and forgotten if it does not answer.
+ * Tabs announce arrivals, departures and new states in a group. A tab that is silent or suspected is probed, and
+ * removed if it does not answer.
  */
 export class Presence<State, Pointer = Point> {
   readonly #ring: Tabring;
@@ -40,10 +40,12 @@ export class Presence<State, Pointer = Point> {
 
   constructor(ring: Tabring, name: string, state: State & Storable<State>) {
     if (typeof ring?.group !== 'function') {
-      throw invalid("a Presence is given a ring: new Presence(ring, 'room-7', { name: 'Ann' })");
+      throw invalid(`the first argument of Presence must be a ring, got ${kindOf(ring)}`);
     }
     if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
-      throw invalid(`the name of a Presence is a text of 1 to ${NAME_LENGTH_MAX} characters`);
+      throw invalid(
+        `the name of a Presence must be a string of 1 to ${NAME_LENGTH_MAX} characters`,
+      );
     }
     this.#ring = ring;
     this.#name = `presence/${name}`;
@@ -52,25 +54,30 @@ export class Presence<State, Pointer = Point> {
     this.#pointer = new PointerSender(ring, this.#name, () => this.#members.peers());
   }
 
-  /** All others that are here. Another array whenever something of them has changed. */
+  /** The other tabs that are present. Each change creates a new array. */
   get others(): readonly Member<State, Pointer>[] {
     return this.#members.others;
   }
 
-  /** Tells the others another state: for what changes rarely. */
+  /** Publishes a new state. Use `point` for values that change often. */
   set(state: State & Storable<State>): void {
     this.#state = state;
     if (this.#listeners.size > 0) this.#tell();
   }
 
-  /** Tells the others where the pointer is, up to 25 times a second; null when it is nowhere. */
+  /** Publishes the pointer position, at most 25 times a second. Null hides the pointer. */
   point(pointer: (Pointer & Storable<Pointer>) | null): void {
     if (this.#listeners.size > 0) this.#pointer.point(pointer);
   }
 
-  /** Is here from now on, and calls the listener whenever `others` has changed. Returns what ends both. */
+  /**
+   * Makes this tab present, and calls the listener when `others` changes. Returns an unsubscribe function; the tab
+   * leaves with its last listener.
+   */
   listen(listener: () => void): () => void {
-    if (typeof listener !== 'function') throw invalid('listen is given a function');
+    if (typeof listener !== 'function') {
+      throw invalid(`listener must be a function, got ${kindOf(listener)}`);
+    }
     if (this.#listeners.size === 0) this.#enter();
     const own = (): void => listener();
     this.#listeners.add(own);

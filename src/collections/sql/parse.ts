@@ -80,7 +80,7 @@ function parseCount(tokens: TokenReader): number {
   const given = next.type === 'literal' || next.type === 'parameter' ? next.value : undefined;
   const count = typeof given === 'bigint' ? Number(given) : given;
   if (typeof count !== 'number' || !Number.isInteger(count) || count < 0) {
-    throw tokens.error('expected an integer from 0 up');
+    throw tokens.error('expected a non-negative integer');
   }
   tokens.skip();
   return count;

@@ -50,7 +50,7 @@ async function applyChange(tx: StoreTransaction, change: RowChange): Promise<voi
   const changed = (why = ''): CollectionError =>
     new CollectionError(
       'changed',
-      `the row ${JSON.stringify(id)} of ${context.name} has been changed since${why}`,
+      `the row ${JSON.stringify(id)} of ${context.name} has been changed since this step${why}`,
     );
   await writeRow(context.layout, tx, id, async stored => {
     const found = stored && (await context.validator.current(stored));

@@ -1,4 +1,4 @@
-import { codeOf, invalid } from '../errors.ts';
+import { codeOf, invalid, kindOf } from '../errors.ts';
 import { isSameValue } from '../same-value.ts';
 import {
   callOptions,
@@ -14,24 +14,27 @@ const STEPS_MAX = 100;
 /** Trying again would not help: the step is given up, so that those before it can be undone. */
 const FINAL_CODES = new Set<unknown>(['changed', 'duplicate', 'invalid-argument', 'invalid-row']);
 
+/** Options of `UndoManager`. */
 export interface UndoOptions {
-  /** Steps that are remembered; the oldest are forgotten. Default 100. */
+  /** The number of steps to keep; older ones are dropped. Default 100. */
   readonly steps?: number;
 }
 
-/** What there is to undo and to redo. Another object whenever that changes. */
+/** An immutable snapshot of what an `UndoManager` can do. */
 export interface UndoState {
+  /** Whether there is a step to undo. */
   readonly canUndo: boolean;
+  /** Whether there is a step to redo. */
   readonly canRedo: boolean;
 }
 
 type Step = readonly RowChange[];
 
 /**
- * Takes back what the user of this tab has done to rows of collections, and does it again. One transaction is one
- * step. Undoing is a new write: others see it as any other, and whatever they have changed since stays.
+ * Undo and redo for this tab's changes to rows. One `transaction` is one step. An undo is an ordinary write, and keeps
+ * later changes to other fields.
  *
- * Calls take effect in their order: each waits for those that were made before it.
+ * Calls take effect in call order.
  */
 export class UndoManager {
   readonly #store: PartitionStore;
@@ -46,20 +49,23 @@ export class UndoManager {
 
   constructor(ring: PartitionStore, { steps = STEPS_MAX }: UndoOptions = {}) {
     if (typeof ring?.transaction !== 'function') {
-      throw invalid('an UndoManager is given the ring that keeps the collections');
+      throw invalid(`the first argument of UndoManager must be a ring, got ${kindOf(ring)}`);
     }
-    if (!Number.isInteger(steps) || steps < 1) throw invalid('steps is an integer above 0');
+    if (!Number.isInteger(steps) || steps < 1) {
+      throw invalid(`steps must be a positive integer, got ${String(steps)}`);
+    }
     this.#store = ring;
     this.#stepCountMax = steps;
   }
 
+  /** The current snapshot. Each change creates a new object. */
   get state(): UndoState {
     return this.#state;
   }
 
   /**
-   * A transaction of the ring whose changes of rows are one step: `undo.transaction(tx => tasks.in(tx).update(…))`.
-   * Rejects as `ring.transaction` does.
+   * Runs `ring.transaction` and records its changes to rows as one step: `undo.transaction(tx =>
+   * tasks.in(tx).update(id, changes))`.
    */
   transaction<T>(
     work: (transaction: StoreTransaction) => Promise<T>,
@@ -74,19 +80,19 @@ export class UndoManager {
   }
 
   /**
-   * Takes the last step back that is not undone yet; false when there is none. Throws `changed` when a field that
-   * it has set holds another value by now, and writes nothing then; the step is forgotten, and the next call takes the one before it.
+   * Undoes the last step. Returns false if there is none. If a field that the step set has been changed again, the call
+   * rejects with `changed`, writes nothing and drops the step.
    */
   undo(options: StoreCallOptions = {}): Promise<boolean> {
     return this.#move(this.#done, this.#undone, inverse, options);
   }
 
-  /** Does again what was undone last; false when there is nothing, or something else was done since. Throws as `undo`. */
+  /** Redoes the last undone step. Returns false if there is none; a new step clears them. Rejects as `undo` does. */
   redo(options: StoreCallOptions = {}): Promise<boolean> {
     return this.#move(this.#undone, this.#done, step => step, options);
   }
 
-  /** Calls the listener whenever `state` is another one. Returns what stops it. */
+  /** Calls the listener when `state` changes. Returns an unsubscribe function. */
   listen(listener: () => void): () => void {
     const own = (): void => listener();
     this.#listeners.add(own);

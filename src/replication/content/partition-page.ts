@@ -17,19 +17,19 @@ import {
 
 export { partitionKey, toSortKey } from './sort-key.ts';
 
-/** Which rows of a partition are read, in the order of the bytes of their sort keys. */
+/** Selects rows of a partition. Sort keys are ordered by their UTF-8 bytes. */
 export type RangeOptions = {
-  /** The first sort key. */
+  /** The first sort key, inclusive. */
   readonly from?: string;
   /** The end of the range, exclusive. */
   readonly to?: string;
-  /** Continues after this sort key, in the direction of reading: `next` of the page before. */
+  /** Continues after this sort key, in the direction of reading. Pass `next` of the previous page. */
   readonly after?: string;
   /** Only sort keys with this prefix. */
   readonly prefix?: string;
-  /** From the last one to the first. */
+  /** Reads in descending order. Default false. */
   readonly reverse?: boolean;
-  /** Rows of the page: 1 to 1,000, default 100. */
+  /** The maximum number of rows, 1 to 1,000. Default 100. */
   readonly limit?: number;
 };
 
@@ -48,14 +48,16 @@ const LIMIT_MAX = 1_000;
 
 /** The element that is stored for a sort key. Throws `invalid-argument` if it is not a valid sort key. */
 export function checkSortKey(sortKey: unknown): string {
-  const element = checkText('a sort key', sortKey);
-  if (element === '') throw invalid('a sort key is not empty');
+  const element = checkText('sort key', sortKey);
+  if (element === '') throw invalid('sort key must not be empty');
   return element;
 }
 
 /** The range of these options. Throws `invalid-argument` if they are not valid. */
 export function checkRange(options: Pick<RangeOptions, 'from' | 'to' | 'prefix'>): ElementRange {
-  if (typeof options !== 'object' || options === null) throw invalid('a range is an object');
+  if (typeof options !== 'object' || options === null) {
+    throw invalid(`range must be an object, got ${options === null ? 'null' : typeof options}`);
+  }
   const { from, to, prefix } = options;
   const range = { from: bound('from', from), to: bound('to', to) };
   const begin = bound('prefix', prefix);
@@ -70,9 +72,11 @@ export function checkPage(options: RangeOptions): {
 } {
   const range = checkRange(options);
   const { after, reverse: isReverse = false, limit = LIMIT } = options;
-  if (typeof isReverse !== 'boolean') throw invalid('reverse is true or false');
+  if (typeof isReverse !== 'boolean') {
+    throw invalid(`reverse must be a boolean, got ${typeof isReverse}`);
+  }
   if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX) {
-    throw invalid(`limit is an integer from 1 to ${LIMIT_MAX}`);
+    throw invalid(`limit must be an integer from 1 to ${LIMIT_MAX}, got ${String(limit)}`);
   }
   const last = bound('after', after);
   if (last === null) return { range, isReverse, limit };
@@ -159,7 +163,7 @@ export class ReadRanges {
 
 /** Throws if there is no room for one range more. */
 function checkCount({ size }: ReadonlyMap<string, unknown>): void {
-  if (size >= RANGES_MAX) throw invalid(`a transaction reads at most ${RANGES_MAX} ranges`);
+  if (size >= RANGES_MAX) throw invalid(`a transaction may read at most ${RANGES_MAX} ranges`);
 }
 
 function isOf(partition: string, range: ElementRange, key: string): boolean {
@@ -187,12 +191,12 @@ function bound(name: string, text: unknown): string | null {
 }
 
 function checkText(name: string, text: unknown): string {
-  if (typeof text !== 'string') throw invalid(`${name} is a string`);
-  if (!text.isWellFormed()) throw invalid(`${name} has half of a surrogate pair`);
+  if (typeof text !== 'string') throw invalid(`${name} must be a string, got ${typeof text}`);
+  if (!text.isWellFormed()) throw invalid(`${name} must not contain a lone surrogate`);
   const element = toElement(text);
   const bytes = utf8Length(element);
   if (bytes <= SORT_KEY_BYTES_MAX) return element;
-  throw invalid(`${name} takes ${bytes} bytes; at most ${SORT_KEY_BYTES_MAX} are allowed`);
+  throw invalid(`${name} must be at most ${SORT_KEY_BYTES_MAX} bytes, got ${bytes}`);
 }
 
 function invalid(message: string): TabringError {

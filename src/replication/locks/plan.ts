@@ -156,6 +156,7 @@ export const pending = v.object({
   outcome: v.exactOptional(outcome),
 });
 
+/** Identifies one attempt of a transaction. */
 export type TransactionId = v.InferOutput<typeof transactionId>;
 export type ReadRange = v.InferOutput<typeof readRange>;
 export type PlannedItem = v.InferOutput<typeof plannedItem>;

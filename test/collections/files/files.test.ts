@@ -74,7 +74,7 @@ describe('a file to import', () => {
     const of = (amount: string, due: string): string =>
       `id;amount;due;paid\na;${amount};${due};true`;
     expect(await problem(of('1.234', '2026-12-24'))).to.match(
-      /^line 2: “1.234” in amount may be .*decimal: ','/,
+      /^line 2: “1.234” in amount is ambiguous.*decimal: ','/,
     );
     expect(await imported(of('1.234', '2026-12-24'), { decimal: ',' })).to.have.nested.property(
       '[0].amount',

@@ -64,7 +64,7 @@ for (const [kind, wrap] of [
         b: 1.25,
       });
       expect(await refusal({ a: day }, 'id,a\n1,13/1/2027\n2,1/13/2027')).to.match(
-        /^line 3: .*another order/,
+        /^line 3: .*a different order/,
       );
       expect(await refusal({ a: day }, 'id,a\n1,1/25/27')).to.match(/yearsFrom/);
       expect(await read({ a: day }, 'id,a\n1,25 Jan 68', { yearsFrom: 1950 })).to.deep.equal([
@@ -86,7 +86,9 @@ for (const [kind, wrap] of [
       expect(await refusal(fields, 'id,name,note\n1,a')).to.match(/^line 2: .*fewer cells/);
       expect(await read(fields, 'id,name,note\n1,a', { allowShortLines: true })).to.have.length(1);
       expect(await refusal(fields, 'id,name\n1,a\nid,name')).to.match(/^line 3: the header/);
-      expect(await refusal(fields, 'id,name\n1,a\n,sum')).to.match(/^line 3: id.* is empty/);
+      expect(await refusal(fields, 'id,name\n1,a\n,sum')).to.match(
+        /^line 3: the key field id is empty/,
+      );
     });
 
     it('names the real cause', async () => {

@@ -80,7 +80,7 @@ describe('a refused query', () => {
     [() => sql`SELECT * FROM ${'people'}`, /expected a collection, got string/],
     [() => sql`SELECT * FROM ${people} WHERE name = '${'Ann'}'`, /inside quotes/],
     [() => sql`SELECT * FROM ${people} WHERE id = ${undefined}`, /got undefined/],
-    [() => sql`SELECT * FROM ${people} LIMIT ${-1}`, /an integer from 0 up/],
+    [() => sql`SELECT * FROM ${people} LIMIT ${-1}`, /a non-negative integer/],
     [() => sql`SELECT * FROM ${people} ORDER BY ${'name'}`, /not a constant/],
     [() => sql`SELECT id FROM ${people} ORDER BY 2`, /position from 1 to 1/],
     [() => sql`SELECT name, count(*) FROM ${people}`, /name may differ within a group/],
