@@ -244,6 +244,8 @@ export const replicaReadRange = v.object({
   wantsValues: v.boolean(),
   /** Only asks whether the content has this digest: see `ItemTable.rangeContent`. */
   content: v.exactOptional(digest),
+  /** Only asks for the size of the whole partition. Release 0.2.0 ignores this, and sends rows. */
+  wantsSize: v.exactOptional(v.literal(true)),
 });
 
 export const replicaReadRangeOk = v.object({
@@ -263,6 +265,7 @@ export const replicaReadRangeOk = v.object({
   /** Some of these items are being written; the answer does not include these writes. */
   isBusy: v.boolean(),
   isSame: v.exactOptional(v.boolean()),
+  size: v.exactOptional(v.object({ count, bytes: count })),
 });
 
 /**

@@ -90,8 +90,9 @@ export class ContentServer {
     const known = this.#answering(partition, read.view, read.replicas, from, out);
     if (!known) return;
     const content = read.type === 'replica.readRange' ? read.content : undefined;
+    const wantsSize = read.type === 'replica.readRange' && read.wantsSize === true;
     const { elements, hasMore } =
-      content === undefined
+      content === undefined && !wantsSize
         ? this.#elements(query, read.wantsValues)
         : { elements: [], hasMore: false };
     const end = hasMore ? (elements.at(-1)?.element ?? null) : null;
@@ -114,7 +115,9 @@ export class ContentServer {
     const compared = content !== undefined && {
       isSame: this.#parts.items.rangeContent(partition, range) === content,
     };
-    answer(router, from, { type: 'replica.readRangeOk', ...of, collected, isBusy, ...compared });
+    const sized = wantsSize && { size: this.#parts.items.sizeOf(partition) };
+    const more = { collected, isBusy, ...compared, ...sized };
+    answer(router, from, { type: 'replica.readRangeOk', ...of, ...more });
   }
 
   onWrite(write: ReplicaWrite, from: From, out: ReplicaOut): void {
@@ -329,9 +332,12 @@ export class ContentServer {
     }
     const holding = known.accepted || known.view.isClosed ? [] : holdingReplicas(known);
     const replicas = asked.filter(replica => holding.includes(replica));
-    if (replicas.length > 0) return { slot: known, replicas };
-    this.#refuse(from, 'busy', known.view, 0);
-    return null;
+    if (replicas.length === 0) {
+      this.#refuse(from, 'busy', known.view, 0);
+      return null;
+    }
+    this.#parts.items.countRequest(slot);
+    return { slot: known, replicas };
   }
 
   #refuse(from: From, reason: ReplicaNo['reason'], view: View, floor: number): void {

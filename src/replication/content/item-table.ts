@@ -25,6 +25,7 @@ export class ItemTable {
   readonly #placement: Placement;
   readonly #buckets = new Map<number, Bucket>();
   readonly #partitions = new Map<string, PartitionIndex>();
+  readonly #requestCounts = new Map<number, number>();
   #size = 0;
   #bytes = 0;
   #sequence = 0;
@@ -44,6 +45,15 @@ export class ItemTable {
   /** The number of changes so far. */
   get sequence(): number {
     return this.#sequence;
+  }
+
+  /** Reads and votes that this peer has served, by slot; for metrics. */
+  get requestCounts(): ReadonlyMap<number, number> {
+    return this.#requestCounts;
+  }
+
+  countRequest(slot: number): void {
+    this.#requestCounts.set(slot, (this.#requestCounts.get(slot) ?? 0) + 1);
   }
 
   get(key: string): Item | null {

@@ -26,6 +26,8 @@ export type RangeQuery = {
   readonly range: ElementRange;
   readonly isReverse: boolean;
   readonly countMax: number;
+  /** Asks for the partition's size instead. The result has rows only if no replica can report it. */
+  readonly wantsSize?: true;
 };
 
 export type RangeRow = {
@@ -43,6 +45,8 @@ export type RangeResult =
       readonly isSnapshot: boolean;
       /** Deletions up to this counter may be forgotten. */
       readonly collected: number;
+      /** With `wantsSize`: the largest size that a replica has reported. */
+      readonly size?: { readonly count: number; readonly bytes: number };
     }
   | NoMajority;
 
@@ -198,6 +202,10 @@ export class PartitionReader {
       const counts = { answerCount: answers.size, neededCount: majority };
       return reading.onResult({ type: 'noMajority', ...counts, ...mark });
     }
+    const [size] = told
+      .flatMap(one => (reading.wantsSize && 'size' in one ? [one.size] : []))
+      .sort((a, b) => b.bytes - a.bytes);
+    if (size) return reading.onResult({ rows: [], isSnapshot: false, collected: 0, size });
     const until = coverageOf(told, isReverse);
     const newest = newestOf(told, upTo(reading.left, until, isReverse));
     const wanted = [...newest.values()]
@@ -244,7 +252,7 @@ export class PartitionReader {
 }
 
 function questionOf(
-  { partition, left, isReverse, isSet, countMax, rows }: Reading,
+  { partition, left, isReverse, isSet, countMax, rows, wantsSize }: Reading,
   to: Pick<ReplicaReadSet, 'view' | 'replicas' | 'wantsValues'>,
 ): ReplicaReadSet | ReplicaReadRange {
   if (isSet) {
@@ -259,6 +267,7 @@ function questionOf(
     range: left,
     isReverse,
     countMax: countLeft,
+    ...(wantsSize && { wantsSize }),
     ...to,
   };
 }
