@@ -69,6 +69,7 @@ export type {
   RingStatus,
   StoreSnapshot,
 } from './api/snapshot.ts';
+export type { Environment } from './api/environment.ts';
 export { TabringError, type TabringErrorCode } from './kernel/errors.ts';
 export { SPACE, idOf, type Id } from './kernel/identifier.ts';
 export type { Change, Durability, PeerId, PeerRef, StoreTable } from './kernel/machine.ts';

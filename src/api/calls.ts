@@ -3,7 +3,7 @@ import { assert } from '../kernel/machine.ts';
 import type { PeerOp, PeerResult } from '../peer/contract.ts';
 import { isDeletion } from '../peer/deletion-lane.ts';
 import type { Deferred } from '../runtime/wait.ts';
-import type { Session } from '../runtime/session.ts';
+import type { Session } from '../runtime/session-contract.ts';
 import { checkCall, giveUpAfter, type GivingUp } from './give-up.ts';
 import { WaitingLine } from './waiting-line.ts';
 import type { CallOptions } from './options.ts';

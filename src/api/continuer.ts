@@ -3,11 +3,13 @@ import type { Gathered } from '../replication/lineage/gatherer.ts';
 import type { MissingPeer } from '../replication/lineage/unknown-slots.ts';
 import type { AbsenceReason } from '../replication/replica-contract.ts';
 import { keepingPart } from '../runtime/driver.ts';
-import type { Session } from '../runtime/session.ts';
-import type { OwnStore } from '../runtime/store/own-store.ts';
+import type { Session } from '../runtime/session-contract.ts';
+import { pause } from '../runtime/wait.ts';
 import { checkTimeout } from './arguments.ts';
+import type { Environment } from './environment.ts';
 import { aborted, giveUpAfter } from './give-up.ts';
 import type { CallOptions } from './options.ts';
+import type { TabStore } from './platform.ts';
 
 /** Default timeout of `continueWithout`, which copies all reachable data. */
 const CONTINUE_TIMEOUT_MS = 60_000;
@@ -29,12 +31,13 @@ export type MissingTabs = {
 };
 
 export interface ContinuerPorts {
+  readonly environment: Environment;
   /** Resolves to the session once it is on a ring; rejects when the peer has left. */
   ready(): Promise<Session>;
   /** Whether the session still runs. */
   isCurrent(session: Session): boolean;
   isGuest(): boolean;
-  store(): OwnStore;
+  readonly store: TabStore;
   /** Ends the session, runs `prepare` unless the page is paused meanwhile, and begins another session. */
   restart(why: string, prepare: () => Promise<void>): void;
   onProblem(error: TabringError): void;
@@ -70,7 +73,7 @@ export class Continuer {
   startUnasked(): void {
     if (this.#running || this.#ports.isGuest()) return;
     this.#join().catch((error: unknown) => {
-      if (!(error instanceof TabringError)) return reportError(error);
+      if (!(error instanceof TabringError)) return this.#ports.environment.reportError(error);
       if (error.code !== 'left') this.#ports.onProblem(error);
     });
   }
@@ -91,7 +94,7 @@ export class Continuer {
       const session = await this.#ports.ready();
       const result = await session.driver?.call({ type: 'gather' }, CONTINUE_TIMEOUT_MS);
       if (result === 'notBegun' || !result || !this.#ports.isCurrent(session)) {
-        await new Promise(resolve => setTimeout(resolve, RETRY_MS));
+        await pause(this.#ports.environment, RETRY_MS);
         continue;
       }
       if (result.type !== 'gathered' || this.#callerCount === 0) return;
@@ -105,10 +108,10 @@ export class Continuer {
     const names = gathered.missing.map(({ id, label }) => label ?? id.slice(0, 6)).join(', ');
     let moving: Promise<boolean> = Promise.resolve(false);
     this.#ports.restart(`continues without ${names}`, async () => {
-      const foundedAtMs = Date.now();
-      moving = this.#ports
-        .store()
-        .goOnAs((records, peer) => continuationOf(records, { peer, foundedAtMs, gathered }));
+      const foundedAtMs = this.#ports.environment.wallMs();
+      moving = this.#ports.store.goOnAs((records, peer) =>
+        continuationOf(records, { peer, foundedAtMs, gathered }),
+      );
       // A failure rejects the calls, once the tab is back in its former network.
       if (!(await moving.catch(() => false))) return;
       const text = `this tab continues without ${names}; its changes are merged when they return`;

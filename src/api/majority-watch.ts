@@ -1,10 +1,11 @@
 import type { Absence } from '../replication/replica-contract.ts';
-import { pageClock } from '../runtime/clock.ts';
+import type { Clock } from '../runtime/clock.ts';
 
 /** Interval of the checks whether keys wait for peers that are away. */
 const LOOK_MS = 500;
 
 export type MajorityWatchOptions = {
+  readonly clock: Clock;
   readonly afterMs: number;
   awaited(): Absence | null;
   /** Called when slots have been blocked for `afterMs`. */
@@ -27,7 +28,7 @@ export class MajorityWatch {
   }
 
   #lookLater(): void {
-    pageClock().after(LOOK_MS, () => {
+    this.#options.clock.after(LOOK_MS, () => {
       if (this.#isOver) return;
       this.#look();
       this.#lookLater();
@@ -35,8 +36,8 @@ export class MajorityWatch {
   }
 
   #look(): void {
-    const { afterMs, awaited, onLost } = this.#options;
-    const nowMs = pageClock().now();
+    const { clock, afterMs, awaited, onLost } = this.#options;
+    const nowMs = clock.now();
     if (!awaited()?.share) this.#sinceMs = null;
     else this.#sinceMs ??= nowMs;
     if (this.#sinceMs === null || nowMs - this.#sinceMs < afterMs) return;

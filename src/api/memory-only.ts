@@ -1,3 +1,4 @@
+import type { Environment } from './environment.ts';
 import { MemoryOnlyEvent } from './events.ts';
 import type { RingSnapshot } from './snapshot.ts';
 
@@ -15,7 +16,10 @@ export function describeMemoryOnly({
 }
 
 /** Fires the event one task later: a program can add listeners only after `join` has resolved. */
-export function tellMemoryOnly(ring: EventTarget & { snapshot(): RingSnapshot }): void {
+export function tellMemoryOnly(
+  ring: EventTarget & { readonly environment: Environment; snapshot(): RingSnapshot },
+): void {
   const message = describeMemoryOnly(ring.snapshot().platform);
-  if (message !== null) setTimeout(() => ring.dispatchEvent(new MemoryOnlyEvent(message)));
+  if (message === null) return;
+  ring.environment.after(0, () => ring.dispatchEvent(new MemoryOnlyEvent(message)));
 }

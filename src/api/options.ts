@@ -177,9 +177,9 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
 
 /**
  * Checks the options and fills in defaults. Throws `invalid-argument` for invalid ones, `unsupported` where no links
- * can be made.
+ * can be made. `isInPage`: false in a simulation, which needs neither links nor storage of a browser.
  */
-export function checkOptions(options: JoinOptions): CheckedOptions {
+export function checkOptions(options: JoinOptions, { isInPage = true } = {}): CheckedOptions {
   if (typeof options !== 'object' || options === null) {
     throw new TabringError('invalid-argument', "join is given an object: { network: 'my-app' }");
   }
@@ -196,7 +196,7 @@ export function checkOptions(options: JoinOptions): CheckedOptions {
     throw new TabringError('invalid-argument', "localLinks is 'fallback', 'always' or 'never'");
   }
   const localLinks = options.localLinks ?? 'auto';
-  checkPlatform({ localLinks, hasSignaling: options.signaling !== undefined });
+  if (isInPage) checkPlatform({ localLinks, hasSignaling: options.signaling !== undefined });
   checkIceServers(iceServers);
   if (onLineageConflict !== null && typeof onLineageConflict !== 'function') {
     throw new TabringError('invalid-argument', 'onLineageConflict is a function');
@@ -204,7 +204,7 @@ export function checkOptions(options: JoinOptions): CheckedOptions {
   if (onObstacle !== null && typeof onObstacle !== 'function') {
     throw new TabringError('invalid-argument', 'onObstacle is a function');
   }
-  if (store === 'indexeddb') checkPageStorage();
+  if (isInPage && store === 'indexeddb') checkPageStorage();
   return {
     network: checkNetwork(options.network),
     signaling: checkSignaling(options.signaling),

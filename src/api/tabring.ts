@@ -2,29 +2,15 @@ import { TabringError } from '../kernel/errors.ts';
 import { idOf, SPACE, type Id } from '../kernel/identifier.ts';
 import { assert, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Storable, Value } from '../kernel/value.ts';
-import type { MessagingConfig } from '../messaging/messaging.ts';
 import type { SurveyMember } from '../messaging/messaging-message.ts';
 import type { PeerEvent, PeerOp } from '../peer/contract.ts';
-import { Tunable, type Tuning } from '../peer/tuning.ts';
-import type { Absence } from '../replication/replica-contract.ts';
+import type { Tuning } from '../peer/tuning.ts';
 import type { Role } from '../ring/traits.ts';
-import { openBootstrap } from '../runtime/bootstrap/open-bootstrap.ts';
-import { keepProcessForGoodbye } from '../runtime/keep-process.ts';
-import { loadToJoin } from '../runtime/load-to-join.ts';
-import { PageProfile } from '../runtime/page-profile.ts';
 import { Part } from '../runtime/part.ts';
-import { Deferred, unlessAborted } from '../runtime/wait.ts';
-import { pageClock } from '../runtime/clock.ts';
-import { watchPageLifecycle, whenOpened } from '../runtime/lifecycle/page-lifecycle.ts';
-import type { ClosedNetwork } from '../runtime/closed-network.ts';
-import { Session } from '../runtime/session.ts';
-import { checkBrowser } from '../runtime/platform.ts';
+import type { Session } from '../runtime/session-contract.ts';
 import { forgetNetwork } from '../runtime/store/forget-network.ts';
-import { afterForget, watchForget } from '../runtime/store/forget-notice.ts';
-import { clearFormer, OwnStore } from '../runtime/store/own-store.ts';
-import { askToPersist } from '../runtime/store/persistence.ts';
-import { StorageMeter } from '../runtime/store/storage-meter.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
+import { pause } from '../runtime/wait.ts';
 import {
   CALL_TIMEOUT_MS,
   checkKey,
@@ -35,38 +21,33 @@ import {
   encodeValue,
   JOIN_TIMEOUT_MS,
 } from './arguments.ts';
-import {
-  checkOptions,
-  type AskOptions,
-  type CallOptions,
-  type CheckedOptions,
-  type GetOptions,
-  type JoinOptions,
-  type RequestOptions,
-  type SendOptions,
+import type {
+  AskOptions,
+  CallOptions,
+  CheckedOptions,
+  GetOptions,
+  JoinOptions,
+  RequestOptions,
+  SendOptions,
 } from './options.ts';
-import { Calls } from './calls.ts';
-import { Continuer, type MissingTabs } from './continuer.ts';
+import type { Calls } from './calls.ts';
+import type { MissingTabs } from './continuer.ts';
+import type { Environment } from './environment.ts';
 import { aborted, giveUpAfter } from './give-up.ts';
-import { iceServersOf } from './ice-servers.ts';
-import { MajorityWatch } from './majority-watch.ts';
 import {
-  AdoptionEvent,
+  type AdoptionEvent,
   type LineageConflictEvent,
   type MemoryOnlyEvent,
   OutdatedEvent,
   ProblemEvent,
-  RingChangeEvent,
-  StatusChangeEvent,
-  TraceEvent,
+  type RingChangeEvent,
+  type StatusChangeEvent,
+  type TraceEvent,
   TransactionEvent,
-  type TraceData,
-  type TraceEntry,
 } from './events.ts';
 import { checkForget, type ForgetOptions } from './forget.ts';
 import type { Group } from './group.ts';
 import { joinedPart } from './joined-part.ts';
-import { settleConflicts } from './lineage-conflicts.ts';
 import { hasOtherMembers, memberHost } from './member-host.ts';
 import { tellMemoryOnly } from './memory-only.ts';
 import type { Interceptor } from './interceptors.ts';
@@ -84,10 +65,13 @@ import {
   type Observer,
   type ObserveOptions,
 } from './observation.ts';
+import { closedNetworkOf, PAGE_PLATFORM } from './page-platform.ts';
+import type { Platform, Tab } from './platform.ts';
 import { checkRole } from './roles.ts';
 import { Services } from './services.ts';
 import { RingPartition, type Partition } from './partition.ts';
 import { RingSet } from './sets.ts';
+import { Supervisor } from './supervisor.ts';
 import {
   isInTransaction,
   runTransaction,
@@ -96,9 +80,6 @@ import {
 } from './transaction.ts';
 import { parseTransactionName } from './transaction-name.ts';
 import type { ReplicaSnapshot, RingMember, RingSnapshot, RingStatus } from './snapshot.ts';
-
-/** Number of slots of a new network: with four replicas, enough cells to balance up to some hundred peers. */
-const SLOT_COUNT = 1_024;
 
 /** Default timeout of `merge`. */
 const MERGE_TIMEOUT_MS = 20_000;
@@ -110,14 +91,12 @@ const MERGE_LOOKUP_MS = 2_000;
 /** Export and import of peers: rarely needed. */
 const portablePart = new Part(() => import('./portable.ts'));
 
-/** How long a tab hands its data over to other peers when its network is forgotten. */
-const FORGET_LEAVE_MS = 4_000;
+let joinWith: (platform: Platform, options: JoinOptions) => Promise<Tabring>;
 
-/** Networks with a secret: most have none. */
-const closedPart = new Part(() => import('../runtime/closed-network.ts'));
-
-/** Default timeout of `leave`, within which the peer hands its data over. */
-const LEAVE_TIMEOUT_MS = 10_000;
+/** `Tabring.join` with the clock, randomness, store and links of another platform than the page: a simulation. */
+export function joinOn(platform: Platform, options: JoinOptions): Promise<Tabring> {
+  return joinWith(platform, options);
+}
 
 /** The events of a `Tabring`, by name. */
 export interface TabringEventMap {
@@ -150,61 +129,22 @@ export interface TabringEventMap {
  * `Tabring.join`.
  */
 export class Tabring extends EventTarget {
-  readonly #options: CheckedOptions;
-  readonly #closed: ClosedNetwork | null;
-  readonly #iceServers: ReturnType<typeof iceServersOf>;
-  readonly #stopWatching: () => void;
-  readonly #stopWatchingForget: () => void;
-  readonly #majority: MajorityWatch | null;
-  #status: RingStatus = 'joining';
-  #session: Session | null = null;
-  /** The peer's identity in the last session, used until the next session has opened its store. */
-  #formerSelf: PeerRef | null = null;
-  /** Resolves to the session once it is on a ring; replaced when the peer restarts. */
-  #ready = new Deferred<Session>();
-  #isReadyAwaited = true;
-  /** Whether the peer was ever on a ring. */
-  #hasJoined = false;
-  /** Generation counter: callbacks of an older generation are ignored. */
-  #turn = 0;
-  #failure: TabringError | null = null;
+  /**
+   * The clock, timers and randomness of this ring: those of the page, or those of a simulation. Code that uses them
+   * instead of the globals runs in virtual time under `simulation.join`.
+   */
+  readonly environment: Environment;
+  readonly #network: string;
+  readonly #tab: Tab;
+  readonly #supervisor: Supervisor;
+  readonly #calls: Calls;
+  readonly #services: Services;
+  readonly #observations: Observations;
   #members: readonly SurveyMember[] = [];
-  readonly #store: OwnStore;
-  readonly #profile: PageProfile;
-  readonly #storage = new StorageMeter(() => this.#changed());
-  readonly #calls = new Calls({
-    ready: () => this.#ready,
-    end: () => (this.#isLeft() ? (this.#failure ?? hasLeft()) : null),
-  });
-  readonly #continuer = new Continuer({
-    ready: () => this.#ready.reached,
-    isCurrent: session =>
-      session === this.#session && this.#status !== 'joining' && !this.#isOver(),
-    isGuest: () => this.role === 'guest',
-    store: () => this.#store,
-    restart: (why, prepare) => void this.#restart(why, prepare),
-    onProblem: error => void this.dispatchEvent(new ProblemEvent(error)),
-  });
-  #isChangeDue = false;
-  #tuning: Tuning;
-  readonly #services = new Services({
-    call: (op, options, isRepeatable) =>
-      this.#calls.call(op, options, isRepeatable ? 'repeatable' : 'message'),
-    replier: () => {
-      const driver = this.#session?.driver;
-      return op => void driver?.call(op, CALL_TIMEOUT_MS);
-    },
-    sendMedia: (peer, bytes) => this.#session?.driver?.sendMedia(peer, bytes) ?? false,
-    dispatch: event => void this.dispatchEvent(event),
-    onMalformed: () => this.#trace('link', 'dropped a message that is not a valid value'),
-    onProblem: error => void this.dispatchEvent(new ProblemEvent(error)),
-  });
-  readonly #observations = new Observations({
-    call: (op, options) => this.#calls.call(op, options, 'repeatable'),
-    after: (delayMs, callback) => void pageClock().after(delayMs, callback),
-    onMalformed: () => this.#trace('store', 'dropped an observed value that is not valid'),
-  });
-  #ending: Promise<void> = Promise.resolve();
+
+  static {
+    joinWith = (platform, options) => Tabring.#join(platform, options);
+  }
 
   /**
    * Joins the ring of this network, or founds it when no other tab is there.
@@ -217,49 +157,26 @@ export class Tabring extends EventTarget {
    */
   static async join(options: JoinOptions): Promise<Tabring> {
     const host = memberHost();
-    if (!host) return Tabring.#join(options);
+    if (!host) return Tabring.#join(PAGE_PLATFORM, options);
     return host(options, async given => {
-      const ring = await Tabring.#join(given);
-      return { ring, hasOtherMembers: () => hasOtherMembers(ring.#session?.driver?.peer) };
+      const ring = await Tabring.#join(PAGE_PLATFORM, given);
+      const hasOthers = () => hasOtherMembers(ring.#supervisor.session?.driver?.peer);
+      return { ring, hasOtherMembers: hasOthers };
     });
   }
 
-  static async #join(options: JoinOptions): Promise<Tabring> {
-    checkBrowser();
-    const checked = checkOptions(options);
+  static async #join(platform: Platform, options: JoinOptions): Promise<Tabring> {
+    const checked = platform.check(options);
     const timeoutMs = checkTimeout(options.timeoutMs, JOIN_TIMEOUT_MS);
-    const loaded = Promise.all([
-      loadToJoin({ hasSignaling: checked.signaling !== null }),
-      joinedPart.load(),
-    ]);
-    loaded.catch(() => {}); // Handled below, unless the page is never opened.
-    await whenOpened(options.signal);
-    if (options.signal?.aborted) throw aborted(options.signal);
-    const { network, secret } = checked;
-    const closed =
-      secret === null ? null : await (await closedPart.load()).closedNetwork(network, secret);
-    const deadline = AbortSignal.timeout(timeoutMs);
+    const loaded = Promise.all([platform.load(checked), joinedPart.load()]);
+    loaded.catch(() => {}); // Handled by the supervisor, unless the page is never opened.
+    const openTab = await platform.prepare(checked, options.signal);
+    const deadline = platform.environment.timeout(timeoutMs);
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
-    await afterForget(closed?.network ?? network, signal);
-    const ring = new Tabring(checked, closed);
-    try {
-      // Other peers would wait in vain for a peer that cannot make links.
-      await Promise.all([ring.#beginFirst(signal), unlessAborted(loaded, signal)]);
-      tellMemoryOnly(ring);
-      return ring;
-    } catch (error) {
-      ring.#finish(null);
-      const refusal = ring.#session?.refusal;
-      const isOther = refusal?.code === 'other-release';
-      await ring.#session?.end(); // A page that was frozen meanwhile has begun another session.
-      throw deadline.aborted
-        ? new TabringError(
-            isOther ? 'other-release' : 'timeout',
-            `no place on the ring within ${timeoutMs} ms${refusal ? `: ${refusal.message}` : ''}`,
-            { cause: error },
-          )
-        : error;
-    }
+    const ring = new Tabring(checked, platform.environment, await openTab(signal));
+    await ring.#supervisor.join({ loaded, signal, deadline, timeoutMs });
+    tellMemoryOnly(ring);
+    return ring;
   }
 
   /**
@@ -291,65 +208,71 @@ export class Tabring extends EventTarget {
   static async forget(options: ForgetOptions): Promise<void> {
     // Not a part that is loaded on demand: a logout must work offline, too.
     const { network, secret } = checkForget(options);
-    const closed =
-      secret === null ? null : await (await closedPart.load()).closedNetwork(network, secret);
+    const closed = await closedNetworkOf(network, secret);
     await forgetNetwork(closed?.network ?? network);
   }
 
-  private constructor(options: CheckedOptions, closed: ClosedNetwork | null) {
+  private constructor(options: CheckedOptions, environment: Environment, tab: Tab) {
     super();
-    this.#options = options;
-    this.#closed = closed;
-    this.#iceServers = iceServersOf(options.iceServers, error => this.#tellOnceJoined(error));
-    this.#tuning = new Tunable(options.config ?? {}).tuning;
-    this.#store = new OwnStore({
-      network: this.#networkName,
-      kind: options.store,
-      onPassedOver: error => this.#tellOnceJoined(error),
+    this.environment = environment;
+    this.#network = options.network;
+    this.#tab = tab;
+    const dispatch = (event: Event): void => void this.dispatchEvent(event);
+    this.#services = new Services({
+      call: (op, callOptions, isRepeatable) =>
+        this.#calls.call(op, callOptions, isRepeatable ? 'repeatable' : 'message'),
+      replier: () => {
+        const driver = supervisor.session?.driver;
+        return op => void driver?.call(op, CALL_TIMEOUT_MS);
+      },
+      sendMedia: (peer, bytes) => supervisor.session?.driver?.sendMedia(peer, bytes) ?? false,
+      dispatch,
+      onMalformed: () => supervisor.trace('link', 'dropped a message that is not a valid value'),
+      onProblem: error => dispatch(new ProblemEvent(error)),
     });
-    const { role, label } = options;
-    const hasDisk = this.#store.isOnDisk || typeof options.store === 'object';
-    this.#profile = new PageProfile({ network: this.#networkName, role, label, hasDisk });
-    keepProcessForGoodbye();
-    this.#stopWatching = watchPageLifecycle({
-      onPause: why => this.#pause(why),
-      onResume: () => this.#resume(),
+    this.#observations = new Observations({
+      call: (op, callOptions) => this.#calls.call(op, callOptions, 'repeatable'),
+      after: (delayMs, callback) => void environment.after(delayMs, callback),
+      onMalformed: () => supervisor.trace('store', 'dropped an observed value that is not valid'),
     });
-    this.#stopWatchingForget = watchForget(this.#networkName, () => this.#onForgotten());
-    const { continueAfterMs: afterMs } = options;
-    this.#majority =
-      afterMs === null
-        ? null
-        : new MajorityWatch({
-            afterMs,
-            awaited: () => this.#awaited(),
-            onLost: () => this.#continuer.startUnasked(),
-          });
+    const supervisor: Supervisor = new Supervisor(options, {
+      environment,
+      tab,
+      dispatch,
+      mergeAnswers: this.#services.mergeAnswers,
+      onEvent: event => this.#onEvent(event),
+      onMedia: (from, bytes) => this.#services.onMedia(from, bytes),
+      onReady: () => {
+        this.#services.onReady();
+        this.#observations.onReady();
+      },
+      onLeft: () => {
+        this.#services.onLeft();
+        this.#observations.onLeft();
+      },
+    });
+    this.#supervisor = supervisor;
+    this.#calls = supervisor.calls;
   }
 
   /** The name of the network, as given to `join`. */
   get network(): string {
-    return this.#options.network;
-  }
-
-  /** The network's name for the browser and other peers, which never learn the real name of a closed one. */
-  get #networkName(): string {
-    return this.#closed?.network ?? this.#options.network;
+    return this.#network;
   }
 
   /** This peer's permanent id. Throws `TabringError` `left` before the peer has one. */
   get id(): PeerId {
-    return this.#self().peer;
+    return this.#supervisor.self.peer;
   }
 
   /** This peer's position on the ring. Throws `TabringError` `left` before it has a place. */
   get position(): Id {
-    return this.#self().position;
+    return this.#supervisor.self.position;
   }
 
   /** The role that was given to `join` or `setRole`. `snapshot().role` tells whether `'auto'` is on probation. */
   get role(): Role {
-    return this.#profile.role;
+    return this.#tab.role;
   }
 
   /**
@@ -357,14 +280,14 @@ export class Tabring extends EventTarget {
    * replicas until another tab takes them. Throws TabringError `invalid-argument`, `left`.
    */
   setRole(role: Role): void {
-    if (this.#isLeft()) throw this.#failure ?? hasLeft();
-    this.#profile.role = checkRole(role);
-    this.#changed();
+    this.#supervisor.checkNotLeft();
+    this.#tab.role = checkRole(role);
+    this.#supervisor.changed();
   }
 
   /** This peer's status on the ring; `statuschange` fires when it changes. */
   get status(): RingStatus {
-    return this.#status;
+    return this.#supervisor.status;
   }
 
   /**
@@ -372,12 +295,12 @@ export class Tabring extends EventTarget {
    * replicas of these keys. Empty when no peer is missing; changes with `ringchange`.
    */
   get waitingFor(): readonly PeerId[] {
-    return this.#awaited()?.peers ?? [];
+    return this.#supervisor.awaited?.peers ?? [];
   }
 
   /** The peers of `waitingFor` with their labels, and why they are needed; null when no peer is missing. */
   get missing(): MissingTabs | null {
-    const { reason = null, missing = [], share = 0 } = this.#awaited() ?? {};
+    const { reason = null, missing = [], share = 0 } = this.#supervisor.awaited ?? {};
     const canContinue = share > 0 && this.role !== 'guest';
     return reason && { reason, peers: missing, canContinue };
   }
@@ -394,7 +317,7 @@ export class Tabring extends EventTarget {
    *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
    */
   continueWithout(options: CallOptions = {}): Promise<void> {
-    return this.#continuer.start(options);
+    return this.#supervisor.continuer.start(options);
   }
 
   /**
@@ -581,16 +504,16 @@ export class Tabring extends EventTarget {
   async merge(ref: PeerRef, options: CallOptions = {}): Promise<void> {
     const target = checkPeerRef(ref);
     const timeoutMs = checkTimeout(options.timeoutMs, MERGE_TIMEOUT_MS);
-    const untilMs = performance.now() + timeoutMs;
+    const untilMs = this.environment.now() + timeoutMs;
     let asked: Session | null = null;
     for (;;) {
-      const leftMs = untilMs - performance.now();
+      const leftMs = untilMs - this.environment.now();
       if (leftMs <= 0) {
         const text = `the rings of ${target.peer} and of this peer did not become one in time`;
         throw new TabringError('unreachable', text);
       }
       // The command must be repeated after a restart of the peer; a peer that is restarting has no driver yet.
-      const session = this.#session;
+      const session = this.#supervisor.session;
       if (session?.driver && session !== asked) {
         asked = session;
         session.driver.step({ type: 'command', command: { type: 'merge', ref: target } });
@@ -602,7 +525,7 @@ export class Tabring extends EventTarget {
         throw error;
       });
       if (result?.type === 'found' && result.owner.peer === target.peer) return;
-      await new Promise<void>(resolve => pageClock().after(MERGE_POLL_MS, resolve));
+      await pause(this.environment, MERGE_POLL_MS);
     }
   }
 
@@ -665,10 +588,10 @@ export class Tabring extends EventTarget {
   ): Promise<NoInfer<Reply>>;
   requestOwner(key: string, payload: Value, options?: RequestOptions): Promise<Value>;
   async requestOwner(key: string, payload: Value, options: RequestOptions = {}): Promise<Value> {
-    const endMs = performance.now() + checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
+    const endMs = this.environment.now() + checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
     const left = (): RequestOptions => ({
       ...options,
-      timeoutMs: Math.max(1, endMs - performance.now()),
+      timeoutMs: Math.max(1, endMs - this.environment.now()),
     });
     for (;;) {
       const op = { type: 'lookup', key: idOf(checkKey(key)), needsHandlers: true } as const;
@@ -678,7 +601,7 @@ export class Tabring extends EventTarget {
         return await this.#services.request(found.owner.peer, payload, left());
       } catch (error) {
         const isGone = error instanceof TabringError && error.code === 'unreachable';
-        if (!isGone || performance.now() >= endMs) throw error;
+        if (!isGone || this.environment.now() >= endMs) throw error;
       }
     }
   }
@@ -784,13 +707,16 @@ export class Tabring extends EventTarget {
     const { signal } = options;
     const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
     if (signal?.aborted) throw aborted(signal);
-    if (this.#isLeft()) throw this.#failure ?? hasLeft();
+    this.#supervisor.checkNotLeft();
     const { givenUp, dispose } = giveUpAfter(timeoutMs, signal);
     try {
-      await Promise.race([this.#ready.reached, givenUp]);
-      await Promise.race([this.#session?.driver?.flush(), givenUp]);
-      const { exportPeer } = await Promise.race([portablePart.load(), givenUp]);
-      return await Promise.race([exportPeer(this.#store.store, this.#networkName), givenUp]);
+      await Promise.race([this.#supervisor.ready, givenUp]);
+      await Promise.race([this.#supervisor.session?.driver?.flush(), givenUp]);
+      const { exportPeer } = await Promise.race([
+        this.environment.external(portablePart.load()),
+        givenUp,
+      ]);
+      return await Promise.race([exportPeer(this.#tab.store.store, this.#tab.network), givenUp]);
     } finally {
       dispose();
     }
@@ -800,15 +726,13 @@ export class Tabring extends EventTarget {
    * Asks the browser not to evict this site's data when it runs out of space; resolves to whether it agrees. Firefox
    * shows a prompt, and the promise is pending until the user answers. `join` asks only where that shows no prompt.
    */
-  async persist(): Promise<boolean> {
-    const isPersistent = await askToPersist();
-    await this.#storage.refresh();
-    return isPersistent;
+  persist(): Promise<boolean> {
+    return this.#tab.persist();
   }
 
   /** The current values of the settings that `configure` changes. */
   get configuration(): Tuning {
-    return this.#tuning;
+    return this.#supervisor.tuning;
   }
 
   /**
@@ -821,19 +745,19 @@ export class Tabring extends EventTarget {
    * `left`.
    */
   configure(changes: Partial<Tuning>): void {
-    if (this.#isLeft()) throw this.#failure ?? hasLeft();
-    this.#tuning = { ...this.#tuning, ...joinedPart.use().checkTuning(changes) };
-    this.#tune();
+    this.#supervisor.checkNotLeft();
+    this.#supervisor.tune(joinedPart.use().checkTuning(changes));
   }
 
   /** The peer's state at this moment, as plain data. */
   snapshot(): RingSnapshot {
     return joinedPart.use().takeSnapshot({
       network: this.network,
-      status: this.#status,
-      session: this.#session,
+      status: this.#supervisor.status,
+      session: this.#supervisor.session,
       members: this.#members,
-      storage: () => this.#storage.state,
+      storage: () => this.#tab.storage,
+      hasWebLocks: this.#tab.hasWebLocks,
       isStoreFull: this.#calls.isStoreFull,
     });
   }
@@ -853,273 +777,19 @@ export class Tabring extends EventTarget {
    * If that exceeds the timeout, or no other peer is there, the store stays in this browser for the next tab. Calling
    * it again does nothing.
    */
-  async leave(options: CallOptions = {}): Promise<void> {
-    const timeoutMs = checkTimeout(options.timeoutMs, LEAVE_TIMEOUT_MS);
-    const deadline = AbortSignal.timeout(timeoutMs);
-    const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
-    const session = this.#session;
-    if (this.#status === 'left') return this.#ending;
-    this.#finish(null);
-    this.#ending = (session?.leave(signal) ?? Promise.resolve()).then(() => this.#store.close());
-    await this.#ending;
+  leave(options: CallOptions = {}): Promise<void> {
+    return this.#supervisor.leave(options);
   }
 
-  async #onForgotten(): Promise<void> {
-    // A store that cannot be closed is deleted all the same, by the page that forgets the network.
-    await this.leave({ timeoutMs: FORGET_LEAVE_MS }).catch(() => {});
-    clearFormer(this.#networkName);
-  }
-
-  #awaited(): Absence | null {
-    return this.#session?.driver?.peer.keeper?.awaited() ?? null;
-  }
-
-  #self(): PeerRef {
-    const self = this.#session?.driver?.peer.ring.state.self ?? this.#formerSelf;
-    if (!self) throw new TabringError('left', 'the peer has no identity before it has joined');
-    return self;
-  }
-
-  /** Begins the first session. A page that is frozen while it joins continues when it is resumed. */
-  async #beginFirst(signal: AbortSignal): Promise<void> {
-    try {
-      await this.#begin(signal);
-    } catch (error) {
-      if (this.#turn === 0) throw error;
-      await unlessAborted(this.#ready.reached, signal);
-    }
-  }
-
-  async #begin(signal: AbortSignal): Promise<void> {
-    const session = new Session({
-      network: this.#networkName,
-      degree: this.#options.degree,
-      slotCount: SLOT_COUNT,
-      clock: pageClock(),
-      iceServers: this.#iceServers,
-      localLinks: this.#options.localLinks,
-      config: {
-        onLineageConflict: settleConflicts(
-          this.#options.onLineageConflict,
-          event => void this.dispatchEvent(event),
-        ),
-        ...this.#options.config,
-        messaging: this.#messagingConfig(),
-      },
-      ...(this.#options.version !== null && { version: this.#options.version }),
-      ...(this.#closed && { secret: this.#closed.secret }),
-      profile: this.#profile,
-      mayFound: this.#options.mayFound && this.role !== 'guest',
-      bootstrap: openBootstrap({
-        network: this.#networkName,
-        signaling: this.#options.signaling,
-        iceServers: this.#iceServers,
-        localLinks: this.#options.localLinks,
-        onTrace: text => this.#trace('bootstrap', text),
-      }),
-      isReturning: this.#hasJoined,
-      store: this.#store,
-      onEvent: event => this.#session === session && this.#onEvent(event),
-      onMedia: (from, bytes) => this.#session === session && this.#services.onMedia(from, bytes),
-      onAdoption: (peer, phase) => void this.dispatchEvent(new AdoptionEvent(peer, phase)),
-      onHostedChanged: () => this.#changed(),
-      onStoreProblem: error => this.#session === session && this.#onStoreProblem(error),
-      onStoreRoom: () => this.#session === session && this.#onStoreRoom(),
-      onFatal: error => this.#session === session && !this.#isOver() && this.#finish(error),
-      onRestart: why => this.#session === session && !this.#isOver() && void this.#restart(why),
-      onOtherRelease: error => this.#onOtherRelease(error),
-      onNoRoute: error => this.#hasJoined || this.#options.onObstacle?.(error),
-      onTrace: (topic, text) => this.#trace(topic, text),
-    });
-    this.#formerSelf = this.#session?.driver?.peer.ring.state.self ?? this.#formerSelf;
-    this.#session = session;
-    if (this.#calls.isStoreFull) this.#calls.onStoreRoom(); // Reopened; it reports again if still full.
-    this.#setStatus('joining');
-    await session.start(signal);
-    this.#tune();
-    this.#isReadyAwaited = false;
-    this.#hasJoined = true;
-    this.#ready.reach(session);
-    this.#services.onReady();
-    this.#observations.onReady();
-    this.#updateStatus();
-    this.#changed();
-  }
-
-  #tune(): void {
-    const command = { type: 'tune', tuning: this.#tuning } as const;
-    this.#session?.driver?.step({ type: 'command', command });
-  }
-
-  #messagingConfig(): MessagingConfig {
-    const { messaging } = this.#options.config ?? {};
-    const merge = this.#services.mergeAnswers;
-    return { ...messaging, broadcast: { merge, ...messaging?.broadcast } };
-  }
-
-  /** Ends the session and starts the same peer again, as after a crash. `prepare` runs in between. */
-  async #restart(why: string, prepare?: () => Promise<void>): Promise<void> {
-    const turn = ++this.#turn;
-    this.#trace('lifecycle', `begins anew: ${why}`, { type: 'page.restarted', why });
-    this.#awaitReady();
-    this.#setStatus('joining');
-    // The peer's lock is kept: otherwise another tab would adopt the peer.
-    this.#ending = this.#session?.endKeepingStore() ?? Promise.resolve();
-    await this.#ending;
-    if (prepare && turn === this.#turn) {
-      await prepare().catch((thrown: unknown) => {
-        this.dispatchEvent(new ProblemEvent(asTabringError(thrown)));
-      });
-    }
-    for (let attempt = 0; turn === this.#turn; attempt++) {
-      try {
-        return await this.#begin(AbortSignal.timeout(JOIN_TIMEOUT_MS));
-      } catch (thrown) {
-        if (turn !== this.#turn) return;
-        const error = asTabringError(thrown);
-        this.#isReadyAwaited = false;
-        this.#ready.fail(error);
-        this.#setStatus('isolated');
-        this.dispatchEvent(new ProblemEvent(error));
-        const waitMs = Math.min(500 * 2 ** attempt, 10_000);
-        await new Promise(resolve => pageClock().after(waitMs, () => resolve(null)));
-        if (turn === this.#turn) this.#awaitReady();
-      }
-    }
-  }
-
-  /** Makes new calls wait for the next session; calls that wait already continue to do so. */
-  #awaitReady(): void {
-    if (!this.#isReadyAwaited) this.#ready = new Deferred();
-    this.#isReadyAwaited = true;
-  }
-
-  #end(): void {
-    const ended = this.#session?.endWithGoodbye() ?? Promise.resolve();
-    // A store that cannot be closed is left as it is: all confirmed writes are on disk.
-    this.#ending = ended.catch(() => undefined);
-  }
-
-  #isLeft(): boolean {
-    return this.#status === 'left';
-  }
-
-  #isOver(): boolean {
-    return this.#status === 'left' || this.#status === 'paused';
-  }
-
-  #pause(why: string): void {
-    if (this.#isOver()) return;
-    this.#turn += 1;
-    this.#trace('lifecycle', why, { type: 'page.paused', why });
-    this.#awaitReady();
-    this.#end();
-    this.#setStatus('paused');
-  }
-
-  #resume(): void {
-    if (this.#status === 'paused') void this.#restart('the page is back');
-  }
-
-  #finish(error: TabringError | null): void {
-    this.#turn += 1;
-    this.#failure = error;
-    this.#stopWatching();
-    this.#stopWatchingForget();
-    this.#majority?.stop();
-    this.#ready.fail(error ?? hasLeft());
-    this.#services.onLeft();
-    this.#observations.onLeft();
-    if (error) this.dispatchEvent(new ProblemEvent(error));
-    this.#setStatus('left');
-  }
-
-  #onEvent(event: PeerEvent): void {
-    if (this.#services.onEvent(event) || this.#observations.onEvent(event)) return;
-    if (event.type === 'calls.waiting') return this.#calls.onWaiting();
+  /** Returns true if the event changes neither the status nor the snapshot. */
+  #onEvent(event: PeerEvent): boolean {
+    if (this.#services.onEvent(event) || this.#observations.onEvent(event)) return true;
     if (event.type === 'transaction.traced') {
-      return void this.dispatchEvent(new TransactionEvent(event.trace));
+      this.dispatchEvent(new TransactionEvent(event.trace));
+      return true;
     }
-    if (event.type === 'version.outdated') {
-      this.dispatchEvent(new OutdatedEvent(event.version));
-    }
+    if (event.type === 'version.outdated') this.dispatchEvent(new OutdatedEvent(event.version));
     if (event.type === 'lineage.over') this.#observations.onOtherNetwork();
-    const line = joinedPart.loaded?.describeEvent(event); // Before that part is loaded there are no listeners.
-    if (line) this.#trace(line.topic, line.text, line.data);
-    this.#updateStatus();
-    this.#changed();
+    return false;
   }
-
-  /** Reports tabs of another release: before `join` resolves through `onObstacle`, later as a problem. */
-  #onOtherRelease(error: TabringError): void {
-    if (this.#hasJoined) this.dispatchEvent(new ProblemEvent(error));
-    else this.#options.onObstacle?.(error);
-  }
-
-  /** Reports a problem after `join` has resolved: before that there are no listeners. */
-  #tellOnceJoined(error: TabringError): void {
-    const tell = (): void => void this.dispatchEvent(new ProblemEvent(error));
-    this.#ready.reached.then(
-      () => pageClock().after(0, tell),
-      () => undefined,
-    );
-  }
-
-  #onStoreProblem(error: TabringError): void {
-    if (!this.#calls.onStoreProblem(error, this.#status === 'alone')) return;
-    this.#changed();
-    this.dispatchEvent(new ProblemEvent(error));
-    this.#trace('store', error.message, { type: 'store.refused', code: error.code });
-  }
-
-  #onStoreRoom(): void {
-    this.#calls.onStoreRoom();
-    this.#changed();
-    const text = 'the store takes writes again, and has all that it refused';
-    this.#trace('store', text, { type: 'store.accepted' });
-  }
-
-  /** The status follows the ring's standing, except while the peer begins, pauses or ends. */
-  #updateStatus(): void {
-    if (this.#isOver()) return;
-    const state = this.#session?.driver?.peer.ring.state;
-    switch (state?.standing) {
-      case 'member':
-        return this.#setStatus(state.isAlone ? 'alone' : 'joined');
-      case 'isolated':
-        return this.#setStatus('isolated');
-      default:
-        return;
-    }
-  }
-
-  #setStatus(status: RingStatus): void {
-    if (this.#status === status) return;
-    this.#status = status;
-    this.dispatchEvent(new StatusChangeEvent(status));
-    this.#changed();
-  }
-
-  /** Fires one `ringchange` event for all changes in one task. */
-  #changed(): void {
-    if (this.#isChangeDue) return;
-    this.#isChangeDue = true;
-    queueMicrotask(() => {
-      this.#isChangeDue = false;
-      this.dispatchEvent(new RingChangeEvent());
-    });
-  }
-
-  #trace(topic: TraceEntry['topic'], text: string, data?: TraceData): void {
-    this.dispatchEvent(new TraceEvent({ atMs: Date.now(), topic, text, ...(data && { data }) }));
-  }
-}
-
-function asTabringError(thrown: unknown): TabringError {
-  if (thrown instanceof TabringError) return thrown;
-  return new TabringError('unreachable', 'could not join again', { cause: thrown });
-}
-
-function hasLeft(): TabringError {
-  return new TabringError('left', 'the peer has left the ring');
 }

@@ -1,8 +1,6 @@
 import type { SurveyMember } from '../messaging/messaging-message.ts';
 import type { Peer } from '../peer/peer.ts';
-import type { PeerDriver } from '../runtime/driver.ts';
-import { pageLocks } from '../runtime/page-locks.ts';
-import type { Session } from '../runtime/session.ts';
+import type { Session, SessionDriver } from '../runtime/session-contract.ts';
 import type { StorageState } from '../runtime/store/storage-meter.ts';
 import type { LinkSnapshot, RingSnapshot, RingStatus, StoreSnapshot } from './snapshot.ts';
 
@@ -14,6 +12,7 @@ export type SnapshotParts = {
   /** The state of the browser's storage; called only if the peer's store is open. */
   readonly storage: () => StorageState;
   readonly isStoreFull: boolean;
+  readonly hasWebLocks: boolean;
 };
 
 /** Takes a snapshot of the running peer. */
@@ -27,7 +26,7 @@ export function takeSnapshot(parts: SnapshotParts): RingSnapshot {
     hosted: session?.hosted ?? [],
     platform: {
       storage: session?.storage ?? 'memory',
-      hasWebLocks: pageLocks() !== null,
+      hasWebLocks: parts.hasWebLocks,
     },
     store: { ...storeSnapshot(session?.storage ?? 'memory', storage), isFull: isStoreFull },
     counters: driver
@@ -101,6 +100,6 @@ function linkSnapshots(peer: Peer): LinkSnapshot[] {
   return links;
 }
 
-function countersOf({ peer }: PeerDriver): Record<string, number> {
+function countersOf({ peer }: SessionDriver): Record<string, number> {
   return Object.fromEntries(peer.counters);
 }

@@ -1,12 +1,6 @@
 import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
 import type { PeerEvent } from '../peer/contract.ts';
-import {
-  Adoption,
-  type AdoptionConfig,
-  type AdoptionPhase,
-  type Hosted,
-} from './adoption/adoption.ts';
+import { Adoption, type AdoptionConfig, type Hosted } from './adoption/adoption.ts';
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
 import { pageLocks } from './page-locks.ts';
 import { deadline, unlessAborted } from './wait.ts';
@@ -19,6 +13,7 @@ import type { IceServers } from './link/link.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
 import { PagePeers } from './page-peers.ts';
 import { ContactFinder } from './contact-finder.ts';
+import type { Session, SessionListener } from './session-contract.ts';
 import type { OwnStore } from './store/own-store.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
 import { interruptWrites } from './store/write-group.ts';
@@ -32,47 +27,29 @@ const SLOW_ENTRY_MS = 1_000;
 /** How long adopted peers may take to leave before the page's own does. */
 const DRAIN_MS = 5_000;
 
-export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> & {
-  readonly degree: number;
-  readonly slotCount: number;
-  /** Used instead of those that the signaling server provides. */
-  readonly iceServers: IceServers | null;
-  /** When links to tabs of this browser need no WebRTC; 'fallback' by default. */
-  readonly localLinks?: LocalLinksChoice;
-  /** Whether it may found the network if no member is found, and this browser has no store of it. */
-  readonly mayFound?: boolean;
-  readonly adoption?: Partial<AdoptionConfig>;
-  readonly bootstrap: Bootstrap;
-  /** Whether the peer was on the ring until just now. */
-  readonly isReturning?: boolean;
-  /** Provides the peer's store, and takes it back when the session has ended. */
-  readonly store: OwnStore;
-  onEvent(event: PeerEvent): void;
-  /** Called with messages to the page's own peer on the media channel of a link. */
-  onMedia?(from: PeerId, bytes: Uint8Array): void;
-  /** Reports what happened to the peer of a closed page. */
-  onAdoption(peer: PeerId, phase: AdoptionPhase): void;
-  /** Called when `hosted` has changed. */
-  onHostedChanged(): void;
-  /** The store refuses writes. Called again at each attempt to write, until `onStoreRoom`. */
-  onStoreProblem(error: TabringError): void;
-  onStoreRoom(): void;
-  /** The session has ended by itself. */
-  onFatal(error: TabringError): void;
-  /** The peer must restart, as after a crash. `why`: the reason, as text. */
-  onRestart(why: string): void;
-  /** A page was found whose protocol this one does not speak; called once. */
-  onOtherRelease(error: TabringError): void;
-  /** A member answers through the signaling server, but WebRTC finds no route to it. */
-  onNoRoute?(error: TabringError): void;
-  onTrace(topic: 'bootstrap' | 'store' | 'lifecycle', text: string): void;
-};
+export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> &
+  SessionListener & {
+    readonly degree: number;
+    readonly slotCount: number;
+    /** Used instead of those that the signaling server provides. */
+    readonly iceServers: IceServers | null;
+    /** When links to tabs of this browser need no WebRTC; 'fallback' by default. */
+    readonly localLinks?: LocalLinksChoice;
+    /** Whether it may found the network if no member is found, and this browser has no store of it. */
+    readonly mayFound?: boolean;
+    readonly adoption?: Partial<AdoptionConfig>;
+    readonly bootstrap: Bootstrap;
+    /** Whether the peer was on the ring until just now. */
+    readonly isReturning?: boolean;
+    /** Provides the peer's store, and takes it back when the session has ended. */
+    readonly store: OwnStore;
+  };
 
 /**
  * One period of a page on a ring: takes a store, finds other members, joins or founds, and runs the page's own peer
  * and those of closed siblings until it ends. A page that lost its store, or all other peers, begins a new session.
  */
-export class Session {
+export class PageSession implements Session {
   readonly #options: SessionOptions;
   readonly #ended = new AbortController();
   readonly #page: PagePeers;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Calls, type CallKind } from '../../src/api/calls.ts';
 import type { TabringError } from '../../src/kernel/errors.ts';
 import type { CallResult } from '../../src/runtime/driver.ts';
-import type { Session } from '../../src/runtime/session.ts';
+import type { Session } from '../../src/runtime/session-contract.ts';
 import { Deferred } from '../../src/runtime/wait.ts';
 
 /** Sessions that follow each other, each with what its peer makes of the one call that it gets. */

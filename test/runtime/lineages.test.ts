@@ -8,7 +8,7 @@ import { newPageId } from '../../src/runtime/bootstrap/page-id.ts';
 import { pageClock } from '../../src/runtime/clock.ts';
 import { createMemoryLinks } from '../../src/runtime/link/memory-link.ts';
 import type { Link } from '../../src/runtime/link/link.ts';
-import { Session } from '../../src/runtime/session.ts';
+import { PageSession } from '../../src/runtime/session.ts';
 import { OwnStore } from '../../src/runtime/store/own-store.ts';
 
 /** Meets whom it may meet, and founds where it meets nobody: as a server that forgets its pages. */
@@ -69,7 +69,7 @@ class Tab {
   restartCount = 0;
   readonly #network: string;
   readonly #store: OwnStore;
-  #session: Session | null = null;
+  #session: PageSession | null = null;
   #isOver = false;
 
   constructor(network: string, bootstraps: () => readonly ForgetfulBootstrap[]) {
@@ -80,7 +80,7 @@ class Tab {
 
   async begin(): Promise<void> {
     this.bootstrap = new ForgetfulBootstrap(this.bootstraps);
-    const session: Session = new Session({
+    const session: PageSession = new PageSession({
       network: this.#network,
       degree: 3,
       slotCount: 16,

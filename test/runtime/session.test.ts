@@ -1,16 +1,16 @@
 import { expect } from 'chai';
 import { BroadcastBootstrap } from '../../src/runtime/bootstrap/broadcast-bootstrap.ts';
 import { pageClock } from '../../src/runtime/clock.ts';
-import { Session } from '../../src/runtime/session.ts';
+import { PageSession } from '../../src/runtime/session.ts';
 import { OwnStore } from '../../src/runtime/store/own-store.ts';
 
 const ignore = (): void => {};
 
 /** A session whose signaling server never names its ICE servers. */
-function sessionOf(network: string): Session {
+function sessionOf(network: string): PageSession {
   const bootstrap = new BroadcastBootstrap({ network, localLinks: 'always' });
   bootstrap.iceServers = () => new Promise(ignore);
-  return new Session({
+  return new PageSession({
     network,
     degree: 4,
     slotCount: 16,

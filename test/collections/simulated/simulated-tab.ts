@@ -6,7 +6,7 @@ import type { PartitionStore } from '../../../src/collections/store.ts';
 import { TabringError } from '../../../src/kernel/errors.ts';
 import type { PeerOp, PeerResult } from '../../../src/peer/contract.ts';
 import { keepingPart } from '../../../src/runtime/driver.ts';
-import type { Session } from '../../../src/runtime/session.ts';
+import type { Session } from '../../../src/runtime/session-contract.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/world/simulation.ts';
 import type { VirtualTime } from './virtual-time.ts';

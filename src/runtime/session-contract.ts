@@ -1,0 +1,56 @@
+import type { TabringError } from '../kernel/errors.ts';
+import type { PeerId } from '../kernel/machine.ts';
+import type { PeerEvent } from '../peer/contract.ts';
+import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
+import type { PeerDriver } from './driver.ts';
+import type { PeerStore } from './store/peer-store.ts';
+
+/** What the API uses of the code that runs a peer. */
+export type SessionDriver = Pick<
+  PeerDriver,
+  'peer' | 'traffic' | 'malformedCount' | 'step' | 'call' | 'sendMedia' | 'flush'
+>;
+
+/** One period of a tab on a ring: opens the store, links to other members, and runs the peer until it ends. */
+export interface Session {
+  /** The driver of the tab's own peer; null until the store is open. */
+  readonly driver: SessionDriver | null;
+  /** Why a page that answered cannot be joined. */
+  readonly refusal: TabringError | null;
+  readonly storage: PeerStore['kind'] | null;
+  /** The adopted peers of closed tabs. */
+  readonly hosted: readonly Hosted[];
+  /** Resolves when the peer is on a ring. If it rejects, the session is over. */
+  start(signal: AbortSignal): Promise<void>;
+  /** Sends a goodbye to the neighbours and releases everything, because the page is unloaded or frozen. */
+  endWithGoodbye(): Promise<void>;
+  /** Ends the session, but keeps the store for the next one. */
+  endKeepingStore(): Promise<void>;
+  /** Hands everything over and ends the session. The store is removed if other peers have all its data. */
+  leave(signal: AbortSignal): Promise<void>;
+  /** Ends at once, and releases the store. May be called repeatedly. */
+  end(): Promise<void>;
+}
+
+/** What a session reports. */
+export type SessionListener = {
+  onEvent(event: PeerEvent): void;
+  /** Called with messages to the page's own peer on the media channel of a link. */
+  onMedia?(from: PeerId, bytes: Uint8Array): void;
+  /** Reports what happened to the peer of a closed page. */
+  onAdoption(peer: PeerId, phase: AdoptionPhase): void;
+  /** Called when `hosted` has changed. */
+  onHostedChanged(): void;
+  /** The store refuses writes. Called again at each attempt to write, until `onStoreRoom`. */
+  onStoreProblem(error: TabringError): void;
+  onStoreRoom(): void;
+  /** The session has ended by itself. */
+  onFatal(error: TabringError): void;
+  /** The peer must restart, as after a crash. `why`: the reason, as text. */
+  onRestart(why: string): void;
+  /** A page was found whose protocol this one does not speak; called once. */
+  onOtherRelease(error: TabringError): void;
+  /** A member answers through the signaling server, but WebRTC finds no route to it. */
+  onNoRoute?(error: TabringError): void;
+  onTrace(topic: 'bootstrap' | 'store' | 'lifecycle', text: string): void;
+};
