@@ -1,19 +1,13 @@
 import type { FieldShape, FieldType } from '../schema-fields.ts';
 import { formsOfTime, readDate, readTime, type DateFormat } from './dates.ts';
+import type { Doubt } from './doubt.ts';
 import { readNumber, type Decimal, type Known } from './numbers.ts';
-import type { ImportFileOptions } from './options.ts';
 import { parseJson } from './plain-value.ts';
 
 /** How the numbers and dates of one column are written. */
 export interface ColumnFormat extends DateFormat {
   readonly decimal: Known<Decimal> | null;
   readonly usualDecimal: Decimal | null;
-}
-
-/** Why a value cannot be trusted. A row that uses it is refused. */
-export interface Doubt {
-  readonly problem: string;
-  readonly advice?: readonly [option: keyof ImportFileOptions, text: string];
 }
 
 /** One meaning of a cell. */

@@ -1,4 +1,4 @@
-import type { Doubt } from './cells.ts';
+import type { Doubt } from './doubt.ts';
 import type { Known } from './numbers.ts';
 
 const LENGTH_MAX = 80;

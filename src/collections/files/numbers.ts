@@ -1,4 +1,4 @@
-import type { Doubt } from './cells.ts';
+import type { Doubt } from './doubt.ts';
 
 export type Decimal = '.' | ',';
 

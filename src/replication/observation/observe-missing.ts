@@ -2,12 +2,21 @@ import type { PeerId } from '../../kernel/machine.ts';
 import { itemBytes } from '../content/item-table.ts';
 import type { ObserveConfig } from './observe-contract.ts';
 import type { ObservedKey } from './observe-key.ts';
-import { KEYS_MAX, type Hole, type ObserveRecallOk } from './observe-message.ts';
-import type { ObserveServer } from './observe-server.ts';
+import {
+  KEYS_MAX,
+  type Hole,
+  type ObserveRecall,
+  type ObserveRecallOk,
+} from './observe-message.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { distinctOwners } from '../views/view.ts';
+
+/** Answers for this peer's own replicas. */
+interface LocalRecall {
+  recall(holes: ObserveRecall['holes']): ObserveRecallOk;
+}
 
 type Entry = { readonly item: Item; readonly sinceMs: number };
 
@@ -85,10 +94,10 @@ type Search = {
 export class HoleSearch {
   readonly #parts: ReplicaParts;
   readonly #config: ObserveConfig;
-  readonly #server: ObserveServer;
+  readonly #server: LocalRecall;
   readonly #searches = new Map<ObservedKey, Search>();
 
-  constructor(parts: ReplicaParts, config: ObserveConfig, server: ObserveServer) {
+  constructor(parts: ReplicaParts, config: ObserveConfig, server: LocalRecall) {
     this.#parts = parts;
     this.#config = config;
     this.#server = server;
