@@ -1,4 +1,4 @@
-import { textOf, type TransactionId } from '../replication/locks/plan.ts';
+import { textOf, type Plan, type TransactionId } from '../replication/locks/plan.ts';
 import type { Ballot } from '../replication/views/view.ts';
 import type { LeadResult } from './leader.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
@@ -7,7 +7,24 @@ import type { TransactionOut, TransactionParts } from './transaction-contract.ts
 const PAUSE_MS = 150;
 const PAUSE_GROWTH_MAX = 5;
 
-type Known = { counter: number; failureCount: number; dueMs: number; isLeading: boolean };
+type Known = {
+  readonly plan: Plan;
+  counter: number;
+  failureCount: number;
+  dueMs: number;
+  isLeading: boolean;
+  /** `epochSum` when the last ballot began. */
+  epochSum: number;
+};
+
+/**
+ * Grows when a slot of the plan gets a new view. Pauses end then: they grew while the former owners had no majority,
+ * and would keep the keys locked for seconds after the new owners have one.
+ */
+export function epochSum({ replicas }: TransactionParts, { items }: Plan): number {
+  const { slots, placement } = replicas;
+  return items.reduce((sum, { key }) => sum + (slots.view(placement.slotOf(key))?.epoch ?? 0), 0);
+}
 
 /** This peer's ballots in the transactions that it ends: one at a time, each above the last. */
 export class Ballots {
@@ -21,20 +38,25 @@ export class Ballots {
   /** Whether a ballot may start: none is open, and the pause after the last one is over. */
   isFree(id: TransactionId, nowMs: number): boolean {
     const known = this.#known.get(textOf(id));
-    return !known || (!known.isLeading && known.dueMs <= nowMs);
+    if (!known) return true;
+    if (known.isLeading) return false;
+    return known.dueMs <= nowMs || known.epochSum !== epochSum(this.#parts, known.plan);
   }
 
-  begin(id: TransactionId): Ballot {
+  begin(id: TransactionId, plan: Plan): Ballot {
     const name = textOf(id);
     const own = this.#known.get(name) ?? {
+      plan,
       counter: 0,
       failureCount: 0,
       dueMs: 0,
       isLeading: false,
+      epochSum: 0,
     };
     this.#known.set(name, own);
     own.counter += 1;
     own.isLeading = true;
+    own.epochSum = epochSum(this.#parts, plan);
     const { peer, incarnation } = this.#parts.replicas.ring.self;
     return { counter: own.counter, peer, incarnation };
   }

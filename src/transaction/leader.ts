@@ -52,7 +52,7 @@ export class Leader {
   /** Runs one ballot; does nothing unless `isFree`. */
   lead(of: Led, out: TransactionOut, onEnd: (result: LeadResult) => void): void {
     if (!this.isFree(of.id, out.now)) return;
-    const ballot = this.#ballots.begin(of.id);
+    const ballot = this.#ballots.begin(of.id, of.plan);
     new Attempt(this.#parts, of, ballot, out, (result, highest) => {
       this.#ballots.end(of.id, result, highest, out);
       onEnd(result);

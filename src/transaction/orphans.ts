@@ -7,6 +7,7 @@ import {
   type TransactionId,
 } from '../replication/locks/plan.ts';
 import { distinctOwners } from '../replication/views/view.ts';
+import { epochSum } from './ballots.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type { TransactionRouted } from './transaction-message.ts';
 
@@ -40,7 +41,7 @@ type Ports = {
   settled(id: TransactionId): void;
 };
 
-type Resolving = { dueMs: number; count: number };
+type Resolving = { dueMs: number; count: number; readonly epochSum: number };
 
 /**
  * Looks after transactions that have had locks or votes here for too long: asks their managers how they ended,
@@ -105,7 +106,8 @@ export class Orphans {
   #resolve(part: Part, out: TransactionOut): void {
     const { id, plan } = part;
     const name = textOf(id);
-    const resolving = this.#resolving.get(name) ?? { dueMs: 0, count: 0 };
+    const [known, sum] = [this.#resolving.get(name), epochSum(this.#parts, plan)];
+    const resolving = known?.epochSum === sum ? known : { dueMs: 0, count: 0, epochSum: sum };
     if (resolving.dueMs > out.now || this.#openCount >= RESOLVING_COUNT_MAX) return;
     resolving.count += 1;
     const growth = 2 ** Math.min(resolving.count - 1, RESOLVE_GROWTH_MAX);

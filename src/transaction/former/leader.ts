@@ -42,7 +42,7 @@ export class FormerLeader {
     onEnd: (result: LeadResult) => void,
   ): void {
     if (!this.#ballots.isFree(id, out.now)) return;
-    const ballot = this.#ballots.begin(id);
+    const ballot = this.#ballots.begin(id, plan);
     new Attempt(this.#parts, { id, plan, ballot }, (result, highest) => {
       const end = (known: LeadResult): void => {
         this.#ballots.end(id, known, highest, out);
