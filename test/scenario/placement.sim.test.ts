@@ -8,7 +8,7 @@ import {
   type SimulatedPeer,
 } from '../../src/simulation/index.ts';
 import { seedsTo } from '../scale.ts';
-import { expectAll, fill, get, put, settle } from './helpers.ts';
+import { bytes, expectAll, fill, get, grow, put, settle } from './helpers.ts';
 
 /** Adds these tabs one after the other; `settle` checks the rules of placement after each. */
 function ringOf(tabs: readonly PeerOptions[], seed = 1, degree = 4) {
@@ -166,6 +166,27 @@ describe('placement by browser (simulated)', () => {
 });
 
 describe('people who never return (simulated)', () => {
+  it('leave no lock behind for long once the slot has a new view', () => {
+    // The senior waits for so long that every pause between attempts has grown to its maximum.
+    for (const halfMs of [20_000, 22_000, 24_000, 26_000]) {
+      const sim = grow(2, { seed: 1, slotCount: 16, config: { replicas: { halfMs } } });
+      const [senior, junior] = [...sim.hosts.values()] as [SimulatedPeer, SimulatedPeer];
+      const keeper = senior.peer!.keeper!;
+      const slot = keeper.placement.slotOf('key');
+      put(sim, junior, 'key', 'old');
+      sim.run(2_000);
+      const { epoch } = keeper.slot(slot)!.view;
+      sim.call(junior, { type: 'put', key: 'key', value: bytes('new') }, () => {});
+      sim.runUntil(() => keeper.parts.locks.hasAny(slot), 1_000);
+      sim.crash(junior);
+      sim.runUntil(() => keeper.slot(slot)!.view.epoch > epoch, 60_000);
+      const sinceMs = sim.nowMs;
+      expect(keeper.parts.locks.hasAny(slot)).to.equal(true);
+      put(sim, senior, 'key', 'next');
+      expect(sim.nowMs - sinceMs).to.be.below(2_000);
+    }
+  });
+
   for (const scenario of AVAILABILITY_SCENARIOS) {
     for (const seed of seedsTo(9)) {
       it(`leave no key blocked: ${scenario} (seed ${seed})`, () => {

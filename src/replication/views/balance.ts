@@ -59,10 +59,16 @@ export function nextMove(situation: Situation): Move | null {
   return renewal(situation) ?? homecoming(situation);
 }
 
-/** The known candidates that could lower the cost with any cell: each of them is about to change the view. */
-export function improvers(situation: Situation): PeerId[] {
-  const able = situation.candidates.filter(one => improvements(situation, one).length > 0);
-  return able.map(({ peer }) => peer);
+/**
+ * The known candidates that could lower the cost, each with the first cell that it would take. They are sorted by name,
+ * so that all hosts of a slot agree on which cell moves first.
+ */
+export function improvers(situation: Situation): { peer: PeerId; replica: number }[] {
+  const able = situation.candidates.flatMap(one => {
+    const [replica] = improvements(situation, one);
+    return replica === undefined ? [] : [{ peer: one.peer, replica }];
+  });
+  return able.sort((a, b) => (a.peer < b.peer ? -1 : 1));
 }
 
 function costOf(seats: readonly Seat[]): Cost {

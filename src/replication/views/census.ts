@@ -72,14 +72,14 @@ export class Census {
       { sinceMs: nowMs, graceMs, silenceCount: 0, isSilent: false },
       PEER_COUNT_MAX,
     );
-    this.#hurry(peer);
+    this.hurry(peer);
   }
 
   /** The peer has given a sign of life. */
   onHeard(peer: PeerId): void {
     // It may have restarted without its views.
     if (this.#doubts.delete(peer)) this.#stale.add(peer);
-    this.#hurry(peer);
+    this.hurry(peer);
   }
 
   /** Has these peers asked again, if they own a cell of a hosted slot. */
@@ -143,7 +143,8 @@ export class Census {
     return placement.cell(slot, Math.max(0, slots.view(slot)?.owners.indexOf(peer) ?? 0));
   }
 
-  #hurry(peer: PeerId): void {
+  /** Ends the pause before the next question to the peer. */
+  hurry(peer: PeerId): void {
     const pace = this.#paces.get(peer);
     if (!pace) return;
     pace.pauseMs = PAUSE_MS;

@@ -1,11 +1,12 @@
 import { distance, SPACE } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import { remember, type PeerId } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
 import { isEligible, type Card, type Traits } from '../../ring/traits.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ViewOffer } from '../replica-message.ts';
 import { viewKey, type ReplicaParts } from '../replica-parts.ts';
-import { improvers, nextMove, type Candidate, type Move, type Seat } from './balance.ts';
+import { improvers, nextMove } from './balance.ts';
+import type { Candidate, Move, Seat, Situation } from './balance.ts';
 import { Census } from './census.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
 import { isSameEpoch, type View } from './view.ts';
@@ -15,6 +16,9 @@ const OFFER_MS = 8_000;
 
 /** The longest time for which a move gives way to that of another peer, which may never come. */
 const TURN_MS = 4_000;
+
+/** Maximum number of situations whose moves are remembered. */
+const SITUATION_COUNT_MAX = 32;
 
 /** Cells that this peer should take in the slot's next view, and cells that get a new `since` there. */
 export type Wish = Pick<Move, 'replicas' | 'renewed'> & { readonly isPlanned?: true };
@@ -32,9 +36,11 @@ type Verdict = {
   readonly isUnsure: boolean;
   /** The view is about to be changed by another peer. */
   readonly isImprovable: boolean;
-  /** Another peer's move comes first. Competing proposals would keep the slot frozen while they overtake each other. */
+  /** Another host's move comes first. Competing proposals would keep the slot frozen while they overtake each other. */
   readonly isSecond: boolean;
 };
+
+type Moves = { readonly move: Move | null; readonly rivals: ReturnType<typeof improvers> };
 
 type Offer = { readonly view: View } & Wish;
 
@@ -53,6 +59,10 @@ export class Planner {
   readonly #planned = new Map<number, number>();
   /** By slot, when a move that gives way in this epoch is made all the same. */
   readonly #turns = new Map<number, { readonly epoch: number; readonly atMs: number }>();
+  /** The offers of the last plan, each as a text. */
+  #made = new Set<string>();
+  /** A host that waits plans the same situations at every tick. */
+  readonly #moves = new Map<string, Moves>();
   #hosted: ReadonlyMap<number, readonly number[]> = new Map();
   #isSettled = false;
 
@@ -143,6 +153,8 @@ export class Planner {
       if (!asked) questions.set(peer, [slot]);
       else if (asked.at(-1) !== slot) asked.push(slot);
     };
+    const madeBefore = this.#made;
+    this.#made = new Set();
     let verdict: Verdict | null = null;
     this.#isSettled = true;
     this.#hosted = hostedBySlot;
@@ -166,6 +178,9 @@ export class Planner {
         const key = `${viewKey(view)} ${replicas.join()} ${renewed.join()}`;
         groups.add(key, slot, { view, replicas, renewed });
         offers.set(peer, groups);
+        this.#made.add(`${peer} ${key}`);
+        // The pause between questions has grown while this host waited for an absent owner.
+        if (!madeBefore.has(`${peer} ${key}`)) this.census.hurry(peer);
         addQuestion(peer, slot);
       }
     }
@@ -263,21 +278,35 @@ export class Planner {
       .filter(({ ref }) => this.census.presenceOf(ref.peer, nowMs) === 'present')
       .filter(({ traits }) => isEligible(traits))
       .sort((a, b) => away(a) - away(b));
-    const situation = { seats, nextEpoch: view.epoch + 1, hosted, ...this.#homes(slot, present) };
-    const move = nextMove(situation);
-    const rivals = move?.isUrgent ? [] : improvers(situation);
-    const isFirst = (peer: PeerId) => rivals.every(rival => peer <= rival && rivals.includes(peer));
+    const { candidates, lastSlot } = this.#homes(slot, present);
+    const { move, rivals } = this.#movesIn({
+      seats,
+      nextEpoch: view.epoch + 1,
+      hosted,
+      candidates,
+    });
+    const [first] = rivals;
     return {
       view,
       hosted,
       slot,
-      lastSlot: situation.lastSlot,
+      lastSlot,
       move,
       doubted: view.owners.filter((_, replica) => presences[replica] !== 'present'),
       isUnsure: presences.includes('unsure'),
-      isImprovable: rivals.some(rival => rival !== move?.peer),
-      isSecond: move !== null && !isFirst(move.peer),
+      isImprovable: rivals.some(({ peer }) => peer !== move?.peer),
+      isSecond: first !== undefined && !hosted.includes(first.replica),
     };
+  }
+
+  #movesIn(situation: Situation): Moves {
+    const key = JSON.stringify(situation);
+    const known = this.#moves.get(key);
+    if (known) return known;
+    const move = nextMove(situation);
+    const moves = { move, rivals: move?.isUrgent ? [] : improvers(situation) };
+    remember(this.#moves, key, moves, SITUATION_COUNT_MAX);
+    return moves;
   }
 
   #standingOf(owner: PeerId, isAbsent: boolean): Pick<Seat, 'traits' | 'openTo'> {
