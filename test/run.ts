@@ -5,19 +5,19 @@ import { join } from 'node:path';
 import { whenParentEnds } from '../member/parent.ts';
 import { parseArguments, UsageError } from '../scripts/arguments.ts';
 import { findChromium } from '../scripts/chromium.ts';
-import { ROOT, testFiles, type RunnerName } from './runner/files.ts';
+import { isSystemTest, ROOT, testFiles, type RunnerName } from './runner/files.ts';
 import { inWords, readSummary, type Summary } from './runner/summary.ts';
 
-const USAGE = `npm test -- [--only core|page|node] [--long] [FILTER …]
+const USAGE = `npm test -- [--only core|page|node] [--system] [--long] [FILTER …]
 
-Runs the tests that need no page, those that live inside one, then those that open tabs from Node, and
-adds up.
-  FILTER        only test files with this text in their path; several: with any of them
+Runs the tests that need no page, those that run inside one, then those that run in Node, and adds up.
+  FILTER        only test files with this text in their path, system tests too; several: with any of them
   --only core   only tests of the protocols, most of them simulated
   --only page   only tests inside a page
   --only node   only tests driven from Node
-  --long        all seeds of every scenario; real tabs at full size: 1,000 keys, a bank that is busy
-                for two minutes; and the tests that take longest
+  --system      the system tests instead: several browsers, killed tabs, the installed package
+  --long        all tests, with all seeds of every scenario and real tabs at full size: 1,000 keys,
+                a bank that is busy for two minutes
   --help        this text
 The last line is "N passed, N failed"; the exit code is 0 only if something ran and nothing failed.`;
 
@@ -32,6 +32,7 @@ const STOP_TIMEOUT_MS = 10_000;
 interface Options {
   readonly help: boolean;
   readonly isLong: boolean;
+  readonly isSystem: boolean;
   readonly runners: readonly RunnerName[];
   readonly filters: readonly string[];
 }
@@ -42,21 +43,27 @@ function parseOptions(args: readonly string[]): Options {
     options: {
       only: { type: 'string' },
       long: { type: 'boolean' },
+      system: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
     allowPositionals: true,
   });
-  const { help = false, long: isLong = false, only } = values;
+  const { help = false, long: isLong = false, system: isSystem = false, only } = values;
   const runners = RUNNERS.filter(runner => only === undefined || runner === only);
   if (runners.length === 0) throw new UsageError(`--only is core, page or node, not "${only}"`);
-  return { help, isLong, runners, filters: positionals };
+  return { help, isLong, isSystem, runners, filters: positionals };
 }
 
 /** The runner that is at work, to be stopped with us. */
 let current: ChildProcess | undefined;
 
-async function main({ isLong, runners, filters }: Options): Promise<Summary> {
-  const plan = runners.map(runner => ({ runner, files: testFiles(runner, filters) }));
+async function main({ isLong, isSystem, runners, filters }: Options): Promise<Summary> {
+  const isWanted = (file: string): boolean =>
+    isSystemTest(file) ? isSystem || isLong || filters.length > 0 : !isSystem;
+  const plan = runners.map(runner => ({
+    runner,
+    files: testFiles(runner, filters).filter(isWanted),
+  }));
   if (plan.every(({ files }) => files.length === 0)) {
     console.log(
       `No test file has ${filters.map(filter => `"${filter}"`).join(' or ')} in its path.`,

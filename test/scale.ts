@@ -23,6 +23,9 @@ export function seedsTo(count: number): readonly number[] {
 /** Tabs of each of two releases on one ring. */
 export const MIXED = isLong ? { tabCount: 4, busyMs: 60_000 } : { tabCount: 2, busyMs: 8_000 };
 
+/** Tabs of a scenario that shows the same with few as with many. */
+export const TAB_COUNT = isLong ? 8 : 4;
+
 export const KEY_COUNT = isLong ? 1_000 : 200;
 
 export const BANK = isLong

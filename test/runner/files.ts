@@ -10,6 +10,14 @@ export type RunnerName = 'core' | 'page' | 'node';
 const CORE =
   /^test\/(kernel|messaging|peer|replication|ring|routing|scenario|simulation|transaction)\//;
 
+/** Files that drive whole browsers or installed packages. `.ci/run` runs them after the others. */
+const SYSTEM = /^test\/(tabs|application)\//;
+
+/** Whether a test file runs with `npm test -- --system` rather than with `npm test`. */
+export function isSystemTest(file: string): boolean {
+  return SYSTEM.test(file);
+}
+
 /** Which of the runners a test file (path from the root, with `/`) belongs to. */
 export function runnerOf(file: string): RunnerName {
   const fromNode = /^test\/(tabs|signaling)\//.test(file) || file.endsWith('.node.test.ts');

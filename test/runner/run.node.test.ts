@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
-import { ROOT, runnerOf, testFiles } from './files.ts';
+import { isSystemTest, ROOT, runnerOf, testFiles } from './files.ts';
 
 /** Runs `npm test -- …` without npm. */
 function runTests(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
@@ -48,6 +48,11 @@ describe('test files', () => {
     expect(runnerOf('test/build/build.node.test.ts')).to.equal('node');
     expect(runnerOf('test/ring/ring.sim.test.ts')).to.equal('core');
     expect(runnerOf('test/elements/ring-view.test.ts')).to.equal('page');
+  });
+
+  it('that drive whole browsers are system tests', () => {
+    const files = ['test/tabs/ring.test.ts', 'test/api/store.test.ts'];
+    expect(files.map(isSystemTest)).to.deep.equal([true, false]);
   });
 
   it('are found by any of several filters', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { TabRing } from '../../src/elements/index.ts';
-import { BANK, ONLY_LONG } from '../scale.ts';
+import { BANK } from '../scale.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 
 /** Replicas of tabs that were killed last may have to come back first; a lock that is left lasts for ever. */
@@ -144,7 +144,7 @@ describe('the bank', () => {
       assert.equal(tab.page.url(), address);
     }));
 
-  it('survives the button that ends a tab in the middle of a commit', ONLY_LONG, () =>
+  it('survives the button that ends a tab in the middle of a commit', () =>
     withBank(async browser => {
       const network = 'bank-button-test';
       const tabs: Tab[] = [];
@@ -160,6 +160,5 @@ describe('the bank', () => {
         state: () => document.body.innerText.slice(0, 600),
       });
       for (const tab of tabs) await assertRight(tab);
-    }),
-  );
+    }));
 });

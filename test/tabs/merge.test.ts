@@ -3,7 +3,6 @@ import { describe, it } from 'node:test';
 import { withLab, type Tab } from './harness.ts';
 import { get, put, untilCells, untilJoined, untilPerfect, untilRing } from './rings.ts';
 import type {} from './pages/cut.ts';
-import { ONLY_LONG } from '../scale.ts';
 
 declare global {
   interface Window {
@@ -93,7 +92,7 @@ async function worksAsRing(group: readonly Tab[]): Promise<void> {
 }
 
 describe('two groups of real tabs that are cut off from each other', () => {
-  it('work on as a ring each, and find each other and merge when the cut is over', ONLY_LONG, () =>
+  it('work on as a ring each, and find each other and merge when the cut is over', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       // One after the other, so that each halves the widest range.
@@ -141,8 +140,7 @@ describe('two groups of real tabs that are cut off from each other', () => {
       assert.equal(await get(tabs[0]!, 'before'), 'the cut');
       await put(tabs[7]!, 'after', 'the cut');
       for (const tab of tabs) assert.equal(await get(tab, 'after'), 'the cut');
-    }),
-  );
+    }));
 
   it('stay apart if they are to, until one of them is asked to merge', () =>
     withLab({}, async lab => {

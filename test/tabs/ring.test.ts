@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../scale.ts';
+import { ONLY_LONG, TAB_COUNT } from '../scale.ts';
 import { withLab } from './harness.ts';
 import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
 
@@ -28,22 +28,18 @@ describe('a ring of real tabs', () => {
       }
     }));
 
-  it(
-    'forms among two browsers that share nothing but a signaling server, all tabs opened at once',
-    ONLY_LONG,
-    () =>
-      withLab({ signaling: true }, async lab => {
-        const browser = await lab.launch();
-        const other = await browser.newContext();
-        const [here, there] = await Promise.all([
-          openRing(browser, 4, withServer(lab)),
-          openRing(browser, 4, withServer(lab), other),
-        ]);
-        await untilPerfect([...here, ...there]);
-        await put(here[0]!, 'greeting', 'hello');
-        for (const tab of [...here, ...there]) assert.equal(await get(tab, 'greeting'), 'hello');
-      }),
-  );
+  it('forms among two browsers that share nothing but a signaling server, all tabs opened at once', () =>
+    withLab({ signaling: true }, async lab => {
+      const browser = await lab.launch();
+      const other = await browser.newContext();
+      const [here, there] = await Promise.all([
+        openRing(browser, TAB_COUNT / 2, withServer(lab)),
+        openRing(browser, TAB_COUNT / 2, withServer(lab), other),
+      ]);
+      await untilPerfect([...here, ...there]);
+      await put(here[0]!, 'greeting', 'hello');
+      for (const tab of [...here, ...there]) assert.equal(await get(tab, 'greeting'), 'hello');
+    }));
 
   it('has nine tabs, heals when some are killed without a goodbye, and keeps every value', () =>
     withLab({ signaling: true }, async lab => {
@@ -85,20 +81,19 @@ describe('a ring of real tabs', () => {
     }),
   );
 
-  it('has everything again when all tabs were closed and two are opened', ONLY_LONG, () =>
+  it('has everything again when all tabs were closed and two are opened', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       // A page that is on no ring keeps the context, and with it the disk, alive.
       await browser.openTab('/test/tabs/pages/plain.html');
-      const tabs = await openRing(browser, 6);
+      const tabs = await openRing(browser, TAB_COUNT);
       await untilPerfect(tabs);
-      for (let i = 0; i < 12; i++) await put(tabs[i % 6]!, `key ${i}`, `value ${i}`);
+      for (let i = 0; i < 12; i++) await put(tabs[i % TAB_COUNT]!, `key ${i}`, `value ${i}`);
       await Promise.all(tabs.map((tab, i) => (i % 2 === 0 ? tab.kill() : tab.close())));
       const again = await openRing(browser, 2);
       await untilPerfect(again);
       for (let i = 0; i < 12; i++) assert.equal(await get(again[i % 2]!, `key ${i}`), `value ${i}`);
-    }),
-  );
+    }));
 
   it('goes on without its signaling server, and takes in new tabs once it is back', () =>
     withLab({ signaling: true }, async lab => {
