@@ -11,7 +11,7 @@ export type QueuedCall = {
   readonly weight: number;
   /** How long it waits at most while none of the calls before it make progress. */
   readonly timeoutMs: number;
-  begin(): void;
+  begin(waitedMs: number): void;
   giveUp(waited: Waited): void;
 };
 
@@ -38,7 +38,10 @@ const OWED_SHARE = 8;
 const OWED_COUNT_MIN = 16;
 
 export type CallQueueOptions = {
-  readonly pace?: PaceConfig | undefined;
+  /** Queues that load the ring in the same way share one `Pace`. */
+  readonly pace?: Pace | PaceConfig | undefined;
+  /** Whether more urgent calls are waiting elsewhere: then a group begins only every `YIELD_MS`. */
+  readonly mustYield?: () => boolean;
   /** The number of earlier calls whose effects have not arrived everywhere. */
   readonly owedCount?: () => number;
   /** Called when all calls of a group have begun. */
@@ -74,6 +77,9 @@ const REST_SHARE = 4;
 /** Far below the time that a call may wait without progress. */
 const REST_MS_MAX = 1_000;
 
+/** A queue that yields to another still begins a group this often, so that its calls do not starve. */
+const YIELD_MS = 500;
+
 type Entry = { readonly of: QueuedCall; readonly sinceMs: number };
 
 /** Maximum number of calls with one key that begin together. */
@@ -100,6 +106,7 @@ type Turn = {
  */
 export class CallQueue {
   readonly #pace: Pace;
+  readonly #mustYield: () => boolean;
   readonly #owedCount: () => number;
   readonly #onBegun: () => void;
   readonly #wake: (inMs: number) => void;
@@ -126,12 +133,15 @@ export class CallQueue {
   readonly #usual = new UsualTime();
   /** The end of the current rest. */
   #restMs = -Infinity;
+  /** When the latest group began. */
+  #begunMs = -Infinity;
   #isBeginning = false;
   #doneMs = -Infinity;
   #isMajorityMissing = false;
 
   constructor({
     pace,
+    mustYield = () => false,
     owedCount = () => 0,
     onBegun = () => undefined,
     wake = () => undefined,
@@ -142,7 +152,8 @@ export class CallQueue {
     this.#groupCountMax = groupCountMax;
     this.#restShare = restShare;
     this.#isGathering = isGathering;
-    this.#pace = new Pace(pace);
+    this.#pace = pace instanceof Pace ? pace : new Pace(pace);
+    this.#mustYield = mustYield;
     this.#owedCount = owedCount;
     this.#onBegun = onBegun;
     this.#wake = wake;
@@ -154,6 +165,11 @@ export class CallQueue {
 
   get begunCount(): number {
     return this.#begun.size;
+  }
+
+  /** When the oldest waiting call entered; null if none waits. */
+  get oldestMs(): number | null {
+    return this.#waiting.values().next().value?.sinceMs ?? null;
   }
 
   isWaiting(call: number): boolean {
@@ -185,14 +201,8 @@ export class CallQueue {
     this.#beginSoon(nowMs);
   }
 
-  /** Records the duration of a call that was not in conflict with others. */
-  measure(tookMs: number, nowMs: number): void {
-    this.#pace.measure('answer', tookMs, this.#waiting.size > 0, nowMs);
-  }
-
-  /** Records how long it took until the effects of a call had arrived everywhere. */
-  measureArrival(tookMs: number, nowMs: number): void {
-    this.#pace.measure('arrival', tookMs, this.#waiting.size > 0, nowMs);
+  /** The effects of a call have arrived everywhere, which may make room for others. */
+  onArrived(nowMs: number): void {
     this.#beginSoon(nowMs);
   }
 
@@ -236,6 +246,8 @@ export class CallQueue {
     const groupCountMax = this.#waiting.size >= BULK_COUNT ? 1 : this.#groupCountMax;
     if (this.#groupCount >= groupCountMax) return this.#wake(heldUpMs);
     if (nowMs < this.#restMs) return this.#wake(this.#restMs - nowMs);
+    const yieldMs = this.#begunMs + YIELD_MS - nowMs;
+    if (yieldMs > 0 && this.#mustYield()) return this.#wake(yieldMs);
     this.#isBeginning = true; // A call that ends at once asks for the next: there may be thousands.
     const owedCountMax = Math.max(OWED_COUNT_MIN, OWED_SHARE * this.#pace.count);
     const group: Group = { sinceMs: nowMs, openCount: 0, overCount: -1, weight: 0 };
@@ -243,17 +255,20 @@ export class CallQueue {
     while (this.#begunWeight < this.#pace.count && this.#owedCount() < owedCountMax) {
       const next = this.#next(group);
       if (!next) break;
+      const waitedMs = nowMs - (this.#waiting.get(next.call)?.sinceMs ?? nowMs);
       this.#waiting.delete(next.call);
       this.#begun.set(next.call, { of: next, group });
       this.#begunWeight += next.weight;
       group.weight += next.weight;
       group.openCount += 1;
-      next.begin();
+      next.begin(waitedMs);
     }
     // The rest may be held up by other peers: the next group does not wait for them.
     group.overCount = Math.floor(group.openCount / 2);
-    if (group.openCount > 0) this.#groupCount += 1;
-    else this.#groups.delete(group);
+    if (group.openCount > 0) {
+      this.#groupCount += 1;
+      this.#begunMs = nowMs;
+    } else this.#groups.delete(group);
     this.#isBeginning = false;
     if (this.#waiting.size > 0) this.#wake(this.#passHeldUp(nowMs));
     this.#onBegun();

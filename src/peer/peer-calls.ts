@@ -8,7 +8,8 @@ import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { RoutingLookupOk } from '../routing/routing-message.ts';
 import type { CommitTrace } from '../transaction/transaction-contract.ts';
 import type { Transactions } from '../transaction/transactions.ts';
-import { CallQueue, type CallEnd } from './call-queue.ts';
+import { CallLanes, type Priority, type QueueLoad } from './call-lanes.ts';
+import type { CallEnd } from './call-queue.ts';
 import type { PeerOp, PeerResult } from './contract.ts';
 import type { PeerOutbox } from './outbox.ts';
 import type { PaceConfig } from './pace.ts';
@@ -40,6 +41,9 @@ export type CallParts = {
 
 type ReplicaOp = Exclude<PeerOp, MessagingOp | { readonly type: 'lookup' | 'resolve' | 'survey' }>;
 
+/** An operation with the priority of its call. Only reads and writes wait, so all others ignore it. */
+export type RankedOp = PeerOp & { readonly priority?: Priority };
+
 type Done = (result: PeerResult) => void;
 
 /**
@@ -49,8 +53,8 @@ type Done = (result: PeerResult) => void;
 export class PeerCalls {
   readonly #parts: CallParts;
   readonly #out: PeerOutbox;
-  readonly #reads: CallQueue;
-  readonly #writes: CallQueue;
+  readonly #reads: CallLanes;
+  readonly #writes: CallLanes;
   /** When waiting calls are checked next. */
   #tickMs = Infinity;
   /** When `calls.waiting` was last emitted. */
@@ -61,9 +65,8 @@ export class PeerCalls {
     this.#out = out;
     const wake = (inMs: number): void => this.#tick(inMs);
     // A rest after many reads would make a transaction that begins with them wait for nothing.
-    this.#reads = new CallQueue({ pace, wake, isGathering: true, restShare: 0 });
-    this.#writes = new CallQueue({
-      pace,
+    this.#reads = new CallLanes(pace, { wake, isGathering: true, restShare: 0 });
+    this.#writes = new CallLanes(pace, {
       wake,
       isGathering: true,
       groupCountMax: 1,
@@ -77,12 +80,18 @@ export class PeerCalls {
     return this.#reads.waitingCount + this.#writes.waitingCount;
   }
 
+  /** The reads and writes of one priority, for metrics. */
+  load(priority: Priority): { readonly reads: QueueLoad; readonly writes: QueueLoad } {
+    const { now } = this.#out;
+    return { reads: this.#reads.load(priority, now), writes: this.#writes.load(priority, now) };
+  }
+
   /** Whether the call waits for its turn. */
   isWaiting(call: number): boolean {
     return this.#reads.isWaiting(call) || this.#writes.isWaiting(call);
   }
 
-  start(call: number, timeoutMs: number, op: PeerOp): void {
+  start(call: number, timeoutMs: number, op: RankedOp): void {
     const out = this.#out;
     const end: Done = result => out.emit({ type: 'call.done', call, result });
     const queue = this.#queueOf(op);
@@ -93,14 +102,18 @@ export class PeerCalls {
       this.#carryOut(op, timeoutMs, result => {
         end(result);
         if (queue === this.#reads && hasEnded(result) === 'done') {
-          queue.measure(out.now - beganMs, out.now);
+          queue.measure('answer', out.now - beganMs, out.now);
         }
         queue.end(call, hasEnded(result), out.now);
       });
     };
     const key = op.type === 'put' ? op.key : null;
     const weight = op.type === 'put' ? PUT_WEIGHT : 1;
-    queue.enter({ call, key, weight, timeoutMs, begin, giveUp: end }, out.now);
+    queue.enter(
+      { call, key, weight, timeoutMs, begin, giveUp: end },
+      op.priority ?? 'normal',
+      out.now,
+    );
     if (queue.isWaiting(call)) out.emit({ type: 'call.waits', call });
     this.#tick();
   }
@@ -125,8 +138,7 @@ export class PeerCalls {
   onTraced({ outcome, isSettled, steps }: CommitTrace): void {
     if (outcome !== 'committed') return;
     const tookMs = steps.at(-1)?.atMs ?? 0;
-    if (isSettled) this.#writes.measureArrival(tookMs, this.#out.now);
-    else this.#writes.measure(tookMs, this.#out.now);
+    this.#writes.measure(isSettled ? 'arrival' : 'answer', tookMs, this.#out.now);
   }
 
   #tick(inMs = TICK_MS): void {
@@ -136,7 +148,7 @@ export class PeerCalls {
     this.#out.setTimer('calls.tick', inMs);
   }
 
-  #queueOf(op: PeerOp): CallQueue | null {
+  #queueOf(op: PeerOp): CallLanes | null {
     const kind = kindOf(op);
     return kind && (kind === 'read' ? this.#reads : this.#writes);
   }

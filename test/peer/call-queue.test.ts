@@ -102,7 +102,7 @@ describe('CallQueue', () => {
     line.enter();
     expect(line.begun).to.deep.equal([]);
     owedCount = 3;
-    line.queue.measureArrival(100, 100);
+    line.queue.onArrived(100);
     expect(line.begun).to.deep.equal([1]);
   });
 
