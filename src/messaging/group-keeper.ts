@@ -45,6 +45,9 @@ export const GROUP_KEEPER_CONFIG: GroupKeeperConfig = {
 /** How long the report on a publication is kept, for repeated requests. */
 const REPORT_MS = 30_000;
 
+/** While the members of a group are being listed, each is checked this often; also the timeout of a check. */
+const CHECK_MS = 5_000;
+
 /** `number`: that of the member's own message; 0 if another keeper reported the member. */
 type Member = { readonly ref: PeerRef; readonly number: number; readonly untilMs: number };
 
@@ -52,6 +55,8 @@ type Kept = {
   readonly members: Map<PeerId, Member>;
   /** From this time on this keeper knows all members without asking others. */
   completeMs: number;
+  /** When the members may be checked again. */
+  checkMs: number;
 };
 
 /** A publication on its way to the members. */
@@ -61,7 +66,8 @@ type Publishing = {
   readonly deadlineMs: number;
   readonly queue: PeerRef[];
   readonly undelivered: PeerId[];
-  delivery: Delivery<GroupPublish>;
+  /** The request that gets the report; null for a check of the members. */
+  delivery: Delivery<GroupPublish> | null;
   delivered: number;
   openCount: number;
   report: GroupPublished | null;
@@ -118,7 +124,9 @@ export class GroupKeeper {
       }
       case 'group.members': {
         const refs = this.#members(payload.group, out).slice(0, GROUP_MEMBERS_MAX);
-        return this.#answer(delivery, { type: 'group.membersOk', refs });
+        this.#answer(delivery, { type: 'group.membersOk', refs });
+        if (payload.wantsCheck) this.#check(payload.group, out);
+        return;
       }
       case 'group.publish':
         return this.#onPublish({ ...delivery, payload }, origin, out);
@@ -186,7 +194,7 @@ export class GroupKeeper {
   }
 
   #newKept(out: MessagingOut): Kept {
-    return { members: new Map(), completeMs: out.now + this.#config.completeMs };
+    return { members: new Map(), completeMs: out.now + this.#config.completeMs, checkMs: 0 };
   }
 
   #remove(group: string, peer: PeerId): void {
@@ -217,22 +225,26 @@ export class GroupKeeper {
     }
     if (this.#publishing.size >= this.#config.publishCountMax) this.#dropReport();
     if (this.#publishing.size >= this.#config.publishCountMax) return out.count('group.refused');
-    const publishing: Publishing = {
-      publish,
-      publisher,
-      deadlineMs: out.now + publish.withinMs,
-      queue: [],
-      undelivered: [],
-      delivery,
-      delivered: 0,
-      openCount: 0,
-      report: null,
-    };
+    const publishing = { ...newPublishing(publish, publisher, out.now), delivery };
     this.#publishing.set(name, publishing);
     this.#complete(publish.group, out, members => {
       publishing.queue.push(...members.filter(({ peer }) => peer !== publisher));
       this.#fanOut(publishing, out);
     });
+  }
+
+  /** Sends an empty publication, which like any other removes the members that are gone. */
+  #check(group: string, out: MessagingOut): void {
+    const kept = this.#groups.get(group);
+    if (!kept || out.now < kept.checkMs) return;
+    kept.checkMs = out.now + CHECK_MS;
+    const { peer, incarnation } = this.#ring.self;
+    // No real publication has the number 0, so release 0.2.0 drops all checks but the first as repetitions.
+    const content = { group, incarnation, number: 0, payload: new Uint8Array() };
+    const publish: GroupPublish = { type: 'group.publish', ...content, withinMs: CHECK_MS };
+    const publishing = newPublishing(publish, peer, out.now);
+    publishing.queue.push(...this.#members(group, out));
+    this.#fanOut(publishing, out);
   }
 
   /**
@@ -294,7 +306,7 @@ export class GroupKeeper {
     if (publishing.openCount > 0 || publishing.report) return;
     const { delivered, undelivered } = publishing;
     publishing.report = { type: 'group.published', delivered, undelivered };
-    this.#answer(publishing.delivery, publishing.report);
+    if (publishing.delivery) this.#answer(publishing.delivery, publishing.report);
   }
 
   #tell(publishing: Publishing, ref: PeerRef, out: MessagingOut): void {
@@ -345,6 +357,20 @@ export class GroupKeeper {
   #answer({ trail, request }: Delivery<GroupRequest>, payload: GroupAnswer): void {
     this.#router.answer({ trail, request, payload });
   }
+}
+
+function newPublishing(publish: GroupPublish, publisher: PeerId, nowMs: number): Publishing {
+  return {
+    publish,
+    publisher,
+    deadlineMs: nowMs + publish.withinMs,
+    queue: [],
+    undelivered: [],
+    delivery: null,
+    delivered: 0,
+    openCount: 0,
+    report: null,
+  };
 }
 
 /** Whether the record of a member is newer than this. */

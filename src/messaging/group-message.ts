@@ -44,14 +44,19 @@ export const groupPublished = v.object({
   undelivered: v.pipe(v.array(peerId), v.maxLength(GROUP_MEMBERS_MAX)),
 });
 
-/** Which members do you know? Sent by a keeper that has answered for the group's point for a short time only. */
-export const groupMembers = v.object({ type: v.literal('group.members'), group: key });
+/** Asks a keeper for the members that it knows. Sent for `group.members()`, and by a keeper that is new to the group. */
+export const groupMembers = v.object({
+  type: v.literal('group.members'),
+  group: key,
+  /** The keeper should also check whether they are still there, for later answers. Release 0.2.0 ignores this. */
+  wantsCheck: v.exactOptional(v.literal(true)),
+});
 export const groupMembersOk = v.object({
   type: v.literal('group.membersOk'),
   refs: v.pipe(v.array(peerRef), v.maxLength(GROUP_MEMBERS_MAX)),
 });
 
-/** A publication for one member, as `mail.send` travels. */
+/** A publication for one member, routed like `mail.send`. With an empty payload it only checks the membership. */
 export const groupDeliver = v.object({
   type: v.literal('group.deliver'),
   to: peerId,

@@ -1,3 +1,4 @@
+import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import { groupPoints } from './group-keeper.ts';
@@ -57,7 +58,11 @@ export class Groups {
   /** Resolves when all keepers have answered, and at least one of them has recorded the member. */
   join(group: string, timeoutMs: number, onResult: OnResult, out: MessagingOut): void {
     if (this.#own.size >= this.#config.ownCountMax && !this.#own.has(group)) {
-      return onResult({ type: 'mailFailed', reason: 'busy', text: 'a member of too many groups' });
+      return onResult({
+        type: 'mailFailed',
+        reason: 'busy',
+        text: `a peer can be in at most ${this.#config.ownCountMax} groups`,
+      });
     }
     this.#own.add(group);
     this.#refreshIn(this.#nextRoundMs(out), out);
@@ -76,6 +81,28 @@ export class Groups {
         openCount -= 1;
         // A keeper that has not heard of it is told when it next delivers a publication, or its record expires.
         if (openCount === 0) onResult({ type: 'delivered' });
+      });
+    }
+  }
+
+  /** Lists the members that any keeper knows. More than half of the keepers must answer: a new one knows none. */
+  members(group: string, timeoutMs: number, onResult: OnResult): void {
+    const points = this.#points(group);
+    const members = new Set<PeerId>();
+    const question = { type: 'group.members', group, wantsCheck: true } as const;
+    const options = { timeoutMs: Math.min(timeoutMs, this.#config.joinMs) };
+    let openCount = points.length;
+    let answerCount = 0;
+    for (const point of points) {
+      this.#router.request(point, question, options, answer => {
+        if (answer?.type === 'group.membersOk') {
+          answerCount += 1;
+          for (const { peer } of answer.refs) members.add(peer);
+        }
+        openCount -= 1;
+        if (openCount > 0) return;
+        if (2 * answerCount <= points.length) return this.#giveUp(group, false, onResult);
+        onResult({ type: 'listed', members: [...members].sort() });
       });
     }
   }
@@ -118,7 +145,8 @@ export class Groups {
     const { payload, trail, request } = delivery;
     const { group, publisher, incarnation, number } = payload;
     const isMember = this.#own.has(group);
-    const standing = isMember && this.#repeats.note(publisher, incarnation, number);
+    const isCheck = payload.payload.length === 0;
+    const standing = isMember && !isCheck && this.#repeats.note(publisher, incarnation, number);
     if (standing === 'new') {
       out.emit({ type: 'message.group', group, from: publisher, payload: payload.payload });
     } else if (standing) out.count(`group.${standing}`);
@@ -180,8 +208,8 @@ export class Groups {
   }
 
   #giveUp(group: string, isFull: boolean, onResult: OnResult): void {
-    if (isFull) return onResult({ type: 'mailFailed', reason: 'busy', text: `${group} is full` });
-    onResult({ type: 'mailFailed', reason: 'silent', text: '' });
+    const text = isFull ? `group ${JSON.stringify(group)} is full` : '';
+    onResult({ type: 'mailFailed', reason: isFull ? 'busy' : 'silent', text });
   }
 
   #points(group: string) {

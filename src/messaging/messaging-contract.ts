@@ -25,6 +25,7 @@ export type MessagingOp =
   | { readonly type: 'answer'; readonly token: number; readonly outcome: HandlerOutcome }
   | { readonly type: 'groupJoin'; readonly group: string }
   | { readonly type: 'groupLeave'; readonly group: string }
+  | { readonly type: 'groupMembers'; readonly group: string }
   | { readonly type: 'groupPublish'; readonly group: string; readonly payload: Uint8Array };
 
 export type HandlerOutcome =
@@ -63,6 +64,7 @@ export type MessagingResult =
       readonly answers?: readonly Answer[];
       readonly failures?: readonly Unanswered[];
     }
+  | { readonly type: 'listed'; readonly members: readonly PeerId[] }
   | {
       readonly type: 'published';
       readonly delivered: number;
@@ -78,6 +80,8 @@ export type MessagingEvent =
       readonly from: PeerId;
       readonly handler?: string;
       readonly payload: Uint8Array;
+      /** How much longer the requester waits for the reply. */
+      readonly withinMs: number;
     }
   /** Expects an `answer` with this token. Each question is emitted once. */
   | {
@@ -86,6 +90,8 @@ export type MessagingEvent =
       readonly from: PeerId;
       readonly handler: string;
       readonly payload: Uint8Array;
+      /** How much longer an answer can be included. */
+      readonly withinMs: number;
     }
   | {
       readonly type: 'message.broadcast';

@@ -108,6 +108,8 @@ export class Messaging {
         return this.#groups.join(op.group, timeoutMs, onResult, out);
       case 'groupLeave':
         return this.#groups.leave(op.group, timeoutMs, onResult);
+      case 'groupMembers':
+        return this.#groups.members(op.group, timeoutMs, onResult);
       case 'groupPublish':
         return this.#groups.publish(this.#numbered(op), timeoutMs, onResult, out);
       default:

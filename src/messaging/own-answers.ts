@@ -67,7 +67,14 @@ export class OwnAnswers {
     const token = this.#nextToken++;
     this.#own.set(name, own);
     this.#running.set(token, own);
-    out.emit({ type: 'message.question', token, from, handler, payload });
+    out.emit({
+      type: 'message.question',
+      token,
+      from,
+      handler,
+      payload,
+      withinMs: untilMs - out.now,
+    });
     return true;
   }
 

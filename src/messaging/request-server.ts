@@ -139,9 +139,10 @@ export class RequestServer {
   }
 
   #run(origin: Origin, from: PeerId, delivery: Delivery<MailRequest>, out: MessagingOut): void {
-    const { number, withinMs, payload, handler } = delivery.payload;
+    const { number, payload, handler } = delivery.payload;
     const { keepMs, withinMsMax } = this.#config;
-    const untilMs = out.now + Math.min(withinMs, withinMsMax) + keepMs;
+    const withinMs = Math.min(delivery.payload.withinMs, withinMsMax);
+    const untilMs = out.now + withinMs + keepMs;
     const token = this.#nextToken++;
     const record: Record = { token, untilMs, waiting: delivery, answer: null, replyBytes: 0 };
     this.#origins.set(origin.name, origin);
@@ -149,7 +150,14 @@ export class RequestServer {
     if (this.#recordCount === 0) out.setTimer('mail.requests', EXPIRE_MS);
     this.#recordCount += 1;
     this.#running.set(token, record);
-    out.emit({ type: 'message.request', token, from, ...(handler && { handler }), payload });
+    out.emit({
+      type: 'message.request',
+      token,
+      from,
+      ...(handler && { handler }),
+      payload,
+      withinMs,
+    });
   }
 
   #onRepeat(record: Record, delivery: Delivery<MailRequest>, out: MessagingOut): void {
