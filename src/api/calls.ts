@@ -4,6 +4,7 @@ import type { PeerOp, PeerResult } from '../peer/contract.ts';
 import { isDeletion } from '../peer/deletion-lane.ts';
 import type { Deferred } from '../runtime/wait.ts';
 import type { Session } from '../runtime/session-contract.ts';
+import type { Environment } from './environment.ts';
 import { checkCall, giveUpAfter, type GivingUp } from './give-up.ts';
 import { WaitingLine } from './waiting-line.ts';
 import type { CallOptions } from './options.ts';
@@ -24,6 +25,7 @@ function transferMs(op: PeerOp): number {
 }
 
 export interface CallPorts {
+  readonly environment: Environment;
   /** Resolves to the session that carries out operations; a restart of the peer replaces it. */
   ready(): Deferred<Session>;
   /** The error that calls reject with once the peer has left for good; null before. */
@@ -32,20 +34,23 @@ export interface CallPorts {
 
 /** Carries out the peer's operations, each before its deadline, across restarts of the peer. */
 export class Calls {
+  readonly environment: Environment;
   readonly #ports: CallPorts;
   /** Reject the writes under way, for when only this peer could have confirmed them. */
   readonly #failWrites = new Map<(error: TabringError) => void, PeerOp>();
-  readonly #line = new WaitingLine();
+  readonly #line: WaitingLine;
   #storeProblem: { readonly error: TabringError; readonly atMs: number } | null = null;
 
   constructor(ports: CallPorts) {
+    this.environment = ports.environment;
     this.#ports = ports;
+    this.#line = new WaitingLine(ports.environment);
   }
 
   /** Resolves to the peer's result, which may be a refusal. */
   async call(op: PeerOp, options: CallOptions, kind: CallKind): Promise<PeerResult> {
     const timeoutMs = checkCall(options) + (options.timeoutMs === undefined ? transferMs(op) : 0);
-    const patience = giveUpAfter(timeoutMs, options.signal);
+    const patience = giveUpAfter(timeoutMs, options.signal, this.environment);
     try {
       return await this.callWithin(op, patience, kind);
     } finally {
@@ -57,7 +62,7 @@ export class Calls {
   async callWithin(op: PeerOp, patience: GivingUp, kind: CallKind): Promise<PeerResult> {
     const { givenUp, reject } = patience;
     if (kind === 'write') this.#failWrites.set(reject, op);
-    const beganMs = performance.now();
+    const beganMs = this.environment.now();
     let hasBegun = false;
     let withdraw = (): void => undefined;
     try {
@@ -120,7 +125,7 @@ export class Calls {
 
   /** Carries out a write. Resolves when it is committed. */
   async write(op: PeerOp, options: CallOptions): Promise<void> {
-    const beganMs = performance.now();
+    const beganMs = this.environment.now();
     const result = await this.call(op, options, 'write');
     if (result.type === 'written') return;
     // A refusal by this peer's own disk is more precise than "too few replicas confirmed".
@@ -167,7 +172,7 @@ export class Calls {
    */
   onStoreProblem(error: TabringError, isAlone: boolean): boolean {
     const isKnown = this.#storeProblem?.error.code === error.code;
-    this.#storeProblem = { error, atMs: performance.now() };
+    this.#storeProblem = { error, atMs: this.environment.now() };
     for (const [fail, op] of isAlone ? this.#failWrites : []) {
       if (error.code !== 'store-full' || !makesRoom(op)) fail(error);
     }

@@ -61,7 +61,7 @@ export class Continuer {
       const text = "a guest stores no data and cannot continue: call setRole('member') first";
       throw new TabringError('invalid-argument', text);
     }
-    const { givenUp, dispose } = giveUpAfter(limitMs, signal);
+    const { givenUp, dispose } = giveUpAfter(limitMs, signal, this.#ports.environment);
     try {
       await this.#join(givenUp);
     } finally {

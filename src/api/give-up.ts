@@ -1,5 +1,5 @@
 import { TabringError } from '../kernel/errors.ts';
-import { pageClock } from '../runtime/clock.ts';
+import type { Clock } from '../runtime/clock.ts';
 import { CALL_TIMEOUT_MS, checkTimeout } from './arguments.ts';
 import type { CallOptions } from './options.ts';
 
@@ -34,8 +34,11 @@ export function checkCall({ timeoutMs, signal }: CallOptions): number {
  * Rejects when the signal fires, or a little after the operation should have timed out by itself. Time spent waiting
  * in line behind other calls does not count towards the timeout.
  */
-export function giveUpAfter(timeoutMs: number, signal: AbortSignal | undefined): GivingUp {
-  const clock = pageClock();
+export function giveUpAfter(
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+  clock: Clock,
+): GivingUp {
   let rejectNow: (error: TabringError) => void = () => undefined;
   const givenUp = new Promise<never>((_, reject) => (rejectNow = reject));
   givenUp.catch(() => undefined); // It may reject when no call awaits it any more.

@@ -52,6 +52,8 @@ export interface ObserveOptions {
 }
 
 export interface ObservationPorts {
+  /** Reports an error that an observer has thrown. */
+  reportError(error: unknown): void;
   /** Carries out one operation as soon as the peer is on a ring; repeats it if the peer restarts. */
   call(op: PeerOp, options: CallOptions): Promise<PeerResult>;
   /** Calls `callback` after `delayMs`. */
@@ -138,7 +140,7 @@ export class Observations {
       read: (key, onVersion) => void this.#readVersion(key).then(onVersion),
       after: (delayMs, callback) => this.#ports.after(delayMs, callback),
       tell: changes =>
-        call(() =>
+        call(this.#ports, () =>
           observer(changes.map(change => ({ ...change, version: change.version.counter }))),
         ),
     });
@@ -219,7 +221,7 @@ export class Observations {
       const { number = 0, after = null } = begun[i] ?? {};
       return change && this.#open.has(number) && !after?.version ? [change] : [];
     });
-    if (changes.length > 0) call(() => tell(changes));
+    if (changes.length > 0) call(this.#ports, () => tell(changes));
   }
 
   /** The local copy of a key; null when there is none. */
@@ -277,12 +279,14 @@ export class Observations {
       const { version, value } = event;
       observation.after = { version, hasValue: value !== null };
       const [change] = this.#decoded([event]);
-      if (change) call(() => observation.tell(change));
+      if (change) call(this.#ports, () => observation.tell(change));
     } else if (observation.range) {
       const { range } = observation;
       range.rows = event.rows;
       const changes = this.#decoded(event.items);
-      if (changes.length > 0 || event.items.length === 0) call(() => range.tell(changes));
+      if (changes.length > 0 || event.items.length === 0) {
+        call(this.#ports, () => range.tell(changes));
+      }
     }
     return true;
   }
@@ -339,10 +343,10 @@ function withoutVersion(after: ObservedAfter): ObservedAfter {
   return { ...after, version: null };
 }
 
-function call(observer: () => void): void {
+function call(ports: ObservationPorts, observer: () => void): void {
   try {
     observer();
   } catch (error) {
-    reportError(error); // As for event listeners: the other observers still receive the change.
+    ports.reportError(error); // As for event listeners: the other observers still receive the change.
   }
 }

@@ -22,6 +22,7 @@ import {
   isQuestion,
   reasonOf,
 } from './arguments.ts';
+import type { Environment } from './environment.ts';
 import { Group } from './group.ts';
 import {
   BroadcastEvent,
@@ -47,6 +48,7 @@ type AskingEvent = Extract<MessagingEvent, { type: 'message.request' | 'message.
 type HeardEvent = Exclude<MessagingEvent, AskingEvent>;
 
 export interface ServicePorts {
+  readonly environment: Environment;
   /**
    * Carries out one operation before its deadline. When the peer restarts, `isRepeatable` ones are repeated; the
    * outcome of all others is then unknown.
@@ -139,7 +141,7 @@ export class Services {
     const { handler } = options;
     const around = requestsOf(this.#interceptors);
     const call = { direction: 'out', peer, handler, payload } as const;
-    return within(options, around.length > 0, left =>
+    return within(this.#ports.environment, options, around.length > 0, left =>
       runThrough(around, call, changed => this.#request(changed, left())),
     );
   }
@@ -315,7 +317,7 @@ export class Services {
   ): Promise<Result> {
     const around = messagesOf(this.#interceptors);
     const sent: Promise<Result>[] = [];
-    await within(options, around.length > 0, left =>
+    await within(this.#ports.environment, options, around.length > 0, left =>
       runThrough(around, { direction: 'out', ...message }, async changed => {
         const sending = (async () => send(changed, left()))(); // An error that it throws is a result, too.
         sent.push(sending);
@@ -356,12 +358,13 @@ const KINDS = {
 
 /** Runs `act` within the timeout of one call. `isShared`: it may make several calls, which share the timeout. */
 async function within<Result>(
+  environment: Environment,
   options: CallOptions,
   isShared: boolean,
   act: (left: () => CallOptions) => Promise<Result>,
 ): Promise<Result> {
   if (!isShared) return act(() => options);
-  const patience = giveUpAfter(checkCall(options), options.signal);
+  const patience = giveUpAfter(checkCall(options), options.signal, environment);
   const left = (): CallOptions => ({ ...options, timeoutMs: Math.max(1, patience.leftMs) });
   try {
     return await Promise.race([act(left), patience.givenUp]);

@@ -89,7 +89,7 @@ export class Supervisor {
     this.#options = options;
     this.#ports = ports;
     this.#tuning = new Tunable(options.config ?? {}).tuning;
-    this.calls = new Calls({ ready: () => this.#ready, end: () => this.#endError() });
+    this.calls = new Calls({ environment, ready: () => this.#ready, end: () => this.#endError() });
     this.continuer = new Continuer({
       environment,
       store: tab.store,

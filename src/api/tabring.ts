@@ -219,6 +219,7 @@ export class Tabring extends EventTarget {
     this.#tab = tab;
     const dispatch = (event: Event): void => void this.dispatchEvent(event);
     this.#services = new Services({
+      environment,
       call: (op, callOptions, isRepeatable) =>
         this.#calls.call(op, callOptions, isRepeatable ? 'repeatable' : 'message'),
       replier: () => {
@@ -231,6 +232,7 @@ export class Tabring extends EventTarget {
       onProblem: error => dispatch(new ProblemEvent(error)),
     });
     this.#observations = new Observations({
+      reportError: error => environment.reportError(error),
       call: (op, callOptions) => this.#calls.call(op, callOptions, 'repeatable'),
       after: (delayMs, callback) => void environment.after(delayMs, callback),
       onMalformed: () => supervisor.trace('store', 'dropped an observed value that is not valid'),
@@ -708,7 +710,7 @@ export class Tabring extends EventTarget {
     const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
     if (signal?.aborted) throw aborted(signal);
     this.#supervisor.checkNotLeft();
-    const { givenUp, dispose } = giveUpAfter(timeoutMs, signal);
+    const { givenUp, dispose } = giveUpAfter(timeoutMs, signal, this.environment);
     try {
       await Promise.race([this.#supervisor.ready, givenUp]);
       await Promise.race([this.#supervisor.session?.driver?.flush(), givenUp]);

@@ -7,7 +7,6 @@ import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
 import { isItemOf } from '../replication/content/partition-key.ts';
 import type { RangeOptions, ReadRanges } from '../replication/content/partition-page.ts';
 import { contentOf, elementKey, setKey } from '../replication/content/set-key.ts';
-import { pageClock } from '../runtime/clock.ts';
 import { keepingPart } from '../runtime/driver.ts';
 import { pause } from '../runtime/wait.ts';
 import {
@@ -18,6 +17,7 @@ import {
   decodeValue,
   encodeValue,
 } from './arguments.ts';
+import type { Environment } from './environment.ts';
 import { aborted, giveUpAfter, type GivingUp } from './give-up.ts';
 import type { CallOptions } from './options.ts';
 import type { RangePage } from './partition.ts';
@@ -86,6 +86,7 @@ export interface TransactionPartition<T = Value> {
 type Read = { readonly value: Uint8Array | null; readonly base: number };
 
 export interface TransactionPorts {
+  readonly environment: Environment;
   callWithin(op: PeerOp, patience: GivingUp, kind: 'repeatable' | 'write'): Promise<PeerResult>;
   /** Maps a failed result to an error. */
   refusal(result: PeerResult): TabringError;
@@ -129,7 +130,7 @@ export async function runTransaction<T>(
   if (!Number.isInteger(attempts) || attempts < 1) throw invalid('attempts is an integer above 0');
   const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
   if (signal?.aborted) throw aborted(signal);
-  const patience = giveUpAfter(timeoutMs, signal);
+  const patience = giveUpAfter(timeoutMs, signal, ports.environment);
   try {
     for (let attempt = 0; ; attempt++) {
       if (attempt >= attempts || (attempt > 0 && patience.leftMs <= 0)) {
@@ -140,7 +141,7 @@ export async function runTransaction<T>(
       const outcome = await run.run(work, attempt);
       if (outcome.isDone) return outcome.value;
       const pauseMs = conflictPauseMs({ attempt, tookMs: leftMs - patience.leftMs });
-      await pause(pageClock(), Math.random() * pauseMs, signal);
+      await pause(ports.environment, ports.environment.random() * pauseMs, signal);
     }
   } finally {
     patience.dispose();

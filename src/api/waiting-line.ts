@@ -1,5 +1,5 @@
 import { TabringError } from '../kernel/errors.ts';
-import { pageClock } from '../runtime/clock.ts';
+import type { Clock } from '../runtime/clock.ts';
 import type { GivingUp } from './give-up.ts';
 
 /** Interval of the checks whether the peer still reports that calls wait. */
@@ -11,7 +11,12 @@ const LOOK_MS = 1_000;
  */
 export class WaitingLine {
   readonly #waiting = new Set<GivingUp>();
+  readonly #clock: Clock;
   #signMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Returns a function that ends the waiting. */
   enter(call: GivingUp): () => void {
@@ -28,12 +33,12 @@ export class WaitingLine {
   }
 
   onSign(): void {
-    this.#signMs = pageClock().now();
+    this.#signMs = this.#clock.now();
   }
 
   #lookLater(): void {
-    pageClock().after(LOOK_MS, () => {
-      const silentMs = pageClock().now() - this.#signMs;
+    this.#clock.after(LOOK_MS, () => {
+      const silentMs = this.#clock.now() - this.#signMs;
       for (const call of silentMs > LOOK_MS ? this.#waiting : []) {
         if (silentMs < call.timeoutMs) continue;
         const text = `the peer did not get to it within ${call.timeoutMs} ms`;

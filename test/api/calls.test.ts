@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { Calls, type CallKind } from '../../src/api/calls.ts';
+import { PAGE_ENVIRONMENT } from '../../src/api/page-platform.ts';
 import type { TabringError } from '../../src/kernel/errors.ts';
 import type { CallResult } from '../../src/runtime/driver.ts';
 import type { Session } from '../../src/runtime/session-contract.ts';
@@ -17,7 +18,11 @@ function callsOf(...results: CallResult[]): Calls {
     ready.reach({ driver: { call } } as unknown as Session);
     return ready;
   });
-  return new Calls({ ready: () => sessions[current]!, end: () => null });
+  return new Calls({
+    environment: PAGE_ENVIRONMENT,
+    ready: () => sessions[current]!,
+    end: () => null,
+  });
 }
 
 const DONE = { type: 'written', version: { counter: 1, writer: 'x', incarnation: 1 } } as never;

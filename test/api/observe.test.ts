@@ -224,6 +224,7 @@ describe('observing while too few others are there', () => {
   /** A peer that knows a value, and hears nothing of whether it is the newest. */
   function observations(): Observations {
     return new Observations({
+      reportError: error => expect.fail(String(error)),
       call: op =>
         op.type === 'get' && op.isLocal && op.key === 'known'
           ? Promise.resolve({ type: 'value', value, version, base: 3 })

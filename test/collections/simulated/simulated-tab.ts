@@ -1,5 +1,6 @@
 import { Calls } from '../../../src/api/calls.ts';
 import { Observations } from '../../../src/api/observation.ts';
+import { PAGE_ENVIRONMENT } from '../../../src/api/page-platform.ts';
 import { RingPartition } from '../../../src/api/partition.ts';
 import { isInTransaction, runTransaction } from '../../../src/api/transaction.ts';
 import type { PartitionStore } from '../../../src/collections/store.ts';
@@ -34,10 +35,12 @@ export class SimulatedTab implements PartitionStore {
     const ready = new Deferred<Session>();
     ready.reach({ driver: { call } } as unknown as Session); // All that calls use of a session.
     this.#calls = new Calls({
+      environment: PAGE_ENVIRONMENT,
       ready: () => ready,
       end: () => (this.isGone ? new TabringError('left', 'the tab is gone') : null),
     });
     this.#observations = new Observations({
+      reportError,
       call: (op, options) => this.#calls.call(op, options, 'repeatable'),
       after: (delayMs, callback) => void setTimeout(callback, delayMs),
       onMalformed: () => reportError(new Error('an observed value is not valid')),

@@ -177,6 +177,7 @@ describe('Observations', () => {
   it('compare nothing with versions of a network that is over', async () => {
     const asked: PeerOp[] = [];
     const observations = new Observations({
+      reportError: error => expect.fail(String(error)),
       call: async op => {
         asked.push(op);
         return { type: 'observing', isAccepted: true };
@@ -200,6 +201,7 @@ describe('Observations', () => {
     const pauses: (() => void)[] = [];
     const told: unknown[] = [];
     const observations = new Observations({
+      reportError: error => expect.fail(String(error)),
       call: () => new Promise(() => undefined),
       after: (_delayMs, callback) => void pauses.push(callback),
       onMalformed: () => undefined,
