@@ -1,3 +1,4 @@
+import { sleep } from './environment.ts';
 import { CollectionError, invalid, kindOf } from './errors.ts';
 import { contexts } from './files/contexts.ts';
 import type { Folded } from './folded.ts';
@@ -324,11 +325,16 @@ export class Collection<Row, Input = Row> {
       );
     }
     const copy = this.#openCopy();
-    this.#searching ??= loadSearch(copy, this.#searchFields).catch((error: unknown) => {
-      this.#searching = undefined; // The next search tries again.
-      throw error;
-    });
-    const [index] = await Promise.all([this.#searching, within(copy.refresh(), waitMs, signal)]);
+    this.#searching ??= this.#layout.environment
+      .external(loadSearch(copy, this.#searchFields))
+      .catch((error: unknown) => {
+        this.#searching = undefined; // The next search tries again.
+        throw error;
+      });
+    const [index] = await Promise.all([
+      this.#searching,
+      within(this.#layout.environment, copy.refresh(), waitMs, signal),
+    ]);
     const hits = index.search(text).slice(0, limit);
     return {
       hits: hits.map(({ key, score }) => ({ row: copy.get(key) as Row, score })),
@@ -340,7 +346,10 @@ export class Collection<Row, Input = Row> {
   observeSearch(
     text: string,
     observer: (result: SearchResult<Row>) => void,
-    { onError = reportError, ...options }: ObserveSearchOptions = {},
+    {
+      onError = error => this.#layout.environment.reportError(error),
+      ...options
+    }: ObserveSearchOptions = {},
   ): () => void {
     if (typeof observer !== 'function') {
       throw invalid(`observer must be a function, got ${kindOf(observer)}`);
@@ -348,6 +357,7 @@ export class Collection<Row, Input = Row> {
     const search = new LiveSearch<SearchResult<Row>>({
       search: () => this.search(text, options),
       tell: observer,
+      sleep: delayMs => sleep(this.#layout.environment, delayMs),
       onError,
     });
     this.#searches.add(search);
@@ -365,7 +375,9 @@ export class Collection<Row, Input = Row> {
   async localRows(options: StoreCallOptions = {}): Promise<readonly Row[]> {
     const { timeoutMs = LOCAL_TIMEOUT_MS, signal } = options;
     const copy = this.#openCopy();
-    if (await within(copy.refresh(), timeoutMs, signal)) return copy.rows() as readonly Row[];
+    if (await within(this.#layout.environment, copy.refresh(), timeoutMs, signal)) {
+      return copy.rows() as readonly Row[];
+    }
     const text = `the local copy of ${this.name} was not complete within ${timeoutMs} ms`;
     throw new CollectionError('incomplete', text);
   }

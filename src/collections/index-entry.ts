@@ -42,9 +42,14 @@ const KEY_BYTES_MAX = 768;
 export type IndexEntry =
   { readonly id: RowId; readonly row: StoredRow } | { readonly id: RowId; readonly stamp: number };
 
-export function entryOf(id: RowId, row: StoredRow): IndexEntry {
+/** An entry that is to be written draws its stamp from `source`. */
+export function entryOf(
+  id: RowId,
+  row: StoredRow,
+  source: { random(): number } = Math,
+): IndexEntry {
   if (sizeOf(row) <= EMBEDDED_BYTES_MAX) return { id, row };
-  return { id, stamp: Math.floor(Math.random() * 2 ** 32) };
+  return { id, stamp: Math.floor(source.random() * 2 ** 32) };
 }
 
 export function rowKey(id: RowId): string {

@@ -74,7 +74,9 @@ export class IndexUpkeep {
       // The index itself is complete, so the page has no reason to expect `index-building`: wait.
       const { timeoutMs, signal } = options;
       if (timeoutMs === undefined) await unlessAborted(this.#build(), signal);
-      else if (!(await within(this.#build(), timeoutMs, signal))) {
+      else if (
+        !(await within(this.#context.layout.environment, this.#build(), timeoutMs, signal))
+      ) {
         const text = `the rows of ${this.#context.name} are still being upgraded: await ready()`;
         throw new CollectionError('index-building', text);
       }

@@ -1,8 +1,8 @@
-import type { Value } from '../index.ts';
+import type { Environment, Value } from '../index.ts';
+import { environmentOf, randomHex } from './environment.ts';
 import { invalid } from './errors.ts';
 import { isFolded } from './folded.ts';
 import type { StoredRow } from './index-entry.ts';
-import { randomHex } from './random-hex.ts';
 import { isSameValue } from './same-value.ts';
 import { decodeKey } from './sort-key.ts';
 import { SortedMap, WHOLE } from './sorted-map.ts';
@@ -70,6 +70,7 @@ const DROPPED_MAX = 32;
 /** Where a collection is kept, and by which schema. */
 export class Layout {
   readonly store: PartitionStore;
+  readonly environment: Environment;
   /** The partition with the schema. */
   readonly name: string;
   readonly #maps = new Map<string, SortedMap>();
@@ -85,6 +86,7 @@ export class Layout {
       );
     }
     this.store = store;
+    this.environment = environmentOf(store);
     this.name = `collection/${name}`;
   }
 
@@ -124,8 +126,17 @@ export class Layout {
   async beginAnew(): Promise<void> {
     await this.store.transaction(async tx => {
       const before = asSchema(await tx.partition(this.name).get(SCHEMA));
-      const indexes = before.indexes.map(index => ({ ...index, id: newId(), isReady: true }));
-      this.#found(tx, { ...before, number: before.number + 1, indexes, rows: newRows() });
+      const indexes = before.indexes.map(index => ({
+        ...index,
+        id: newId(this.environment),
+        isReady: true,
+      }));
+      this.#found(tx, {
+        ...before,
+        number: before.number + 1,
+        indexes,
+        rows: newRows(this.environment),
+      });
     });
     await this.readSchema();
   }
@@ -168,11 +179,13 @@ export class Layout {
       const isNew = before.number === 0;
       const added = missing(before, wanted(before)).map((index): IndexRecord => ({
         ...index,
-        id: newId(),
+        id: newId(this.environment),
         isReady: isNew,
       }));
       const number = before.number + 1;
-      if (isNew) return this.#found(tx, { number, key, indexes: added, rows: newRows() });
+      if (isNew) {
+        return this.#found(tx, { number, key, indexes: added, rows: newRows(this.environment) });
+      }
       if (added.length === 0) return before.key ? undefined : this.#write(tx, { ...before, key });
       for (const index of added) this.entries(index).create(tx);
       // A release that cannot fold may build the index: the backlog then lists all rows for a tab that can.
@@ -223,8 +236,8 @@ function without(schema: SchemaRecord, gone: readonly DroppedIndex[]): SchemaRec
   return { ...schema, indexes, dropped };
 }
 
-const newId = (): string => randomHex(6);
-const newRows = (): string => `${FOUNDINGS}${newId()}`;
+const newId = (environment: Environment): string => randomHex(environment, 6);
+const newRows = (environment: Environment): string => `${FOUNDINGS}${newId(environment)}`;
 
 export function asSchema(value: Value | SchemaRecord | undefined): SchemaRecord {
   return { number: 0, indexes: [], rows: 'rows', ...(value as SchemaRecord | undefined) };

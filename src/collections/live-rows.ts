@@ -1,3 +1,4 @@
+import { environmentOf } from './environment.ts';
 import { codeOf } from './errors.ts';
 import { observePart } from './observed-runs.ts';
 import type { PartitionStore } from './store.ts';
@@ -116,9 +117,9 @@ export class LiveRows<Rows> {
 
   #fail(error: unknown): void {
     if (this.#ports.onError) this.#call(() => this.#ports.onError?.(error));
-    else reportError(error);
+    else environmentOf(this.#store).reportError(error);
     if (isFinal(error)) this.#stop();
-    else setTimeout(() => void this.#refresh(), RETRY_MS);
+    else environmentOf(this.#store).after(RETRY_MS, () => void this.#refresh());
   }
 
   /** What an observer throws is its own: it goes on being told. */
@@ -126,7 +127,7 @@ export class LiveRows<Rows> {
     try {
       observer();
     } catch (error) {
-      reportError(error);
+      environmentOf(this.#store).reportError(error);
     }
   }
 }

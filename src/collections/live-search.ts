@@ -11,6 +11,7 @@ export interface LiveSearchPorts<Result> {
   search(): Promise<Result>;
   tell(result: Result): void;
   onError(error: unknown): void;
+  sleep(delayMs: number): Promise<void>;
 }
 
 /** Searches again whenever something may have changed, and tells results that are others. */
@@ -37,7 +38,7 @@ export class LiveSearch<Result extends { readonly isComplete: boolean }> {
     while (this.#isStale && !this.#isOver) {
       this.#isStale = false;
       const pauseMs = await this.#searchOnce();
-      await new Promise(resolve => setTimeout(resolve, pauseMs));
+      await this.#ports.sleep(pauseMs);
     }
     this.#isSearching = false;
   }

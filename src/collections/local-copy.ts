@@ -89,7 +89,7 @@ export class LocalCopy {
 
   /** This tab is about to write the row, and wants to find what it has written. */
   onWrite(key: string): void {
-    this.#ownWrites.set(key, performance.now() + OWN_WRITE_MS);
+    this.#ownWrites.set(key, this.#layout.environment.now() + OWN_WRITE_MS);
   }
 
   /**
@@ -148,7 +148,7 @@ export class LocalCopy {
 
   #suspectOwnWrites(): void {
     for (const [key, untilMs] of this.#ownWrites) {
-      if (untilMs < performance.now()) this.#ownWrites.delete(key);
+      if (untilMs < this.#layout.environment.now()) this.#ownWrites.delete(key);
       for (const part of this.#parts.values()) {
         if (isWithin(key, part.run)) part.isStale = true;
       }
@@ -156,7 +156,9 @@ export class LocalCopy {
   }
 
   async #readDirectory(): Promise<void> {
-    if (this.#directory) await within(this.#directory.hasBegun, FIRST_CHANGE_MS);
+    if (this.#directory) {
+      await within(this.#layout.environment, this.#directory.hasBegun, FIRST_CHANGE_MS);
+    }
     this.#isDirectoryStale = false;
     try {
       const runs = await this.#layout.rows.runs(KEY_START, KEY_END, {});
@@ -204,7 +206,7 @@ export class LocalCopy {
   }
 
   async #readPart(part: Part): Promise<void> {
-    await within(part.hasBegun, FIRST_CHANGE_MS);
+    await within(this.#layout.environment, part.hasBegun, FIRST_CHANGE_MS);
     if (this.#parts.get(part.run.name) !== part) return; // Stopped meanwhile.
     part.isStale = false;
     try {

@@ -21,7 +21,7 @@ export class Reunion {
   readonly #layout: Layout;
   readonly #takeOver: TakeOver;
   #pauseMs = FIRST_PAUSE_MS;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #cancel = (): void => {};
   #isWorking = false;
   #unfollow: (() => void) | undefined;
   /** Whether there may have been a reunion since the last check. */
@@ -48,14 +48,16 @@ export class Reunion {
   stop(): void {
     this.#unfollow?.();
     this.#unfollow = undefined;
-    clearTimeout(this.#timer);
+    this.#cancel();
     this.#pauseMs = Infinity;
   }
 
   #plan(): void {
-    clearTimeout(this.#timer);
+    this.#cancel();
     if (!this.#unfollow || this.#pauseMs > PAUSE_MS_MAX) return;
-    this.#timer = setTimeout(() => void this.#look(), this.#pauseMs * (0.5 + Math.random()));
+    const { environment } = this.#layout;
+    const pauseMs = this.#pauseMs * (0.5 + environment.random());
+    this.#cancel = environment.after(pauseMs, () => void this.#look());
   }
 
   async #look(): Promise<void> {
@@ -72,7 +74,7 @@ export class Reunion {
     } catch (error) {
       const isOver = codeOf(error) === 'left' || codeOf(error) === 'superseded';
       if (isOver) this.#pauseMs = Infinity;
-      else if (!isBusy(error)) reportError(error);
+      else if (!isBusy(error)) this.#layout.environment.reportError(error);
     }
     this.#isWorking = false;
     this.#plan();

@@ -67,9 +67,9 @@ export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Prom
  */
 export async function keepRoomFor(layout: Layout, row: NewRow): Promise<void> {
   if (sizeOf(row.row) > LARGE_BYTES) return makeRoomFor(layout, [row]);
-  setTimeout(() => {
+  layout.environment.after(UPKEEP_PAUSE_MS, () => {
     makeRoomFor(layout, [row]).catch(() => {}); // What is wrong with the ring the next write will tell.
-  }, UPKEEP_PAUSE_MS);
+  });
 }
 
 /** Changes a row together with its entries in all indexes that any tab knows of. */
@@ -177,7 +177,7 @@ async function planPut(
   row: StoredRow,
 ): Promise<() => void> {
   const entries = layout.entries(index);
-  const entry = index.wants ? { id } : entryOf(id, row);
+  const entry = index.wants ? { id } : entryOf(id, row, layout.environment);
   if (!index.isUnique) {
     const { run } = await entries.runOf(tx, key); // The key has that of the row: no other row can be there.
     return () => run.put(key, entry);

@@ -1,3 +1,4 @@
+import type { Environment } from '../index.ts';
 import type { PlannedWrite } from './run-split.ts';
 
 /** Other tabs write as well: one write in so many looks at its run whatever this tab knows; a large one does by itself. */
@@ -14,6 +15,11 @@ const RUNS_MAX = 10_000;
 export class RunLooks {
   /** How many more writes need no look, by run. */
   readonly #spare = new Map<string, number>();
+  readonly #environment: Environment;
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+  }
 
   isDue(run: string, writes: readonly PlannedWrite[]): boolean {
     const spare = (this.#spare.get(run) ?? FIRST_COUNT) - writes.length;
@@ -21,7 +27,7 @@ export class RunLooks {
     return (
       spare < 0 ||
       writes.some(({ byteCount }) => {
-        return Math.random() < 1 / WRITES_PER_LOOK + byteCount / BYTES_PER_LOOK;
+        return this.#environment.random() < 1 / WRITES_PER_LOOK + byteCount / BYTES_PER_LOOK;
       })
     );
   }

@@ -1,4 +1,5 @@
 import type { Value } from '../index.ts';
+import { environmentOf, sleep } from './environment.ts';
 import { directoryValue, isWithin, type RunEntry } from './run-directory.ts';
 import { asBounds, BOUNDS, newRunName, UPKEEP_TIMEOUT_MS } from './run-upkeep.ts';
 import { compareKeys, KEY_END } from './sort-key.ts';
@@ -72,7 +73,7 @@ export async function makeRoomIn(
     if (!(await claim(place))) {
       // A run may be too large for a while, but not by any amount.
       if (all.length <= FULL_COUNT_MAX && bytesIn(all) <= 4 * RUN_BYTES_MAX) break;
-      await new Promise(resolve => setTimeout(resolve, CLAIMED_PAUSE_MS));
+      await sleep(environmentOf(store), CLAIMED_PAUSE_MS);
       continue;
     }
     const split = (tx: StoreTransaction): Promise<RunEntry[]> => {
@@ -98,8 +99,8 @@ export async function makeRoomIn(
 function claim({ store, directory, name }: Place): Promise<boolean> {
   return store.transaction(async tx => {
     const claims = tx.partition(claimsOf(directory));
-    if (Number(await claims.get(name)) > Date.now()) return false;
-    claims.put(name, Date.now() + CLAIM_MS);
+    if (Number(await claims.get(name)) > environmentOf(store).wallMs()) return false;
+    claims.put(name, environmentOf(store).wallMs() + CLAIM_MS);
     return true;
   });
 }
@@ -187,7 +188,7 @@ function movable(entries: readonly Entry[], runCount: number): readonly Entry[] 
  */
 async function splitAt(
   tx: StoreTransaction,
-  { directory, name }: Place,
+  { store, directory, name }: Place,
   cuts: readonly string[],
 ): Promise<RunEntry[]> {
   const run = tx.partition(name);
@@ -204,7 +205,7 @@ async function splitAt(
   const first = moved.length < entries.length ? (moved[0]?.[0] ?? from) : from;
   const lows = [first, ...cuts.filter(cut => compareKeys(cut, first) > 0)];
   const runs = lows.map((low, at): RunEntry => {
-    return { name: newRunName(directory), low, high: lows[at + 1] ?? bounds.high };
+    return { name: newRunName(store, directory), low, high: lows[at + 1] ?? bounds.high };
   });
   for (const { name: upper, low, high } of runs) {
     tx.partition(upper).put(BOUNDS, { ...bounds, low, high });

@@ -1,5 +1,5 @@
 import type { Value } from '../index.ts';
-import { randomHex } from './random-hex.ts';
+import { environmentOf, randomHex } from './environment.ts';
 import { directoryValue, readDirectoryEntry, type RunEntry } from './run-directory.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
 import type { PartitionStore, StoreTransaction } from './store.ts';
@@ -23,13 +23,18 @@ export function asBounds(value: Value | undefined): Bounds | undefined {
 }
 
 /** Random, so that two networks that meet do not have different runs of one name. */
-export function newRunName(directory: string): string {
-  return `${directory}/${randomHex(10)}`;
+export function newRunName(store: PartitionStore, directory: string): string {
+  return `${directory}/${randomHex(environmentOf(store), 10)}`;
 }
 
 /** The first run of an empty map. */
-export function createFirstRun(tx: StoreTransaction, directory: string, schema: number): void {
-  const run: RunEntry = { name: newRunName(directory), low: KEY_START, high: KEY_END };
+export function createFirstRun(
+  store: PartitionStore,
+  tx: StoreTransaction,
+  directory: string,
+  schema: number,
+): void {
+  const run: RunEntry = { name: newRunName(store, directory), low: KEY_START, high: KEY_END };
   const bounds: Bounds = { low: run.low, high: run.high, schema };
   tx.partition(run.name).put(BOUNDS, { ...bounds });
   tx.partition(directory).put(run.low, directoryValue(run));

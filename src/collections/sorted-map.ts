@@ -1,4 +1,5 @@
 import type { Value } from '../index.ts';
+import { environmentOf } from './environment.ts';
 import { CollectionError, isBusy } from './errors.ts';
 import { isWithin, RunDirectory, type RunEntry } from './run-directory.ts';
 import { RunLooks } from './run-looks.ts';
@@ -61,12 +62,13 @@ export interface Place extends RunPlace {
 export class SortedMap {
   readonly #store: PartitionStore;
   readonly #directory: RunDirectory;
-  readonly #looks = new RunLooks();
+  readonly #looks: RunLooks;
   /** Runs that this tab is splitting, or looking at. */
   readonly #making = new Map<string, Promise<void>>();
 
   constructor(store: PartitionStore, name: string) {
     this.#store = store;
+    this.#looks = new RunLooks(environmentOf(store));
     this.#directory = new RunDirectory(store, name);
   }
 
@@ -75,7 +77,7 @@ export class SortedMap {
   }
 
   create(tx: StoreTransaction, schema = 0): void {
-    createFirstRun(tx, this.name, schema);
+    createFirstRun(this.#store, tx, this.name, schema);
   }
 
   async get(key: string, options: StoreCallOptions): Promise<Value | undefined> {

@@ -1,4 +1,4 @@
-import type { Value } from '../index.ts';
+import type { Environment, Value } from '../index.ts';
 
 /*
  * What collections need of a ring. A `Tabring` has it; so does any store with ordered partitions and
@@ -64,6 +64,8 @@ export interface StoreTransaction {
 
 /** The part of a `Tabring` that collections use: ordered partitions and serializable transactions. */
 export interface PartitionStore {
+  /** The clock and randomness to use. Default: the global ones. */
+  readonly environment?: Environment;
   /** Whether the calling code is part of a transaction's function, where the store can tell. */
   readonly isInTransaction?: boolean;
   partition(name: string): StorePartition;

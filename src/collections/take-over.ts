@@ -1,4 +1,4 @@
-import type { Value } from '../index.ts';
+import type { Environment, Value } from '../index.ts';
 import { invalid } from './errors.ts';
 import { sourceOf, withFolded } from './folded.ts';
 import { inParts } from './in-parts.ts';
@@ -39,7 +39,7 @@ export class TakeOver {
   async run(founding: Founding): Promise<number> {
     let count = 0;
     // Another order in each tab, so that they help each other instead of taking the same rows.
-    for (const run of shuffled(await this.#runsOf(founding.rows))) {
+    for (const run of shuffled(await this.#runsOf(founding.rows), this.#layout.environment)) {
       for await (const rows of this.#rowsIn(run)) count += await this.#move(run, rows);
     }
     if (count > 0) return count;
@@ -137,7 +137,7 @@ export class TakeOver {
         `onConflict must return a row with the ${this.#context.key} ${JSON.stringify(id)}`,
       );
     } catch (error) {
-      reportError(error); // The rows are not to wait until somebody has mended that.
+      this.#layout.environment.reportError(error); // The rows are not to wait until somebody has mended that.
       return undefined;
     }
   }
@@ -178,7 +178,7 @@ export class TakeOver {
   }
 }
 
-function shuffled<T>(values: readonly T[]): T[] {
-  const order = values.map(value => ({ value, rank: Math.random() }));
+function shuffled<T>(values: readonly T[], environment: Environment): T[] {
+  const order = values.map(value => ({ value, rank: environment.random() }));
   return order.sort((a, b) => a.rank - b.rank).map(({ value }) => value);
 }

@@ -1,3 +1,4 @@
+import type { Environment } from '../index.ts';
 import { CollectionError } from './errors.ts';
 
 /** What the promise comes to, unless the signal fires before: then it rejects with `aborted`. */
@@ -19,17 +20,18 @@ export async function unlessAborted<T>(promise: Promise<T>, signal?: AbortSignal
 
 /** Whether a promise was fulfilled in time. Rejects as the promise does, and as `unlessAborted`. */
 export async function within(
+  environment: Environment,
   promise: Promise<unknown>,
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let cancel = (): void => {};
   const late = new Promise<boolean>(resolve => {
-    timer = setTimeout(() => resolve(false), timeoutMs);
+    cancel = environment.after(timeoutMs, () => resolve(false));
   });
   try {
     return await unlessAborted(Promise.race([promise.then(() => true), late]), signal);
   } finally {
-    clearTimeout(timer);
+    cancel();
   }
 }

@@ -1,3 +1,5 @@
+import type { Environment } from '../index.ts';
+import { environmentOf } from './environment.ts';
 import { codeOf, CollectionError } from './errors.ts';
 import type { PartitionStore, StoreCallOptions } from './store.ts';
 import { within } from './within.ts';
@@ -53,19 +55,26 @@ export class WriteQueue<Step> {
   readonly #bulks = new Set<Bulk>();
   /** Resolves when all calls so far have their place: the key of a new row is known only after its validation. */
   #admitted: Promise<unknown> = Promise.resolve();
+  readonly #environment: Environment;
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+  }
 
   /** A page may open one collection several times. */
   static of<Step>(store: PartitionStore, name: string): WriteQueue<Step> {
     const named = queues.get(store) ?? new Map<string, unknown>();
     queues.set(store, named);
-    if (!named.has(name)) named.set(name, new WriteQueue<Step>());
+    if (!named.has(name)) named.set(name, new WriteQueue<Step>(environmentOf(store)));
     return named.get(name) as WriteQueue<Step>;
   }
 
   write(preparing: Promise<RowWrite<Step>>, options: StoreCallOptions): Promise<unknown> {
-    const calledMs = performance.now();
+    const calledMs = this.#environment.now();
     return new Promise((resolve, reject) => {
-      const prepared = inTime(preparing, options, calledMs).then(() => preparing);
+      const prepared = inTime(this.#environment, preparing, options, calledMs).then(
+        () => preparing,
+      );
       prepared.catch(reject);
       this.#admitted = this.#admitted
         .then(() => prepared)
@@ -75,7 +84,7 @@ export class WriteQueue<Step> {
 
   /** Runs `work` after the earlier writes of these rows, and before the later ones. */
   bulk<T>(keys: Bulk['keys'], work: () => Promise<T>, options: StoreCallOptions): Promise<T> {
-    const calledMs = performance.now();
+    const calledMs = this.#environment.now();
     return new Promise((resolve, reject) => {
       this.#admitted = this.#admitted.then(() => {
         const turns = [...this.#turns].flatMap(([key, turn]) =>
@@ -84,7 +93,7 @@ export class WriteQueue<Step> {
         for (const turn of turns) turn.isOpen = false;
         const bulks = [...this.#bulks].filter(other => overlap(keys, other.keys));
         const earlier = Promise.all([...turns, ...bulks].map(({ done }) => done));
-        const result = inTime(earlier, options, calledMs).then(work);
+        const result = inTime(this.#environment, earlier, options, calledMs).then(work);
         const bulk: Bulk = {
           keys,
           done: Promise.allSettled([earlier, result]).then(() => this.#bulks.delete(bulk)),
@@ -106,7 +115,9 @@ export class WriteQueue<Step> {
     const turn: Turn<Step> = { calls: [call], isOpen: true, done: earlier };
     const run = async (): Promise<void> => {
       try {
-        await inTime(earlier, options, calledMs).finally(() => (turn.isOpen = false));
+        await inTime(this.#environment, earlier, options, calledMs).finally(
+          () => (turn.isOpen = false),
+        );
         await commit(turn.calls);
       } catch (error) {
         for (const each of turn.calls) each.reject(error);
@@ -131,13 +142,14 @@ function canMerge<Step>(a: Call<Step>, b: Call<Step>): boolean {
 
 /** Waits for a promise, unless the call's own signal or timeout ends it. */
 async function inTime(
+  environment: Environment,
   promise: Promise<unknown>,
   { signal, timeoutMs }: StoreCallOptions,
   calledMs: number,
 ): Promise<void> {
-  const leftMs = Math.min((timeoutMs ?? Infinity) - (performance.now() - calledMs), 2 ** 31 - 1);
+  const leftMs = Math.min((timeoutMs ?? Infinity) - (environment.now() - calledMs), 2 ** 31 - 1);
   if (!signal && timeoutMs === undefined) await promise;
-  else if (!(await within(promise, leftMs, signal))) {
+  else if (!(await within(environment, promise, leftMs, signal))) {
     throw new CollectionError(
       'timeout',
       `the write could not start within ${timeoutMs} ms: nothing was written`,

@@ -1,4 +1,4 @@
-import type { PeerId, Value } from '../../index.ts';
+import type { Environment, PeerId, Value } from '../../index.ts';
 import { isSameValue } from '../same-value.ts';
 import type { PointerMessage } from './pointer-sender.ts';
 
@@ -30,11 +30,13 @@ interface Known<State, Pointer> {
 
 /** What a tab knows of the others. */
 export class Members<State, Pointer> {
+  readonly #environment: Environment;
   readonly #onChange: () => void;
   readonly #known = new Map<PeerId, Known<State, Pointer>>();
   #others: readonly Member<State, Pointer>[] = [];
 
-  constructor(onChange: () => void) {
+  constructor(environment: Environment, onChange: () => void) {
+    this.#environment = environment;
     this.#onChange = onChange;
   }
 
@@ -53,7 +55,7 @@ export class Members<State, Pointer> {
 
   /** Of which nothing was heard for so long. */
   silentFor(ms: number): readonly PeerId[] {
-    const sinceMs = performance.now() - ms;
+    const sinceMs = this.#environment.now() - ms;
     return this.peers().filter(peer => (this.#known.get(peer)?.heardMs ?? 0) < sinceMs);
   }
 
@@ -65,7 +67,7 @@ export class Members<State, Pointer> {
     const after = isSame
       ? member
       : { peer, state: state as State, pointer: member?.pointer ?? null };
-    this.#known.set(peer, { member: after, number, heardMs: performance.now() });
+    this.#known.set(peer, { member: after, number, heardMs: this.#environment.now() });
     if (!isSame) this.#change();
   }
 
@@ -75,7 +77,7 @@ export class Members<State, Pointer> {
     if (!known || number <= known.number) return;
     const isSame = isSameValue(known.member.pointer, pointer);
     const member = isSame ? known.member : { ...known.member, pointer: pointer as Pointer | null };
-    this.#known.set(peer, { member, number, heardMs: performance.now() });
+    this.#known.set(peer, { member, number, heardMs: this.#environment.now() });
     if (!isSame) this.#change();
   }
 

@@ -32,8 +32,8 @@ export class PointerSender {
   /** Peers that a message by the usual way is under way to. */
   readonly #slow = new Set<PeerId>();
   #message: PointerMessage;
-  #next: ReturnType<typeof setTimeout> | undefined;
-  #rest: ReturnType<typeof setTimeout> | undefined;
+  #cancelNext: (() => void) | undefined;
+  #cancelRest: (() => void) | undefined;
 
   /** `presence`: the name that tells its messages from others; `peers`: whom to tell now. */
   constructor(ring: Tabring, presence: string, peers: () => readonly PeerId[]) {
@@ -44,22 +44,23 @@ export class PointerSender {
 
   /** Null: it is nowhere. */
   point(pointer: Value): void {
+    const { environment } = this.#ring;
     // Goes on from the clock, so that a tab that is loaded again is not behind what it said before.
-    const number = Math.max(Date.now(), this.#message.number + 1);
+    const number = Math.max(environment.wallMs(), this.#message.number + 1);
     this.#message = { ...this.#message, number, pointer };
-    this.#next ??= setTimeout(() => this.#send(), INTERVAL_MS);
-    clearTimeout(this.#rest);
-    this.#rest = setTimeout(() => this.#confirm(), REST_MS);
+    this.#cancelNext ??= environment.after(INTERVAL_MS, () => this.#send());
+    this.#cancelRest?.();
+    this.#cancelRest = environment.after(REST_MS, () => this.#confirm());
   }
 
   stop(): void {
-    clearTimeout(this.#next);
-    clearTimeout(this.#rest);
-    this.#next = undefined;
+    this.#cancelNext?.();
+    this.#cancelRest?.();
+    this.#cancelNext = undefined;
   }
 
   #send(): void {
-    this.#next = undefined;
+    this.#cancelNext = undefined;
     for (const peer of this.#peers()) void this.#sendTo(peer);
   }
 
@@ -82,7 +83,8 @@ export class PointerSender {
       return true;
     } catch (error) {
       const code = codeOf(error);
-      if (code === undefined || code === 'invalid-argument') reportError(error); // It never can be.
+      const isPermanent = code === undefined || code === 'invalid-argument';
+      if (isPermanent) this.#ring.environment.reportError(error);
       return false;
     }
   }

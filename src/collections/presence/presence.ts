@@ -28,14 +28,12 @@ export class Presence<State, Pointer = Point> {
   readonly #name: string;
   readonly #group: Group;
   readonly #pointer: PointerSender;
-  readonly #members = new Members<State, Pointer>(() => {
-    for (const listener of this.#listeners) listener();
-  });
+  readonly #members: Members<State, Pointer>;
   readonly #asked = new Set<PeerId>();
   readonly #listeners = new Set<() => void>();
   #state: Value;
   #stops: readonly (() => void)[] = [];
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #cancelRound = (): void => {};
   #isToTell = false;
 
   constructor(ring: Tabring, name: string, state: State & Storable<State>) {
@@ -51,6 +49,9 @@ export class Presence<State, Pointer = Point> {
     this.#name = `presence/${name}`;
     this.#group = ring.group(this.#name);
     this.#state = state;
+    this.#members = new Members(ring.environment, () => {
+      for (const listener of this.#listeners) listener();
+    });
     this.#pointer = new PointerSender(ring, this.#name, () => this.#members.peers());
   }
 
@@ -108,7 +109,7 @@ export class Presence<State, Pointer = Point> {
 
   #leave(): void {
     for (const stop of this.#stops) stop();
-    clearTimeout(this.#timer);
+    this.#cancelRound();
     this.#pointer.stop();
     this.#asked.clear();
     this.#members.clear();
@@ -118,19 +119,19 @@ export class Presence<State, Pointer = Point> {
   #awaitRound(): void {
     const memberCount = this.#members.others.length;
     const refreshMs = Math.max(REFRESH_MS, memberCount * REFRESH_MS_PER_MEMBER);
-    this.#timer = setTimeout(() => {
+    this.#cancelRound = this.#ring.environment.after(refreshMs, () => {
       if (this.#ring.status === 'left') return this.#members.clear();
       this.#tell();
       for (const peer of this.#members.silentFor(SILENT_ROUNDS * refreshMs)) void this.#ask(peer);
       this.#awaitRound();
-    }, refreshMs);
+    });
   }
 
   /** Says in the group whether this tab is here, and how: as it is when its turn comes. */
   #tell(): void {
     if (this.#isToTell) return;
     this.#isToTell = true;
-    inTurn(this.#group, async () => {
+    inTurn(this.#ring.environment, this.#group, async () => {
       this.#isToTell = false;
       const isHere = this.#listeners.size > 0;
       const word: Word = { isHere, state: isHere ? this.#state : null };
