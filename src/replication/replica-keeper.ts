@@ -1,25 +1,24 @@
-import type { Change, PeerId, PeerRef } from '../kernel/machine.ts';
+import type { PeerId, PeerRef } from '../kernel/machine.ts';
 import type { Delivery } from '../routing/router.ts';
-import type { Roster } from '../ring/roster.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import { BusyCollector } from './content/busy-collector.ts';
 import { Collector } from './content/collector.ts';
 import { ContentServer } from './content/content-server.ts';
 import { Copier } from './content/copier.ts';
 import { Absences } from './lineage/absences.ts';
-import { Acquaintances, type AcquaintancesRecord } from './lineage/acquaintances.ts';
+import { Acquaintances } from './lineage/acquaintances.ts';
 import { Dissolver } from './lineage/dissolver.ts';
 import { Gatherer } from './lineage/gatherer.ts';
 import { RollCall } from './lineage/roll-call.ts';
 import { ItemTable } from './content/item-table.ts';
-import type { LastWordsMessage, LastWordsRecord } from './views/last-words-message.ts';
+import type { LastWordsMessage } from './views/last-words-message.ts';
 import { Confirmations } from './views/confirmations.ts';
 import { LastWords } from './views/last-words.ts';
 import { Learner } from './content/learner.ts';
 import { LineageHost } from './lineage/lineage-host.ts';
-import { LineageNotes, type NotesRecord } from './lineage/lineage-notes.ts';
+import { LineageNotes } from './lineage/lineage-notes.ts';
 import { lineageOf } from './lineage/lineage-tag.ts';
-import { LockTable, type PartRecord } from './locks/lock-table.ts';
+import { LockTable } from './locks/lock-table.ts';
 import { ObserveClient } from './observation/observe-client.ts';
 import { OBSERVE_CONFIG } from './observation/observe-contract.ts';
 import { ObserveServer } from './observation/observe-server.ts';
@@ -29,6 +28,8 @@ import { Quorums } from './content/quorum.ts';
 import { ManyReader, ReadPost } from './content/read-post.ts';
 import { RegisterClient } from './content/register-client.ts';
 import { Repair } from './content/repair.ts';
+import { StoredItems } from './content/stored-items.ts';
+import { Drain } from './drain.ts';
 import {
   REPLICA_CONFIG,
   type Absence,
@@ -41,10 +42,12 @@ import {
   type SlotView,
   type Whereabouts,
 } from './replica-contract.ts';
-import type { Item, ReplicaRouted } from './replica-message.ts';
-import { isForgotten, type ReplicaParts, type KeeperPorts } from './replica-parts.ts';
+import { handleDelivery, type ReplicaServers } from './replica-handlers.ts';
+import type { ReplicaRouted } from './replica-message.ts';
+import type { KeeperPorts, ReplicaParts } from './replica-parts.ts';
+import type { ReplicaRecords } from './replica-records.ts';
 import { Retainer } from './views/retainer.ts';
-import { deletionOf, type SlotRecord } from './views/slot-records.ts';
+import { deletionOf } from './views/slot-records.ts';
 import { PartitionReader } from './content/partition-reader.ts';
 import { SeniorsHalf } from './views/seniors-half.ts';
 import { SlotTable } from './views/slot-table.ts';
@@ -55,30 +58,7 @@ import { ViewChanger } from './views/view-changer.ts';
 import { ViewFinder } from './views/view-finder.ts';
 import { ViewServer } from './views/view-server.ts';
 import { firstView, isSameLineage, type View } from './views/view.ts';
-
-/** How many times longer a leaving peer stays that holds no data, but is needed for a transaction. */
-const NEEDED_FACTOR = 10;
-
-/** The contents of the store, and which of its records are damaged. */
-export type ReplicaRecords = {
-  readonly items: readonly Item[];
-  readonly slots: readonly SlotRecord[];
-  /** Keys and slots whose records are damaged; `isAllDamaged` if it is unknown which ones are. */
-  readonly damagedKeys: readonly string[];
-  readonly damagedSlots: readonly number[];
-  readonly isAllDamaged: boolean;
-  /** For damaged slots: see `SlotDamage`. */
-  readonly lastChosen?: ReadonlyMap<number, View>;
-  /** The last words of peers that ended on purpose. */
-  readonly lastWords?: LastWordsRecord | null;
-  /** The progress of this lineage's merge into another one. */
-  readonly notes?: NotesRecord | null;
-  readonly acquaintances?: AcquaintancesRecord | null;
-  /** Transactions in which this peer's cells take part. */
-  readonly parts?: readonly PartRecord[];
-  /** Some of these are damaged: their locks are unknown. */
-  readonly areLocksDamaged?: boolean;
-};
+import { inactiveCellCount, WaitingWatch } from './waiting-watch.ts';
 
 /**
  * The replicas that a peer holds. The views, which the groups themselves change, name the owners of the cells; placement
@@ -108,36 +88,26 @@ export class ReplicaKeeper {
   /** What the modules of the replicas share; used by transactions, too. */
   readonly parts: ReplicaParts;
   readonly finder: ViewFinder;
-  readonly #ports: KeeperPorts;
-  readonly #views: ViewServer;
-  readonly #content: ContentServer;
-  readonly #reader: ManyReader;
+  readonly #servers: ReplicaServers;
+  readonly #stored: StoredItems;
+  readonly #drain: Drain;
+  readonly #waiting: WaitingWatch;
   readonly #changer: ViewChanger;
   readonly #half: SeniorsHalf;
   readonly #steward: Steward;
-  /** These three are null where the ring alone places the cells, as in the explorers. */
-  readonly #roster: Roster | null;
+  /** These two are null where the ring alone places the cells, as in the explorers. */
   readonly #planner: Planner | null;
   readonly #ownerLinks: OwnerLinks | null;
   readonly #learner: Learner;
   readonly #retainer: Retainer;
-  readonly #copier: Copier;
   readonly #repair: Repair;
   readonly #collector: Collector;
   readonly #busyCollector: BusyCollector;
   readonly #quorums: Quorums;
   /** Records of another network, to be deleted. */
   #strange: ReplicaRecords | null;
-  /** Keys whose records in the store are damaged, until their slots have been filled again. */
-  readonly #damagedKeys: Set<string>;
   /** When the next check of work in progress is due. */
   #tickMs = Infinity;
-  #isDrained = false;
-  /** What other peers still have to take over, and when they last took something. */
-  #drain = { heldCount: Infinity, sinceMs: 0 };
-  /** Since when own cells wait for a majority. */
-  #stuckMs: number | null = null;
-  #isWaiting = false;
 
   constructor(
     parts: {
@@ -153,7 +123,8 @@ export class ReplicaKeeper {
   ) {
     const { ring, router, whereabouts } = parts;
     const { terms } = ring;
-    if (!terms) throw new Error('invariant broken: a peer with a place knows the terms');
+    if (!terms)
+      throw new Error('invariant broken: a peer with a place must know the terms of its ring');
     const placement = new Placement(terms);
     this.placement = placement;
     this.items = new ItemTable(placement);
@@ -172,7 +143,6 @@ export class ReplicaKeeper {
     for (const item of items) this.items.put(item);
     const ownParts = records.parts?.filter(({ plan }) => isPlanOf(plan, lineage));
     const locks = new LockTable(placement, ownParts);
-    this.#ports = ports;
     const post = new ReadPost(router, placement, whereabouts);
     this.parts = {
       ring,
@@ -189,26 +159,22 @@ export class ReplicaKeeper {
       post,
       config,
       locks,
-      apply: (items, durability, out) => this.#apply(items, durability, out),
+      apply: (items, durability, out) => this.#stored.apply(items, durability, out),
       confirm: (item, out) => this.observed.onConfirmed(item, out),
       together: (items, out) => this.observed.onDecided(items, out),
-      drop: (keys, out) => this.#drop(keys, out),
-      empty: (slots, out) => this.#empty(slots, out),
+      drop: (keys, out) => this.#stored.drop(keys, out),
+      empty: (slots, out) => this.#stored.empty(slots, out),
       wake: out => this.#wake(out),
       whenKept: go => this.#whenKept(go),
       doubt: (owner, out) => this.#half.doubt(owner, out),
       need: (slot, out) => this.#steward.orphans.need(slot, out),
     };
     const copier = new Copier(this.parts);
-    this.#copier = copier;
     const finder = new ViewFinder(this.parts);
     this.finder = finder;
-    this.#views = new ViewServer(this.parts);
-    this.#content = new ContentServer(this.parts);
     this.#changer = new ViewChanger(this.parts);
     this.#half = new SeniorsHalf(this.parts, this.#changer);
     const { placing } = parts;
-    this.#roster = placing?.roster ?? null;
     this.#planner = placing ? new Planner(this.parts, placing.roster) : null;
     this.#ownerLinks = placing ? new OwnerLinks(this.parts, placing) : null;
     this.#steward = new Steward(this.parts, this.#changer, copier, finder, this.#planner);
@@ -246,8 +212,24 @@ export class ReplicaKeeper {
       server: this.observed,
       isConnected: () => ports.isConnected(),
     });
-    this.#reader = new ManyReader(this.parts);
-    this.#damagedKeys = new Set(records.damagedKeys);
+    this.#stored = new StoredItems(this.parts, copier, this.observed, records.damagedKeys);
+    this.#drain = new Drain(this.parts, ports, this.#steward, this.#changer);
+    this.#waiting = new WaitingWatch(this.parts, this.#steward);
+    this.#servers = {
+      parts: this.parts,
+      views: new ViewServer(this.parts),
+      roster: placing?.roster ?? null,
+      planner: this.#planner,
+      retainer: this.#retainer,
+      content: new ContentServer(this.parts),
+      reader: new ManyReader(this.parts),
+      collector: this.#collector,
+      busyCollector: this.#busyCollector,
+      dissolver: this.dissolver,
+      absences,
+      observed: this.observed,
+      observing: this.observing,
+    };
     // An item that is damaged is missing: its slot's cells are filled again before they answer.
     for (const key of records.damagedKeys) this.#slots.relearn(placement.slotOf(key));
     const isAnyLost = records.isAllDamaged || records.areLocksDamaged === true;
@@ -283,7 +265,7 @@ export class ReplicaKeeper {
 
   /** Whether this peer's cells are active, and no view change is due for them or for the cells of its range. */
   get isSettled(): boolean {
-    return this.#steward.isSettled && this.#changer.isIdle && this.#inactiveCount() === 0;
+    return this.#steward.isSettled && this.#changer.isIdle && inactiveCellCount(this.#slots) === 0;
   }
 
   /** Whether the link to this peer must stay open. */
@@ -398,67 +380,7 @@ export class ReplicaKeeper {
   }
 
   onDelivery(delivery: Delivery<ReplicaRouted>, out: ReplicaOut): void {
-    const { payload } = delivery;
-    switch (payload.type) {
-      case 'view.ask':
-        return this.#views.onAsk(payload, delivery, this.#roster?.own);
-      case 'view.offer':
-        this.#planner?.onOffer(payload, out);
-        return this.#views.onAsk(payload, delivery, this.#roster?.own);
-      case 'view.prepare':
-        return this.#views.onPrepare(payload, delivery, out);
-      case 'view.accept':
-        return this.#views.onAccept(payload, delivery, out);
-      case 'view.chosen':
-        // A leaving peer sends this to the hosts of its cells.
-        this.#planner?.census.refresh(delivery.trail.slice(0, 1));
-        return this.#views.onChosen(payload, delivery, out);
-      case 'view.active':
-        this.#retainer.hurry();
-        this.#wake(out);
-        return this.parts.router.answer({ ...delivery, payload: { type: 'view.chosenOk' } });
-      case 'view.confirm': {
-        const answer = this.parts.confirmations.onConfirm(payload, out);
-        return this.parts.router.answer({ ...delivery, payload: answer });
-      }
-      case 'view.keep':
-        return this.parts.router.answer({ ...delivery, payload: { type: 'view.kept' } });
-      case 'replica.pull':
-        return this.#content.onPull(payload, delivery, out);
-      case 'replica.fetch':
-        return this.#content.onFetch(payload, delivery);
-      case 'replica.read':
-        return this.#content.onRead(payload, delivery, out);
-      case 'replica.readMany':
-        return this.#reader.onReadMany(payload, delivery, out);
-      case 'replica.readSet':
-      case 'replica.readRange':
-        return this.#content.onReadItems(payload, delivery, out);
-      case 'replica.write':
-        return this.#content.onWrite(payload, delivery, out);
-      case 'replica.inspect':
-        return this.#content.onInspect(payload, delivery, out);
-      case 'collect.raise':
-        return this.#collector.onRaise(payload, delivery, out);
-      case 'collect.drop':
-        return this.#collector.onDrop(payload, delivery, out);
-      case 'collect.sync':
-        return this.#busyCollector.onSync(payload, delivery, out);
-      case 'lineage.mark':
-        return this.dissolver.onMark(payload, delivery, out);
-      case 'lineage.survey':
-        return this.dissolver.onSurvey(payload, delivery, out);
-      case 'lineage.blocked':
-        return this.absences.onBlocked(payload, out);
-      case 'observe.subscribe':
-        return this.observed.onSubscribe(payload, delivery, out);
-      case 'observe.recall':
-        return this.observed.onRecall(payload, delivery);
-      case 'observe.changes':
-        return this.observing.onChanges(payload, delivery, out);
-      default:
-        return out.count('replica.strangeDelivery'); // An answer to no open request.
-    }
+    handleDelivery(this.#servers, delivery, out);
   }
 
   onTimer(name: string, out: ReplicaOut): void {
@@ -519,7 +441,7 @@ export class ReplicaKeeper {
   }
 
   #tick(out: ReplicaOut): void {
-    this.#forgetDamaged(out);
+    this.#stored.forgetDamaged(out);
     this.#changer.expire(out);
     const isAsking = this.parts.confirmations.advance(out);
     const isDoubting = this.#half.advance(out);
@@ -531,8 +453,8 @@ export class ReplicaKeeper {
     this.#learner.advance(out);
     const isKeeping = this.#retainer.advance(out);
     const isBusy = isPlanning || isFrozen || isKeeping || !this.#learner.isIdle;
-    this.#tellWaiting(isMoving || isFrozen || !this.#learner.isIdle, out);
-    this.#checkDrained(out);
+    this.#waiting.check(isMoving || isFrozen || !this.#learner.isIdle, out);
+    if (this.#drain.check(out)) this.#wake(out, this.#config.tickMs);
     if (isBusy || !this.#changer.isIdle) this.#wake(out, this.#config.tickMs);
   }
 
@@ -547,111 +469,6 @@ export class ReplicaKeeper {
       const isNeeded = !known || known.cells.size > 0 || known.retained !== null;
       if (!isNeeded && !this.#steward.isCopying(slot)) strange.push(slot);
     }
-    this.#empty(strange, out);
-  }
-
-  /** Drops records of damaged keys once their slots have been refilled. */
-  #forgetDamaged(out: ReplicaOut): void {
-    const gone: Change[] = [];
-    for (const key of this.#damagedKeys) {
-      const cells = this.#slots.get(this.placement.slotOf(key))?.cells;
-      const states = [...(cells?.values() ?? [])];
-      if (states.length === 0 || states.some(state => state !== 'holding')) continue;
-      this.#damagedKeys.delete(key);
-      if (!this.items.get(key)) gone.push({ table: 'items', key, value: undefined });
-    }
-    if (gone.length > 0) out.persist(gone, 'relaxed');
-  }
-
-  /** Reports when own or wanted cells have been without a majority for long, and when they have one again. */
-  #tellWaiting(isBusy: boolean, out: ReplicaOut): void {
-    if (!isBusy) {
-      this.#stuckMs = null;
-      if (this.#isWaiting) out.emit({ type: 'replica.waiting', cellCount: 0 });
-      this.#isWaiting = false;
-      return;
-    }
-    this.#stuckMs ??= out.now;
-    if (this.#isWaiting || out.now - this.#stuckMs < this.#config.waitingMs) return;
-    if (this.#ring.standing !== 'member') return;
-    const cellCount = Math.max(this.#steward.openCount, this.#inactiveCount());
-    if (cellCount === 0) return;
-    this.#isWaiting = true;
-    out.emit({ type: 'replica.waiting', cellCount });
-  }
-
-  #inactiveCount(): number {
-    let count = 0;
-    for (const { slot, cells } of this.#slots.open()) {
-      for (const replica of cells.keys()) {
-        if (this.#slots.state(slot, replica) !== 'active') count += 1;
-      }
-    }
-    return count;
-  }
-
-  #checkDrained(out: ReplicaOut): void {
-    if (this.#ring.standing !== 'handedOver' || this.#isDrained) return;
-    let heldCount = 0;
-    for (const { cells, retained } of this.#slots.all()) {
-      // A learning cell is named in a view, too: without it the group has one member less.
-      for (const state of cells.values()) if (state !== 'lost') heldCount += 1;
-      heldCount += retained?.replicas.length ?? 0;
-    }
-    if (heldCount < this.#drain.heldCount) this.#drain = { heldCount, sinceMs: out.now };
-    // If other peers finish its old proposals, these may name it the owner of more cells.
-    this.#steward.settle(out);
-    const isSure = this.#changer.isIdle && this.#changer.doubts().length === 0;
-    const isTaken = heldCount === 0 && isSure;
-    const isComplete = isTaken && !this.#ports.isNeeded();
-    // Coming back for the sake of a transaction would disturb all peers, so it rather waits for the outcome.
-    const patienceMs = this.#config.drainMs * (isTaken ? NEEDED_FACTOR : 1);
-    const isStuck = !this.#ports.isConnected() || out.now - this.#drain.sinceMs >= patienceMs;
-    if (!isComplete && !isStuck) {
-      // The peer that should take a cell over may not know that this peer owns it.
-      if (out.now - this.#drain.sinceMs >= this.#config.requestTimeoutMs) {
-        this.#steward.seekHeirs(out);
-      }
-      return this.#wake(out, this.#config.tickMs);
-    }
-    this.#isDrained = true;
-    out.emit({ type: 'replica.drained', isComplete });
-  }
-
-  #apply(items: readonly Item[], durability: 'strict' | 'relaxed', out: ReplicaOut): void {
-    const changes: Change[] = [];
-    const applied: Item[] = [];
-    for (const item of items) {
-      // It may have been deleted since it was requested.
-      if (isForgotten(this.parts, item) || !this.items.put(item, out.now)) continue;
-      changes.push({ table: 'items', key: item.key, value: item });
-      applied.push(item);
-    }
-    if (changes.length === 0) return;
-    out.persist(changes, durability);
-    out.emit({ type: 'replica.applied', items: applied });
-    this.observed.onApplied(applied, out);
-    out.emit({ type: 'replica.changed' });
-  }
-
-  /** Drops all items of these slots, which other peers own. */
-  #empty(slots: readonly number[], out: ReplicaOut): void {
-    this.#copier.onEmptied(slots);
-    for (const slot of slots) this.#slots.empty(slot);
-    this.#slots.flush(out); // Before any item is deleted.
-    this.#drop(
-      slots.flatMap(slot => [...this.items.in(slot)].map(({ key }) => key)),
-      out,
-    );
-  }
-
-  #drop(keys: readonly string[], out: ReplicaOut): void {
-    const changes: Change[] = [];
-    for (const key of keys) {
-      if (this.items.remove(key)) changes.push({ table: 'items', key, value: undefined });
-    }
-    if (changes.length === 0) return;
-    out.persist(changes, 'relaxed');
-    out.emit({ type: 'replica.changed' });
+    this.#stored.empty(strange, out);
   }
 }

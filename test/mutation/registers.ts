@@ -188,9 +188,9 @@ const deletions: readonly Mutant[] = [
   },
   {
     name: 'collected-key-copied-back',
-    file: 'src/replication/replica-keeper.ts',
-    source: `if (isForgotten(this.parts, item) || !this.items.put(item, out.now)) continue;`,
-    replacement: `if (!this.items.put(item, out.now)) continue;`,
+    file: 'src/replication/content/stored-items.ts',
+    source: `if (isForgotten(this.#parts, item) || !this.#parts.items.put(item, out.now)) continue;`,
+    replacement: `if (!this.#parts.items.put(item, out.now)) continue;`,
     why: 'A value that was asked for before its key was deleted brings it back, for ever.',
   },
   {

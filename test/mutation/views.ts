@@ -188,7 +188,7 @@ const proposers: readonly Mutant[] = [
   },
   {
     name: 'leaver-leaves-proposals-behind',
-    file: 'src/replication/replica-keeper.ts',
+    file: 'src/replication/drain.ts',
     source: `const isSure = this.#changer.isIdle && this.#changer.doubts().length === 0;`,
     replacement: `const isSure = this.#changer.isIdle;`,
     why: 'A view names an owner that has long gone, and one of a slot’s owners less can be missed.',

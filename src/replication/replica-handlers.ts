@@ -1,0 +1,103 @@
+import type { Roster } from '../ring/roster.ts';
+import type { Delivery } from '../routing/router.ts';
+import type { BusyCollector } from './content/busy-collector.ts';
+import type { Collector } from './content/collector.ts';
+import type { ContentServer } from './content/content-server.ts';
+import type { ManyReader } from './content/read-post.ts';
+import type { Absences } from './lineage/absences.ts';
+import type { Dissolver } from './lineage/dissolver.ts';
+import type { ObserveClient } from './observation/observe-client.ts';
+import type { ObserveServer } from './observation/observe-server.ts';
+import type { ReplicaOut } from './replica-contract.ts';
+import type { ReplicaRouted } from './replica-message.ts';
+import type { ReplicaParts } from './replica-parts.ts';
+import type { Planner } from './views/planner.ts';
+import type { Retainer } from './views/retainer.ts';
+import type { ViewServer } from './views/view-server.ts';
+
+/** The modules of the replica keeper that receive requests. */
+export type ReplicaServers = {
+  readonly parts: ReplicaParts;
+  readonly views: ViewServer;
+  readonly roster: Roster | null;
+  readonly planner: Planner | null;
+  readonly retainer: Retainer;
+  readonly content: ContentServer;
+  readonly reader: ManyReader;
+  readonly collector: Collector;
+  readonly busyCollector: BusyCollector;
+  readonly dissolver: Dissolver;
+  readonly absences: Absences;
+  readonly observed: ObserveServer;
+  readonly observing: ObserveClient;
+};
+
+/** Passes a request to the module that serves it. */
+export function handleDelivery(
+  servers: ReplicaServers,
+  delivery: Delivery<ReplicaRouted>,
+  out: ReplicaOut,
+): void {
+  const { parts } = servers;
+  const { payload } = delivery;
+  switch (payload.type) {
+    case 'view.ask':
+      return servers.views.onAsk(payload, delivery, servers.roster?.own);
+    case 'view.offer':
+      servers.planner?.onOffer(payload, out);
+      return servers.views.onAsk(payload, delivery, servers.roster?.own);
+    case 'view.prepare':
+      return servers.views.onPrepare(payload, delivery, out);
+    case 'view.accept':
+      return servers.views.onAccept(payload, delivery, out);
+    case 'view.chosen':
+      // A leaving peer sends this to the hosts of its cells.
+      servers.planner?.census.refresh(delivery.trail.slice(0, 1));
+      return servers.views.onChosen(payload, delivery, out);
+    case 'view.active':
+      servers.retainer.hurry();
+      parts.wake(out);
+      return parts.router.answer({ ...delivery, payload: { type: 'view.chosenOk' } });
+    case 'view.confirm': {
+      const answer = parts.confirmations.onConfirm(payload, out);
+      return parts.router.answer({ ...delivery, payload: answer });
+    }
+    case 'view.keep':
+      return parts.router.answer({ ...delivery, payload: { type: 'view.kept' } });
+    case 'replica.pull':
+      return servers.content.onPull(payload, delivery, out);
+    case 'replica.fetch':
+      return servers.content.onFetch(payload, delivery);
+    case 'replica.read':
+      return servers.content.onRead(payload, delivery, out);
+    case 'replica.readMany':
+      return servers.reader.onReadMany(payload, delivery, out);
+    case 'replica.readSet':
+    case 'replica.readRange':
+      return servers.content.onReadItems(payload, delivery, out);
+    case 'replica.write':
+      return servers.content.onWrite(payload, delivery, out);
+    case 'replica.inspect':
+      return servers.content.onInspect(payload, delivery, out);
+    case 'collect.raise':
+      return servers.collector.onRaise(payload, delivery, out);
+    case 'collect.drop':
+      return servers.collector.onDrop(payload, delivery, out);
+    case 'collect.sync':
+      return servers.busyCollector.onSync(payload, delivery, out);
+    case 'lineage.mark':
+      return servers.dissolver.onMark(payload, delivery, out);
+    case 'lineage.survey':
+      return servers.dissolver.onSurvey(payload, delivery, out);
+    case 'lineage.blocked':
+      return servers.absences.onBlocked(payload, out);
+    case 'observe.subscribe':
+      return servers.observed.onSubscribe(payload, delivery, out);
+    case 'observe.recall':
+      return servers.observed.onRecall(payload, delivery);
+    case 'observe.changes':
+      return servers.observing.onChanges(payload, delivery, out);
+    default:
+      return out.count('replica.strangeDelivery'); // An answer to no open request.
+  }
+}

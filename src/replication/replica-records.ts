@@ -1,0 +1,28 @@
+import type { AcquaintancesRecord } from './lineage/acquaintances.ts';
+import type { NotesRecord } from './lineage/lineage-notes.ts';
+import type { PartRecord } from './locks/lock-table.ts';
+import type { Item } from './replica-message.ts';
+import type { LastWordsRecord } from './views/last-words-message.ts';
+import type { SlotRecord } from './views/slot-records.ts';
+import type { View } from './views/view.ts';
+
+/** The contents of the store, and which of its records are damaged. */
+export type ReplicaRecords = {
+  readonly items: readonly Item[];
+  readonly slots: readonly SlotRecord[];
+  /** Keys and slots whose records are damaged; `isAllDamaged` if it is unknown which ones are. */
+  readonly damagedKeys: readonly string[];
+  readonly damagedSlots: readonly number[];
+  readonly isAllDamaged: boolean;
+  /** For damaged slots: see `SlotDamage`. */
+  readonly lastChosen?: ReadonlyMap<number, View>;
+  /** The last words of peers that ended on purpose. */
+  readonly lastWords?: LastWordsRecord | null;
+  /** The progress of this lineage's merge into another one. */
+  readonly notes?: NotesRecord | null;
+  readonly acquaintances?: AcquaintancesRecord | null;
+  /** Transactions in which this peer's cells take part. */
+  readonly parts?: readonly PartRecord[];
+  /** Some of these are damaged: their locks are unknown. */
+  readonly areLocksDamaged?: boolean;
+};
