@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import { count, peerId, peerRef, peerRefs, versionName } from '../kernel/schema.ts';
 import {
   broadcastDelegate,
@@ -67,23 +68,13 @@ export const surveyVisit = v.object({
 });
 
 export const messagingRoutedSchemas = [
-  directoryPublish,
-  directoryPublishOk,
-  directoryResolve,
-  directoryResolveOk,
   ...mailRoutedSchemas,
   ...groupRoutedSchemas,
   broadcastDelegate,
   broadcastDone,
 ] as const;
 
-export const messagingSchemas = [
-  directoryRecords,
-  surveyVisit,
-  broadcastDelegate,
-  broadcastDone,
-  groupRecords,
-] as const;
+export const messagingSchemas = [broadcastDelegate, broadcastDone, groupRecords] as const;
 
 /** The services' messages that travel inside routed messages. */
 export type MessagingRouted =
@@ -109,3 +100,17 @@ export type DirectoryRequest =
 export type DirectoryRecords = v.InferOutput<typeof directoryRecords>;
 export type SurveyVisit = v.InferOutput<typeof surveyVisit>;
 export type SurveyMember = v.InferOutput<typeof member>;
+
+export const DIRECTORY_MESSAGES: MessageFamily<DirectoryRecords, DirectoryRouted> = {
+  linked: [directoryRecords],
+  routed: [directoryPublish, directoryPublishOk, directoryResolve, directoryResolveOk],
+  unanswered: ['directory.records'],
+  periodic: ['directory.publish'],
+};
+
+export const SURVEY_MESSAGES: MessageFamily<SurveyVisit> = { linked: [surveyVisit] };
+
+export const MESSAGING_MESSAGES: MessageFamily<MessagingMessage, MessagingRouted> = {
+  linked: messagingSchemas,
+  routed: messagingRoutedSchemas,
+};

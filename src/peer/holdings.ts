@@ -38,6 +38,8 @@ export class Holdings {
   /** Null until the peer has a place and knows the terms of its ring. */
   keeper: ReplicaKeeper | null = null;
   transactions: Transactions | null = null;
+  /** Whether the peer's network has ended: then its store is empty, and must stay so. */
+  isWiped = false;
   readonly #environment: PeerEnvironment;
   readonly #parts: Parts;
   readonly #out: PeerOutbox;
@@ -125,5 +127,6 @@ export class Holdings {
       changes.push({ table: 'transactions', key, value: undefined });
     }
     this.#out.persist(changes, 'strict');
+    this.isWiped = true;
   }
 }

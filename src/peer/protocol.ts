@@ -1,114 +1,93 @@
 import * as v from 'valibot';
 import { decode, encode } from '../kernel/codec.ts';
-import type { Hold } from '../kernel/machine.ts';
+import { assert, type Hold } from '../kernel/machine.ts';
 import {
-  messagingRoutedSchemas,
-  messagingSchemas,
-  type DirectoryRecords,
-  type DirectoryRouted,
-  type MessagingMessage,
-  type MessagingRouted,
-  type SurveyVisit,
+  typeOf,
+  type LinkedOf,
+  type MessageFamily,
+  type MessageSchema,
+  type RoutedOf,
+} from '../kernel/message-family.ts';
+import {
+  DIRECTORY_MESSAGES,
+  MESSAGING_MESSAGES,
+  SURVEY_MESSAGES,
 } from '../messaging/messaging-message.ts';
-import { lastWords, type LastWordsMessage } from '../replication/views/last-words-message.ts';
-import { lineageSchemas, type LineageMessage } from '../replication/lineage/lineage-message.ts';
-import {
-  BULK_TYPES,
-  replicaHold,
-  replicaRoutedSchemas,
-  type ReplicaRouted,
-} from '../replication/replica-message.ts';
-import { linkSchemas, type DetectorMessage, type LinkMessage } from '../ring/link-message.ts';
-import {
-  ringRoutedSchemas,
-  ringSchemas,
-  type RingMessage,
-  type RingRouted,
-} from '../ring/ring-message.ts';
-import { rosterTell, type RosterTell } from '../ring/traits.ts';
-import { fingerSchemas, type FingerMessage } from '../routing/finger-message.ts';
-import {
-  transactionHold,
-  transactionSchemas,
-  type TransactionRouted,
-} from '../transaction/transaction-message.ts';
-import { linkKeeperSchemas, type LinkKeeperMessage } from '../routing/link-keeper.ts';
-import {
-  answerEntries,
-  forwardEntries,
-  routeFailed,
-  routingLookup,
-  routingLookupOk,
-  routingMoving,
-  routingUnknown,
-  type RouteMessage,
-  type RoutingLookup,
-  type RoutingLookupOk,
-  type RoutingMoving,
-  type RoutingUnknown,
-} from '../routing/routing-message.ts';
+import { LINEAGE_MESSAGES } from '../replication/lineage/lineage-message.ts';
+import { REPLICA_MESSAGES } from '../replication/replica-message.ts';
+import { DETECTOR_MESSAGES, LINK_MESSAGES } from '../ring/link-message.ts';
+import { RING_MESSAGES } from '../ring/ring-message.ts';
+import { ROSTER_MESSAGES } from '../ring/traits.ts';
+import { FINGER_MESSAGES } from '../routing/finger-message.ts';
+import { LINK_KEEPER_MESSAGES } from '../routing/link-keeper.ts';
+import { routeMessages, ROUTING_MESSAGES } from '../routing/routing-message.ts';
+import { TRANSACTION_MESSAGES } from '../transaction/transaction-message.ts';
+
+/** The message families of the modules. The compiler requires handlers for each in `message-handlers.ts`. */
+const MODULES = {
+  link: LINK_MESSAGES,
+  detector: DETECTOR_MESSAGES,
+  ring: RING_MESSAGES,
+  roster: ROSTER_MESSAGES,
+  routing: ROUTING_MESSAGES,
+  finger: FINGER_MESSAGES,
+  linkKeeper: LINK_KEEPER_MESSAGES,
+  directory: DIRECTORY_MESSAGES,
+  survey: SURVEY_MESSAGES,
+  messaging: MESSAGING_MESSAGES,
+  replica: REPLICA_MESSAGES,
+  lineage: LINEAGE_MESSAGES,
+  transaction: TRANSACTION_MESSAGES,
+};
 
 /** The payloads of routed messages. */
-export type RoutedPayload =
-  | RingRouted
-  | RoutingLookup
-  | RoutingLookupOk
-  | RoutingMoving
-  | RoutingUnknown
-  | ReplicaRouted
-  | TransactionRouted
-  | DirectoryRouted
-  | MessagingRouted;
+export type RoutedPayload = RoutedOf<(typeof MODULES)[keyof typeof MODULES]>;
+
+/** `route` carries the payloads of the other families. */
+const FAMILIES = { ...MODULES, route: routeMessages<RoutedPayload>() };
+
+export type Families = typeof FAMILIES;
 
 /** All messages between peers. */
-export type PeerMessage =
-  | LinkMessage
-  | DetectorMessage
-  | RingMessage
-  | RosterTell
-  | RouteMessage<RoutedPayload>
-  | FingerMessage
-  | LinkKeeperMessage
-  | DirectoryRecords
-  | SurveyVisit
-  | LineageMessage
-  | LastWordsMessage
-  | MessagingMessage;
+export type PeerMessage = LinkedOf<Families[keyof Families]>;
 
-type AnySchema = v.GenericSchema<unknown, unknown>;
+type AnyFamily = MessageFamily<PeerMessage, RoutedPayload>;
 
-const TYPE_CHARS_MAX = 64;
+const families = Object.entries(FAMILIES) as [keyof Families, AnyFamily][];
 
-const payloadSchemas = schemasByType([
-  ...ringRoutedSchemas,
-  routingLookup,
-  routingLookupOk,
-  routingMoving,
-  routingUnknown,
-  ...replicaRoutedSchemas,
-  ...transactionSchemas,
-  ...messagingRoutedSchemas,
-]);
+/** A registered type of message. */
+export type Registration = {
+  readonly name: keyof Families;
+  readonly family: AnyFamily;
+  readonly schema: MessageSchema;
+};
 
-/**
- * A payload of any release: peers that forward a message need not know its contents, and the receiver checks
- * them.
- */
-const payload = v.custom<RoutedPayload>(value => typeOf(value) !== null);
+function register(way: 'linked' | 'routed'): ReadonlyMap<string, Registration> {
+  const types = new Map<string, Registration>();
+  for (const [name, family] of families) {
+    for (const schema of family[way] ?? []) {
+      const type = schema.entries.type.literal;
+      assert(!types.has(type), `${type} must be registered only once`);
+      types.set(type, { name, family, schema });
+    }
+  }
+  return types;
+}
 
-const messageSchemas = schemasByType([
-  ...linkSchemas,
-  ...ringSchemas,
-  rosterTell,
-  ...messagingSchemas,
-  ...lineageSchemas,
-  lastWords,
-  v.object({ ...forwardEntries, payload }),
-  v.object({ ...answerEntries, payload }),
-  routeFailed,
-  ...fingerSchemas,
-  ...linkKeeperSchemas,
-]);
+function typesThatAre(trait: 'unanswered' | 'periodic' | 'bulk' | 'replies'): ReadonlySet<string> {
+  return new Set(families.flatMap(([, family]) => family[trait] ?? []));
+}
+
+/** Messages over links, by type. */
+export const LINKED = register('linked');
+
+/** Payloads of routed messages, by type. */
+export const ROUTED = register('routed');
+
+const UNANSWERED = typesThatAre('unanswered');
+const PERIODIC = typesThatAre('periodic');
+const BULK = typesThatAre('bulk');
+const REPLIES = typesThatAre('replies');
 
 /** Received payloads that this release does not know, or that are malformed. */
 const strangePayloads = new WeakSet<object>();
@@ -121,17 +100,7 @@ export function isStrange(received: RoutedPayload | Uint8Array): boolean {
 /** Whether a value is of a type that this release does not know: later releases may have more types. */
 export function isOfLaterRelease(value: unknown): boolean {
   const type = typeOf(value);
-  return type !== null && !payloadSchemas.has(type) && !messageSchemas.has(type);
-}
-
-const FINGER_TYPES: ReadonlySet<string> = new Set(fingerSchemas.map(typeNameOf));
-
-/**
- * The module that a message is for: the message's name begins with it. Messages of fingers begin like all those
- * of routing.
- */
-export function moduleOf(type: string): string {
-  return FINGER_TYPES.has(type) ? 'finger' : type.slice(0, type.indexOf('.'));
+  return type !== null && !ROUTED.has(type) && !LINKED.has(type);
 }
 
 /** Encodes a message for a link. */
@@ -139,65 +108,40 @@ export function encodeMessage(message: PeerMessage): Uint8Array {
   return encode(message);
 }
 
-/** Decodes what came over a link; null for anything that is not a message of ours. Never throws. */
+/** Decodes the bytes received over a link; null if they are not a valid message. Never throws. */
 export function decodeMessage(bytes: Uint8Array): PeerMessage | null {
   const decoded = decode(bytes);
-  if (!decoded || !isMember(messageSchemas, decoded.value)) return null;
+  if (!decoded || !isValid(LINKED, decoded.value)) return null;
   const message = decoded.value as PeerMessage;
   const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
-  if (isRouted && !isMember(payloadSchemas, message.payload)) strangePayloads.add(message.payload);
+  if (isRouted && !isValid(ROUTED, message.payload)) strangePayloads.add(message.payload);
   return message;
 }
 
-const transactionTypes = typesOf(transactionSchemas);
-const replicaTypes = typesOf(replicaRoutedSchemas);
+function isValid(types: ReadonlyMap<string, Registration>, value: unknown): boolean {
+  const registration = types.get(typeOf(value) ?? '');
+  return registration !== undefined && v.is(registration.schema, value);
+}
 
-/**
- * What a payload of this peer waits for before it is sent. Messages about replicas and transactions promise
- * something, as the modules declare; heartbeats, ring and routing messages promise nothing, and never wait for
- * the disk.
- */
+/** What a payload of this peer waits for before it is sent. Only messages that promise something wait for the disk. */
 export function holdOf(payload: RoutedPayload, isAnswer: boolean): Hold {
-  if (transactionTypes.has(payload.type)) {
-    return transactionHold(payload as TransactionRouted, isAnswer);
-  }
-  if (replicaTypes.has(payload.type)) return replicaHold(payload as ReplicaRouted, isAnswer);
-  return 'none';
+  return ROUTED.get(payload.type)?.family.hold?.(payload, isAnswer) ?? 'none';
 }
 
-/** Whether a message is large, and others need not wait behind it: copies of replicas. */
+/** Whether the sender of a message expects an answer, and whether a caller may be waiting for it. */
+export function expectedAnswer(message: PeerMessage): 'none' | 'periodic' | 'awaited' {
+  const { type } = message.type === 'route.forward' ? message.payload : message;
+  if (UNANSWERED.has(type)) return 'none';
+  return PERIODIC.has(type) ? 'periodic' : 'awaited';
+}
+
+/** Whether a message is large, so that other messages need not wait behind it. */
 export function isBulk(message: PeerMessage): boolean {
-  return message.type === 'route.answer' && BULK_TYPES.has(message.payload.type);
+  return message.type === 'route.answer' && BULK.has(message.payload.type);
 }
 
-/** Whether a message answers one of its receiver. A vote does, though it finds its own way to the manager. */
+/** Whether a message answers a message of its receiver. */
 export function isReply(message: PeerMessage): boolean {
-  if (message.type === 'route.forward') return message.payload.type === 'transaction.vote';
+  if (message.type === 'route.forward') return REPLIES.has(message.payload.type);
   return message.type === 'route.answer';
-}
-
-function typesOf(
-  schemas: readonly { entries: { type: { literal: string } } }[],
-): ReadonlySet<string> {
-  return new Set(schemas.map(typeNameOf));
-}
-
-function typeNameOf(schema: { entries: { type: { literal: string } } }): string {
-  return schema.entries.type.literal;
-}
-
-function schemasByType(
-  schemas: readonly (AnySchema & { entries: { type: v.LiteralSchema<string, undefined> } })[],
-): ReadonlyMap<string, AnySchema> {
-  return new Map(schemas.map(schema => [schema.entries.type.literal, schema]));
-}
-
-function isMember(schemas: ReadonlyMap<string, AnySchema>, value: unknown): boolean {
-  const schema = schemas.get(typeOf(value) ?? '');
-  return schema !== undefined && v.is(schema, value);
-}
-
-function typeOf(value: unknown): string | null {
-  if (typeof value !== 'object' || value === null || !('type' in value)) return null;
-  return typeof value.type === 'string' && value.type.length <= TYPE_CHARS_MAX ? value.type : null;
 }

@@ -1,8 +1,9 @@
 import { COURIER_CONFIG, type CourierConfig } from '../messaging/courier.ts';
+import type { MessagingConfig } from '../messaging/messaging.ts';
 import { DETECTOR_CONFIG, type DetectorConfig } from '../ring/failure-detector.ts';
+import type { MergeConfig } from '../ring/merger.ts';
 import { RING_CONFIG, type RingConfig } from '../ring/ring.ts';
 import { LINK_KEEPER_CONFIG, type LinkKeeperConfig } from '../routing/link-keeper.ts';
-import type { PeerConfig } from './contract.ts';
 
 type Changeable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -26,6 +27,15 @@ export interface Tuning {
   readonly repeatMs: number;
 }
 
+/** The part of a peer's configuration that gives the settings their first values. */
+type InitialConfig = {
+  readonly detector?: DetectorConfig;
+  readonly ring?: Partial<RingConfig>;
+  readonly merge?: Partial<MergeConfig>;
+  readonly linkKeeper?: LinkKeeperConfig;
+  readonly messaging?: MessagingConfig;
+};
+
 /** The configuration of the modules that read it at every use, so that it can change while they run. */
 export class Tunable {
   readonly detector: Changeable<DetectorConfig>;
@@ -33,7 +43,7 @@ export class Tunable {
   readonly linkKeeper: Changeable<LinkKeeperConfig>;
   readonly courier: Changeable<CourierConfig>;
 
-  constructor({ detector, ring, merge, linkKeeper, messaging }: PeerConfig) {
+  constructor({ detector, ring, merge, linkKeeper, messaging }: InitialConfig) {
     this.detector = { ...DETECTOR_CONFIG, ...detector };
     this.ring = { ...RING_CONFIG, ...ring };
     this.ring.merge = { ...this.ring.merge, ...merge };

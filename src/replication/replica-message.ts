@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { Hold } from '../kernel/machine.ts';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import { count, key, peerRef, valueBytes } from '../kernel/schema.ts';
 import { card } from '../ring/traits.ts';
 import {
@@ -20,6 +21,7 @@ import {
   type ViewConfirm,
   type ViewConfirmOk,
 } from './views/confirmation-message.ts';
+import { lastWords, type LastWordsMessage } from './views/last-words-message.ts';
 import { groups, slotRuns } from './views/slot-runs.ts';
 import { elementRange } from './content/partition-key.ts';
 import { version } from './content/version.ts';
@@ -503,7 +505,7 @@ const UNPROMISED: ReadonlySet<string> = new Set([
 ] satisfies ReplicaRouted['type'][]);
 
 /** What a message waits for before it leaves. */
-export function replicaHold(payload: ReplicaRouted, isAnswer: boolean): Hold {
+function replicaHold(payload: ReplicaRouted, isAnswer: boolean): Hold {
   if (isAnswer) return UNPROMISED.has(payload.type) ? 'none' : 'durable';
   if (payload.type === 'view.confirm') return 'durable';
   // A version stays committed whatever happens to this peer, but its cells may be lost if their view is not durable.
@@ -515,8 +517,11 @@ function isMove({ type }: ObserveChange): boolean {
   return type === 'moved';
 }
 
-/** Answers with the content of slots: large, and no read or write waits for them. */
-export const BULK_TYPES: ReadonlySet<string> = new Set([
-  'replica.pullOk',
-  'replica.fetchOk',
-] satisfies ReplicaRouted['type'][]);
+export const REPLICA_MESSAGES: MessageFamily<LastWordsMessage, ReplicaRouted> = {
+  linked: [lastWords],
+  routed: replicaRoutedSchemas,
+  periodic: ['replica.pull'],
+  // These carry the content of slots, and no read or write waits for them.
+  bulk: ['replica.pullOk', 'replica.fetchOk'],
+  hold: replicaHold,
+};

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import { path, peerId, peerRef, quantity, sessionId } from '../kernel/schema.ts';
 
 /** A signal of one negotiation is a session description or a candidate: a few KiB. */
@@ -39,16 +40,19 @@ export const detectorPing = v.object({ type: v.literal('detector.ping'), sentMs:
 /** I am alive; `sentMs` is that of the ping. */
 export const detectorPong = v.object({ type: v.literal('detector.pong'), sentMs: quantity });
 
-export const linkSchemas = [
-  linkSignal,
-  linkUnreachable,
-  linkGoodbye,
-  detectorPing,
-  detectorPong,
-] as const;
-
 export type LinkSignal = v.InferOutput<typeof linkSignal>;
 export type LinkUnreachable = v.InferOutput<typeof linkUnreachable>;
 export type LinkMessage = LinkSignal | LinkUnreachable | v.InferOutput<typeof linkGoodbye>;
 export type DetectorMessage =
   v.InferOutput<typeof detectorPing> | v.InferOutput<typeof detectorPong>;
+
+export const LINK_MESSAGES: MessageFamily<LinkMessage> = {
+  linked: [linkSignal, linkUnreachable, linkGoodbye],
+  isLinkUpkeep: true,
+};
+
+export const DETECTOR_MESSAGES: MessageFamily<DetectorMessage> = {
+  linked: [detectorPing, detectorPong],
+  unanswered: ['detector.pong'],
+  isLinkUpkeep: true,
+};

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import { count, id, path, peerId, peerRef, peerRefs, quantity } from '../kernel/schema.ts';
 
 /**
@@ -252,7 +253,7 @@ export const ringSuccLeaving = v.object({
   succ: peerRef,
 });
 
-export const ringSchemas = [
+const ringSchemas = [
   ringJoinOk,
   ringNewSucc,
   ringNewSuccAck,
@@ -272,7 +273,7 @@ export const ringSchemas = [
 ] as const;
 
 /** Requests that travel inside a routed message, and their answers. */
-export const ringRoutedSchemas = [
+const ringRoutedSchemas = [
   ringJoin,
   ringOtherLineage,
   ringJoinLater,
@@ -338,6 +339,13 @@ export type RingRouted =
 
 /** The routed messages that concern the places of peers. */
 export type RingPlacing = RingJoin | RingJoinRefusal | RingLeave | RingLeaveAnswer | RingPredHint;
+
+export const RING_MESSAGES: MessageFamily<RingMessage, RingRouted> = {
+  linked: ringSchemas,
+  routed: ringRoutedSchemas,
+  unanswered: ['ring.fixOk', 'ring.successors'],
+  periodic: ['ring.fix'],
+};
 
 /** Whether both terms are of one founding: only then can two rings be parts of one ring. */
 export function isSameNetwork(a: RingTerms, b: RingTerms): boolean {

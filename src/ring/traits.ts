@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { PeerId } from '../kernel/machine.ts';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import { peerRef, quantity } from '../kernel/schema.ts';
 
 /** Maximum length of a label, in UTF-16 code units. */
@@ -44,6 +45,11 @@ export const rosterTell = v.object({
 export type Traits = v.InferOutput<typeof traits>;
 export type Card = v.InferOutput<typeof card>;
 export type RosterTell = v.InferOutput<typeof rosterTell>;
+
+export const ROSTER_MESSAGES: MessageFamily<RosterTell> = {
+  linked: [rosterTell],
+  unanswered: ['roster.tell'],
+};
 
 /** A browser's history in one network. The driver stores it for all tabs of the browser. */
 export type Tenure = {

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import { id, peerRef } from '../kernel/schema.ts';
 
 /** Maximum number of ideals that one peer can be the finger for: more than any arity from 2 to 16 has. */
@@ -32,9 +33,13 @@ export const badFinger = v.object({
   better: peerRef,
 });
 
-export const fingerSchemas = [useFinger, fingerOk, badFinger] as const;
-
 export type UseFinger = v.InferOutput<typeof useFinger>;
 export type FingerOk = v.InferOutput<typeof fingerOk>;
 export type BadFinger = v.InferOutput<typeof badFinger>;
 export type FingerMessage = UseFinger | FingerOk | BadFinger;
+
+export const FINGER_MESSAGES: MessageFamily<FingerMessage> = {
+  linked: [useFinger, fingerOk, badFinger],
+  unanswered: ['route.fingerOk'],
+  periodic: ['route.useFinger'],
+};

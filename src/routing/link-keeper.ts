@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { LinkOutbox, PeerId } from '../kernel/machine.ts';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import type { LinkMessage } from '../ring/link-message.ts';
 import type { LinkEvent, LinkTable } from '../ring/link-table.ts';
 import type { RingState } from '../ring/ring-state.ts';
@@ -10,9 +11,12 @@ export const linkIdle = v.object({ type: v.literal('linkKeeper.idle') });
 /** Nor have I: you may close it. */
 export const linkIdleOk = v.object({ type: v.literal('linkKeeper.idleOk') });
 
-export const linkKeeperSchemas = [linkIdle, linkIdleOk] as const;
-
 export type LinkKeeperMessage = v.InferOutput<typeof linkIdle> | v.InferOutput<typeof linkIdleOk>;
+
+export const LINK_KEEPER_MESSAGES: MessageFamily<LinkKeeperMessage> = {
+  linked: [linkIdle, linkIdleOk],
+  isLinkUpkeep: true,
+};
 
 export type LinkKeeperConfig = {
   /** A link that has carried nothing but heartbeats for this long is idle. */

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { typeOf, type MessageFamily } from '../kernel/message-family.ts';
 import { count, id, path, peerId, peerRef } from '../kernel/schema.ts';
 
 /** Which peer is responsible for the key of this message? */
@@ -43,8 +44,15 @@ export type RoutingUnknown = v.InferOutput<typeof routingUnknown>;
 export type RoutingLookup = v.InferOutput<typeof routingLookup>;
 export type RoutingLookupOk = v.InferOutput<typeof routingLookupOk>;
 
-/** The fields of a routed message, its payload left out: `peer` defines it. */
-export const forwardEntries = {
+export const ROUTING_MESSAGES: MessageFamily<
+  never,
+  RoutingLookup | RoutingLookupOk | RoutingMoving | RoutingUnknown
+> = {
+  routed: [routingLookup, routingLookupOk, routingMoving, routingUnknown],
+};
+
+/** The fields of a routed message, without its payload. */
+const forwardEntries = {
   type: v.literal('route.forward'),
   key: id,
   /** Identifies the request at its origin, for the answer; null for a message that wants none. */
@@ -65,7 +73,7 @@ export const forwardEntries = {
 };
 
 /** The answer to a routed request, on its way back along the trail. */
-export const answerEntries = {
+const answerEntries = {
   type: v.literal('route.answer'),
   request: v.nullable(count),
   trail: path,
@@ -99,3 +107,17 @@ export type Answer<Payload> = {
 
 export type RouteMessage<Payload> =
   Forward<Payload> | Answer<Payload> | v.InferOutput<typeof routeFailed>;
+
+/** The envelopes of routed messages. */
+export function routeMessages<Payload>(): MessageFamily<RouteMessage<Payload>> {
+  // A payload may be of any release: peers that forward it need not know it, and its receiver validates it.
+  const payload = v.custom<Payload>(value => typeOf(value) !== null);
+  return {
+    linked: [
+      v.object({ ...forwardEntries, payload }),
+      v.object({ ...answerEntries, payload }),
+      routeFailed,
+    ],
+    unanswered: ['route.answer'],
+  };
+}

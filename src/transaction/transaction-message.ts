@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { Hold } from '../kernel/machine.ts';
+import type { MessageFamily } from '../kernel/message-family.ts';
 import { count, key, peerId } from '../kernel/schema.ts';
 import {
   acceptedEnd,
@@ -322,7 +323,7 @@ export type TransactionAnswer =
 export type TransactionRouted = TransactionRequest | TransactionAnswer;
 
 /** What a message waits for before it leaves. Acknowledgements of outcomes can wait for the next group commit. */
-export function transactionHold({ type }: TransactionRouted, isAnswer: boolean): Hold {
+function transactionHold({ type }: TransactionRouted, isAnswer: boolean): Hold {
   if (type === 'transaction.decideOk' || type === 'transaction.forgetOk') return 'lazy';
   return isAnswer || type === 'transaction.vote' ? 'durable' : 'none';
 }
@@ -331,3 +332,9 @@ export function transactionHold({ type }: TransactionRouted, isAnswer: boolean):
 export function isAnsweredLazily({ type }: { readonly type: string }): boolean {
   return type === 'transaction.decide' || type === 'transaction.forget';
 }
+
+export const TRANSACTION_MESSAGES: MessageFamily<never, TransactionRouted> = {
+  routed: transactionSchemas,
+  replies: ['transaction.vote'],
+  hold: transactionHold,
+};

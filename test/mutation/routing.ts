@@ -14,8 +14,8 @@ export const routingArea: Area = {
   mutants: [
     {
       name: 'answers-over-a-dead-link',
-      file: 'src/peer/peer.ts',
-      source: `    this.ring.onNewRun(origin, incarnation, [...trail].reverse(), this.#out);`,
+      file: 'src/peer/message-handlers.ts',
+      source: `  ring.onNewRun(origin, incarnation, [...trail].reverse(), out);`,
       replacement: ``,
       why: 'The next run of a killed tab hears no answer until its former one is missed.',
     },

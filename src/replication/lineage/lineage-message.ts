@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageFamily } from '../../kernel/message-family.ts';
 import { count, key, path, peerId, quantity, valueBytes } from '../../kernel/schema.ts';
 import { groups, slotRuns } from '../views/slot-runs.ts';
 import { CONTINUED_COUNT_MAX } from '../../ring/ring-message.ts';
@@ -164,7 +165,7 @@ export const lineageBlocked = v.object({
   missing: missingPeers,
 });
 
-export const lineageSchemas = [
+const lineageSchemas = [
   lineageMet,
   lineageAway,
   lineageKin,
@@ -210,3 +211,6 @@ export type LineageMessage =
 /** Routed messages about closed and blocked slots. */
 export type LineageRequest = LineageMark | LineageSurvey | LineageBlocked;
 export type LineageAnswer = LineageMarkOk | v.InferOutput<typeof lineageSurveyOk>;
+
+/** The routed messages of this file belong to `REPLICA_MESSAGES`. */
+export const LINEAGE_MESSAGES: MessageFamily<LineageMessage> = { linked: lineageSchemas };

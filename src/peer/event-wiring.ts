@@ -1,0 +1,96 @@
+import type { PeerEvent } from './contract.ts';
+import type { PeerModules } from './modules.ts';
+import type { PeerPlace } from './place.ts';
+
+/** Passes an event of one module to the modules that depend on it. */
+export function onEvent(modules: PeerModules, event: PeerEvent): void {
+  const { ring, roster, detector, router, fingers, messaging, lineages, keeper, lostLinks, out } =
+    modules;
+  switch (event.type) {
+    case 'link.up':
+      roster.onLinkChanged(event.peer);
+      modules.versions.onLinksChanged(out);
+      detector.watch(event.peer, out);
+      lostLinks.onAlive(event.peer);
+      modules.linkKeeper.onUsed(event.peer, out.now);
+      ring.onLinkUp(event.peer, event.incarnation, event.isFirstContact, out);
+      lineages.onLinkUp(event.peer, out);
+      keeper?.onLinkUp(event.peer, event.incarnation, out);
+      modules.transactions?.onLinkUp(event.peer, event.incarnation);
+      router.onLinkUp(event.peer, out);
+      return fingers.onLinkUp(event.peer, event.incarnation, out);
+    case 'link.down':
+      roster.onLinkChanged(event.peer);
+      modules.versions.onLinksChanged(out);
+      lineages.onLinkDown(event.peer);
+      keeper?.onPeerLost(event.peer, event.isCertain, out);
+      keeper?.absences.onLost(event.peer, out);
+      return lostLinks.onDown(event.peer, event.incarnation, event.isCertain);
+    case 'link.failed':
+      fingers.onLinkFailed(event.peer, out);
+      return ring.onLinkFailed(event.peer, out);
+    case 'roster.changed':
+      return keeper?.onRosterChanged(event.dropped, out);
+    case 'roster.heard':
+      return keeper?.onPeerHeard(event.peer, out);
+    case 'detector.suspect':
+      keeper?.onPeerLost(event.peer, event.isCertain, out);
+      keeper?.absences.onLost(event.peer, out);
+      return lostLinks.onSuspect(event.peer, event.isCertain);
+    case 'detector.alive':
+      keeper?.onPeerHeard(event.peer, out);
+      lostLinks.onAlive(event.peer);
+      messaging.onAlive(out);
+      return ring.onAlive(event.peer, out);
+    case 'ring.joined':
+      return onJoined(modules);
+    case 'ring.refused':
+      return lineages.onRefused(event.contact, event.terms, out);
+    case 'ring.otherLineage':
+      return lineages.onHello(event.with.peer, event.terms, out);
+    case 'ring.predChanged':
+      ring.onChanged(out);
+      fingers.onRangeChanged(out);
+      if (!event.isGained) modules.directory.onRangeLost(event.pred, event.from, out);
+      messaging.onRangeChanged(event, out);
+      keeper?.absences.onChanged(out);
+      return keeper?.onRangeChanged(event, out);
+    case 'ring.succChanged':
+      ring.onChanged(out);
+      return fingers.wake(out);
+    case 'ring.merged':
+      modules.directory.publish(out);
+      return messaging.onMerged(out);
+    case 'replica.changed':
+      return modules.transactions?.onReplicasChanged();
+    case 'replica.slotsChanged':
+      keeper?.absences.onChanged(out);
+      return keeper?.onSlotsChanged(event.slots, out);
+    case 'transaction.traced':
+      return modules.calls.onTraced(event.trace);
+    case 'ring.handedOver':
+      if (keeper) return keeper.handOverAll(out);
+      // The data that a former run has left in the store was not loaded yet: it stays there.
+      return out.emit({ type: 'replica.drained', isComplete: !modules.holdings.isAny });
+    default:
+      return; // For the driver only.
+  }
+}
+
+function onJoined(modules: PeerModules): void {
+  const { out } = modules;
+  const { state } = modules.ring;
+  modules.roster.onJoined(out);
+  if (!modules.isPlaced && state.terms) {
+    modules.isPlaced = true;
+    const place: PeerPlace = { position: state.self.position, terms: state.terms };
+    out.persist([{ table: 'meta', key: 'place', value: place }], 'strict');
+    if (modules.hasReplicas) modules.holdings.start(modules.formerPlace === null);
+  }
+  modules.fingers.wake(out);
+  modules.directory.publish(out);
+  modules.messaging.onJoined(out);
+  modules.router.onJoined(out);
+  modules.lineages.onJoined(out);
+  modules.keeper?.absences.onChanged(out);
+}
