@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -17,13 +17,6 @@ import { median, ms, spread } from './quantile.ts';
 const ROOT = new URL('..', import.meta.url);
 const PAGE = 'bench/pages/bench.html';
 const BARE_PAGE = 'bench/pages/bare.html';
-
-/** What `npm run build` calls its entry points. */
-const SIZE_NAMES: Readonly<Record<string, string>> = {
-  library: 'library alone',
-  libraryAtStart: 'library at start (the rest is loaded while the page joins)',
-  elements: 'library and elements',
-};
 
 /** The peer that is opened with much in its store; with four tabs each has a replica of all. */
 const OPENED = { tabs: 4, items: 10_000, lanes: 8, repeats: 5 };
@@ -321,21 +314,6 @@ function simulated(): Row[] {
   ];
 }
 
-function sizes(): Row[] {
-  let text: string;
-  try {
-    text = readFileSync(new URL('dist/sizes.json', ROOT), 'utf8');
-  } catch {
-    return []; // Not built yet: `npm run build` tells the sizes.
-  }
-  const entries = Object.entries(JSON.parse(text) as Record<string, { brotli?: number }>);
-  return entries.map(([name, { brotli = 0 }]) => [
-    `size: ${SIZE_NAMES[name] ?? name}`,
-    `${(brotli / 1000).toFixed(1)} kB`,
-    'minified, brotli, with all dependencies',
-  ]);
-}
-
 const HEAD: readonly Row[] = [
   ['What', 'Measured', 'In relation'],
   ['---', '---', '---'],
@@ -364,7 +342,7 @@ export async function measureTabs(tabCount: number, samples: number): Promise<st
     rows.push(...(await withLab(lab, one => measure(one, tabCount, samples))));
     rows.push(...(await withLab(lab, one => measureBusy(one, tabCount))));
     rows.push(...(await withLab(lab, measureOpening)));
-    return inMarkdown([...rows, ...simulated(), ...sizes()]);
+    return inMarkdown([...rows, ...simulated()]);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { measureBalance, type BalanceRow } from './balance.ts';
 import { measureCommits, type CommitFigures } from './commits.ts';
 import { measureItemHeap, measureMoves, type MovesRow } from './moves.ts';
@@ -126,11 +126,6 @@ function runCommits({ commitNodes, seed, isWritten }: BenchOptions): CommitFigur
 
 async function runTabs({ tabs, samples, isWritten, isRestOnly }: BenchOptions): Promise<void> {
   if (isRestOnly && isWritten) throw new UsageError('--write needs the whole table, not --rest');
-  if (isWritten && !existsSync(new URL('../dist/sizes.json', import.meta.url))) {
-    throw new UsageError(
-      '--write puts the sizes of the last build into BENCHMARKS.md: run `npm run build` first',
-    );
-  }
   // Brings the browser and the bundler with it: only where they are wanted.
   const { measureTabs, measureTabsAtRest } = await import('./real-tabs.ts');
   if (isRestOnly) return console.log(await measureTabsAtRest(tabs));
@@ -139,11 +134,9 @@ async function runTabs({ tabs, samples, isWritten, isRestOnly }: BenchOptions): 
   if (isWritten) write('BENCHMARKS.md', 'bench', table);
 }
 
-async function runCollections({ tabs, rows, isWritten }: BenchOptions): Promise<void> {
+async function runCollections({ tabs, rows }: BenchOptions): Promise<void> {
   const { measureCollections } = await import('./collections.ts');
-  const table = await measureCollections(tabs, rows);
-  console.log(table);
-  if (isWritten) write('BENCHMARKS.md', 'collections', table);
+  console.log(await measureCollections(tabs, rows));
 }
 
 async function main(): Promise<void> {

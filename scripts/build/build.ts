@@ -36,6 +36,17 @@ const ENTRIES = {
   react: 'src/react/index.ts',
 };
 
+/** The parts that are loaded before `join` resolves: see `src/runtime/load-to-join.ts`. */
+const JOIN_PARTS = [
+  'src/peer/keeping.ts',
+  'src/runtime/link/simple-peer-link.ts',
+  'src/api/joined.ts',
+];
+const SIGNALING_PARTS = [
+  'src/runtime/bootstrap/server-bootstrap.ts',
+  'src/runtime/bootstrap/peerjs-peer.ts',
+];
+
 type Options = { readonly out: string; readonly isAnySizeFine: boolean };
 
 /** Null when it is to explain itself. */
@@ -118,10 +129,17 @@ async function bundleAsOne(name: string, path: string, out?: string): Promise<st
   return chunk.code;
 }
 
-/** The files of an entry point that a page loads at once: the entry, and what it imports statically. */
-async function bundleAtStart(name: string, path: string): Promise<string[]> {
-  const chunks = await bundle(name, path, { split: true });
+/** The code that a page has fetched once it has the entry and these parts, with their static imports. */
+function fetchedWith(
+  chunks: Awaited<ReturnType<typeof bundle>>,
+  parts: readonly string[],
+): string[] {
   const loaded = new Set(chunks.filter(chunk => chunk.isEntry));
+  for (const part of parts) {
+    const chunk = chunks.find(({ moduleIds }) => moduleIds.some(id => id.endsWith(`/${part}`)));
+    if (chunk === undefined) throw new Error(`${part} is not in the library's bundle`);
+    loaded.add(chunk);
+  }
   for (const { imports } of loaded) {
     for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
   }
@@ -185,9 +203,12 @@ async function main({ out, isAnySizeFine }: Options): Promise<void> {
   await buildCommand('tabring-member', 'member/bin.ts', out);
   await buildMemberPage(join(out, 'member'));
   await buildDemo(join(out, 'demo'));
+  const chunks = await bundle('library', ENTRIES.index, { split: true });
   const sizes = {
     library: sizeOf(await bundleAsOne('library', ENTRIES.index)),
-    libraryAtStart: sizeOf(...(await bundleAtStart('library', ENTRIES.index))),
+    libraryAtStart: sizeOf(...fetchedWith(chunks, [])),
+    joined: sizeOf(...fetchedWith(chunks, JOIN_PARTS)),
+    joinedSignaling: sizeOf(...fetchedWith(chunks, [...JOIN_PARTS, ...SIGNALING_PARTS])),
     elements: sizeOf(elements),
   };
   writeFileSync(join(out, 'sizes.json'), `${JSON.stringify(sizes, null, 2)}\n`);
