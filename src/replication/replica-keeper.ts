@@ -1,4 +1,4 @@
-import type { PeerId, PeerRef } from '../kernel/machine.ts';
+import { assert, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import { BusyCollector } from './content/busy-collector.ts';
@@ -123,8 +123,7 @@ export class ReplicaKeeper {
   ) {
     const { ring, router, whereabouts } = parts;
     const { terms } = ring;
-    if (!terms)
-      throw new Error('invariant broken: a peer with a place must know the terms of its ring');
+    assert(terms, 'a peer with a place must know the terms of its ring');
     const placement = new Placement(terms);
     this.placement = placement;
     this.items = new ItemTable(placement);

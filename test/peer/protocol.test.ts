@@ -26,9 +26,11 @@ describe('the registration of messages', () => {
   });
 
   it('has a handler for every type', () => {
-    for (const [type, { name }] of LINKED)
+    for (const [type, { name }] of LINKED) {
       expect(HANDLERS[name], type).to.have.property('onMessage');
-    for (const [type, { name }] of ROUTED)
+    }
+    for (const [type, { name }] of ROUTED) {
       expect(HANDLERS[name], type).to.have.property('onDelivery');
+    }
   });
 });
