@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useSyncExternalStore } from 'react';
 import { Tabring, type JoinOptions } from '../index.ts';
+import { useStableStore } from './use-stable-store.ts';
 
 /** The result of `useRing`. */
 export interface RingState {
@@ -34,9 +35,11 @@ const memberships = (shared[REGISTRY] ??= new Map<string, Membership>());
 /**
  * Joins a network, and leaves it after the last component that uses it is unmounted. Components with equal options
  * share one ring; other options give another ring. Callbacks and `signal` are not compared, and a `store` object is
- * compared by identity.
+ * compared by identity. If the component creates a new `store` on every render, the first one is used.
  */
-export function useRing(options: JoinOptions): RingState {
+export function useRing(given: JoinOptions): RingState {
+  const store = useStableStore(given.store, keyOf({ ...given, store: undefined }));
+  const options = { ...given, store };
   const key = keyOf(options);
   const listen = useCallback((listener: () => void) => enter(key, options, listener), [key]);
   const state = (): RingState => memberships.get(key)?.state ?? JOINING;

@@ -11,6 +11,7 @@ import {
   useSearch,
   useUndo,
 } from '../../src/react/index.ts';
+import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.ts';
 import { MemoryStore } from './memory-store.ts';
 import { task, tasksOf, until } from './tasks.ts';
 
@@ -197,6 +198,25 @@ describe('the hooks for React', () => {
       () => ring?.status === 'left',
       () => 'the ring is still there',
     );
+  });
+
+  it('join once with a store that each render creates, and follow one that is replaced', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    const stores = [new PeerMemory(), new PeerMemory()];
+    const [inline, replaced] = [new Set<Tabring>(), new Set<Tabring>()];
+    let choose: (at: number) => void = () => {};
+    show(() => {
+      const [at, set] = useState(0);
+      choose = set;
+      const a = useRing({ network: `${network}-a`, store: new PeerMemory() }).ring;
+      const b = useRing({ network: `${network}-b`, store: stores[at] }).ring;
+      if (a) inline.add(a);
+      if (b) replaced.add(b);
+      return `${a && inline.size} ${b && replaced.size}`;
+    });
+    await isShown('1 1');
+    choose(1);
+    await isShown('1 2');
   });
 
   it('tell why a ring cannot be joined', async () => {
