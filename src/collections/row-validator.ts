@@ -2,6 +2,7 @@ import type { Value } from '../index.ts';
 import { CollectionError, invalid, kindOf } from './errors.ts';
 import { isFolded } from './folded.ts';
 import { VERSION, versionOf, type RowId, type StoredRow } from './index-entry.ts';
+import { withNestedDefaults } from './nested-defaults.ts';
 import type { NewRow } from './row-writer.ts';
 import { isSameValue } from './same-value.ts';
 import { discriminatorOf, partsOf, variantsOf, type SchemaParts } from './schema-parts.ts';
@@ -70,12 +71,14 @@ export class RowValidator {
   async current(stored: StoredRow): Promise<StoredRow> {
     if (versionOf(stored) > this.version) return stored;
     const row = versionOf(stored) < this.version ? await this.#upgraded(stored) : stored;
-    if (this.defaulted?.every(field => Object.hasOwn(row, field))) return row;
-    const defaults = Object.entries(await this.#defaultsFor(visible(row)));
+    const parts = await this.#partsFor(row);
+    const filled = parts ? ((await withNestedDefaults(parts, row)) as StoredRow) : row;
+    if (this.defaulted?.every(field => Object.hasOwn(row, field))) return filled;
+    const defaults = Object.entries(await this.#defaultsFor(visible(row), parts));
     const added = defaults.filter(
       ([name, value]) => value !== undefined && !Object.hasOwn(row, name),
     );
-    return added.length === 0 ? row : { ...row, ...(Object.fromEntries(added) as StoredRow) };
+    return added.length === 0 ? filled : { ...filled, ...(Object.fromEntries(added) as StoredRow) };
   }
 
   /** The row to store after an update. Only the fields that the update names are validated. */
@@ -145,8 +148,7 @@ export class RowValidator {
     return null;
   }
 
-  async #defaultsFor(row: StoredRow): Promise<Fields> {
-    const parts = await this.#partsFor(row);
+  async #defaultsFor(row: StoredRow, parts: SchemaParts | null): Promise<Fields> {
     if (!parts) return tryOutput(this.#schema, row);
     const missing = parts.defaulted.filter(field => !Object.hasOwn(row, field));
     const defaults = await tryOutput(parts.pick(missing), {});

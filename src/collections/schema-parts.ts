@@ -10,6 +10,8 @@ export interface SchemaParts {
   readonly fields: readonly string[];
   /** The declared fields that have a default. */
   readonly defaulted: readonly string[];
+  /** The validator of a declared field. */
+  field(name: string): StandardSchema | undefined;
   /** Validates these fields alone; undeclared ones are treated as the whole validator treats them. */
   pick(fields: readonly string[]): StandardSchema;
   /** The checks and transforms of the whole object, which take the outputs of its fields; null if there are none. */
@@ -53,7 +55,9 @@ function only<Field>(shape: Shape<Field>, fields: readonly string[]): Shape<Fiel
 
 function namesOf<Field>(shape: Shape<Field>, hasDefault: (field: Field) => boolean) {
   const entries = Object.entries(shape);
+  const byName = new Map(entries);
   return {
+    field: (name: string) => byName.get(name),
     fields: entries.map(([name]) => name),
     defaulted: entries.filter(([, field]) => hasDefault(field)).map(([name]) => name),
   };
@@ -165,7 +169,7 @@ function zod3Parts(schema: Zod3): SchemaParts | null {
 interface ArkType extends StandardSchema {
   readonly kind: string;
   readonly inner: { readonly structure?: unknown; readonly predicate?: unknown };
-  readonly props: readonly { readonly key: string }[];
+  readonly props: readonly { readonly key: string; readonly value: StandardSchema }[];
   pick(...fields: readonly string[]): ArkType;
 }
 
@@ -175,6 +179,7 @@ function arkTypeParts(schema: ArkType): SchemaParts | null {
   const shape = Object.fromEntries(schema.props.map(prop => [prop.key, prop]));
   return {
     ...namesOf(shape, prop => 'default' in prop),
+    field: name => schema.props.find(({ key }) => key === name)?.value,
     pick: fields => schema.pick(...Object.keys(only(shape, fields))),
     rest: null,
     isTransformed: false,
