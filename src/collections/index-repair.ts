@@ -87,7 +87,7 @@ async function restoreEntry(
   const key = indexKey(index, row, id);
   if (((await removeStale(layout, tx, index, key)) ?? id) === id) {
     const { run } = await layout.entries(index).runOf(tx, key);
-    return run.put(key, entryOf(id, row));
+    return run.put(key, entryOf(id, row, layout.environment));
   }
   // Both networks have given a unique value to a row. As with networks that were founded apart, this row loses it.
   const free: Record<string, Value> = { ...row };

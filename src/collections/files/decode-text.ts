@@ -52,14 +52,17 @@ export async function openText(
   }
   const size = bytes instanceof Blob ? bytes.size : bytes.length;
   checkSize(size);
-  const label = detect(await readBytes(bytes, 0, SAMPLE_BYTES), encoding && knownLabel(encoding));
+  const label = detect(
+    await pacer.external(readBytes(bytes, 0, SAMPLE_BYTES)),
+    encoding && knownLabel(encoding),
+  );
   return async function* (onRead) {
     const decoder = new TextDecoder(label, { fatal: true });
     let [line, last] = [1, ''];
     for (let at = 0; at < size;) {
       await pacer.pause();
       onRead?.(at / size);
-      const read = await readBytes(bytes, at, CHUNK_BYTES);
+      const read = await pacer.external(readBytes(bytes, at, CHUNK_BYTES));
       const chunk = at + read.length < size && label === 'utf-8' ? wholeCharacters(read) : read;
       if (chunk.length === 0) throw new FileError(null, 'the file changed while it was read');
       at += chunk.length;

@@ -3,6 +3,7 @@ import type { Collection } from '../collection.ts';
 import { invalid } from '../errors.ts';
 import type { StoredRow } from '../index-entry.ts';
 import { callOptions } from '../store.ts';
+import { environmentOfCollection } from './contexts.ts';
 import { writeCell } from './csv.ts';
 import { findMarks } from './export-marks.ts';
 import { jsonRecord } from './json-rows.ts';
@@ -28,7 +29,8 @@ export async function exportRows<Row, Input>(
   }
   const rows = (await collection.where({}).all(callOptions(options))) as readonly StoredRow[];
   if (rows.some(row => MARKS in row)) throw invalid(`the field name ${MARKS} is reserved in files`);
-  const job = { schema: collection.row, key: collection.key, pacer: new Pacer(signal) };
+  const pacer = new Pacer(environmentOfCollection(collection), signal);
+  const job = { schema: collection.row, key: collection.key, pacer };
   return format === 'csv' ? writeTable(rows, separator, job) : writeLines(rows, job);
 }
 

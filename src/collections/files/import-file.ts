@@ -37,7 +37,10 @@ export async function importRows<Row, Input>(
   const context = contexts.get(collection);
   if (!context) throw invalid('the first argument of importFile must be a collection');
   checkOptions(options);
-  const [pacer, call] = [new Pacer(options.signal), callOptions(options)];
+  const [pacer, call] = [
+    new Pacer(context.layout.environment, options.signal),
+    callOptions(options),
+  ];
   const text = await openText(content, options.encoding, pacer);
   await unlessAborted(context.open(), options.signal);
   const plan = new ImportPlan(context, (await context.layout.readSchema(call)).indexes);

@@ -1,4 +1,5 @@
 import type { Collection } from '../collection.ts';
+import { environmentOfCollection } from './contexts.ts';
 import type { ExportFileOptions, FileContent, ImportFileOptions } from './options.ts';
 
 /**
@@ -10,7 +11,9 @@ export async function importFile<Row, Input>(
   content: FileContent,
   options: ImportFileOptions = {},
 ): Promise<number> {
-  const { importRows } = await import('./import-file.ts');
+  const { importRows } = await environmentOfCollection(collection).external(
+    import('./import-file.ts'),
+  );
   return importRows(collection, content, options);
 }
 
@@ -22,6 +25,8 @@ export async function exportFile<Row, Input>(
   collection: Collection<Row, Input>,
   options: ExportFileOptions,
 ): Promise<Blob> {
-  const { exportRows } = await import('./export-file.ts');
+  const { exportRows } = await environmentOfCollection(collection).external(
+    import('./export-file.ts'),
+  );
   return exportRows(collection, options);
 }

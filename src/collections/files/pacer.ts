@@ -1,3 +1,4 @@
+import type { Environment } from '../../index.ts';
 import { CollectionError } from '../errors.ts';
 
 const SLICE_MS = 10;
@@ -5,17 +6,25 @@ const SLICE_MS = 10;
 /** Cuts a long computation into slices, so that the page and its peer keep running, and ends it on abort. */
 export class Pacer {
   readonly #signal: AbortSignal | undefined;
-  #sliceEndMs = performance.now() + SLICE_MS;
+  readonly #environment: Environment;
+  #sliceEndMs: number;
 
-  constructor(signal: AbortSignal | undefined) {
+  constructor(environment: Environment, signal: AbortSignal | undefined) {
+    this.#environment = environment;
+    this.#sliceEndMs = environment.now() + SLICE_MS;
     this.#signal = signal;
+  }
+
+  /** See `Environment.external`. */
+  external<T>(work: Promise<T>): Promise<T> {
+    return this.#environment.external(work);
   }
 
   /** Yields to the event loop if the slice is used up. Throws `aborted` once the signal has fired. */
   async pause(): Promise<void> {
-    if (performance.now() > this.#sliceEndMs) {
-      await nextTask();
-      this.#sliceEndMs = performance.now() + SLICE_MS;
+    if (this.#environment.now() > this.#sliceEndMs) {
+      await this.external(nextTask());
+      this.#sliceEndMs = this.#environment.now() + SLICE_MS;
     }
     if (!this.#signal?.aborted) return;
     throw new CollectionError('aborted', 'the call was aborted', { cause: this.#signal.reason });

@@ -1,5 +1,6 @@
 import type { Value } from '../../index.ts';
 import { invalid } from '../errors.ts';
+import { contexts, environmentOfCollection } from '../files/contexts.ts';
 
 /**
  * Runs a `SELECT` over the copies of its collections in this tab, and resolves to the rows that SQLite would return.
@@ -26,6 +27,7 @@ export async function sql<Row extends object = Record<string, Value>>(
   }
   // The caller may change its arrays while the engine loads.
   const copies = values.map(value => (Array.isArray(value) ? [...(value as unknown[])] : value));
-  const { runQuery } = await import('./run.ts');
+  const table = values.find(value => contexts.has(value as object));
+  const { runQuery } = await environmentOfCollection(table).external(import('./run.ts'));
   return (await runQuery(strings, copies)) as Row[];
 }
