@@ -1,5 +1,5 @@
 import type { Value } from '../index.ts';
-import type { StoredRow } from './index-entry.ts';
+import type { StoredRow } from './stored-row.ts';
 
 /** A field without case and accents, for use in an index, a condition or an order: `'folded(name)'`. */
 export type Folded<Field extends string> = `folded(${Field})`;

@@ -1,11 +1,10 @@
-import type { Value } from '../index.ts';
 import { CollectionError, kindOf } from './errors.ts';
 import type { IndexDeclaration, RowShape } from './layout.ts';
 import { encodeKey, type KeyPart } from './sort-key.ts';
+import type { StoredRow } from './stored-row.ts';
 import { sizeOf, utf8Length } from './value-size.ts';
 
-/** A row as it is stored. */
-export type StoredRow = { readonly [field: string]: Value };
+export type { StoredRow };
 
 /** The field of a stored row that holds its version, unless that is 0. */
 export const VERSION = '~version';

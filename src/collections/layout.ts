@@ -2,7 +2,7 @@ import type { Environment, Value } from '../index.ts';
 import { environmentOf, randomHex } from './environment.ts';
 import { invalid } from './errors.ts';
 import { isFolded } from './folded.ts';
-import type { StoredRow } from './index-entry.ts';
+import type { StoredRow } from './stored-row.ts';
 import { isSameValue } from './same-value.ts';
 import { decodeKey } from './sort-key.ts';
 import { SortedMap, WHOLE } from './sorted-map.ts';
