@@ -1,11 +1,25 @@
 import type { PeerId } from '../../kernel/machine.ts';
+import type { RingState } from '../../ring/ring-state.ts';
 import { lineageOf } from '../lineage/lineage-tag.ts';
-import type { ReplicaOut } from '../replica-contract.ts';
-import type { ReplicaParts } from '../replica-parts.ts';
+import type { ReplicaConfig, ReplicaOut } from '../replica-contract.ts';
+import type { ReplicaRequest, ReplicaRouted } from '../replica-message.ts';
 import type { Confirmation, ViewConfirm, ViewConfirmOk } from './confirmation-message.ts';
-import type { Cell } from './placement.ts';
+import type { LastWords } from './last-words.ts';
+import type { OwnerPost } from './owner-post.ts';
+import type { Cell, Placement } from './placement.ts';
 import { countSlots, SlotGroups, slotsOf } from './slot-runs.ts';
+import type { SlotTable } from './slot-table.ts';
 import { isSameLineage, seniorOf, type Proposal } from './view.ts';
+
+type Parts = {
+  readonly ring: RingState;
+  readonly slots: SlotTable;
+  readonly placement: Placement;
+  readonly lastWords: LastWords;
+  readonly post: OwnerPost<ReplicaRequest, ReplicaRouted>;
+  readonly config: ReplicaConfig;
+  wake(out: ReplicaOut): void;
+};
 
 /** Marks a slot that is not confirmed. */
 const NEVER = 2 ** 32 - 1;
@@ -48,15 +62,15 @@ type Exchange = {
  * never stored.
  */
 export class Confirmations {
-  readonly #partsOf: () => ReplicaParts;
+  readonly #partsOf: () => Parts;
   readonly #exchanges = new Map<PeerId, Exchange>();
 
   /** The parts include this object, so they are passed lazily. */
-  constructor(partsOf: () => ReplicaParts) {
+  constructor(partsOf: () => Parts) {
     this.#partsOf = partsOf;
   }
 
-  get #parts(): ReplicaParts {
+  get #parts(): Parts {
     return this.#partsOf();
   }
 
