@@ -387,7 +387,10 @@ export class Peer {
         return this.links.onTimer(out);
       case 'detector':
         if (name === 'detector.doubt') return this.detector.onDoubt(out);
-        this.detector.setNear(this.ring.nearPeers(), out);
+        this.detector.setNear(
+          new Set([...this.ring.nearPeers(), ...(this.keeper?.nearPeers ?? [])]),
+          out,
+        );
         this.#lostLinks.hangUpOnSilent();
         return this.detector.onTick(out);
       case 'ring':

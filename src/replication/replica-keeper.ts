@@ -286,6 +286,11 @@ export class ReplicaKeeper {
     return this.#steward.isSettled && this.#changer.isIdle && this.#inactiveCount() === 0;
   }
 
+  /** Peers whose failure must be noticed as quickly as that of a ring neighbour. */
+  get nearPeers(): Iterable<PeerId> {
+    return this.#ownerLinks?.owners ?? [];
+  }
+
   /** Whether the link to this peer must stay open. */
   needsLink(peer: PeerId): boolean {
     return this.#ownerLinks?.needs(peer) ?? false;

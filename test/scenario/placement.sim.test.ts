@@ -166,6 +166,16 @@ describe('placement by browser (simulated)', () => {
 });
 
 describe('people who never return (simulated)', () => {
+  it('are noticed as quickly as neighbours if they own cells, wherever they stand', () => {
+    const guests = Array.from({ length: 10 }, (): PeerOptions => ({ role: 'guest' }));
+    const { sim, hosts } = ringOf([{}, {}, ...guests]);
+    const [senior, junior] = hosts as [SimulatedPeer, SimulatedPeer];
+    sim.run(10_000);
+    expect(senior.peer!.ring.nearPeers().has(junior.id)).to.equal(false);
+    sim.crash(junior);
+    expect(sim.runUntil(() => senior.peer!.detector.isSuspected(junior.id), 2_000)).to.equal(true);
+  });
+
   it('leave no lock behind for long once the slot has a new view', () => {
     // The senior waits for so long that every pause between attempts has grown to its maximum.
     for (const halfMs of [20_000, 22_000, 24_000, 26_000]) {

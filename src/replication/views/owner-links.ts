@@ -9,7 +9,8 @@ const RETRY_MS = 10_000;
 /**
  * Keeps links to the other owners of this peer's slots while the network has few members. One browser may then hold
  * half of a slot, and the remaining owners go on only if its goodbye or its silence reaches them over a link. The ring
- * alone does not link them when many guests stand in between.
+ * alone does not link them when many guests stand in between. The failure detector watches these owners as closely as
+ * ring neighbours, because the slot is blocked until their silence is noticed.
  */
 export class OwnerLinks {
   readonly #parts: ReplicaParts;
@@ -17,11 +18,17 @@ export class OwnerLinks {
   readonly #connect: (ref: PeerRef) => void;
   /** The peers to keep links to, each with the time before which it is not dialed again. */
   #wanted = new Map<PeerId, number>();
+  #owners = new Set<PeerId>();
 
   constructor(parts: ReplicaParts, { roster, connect }: PlacementPorts) {
     this.#parts = parts;
     this.#roster = roster;
     this.#connect = connect;
+  }
+
+  /** The owners of this peer's slots while the network has few members; otherwise none. */
+  get owners(): ReadonlySet<PeerId> {
+    return this.#owners;
   }
 
   needs(peer: PeerId): boolean {
@@ -35,11 +42,12 @@ export class OwnerLinks {
     const isFew = new Set(members.map(({ traits }) => traits.browser)).size <= placement.degree;
     const former = this.#wanted;
     this.#wanted = new Map();
-    if (!isFew || candidates.length === 0 || ring.standing !== 'member') return;
-    const owners = new Set<PeerId>();
+    const owners = (this.#owners = new Set());
+    if (!isFew) return;
     for (const { view, cells } of slots.all()) {
       if (cells.size > 0) for (const owner of view.owners) owners.add(owner);
     }
+    if (ring.standing !== 'member') return;
     for (const { ref } of candidates) {
       if (!owners.has(ref.peer)) continue;
       const nextMs = former.get(ref.peer) ?? 0;
