@@ -9,7 +9,10 @@ export function onTimer(modules: PeerModules, name: string): void {
       return modules.links.onTimer(out);
     case 'detector':
       if (name === 'detector.doubt') return modules.detector.onDoubt(out);
-      modules.detector.setNear(modules.ring.nearPeers(), out);
+      modules.detector.setNear(
+        new Set([...modules.ring.nearPeers(), ...(modules.keeper?.nearPeers ?? [])]),
+        out,
+      );
       modules.lostLinks.hangUpOnSilent();
       return modules.detector.onTick(out);
     case 'ring':
