@@ -7,9 +7,14 @@ export {
   type AskResult,
   type BroadcastResult,
   type HandleOptions,
+  type HandlerContext,
   type PublishResult,
   type RequestHandler,
 } from './api/messages.ts';
+export { MembersChangeEvent } from './api/member-watch.ts';
+export { LineageChangeEvent, type Lineage } from './api/lineage.ts';
+export type { LinkMetrics, Metrics, SlotMetrics, TrafficMetrics } from './api/metrics.ts';
+export type { PeerChange, PeerListener, PeerState, WatchPeerOptions } from './api/peer-watch.ts';
 export type { ForgetOptions } from './api/forget.ts';
 export type { MissingTabs } from './api/continuer.ts';
 export type { LineageConflictHandler } from './api/lineage-conflicts.ts';
@@ -49,10 +54,18 @@ export {
   type TraceData,
   type TraceEntry,
 } from './api/events.ts';
-export type { Partition, RangePage } from './api/partition.ts';
+export type { KeyVersion, Versioned } from './api/key-version.ts';
+export type { Partition, PartitionSize } from './api/partition.ts';
+export type { RangePage } from './api/range-page.ts';
+export type { Priority, QueueLoad } from './peer/call-lanes.ts';
 export type { RangeOptions } from './replication/content/partition-page.ts';
 export { RingSet, type TransactionSet } from './api/sets.ts';
-export type { Transaction, TransactionOptions, TransactionPartition } from './api/transaction.ts';
+export type {
+  Commit,
+  Transaction,
+  TransactionOptions,
+  TransactionPartition,
+} from './api/transaction-types.ts';
 export type { CommitStep, CommitTrace } from './transaction/transaction-contract.ts';
 export type { TransactionId } from './replication/locks/plan.ts';
 export type { PeerConfig } from './peer/contract.ts';

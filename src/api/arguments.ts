@@ -13,6 +13,7 @@ import {
 } from '../kernel/schema.ts';
 import type { Value } from '../kernel/value.ts';
 import { handlerName, PAYLOAD_BYTES_MAX } from '../messaging/mail-message.ts';
+import type { Priority } from '../peer/call-lanes.ts';
 import { RESERVED_KEY_PREFIX } from '../replication/lineage/lineage-tag.ts';
 import { describeFlaw, describeSize } from './refused-value.ts';
 
@@ -37,16 +38,25 @@ function invalid(message: string): TabringError {
 
 /** Throws `invalid-argument` unless `key` is a well-formed string of 1 to 1,024 bytes of UTF-8. */
 export function checkKey(key: unknown): string {
-  if (typeof key !== 'string') throw invalid(`a key is a string, not ${describe(key)}`);
-  if (key.length === 0) throw invalid('a key is not empty');
-  if (key.startsWith(RESERVED_KEY_PREFIX)) {
-    throw invalid('keys that begin with "\\u0000tabring/" are reserved');
+  return checkName('key', key);
+}
+
+function checkName(what: string, name: unknown): string {
+  if (typeof name !== 'string') throw invalid(`${what} must be a string, got ${describe(name)}`);
+  if (name.length === 0) throw invalid(`${what} must not be empty`);
+  if (name.startsWith(RESERVED_KEY_PREFIX)) {
+    throw invalid(`${what} must not begin with the reserved prefix "\\u0000tabring/"`);
   }
-  if (!key.isWellFormed()) throw invalid('the key has half of a surrogate pair');
-  if (utf8Length(key) > KEY_BYTES_MAX) {
-    throw invalid(`the key takes ${utf8Length(key)} bytes; at most ${KEY_BYTES_MAX} are allowed`);
-  }
-  return key;
+  if (!name.isWellFormed()) throw invalid(`${what} must not contain a lone surrogate`);
+  const bytes = utf8Length(name);
+  if (bytes <= KEY_BYTES_MAX) return name;
+  throw invalid(`${what} must be at most ${KEY_BYTES_MAX} bytes of UTF-8, got ${bytes}`);
+}
+
+/** Throws `invalid-argument` unless `value`, the argument called `what`, is a function. */
+export function checkFunction(what: string, value: unknown): asserts value is CallableFunction {
+  if (typeof value === 'function') return;
+  throw invalid(`${what} must be a function, got ${value === null ? 'null' : typeof value}`);
 }
 
 /** Encodes the payload of a message. Throws `invalid-argument` for a value that cannot be sent. */
@@ -54,7 +64,7 @@ export function encodePayload(payload: unknown): Uint8Array {
   const bytes = encodeValue(payload);
   if (bytes.length > PAYLOAD_BYTES_MAX) {
     const size = describeSize(payload as Value, bytes.length);
-    throw invalid(`${size}; at most 64 KiB are allowed in a message`);
+    throw invalid(`${size}; the limit for a message is 64 KiB`);
   }
   return bytes;
 }
@@ -78,41 +88,32 @@ export function isQuestion(payload: Uint8Array): boolean {
 
 /** Throws `invalid-argument` unless `peer` is a valid peer id. */
 export function checkPeerId(peer: unknown): PeerId {
-  if (!v.is(peerId, peer)) throw invalid(`a peer's id is a text, not ${describe(peer)}`);
+  if (!v.is(peerId, peer)) throw invalid(`peer must be a peer id, got ${describe(peer)}`);
   return peer;
 }
 
 /** Throws `invalid-argument` unless `name` is a well-formed string of 1 to 1,024 bytes of UTF-8. */
 export function checkGroupName(name: unknown): string {
-  return checkName('group', name);
+  return checkName('group name', name);
 }
 
 /** Throws `invalid-argument` unless `name` is a well-formed string of 1 to 1,024 bytes of UTF-8. */
 export function checkPartitionName(name: unknown): string {
-  return checkName('partition', name);
-}
-
-function checkName(what: string, name: unknown): string {
-  try {
-    return checkKey(name);
-  } catch (cause) {
-    if (!(cause instanceof TabringError)) throw cause;
-    throw new TabringError('invalid-argument', `a ${what}'s name is as a key: ${cause.message}`, {
-      cause,
-    });
-  }
+  return checkName('partition name', name);
 }
 
 /** Throws `invalid-argument` unless `name` is a string of 1 to 64 characters. */
 export function checkHandlerName(name: unknown): string {
   if (v.is(handlerName, name)) return name;
-  throw invalid(`a handler's name is a text of 1 to 64 characters, not ${describe(name)}`);
+  throw invalid(`handler name must be a string of 1 to 64 characters, got ${describe(name)}`);
 }
 
 /** Throws `invalid-argument` unless `timeoutMs` is allowed for a message: at most ten minutes. */
 export function checkMessageTimeout(timeoutMs: unknown): void {
   if (checkTimeout(timeoutMs, CALL_TIMEOUT_MS) <= MESSAGE_TIMEOUT_MS_MAX) return;
-  throw invalid(`a message may take at most ${MESSAGE_TIMEOUT_MS_MAX} ms`);
+  throw invalid(
+    `timeoutMs of a message must be at most ${MESSAGE_TIMEOUT_MS_MAX}, got ${describe(timeoutMs)}`,
+  );
 }
 
 /** Encodes a value for storage. Throws `invalid-argument` for a value that cannot be stored. */
@@ -122,7 +123,7 @@ export function encodeValue(value: unknown): Uint8Array {
   const bytes = encode(value as Value);
   if (bytes.length > VALUE_BYTES_MAX) {
     const size = describeSize(value as Value, bytes.length);
-    throw invalid(`${size}; at most 1 MiB are allowed`);
+    throw invalid(`${size}; the limit is 1 MiB`);
   }
   return bytes;
 }
@@ -130,14 +131,16 @@ export function encodeValue(value: unknown): Uint8Array {
 /** Decodes a stored value. Byte arrays in it are copies, which the caller may change. */
 export function decodeValue(bytes: Uint8Array): Value {
   const decoded = decode(bytes.slice());
-  if (!decoded) throw new TabringError('store-failed', 'what is stored for the key is damaged');
+  if (!decoded) throw new TabringError('store-failed', 'the stored value is damaged');
   return decoded.value;
 }
 
 /** Throws `invalid-argument` unless `ref` names one run of a peer at one position. */
 export function checkPeerRef(ref: unknown): PeerRef {
   const result = v.safeParse(peerRef, ref);
-  if (!result.success) throw invalid('a peer is named as { peer, incarnation, position }');
+  if (!result.success) {
+    throw invalid('ref must be { peer, incarnation, position }, as in snapshot().self');
+  }
   return result.output;
 }
 
@@ -145,16 +148,32 @@ export function checkPeerRef(ref: unknown): PeerRef {
 export function checkTimeout(timeoutMs: unknown, defaultMs: number): number {
   if (timeoutMs === undefined) return defaultMs;
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0) || timeoutMs > TIMEOUT_MS_MAX) {
-    throw invalid(`timeoutMs is a number of milliseconds above 0, not ${describe(timeoutMs)}`);
+    throw invalid(
+      `timeoutMs must be a number above 0 and at most ${TIMEOUT_MS_MAX}, got ${describe(timeoutMs)}`,
+    );
   }
   return timeoutMs;
+}
+
+/** Throws `invalid-argument` unless `delayMs` is a number that timers can hold. A negative one counts as 0. */
+export function checkDelay(delayMs: unknown): number {
+  if (typeof delayMs === 'number' && delayMs <= TIMEOUT_MS_MAX) return Math.max(0, delayMs);
+  throw invalid(`delayMs must be a number of at most ${TIMEOUT_MS_MAX}, got ${describe(delayMs)}`);
+}
+
+/** Throws `invalid-argument` unless `priority` is a priority. `'normal'` if undefined. */
+export function checkPriority({ priority = 'normal' }: { readonly priority?: unknown }): Priority {
+  if (priority === 'normal' || priority === 'background') return priority;
+  throw invalid(`priority must be 'normal' or 'background', got ${describe(priority)}`);
 }
 
 /** Throws `invalid-argument` unless `network` is a name of 1 to 128 bytes. */
 export function checkNetwork(network: unknown): string {
   const isName = typeof network === 'string' && network.length > 0 && network.isWellFormed();
   if (!isName || utf8Length(network) > NETWORK_BYTES_MAX) {
-    throw invalid(`a network's name is a string of 1 to ${NETWORK_BYTES_MAX} bytes`);
+    throw invalid(
+      `network must be a string of 1 to ${NETWORK_BYTES_MAX} bytes, got ${describe(network)}`,
+    );
   }
   return network;
 }
@@ -165,7 +184,7 @@ export function checkSecret(secret: unknown): string | Uint8Array | null {
   const isOne = typeof secret === 'string' || secret instanceof Uint8Array;
   if (isOne && secret.length > 0 && secret.length <= SECRET_LENGTH_MAX) return secret;
   throw invalid(
-    `secret is a text or a Uint8Array, with 1 to ${SECRET_LENGTH_MAX} characters or bytes`,
+    `secret must be a string or a Uint8Array of 1 to ${SECRET_LENGTH_MAX} characters or bytes`,
   );
 }
 
@@ -173,14 +192,14 @@ export function checkSecret(secret: unknown): string | Uint8Array | null {
 export function checkVersion(version: unknown): string | null {
   if (version === undefined) return null;
   if (v.is(versionName, version)) return version;
-  throw invalid('version is a text of 1 to 64 characters');
+  throw invalid(`version must be a string of 1 to 64 characters, got ${describe(version)}`);
 }
 
 /** Throws `invalid-argument` unless `degree` is an integer from 1 to 8. */
 export function checkDegree(degree: unknown): number {
   if (degree === undefined) return 4;
   if (typeof degree !== 'number' || !Number.isInteger(degree) || degree < 1 || degree > 8) {
-    throw invalid(`replicationDegree is an integer from 1 to 8, not ${describe(degree)}`);
+    throw invalid(`replicationDegree must be an integer from 1 to 8, got ${describe(degree)}`);
   }
   return degree;
 }
@@ -196,10 +215,11 @@ export function checkSignaling(signaling: unknown): string | null {
   } catch {
     // Not a URL: the same error as for a URL of another scheme.
   }
-  throw invalid(`signaling is an http or https address, not ${describe(signaling)}`);
+  throw invalid(`signaling must be an http or https URL, got ${describe(signaling)}`);
 }
 
-function describe(value: unknown): string {
+/** A wrong argument as text, for an error message. */
+export function describe(value: unknown): string {
   return typeof value === 'string' ? JSON.stringify(value.slice(0, 40)) : textOf(value);
 }
 
@@ -213,6 +233,6 @@ export function textOf(value: unknown): string {
   try {
     return String(value);
   } catch {
-    return `a strange ${typeof value}`;
+    return `an unprintable ${typeof value}`;
   }
 }

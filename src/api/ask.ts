@@ -9,7 +9,7 @@ const CODES = { handler: 'handler-failed', noHandler: 'no-handler', late: 'timeo
 /** Throws the error for a question whose handler has no `merge` at this peer. */
 export function refuseQuestion(handler: string): never {
   const call = `handle(${JSON.stringify(handler)}, answer, { merge })`;
-  const text = `this tab has to merge the answers: it needs ${call} first`;
+  const text = `ask needs a handler with a merge function in this tab: call ${call} first`;
   throw new TabringError('invalid-argument', text);
 }
 

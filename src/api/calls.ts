@@ -2,10 +2,14 @@ import { TabringError } from '../kernel/errors.ts';
 import { assert } from '../kernel/machine.ts';
 import type { PeerOp, PeerResult } from '../peer/contract.ts';
 import { isDeletion } from '../peer/deletion-lane.ts';
+import type { RankedOp } from '../peer/peer-calls.ts';
 import type { Deferred } from '../runtime/wait.ts';
 import type { Session } from '../runtime/session-contract.ts';
+import { checkPriority, decodeValue } from './arguments.ts';
 import type { Environment } from './environment.ts';
 import { checkCall, giveUpAfter, type GivingUp } from './give-up.ts';
+import { versionOf, type Versioned } from './key-version.ts';
+import { lineageIdOf } from './lineage.ts';
 import { WaitingLine } from './waiting-line.ts';
 import type { CallOptions } from './options.ts';
 import { nameOfTransaction } from './transaction-name.ts';
@@ -23,6 +27,12 @@ function transferMs(op: PeerOp): number {
   const bytes = op.type === 'put' ? (op.value?.length ?? 0) : 0;
   return Math.floor(bytes / SLOW_BYTES_PER_SECOND) * 1_000;
 }
+
+/**
+ * Called with the id of the lineage in which an operation is about to run. If it returns false, the operation ends as
+ * a conflict instead.
+ */
+export type LineageGuard = (lineage: string) => boolean;
 
 export interface CallPorts {
   readonly environment: Environment;
@@ -48,18 +58,34 @@ export class Calls {
   }
 
   /** Resolves to the peer's result, which may be a refusal. */
-  async call(op: PeerOp, options: CallOptions, kind: CallKind): Promise<PeerResult> {
+  async call(
+    op: PeerOp,
+    options: CallOptions,
+    kind: CallKind,
+    guard?: LineageGuard,
+  ): Promise<PeerResult> {
     const timeoutMs = checkCall(options) + (options.timeoutMs === undefined ? transferMs(op) : 0);
+    const priority = checkPriority(options);
     const patience = giveUpAfter(timeoutMs, options.signal, this.environment);
     try {
-      return await this.callWithin(op, patience, kind);
+      return await this.callWithin(
+        priority === 'normal' ? op : { ...op, priority },
+        patience,
+        kind,
+        guard,
+      );
     } finally {
       patience.dispose();
     }
   }
 
   /** Like `call`, for one of several operations that share a timeout. */
-  async callWithin(op: PeerOp, patience: GivingUp, kind: CallKind): Promise<PeerResult> {
+  async callWithin(
+    op: RankedOp,
+    patience: GivingUp,
+    kind: CallKind,
+    guard?: LineageGuard,
+  ): Promise<PeerResult> {
     const { givenUp, reject } = patience;
     if (kind === 'write') this.#failWrites.set(reject, op);
     const beganMs = this.environment.now();
@@ -71,6 +97,10 @@ export class Calls {
         if (end) throw end;
         const ready = this.#ports.ready();
         const session = await Promise.race([ready.reached, givenUp]);
+        const terms = session.driver?.peer.ring.state.terms;
+        if (terms && guard && !guard(lineageIdOf(terms))) {
+          return { type: 'conflict', id: null, isMixed: false };
+        }
         let leave = (): void => undefined;
         hasBegun = true; // Until the peer reports that the call waits in line.
         const asked = session.driver?.call(op, Math.max(1, patience.leftMs), {
@@ -89,12 +119,12 @@ export class Calls {
         else if (result) return result;
         else if (kind !== 'repeatable') {
           const problem = kind === 'write' ? this.#storeProblemSince(beganMs) : null;
-          const text = `the peer began anew during the ${kind}`;
+          const text = `this peer restarted during the ${kind}, which may or may not have taken effect`;
           throw problem ?? new TabringError('outcome-unknown', text);
         }
         assert(
           this.#ports.ready() !== ready || this.#ports.end() !== null,
-          'a peer that has stopped begins anew, waits or has left',
+          'a stopped peer restarts, waits or has left',
         );
       }
     } catch (error) {
@@ -102,7 +132,7 @@ export class Calls {
       const isLate = error instanceof TabringError && error.code === 'timeout';
       if (!isLate || !hasBegun || kind === 'repeatable') throw error;
       // The peer is too busy to report the outcome, and may be carrying out the operation.
-      const text = `the peer did not say in time what came of the ${kind}`;
+      const text = `the ${kind} timed out, and may still take effect`;
       throw new TabringError('outcome-unknown', text, { cause: error });
     } finally {
       this.#failWrites.delete(reject);
@@ -115,12 +145,25 @@ export class Calls {
   }
 
   /** Carries out a read. Rejects when too few replicas have answered. */
-  async read(op: PeerOp, options: CallOptions): Promise<PeerResult> {
-    const result = await this.call(op, options, 'repeatable');
+  async read(op: PeerOp, options: CallOptions, guard?: LineageGuard): Promise<PeerResult> {
+    const result = await this.call(op, options, 'repeatable', guard);
     const { type } = result;
     const isRefused = type === 'noMajority' || type === 'waited' || type === 'nothing';
     if (isRefused) throw this.refusal(result);
     return result;
+  }
+
+  /** Reads a key with its version. */
+  async readVersioned(key: string, isLocal: boolean, options: CallOptions): Promise<Versioned> {
+    let lineage = '';
+    const result = await this.read({ type: 'get', key, isLocal }, options, id => {
+      lineage = id;
+      return true;
+    });
+    assert(result.type === 'value', 'a read is answered with a value');
+    const { value, base } = result;
+    const version = versionOf(key, { base, wasAbsent: value === null }, lineage);
+    return { value: value === null ? undefined : decodeValue(value), version };
   }
 
   /** Carries out a write. Resolves when it is committed. */
@@ -138,32 +181,35 @@ export class Calls {
       const { answerCount, neededCount } = result;
       const text =
         'unknown' in result
-          ? 'the network continues without the tabs that have a copy of this key: it can only be written or deleted'
-          : `${answerCount} replicas answered in time, ${neededCount} are needed`;
+          ? 'the network continues without the tabs that have a copy of this key, so the key can only be written or deleted'
+          : `too few replicas answered in time: got ${answerCount}, need ${neededCount}`;
       return new TabringError('no-majority', text);
     }
     if (result.type === 'waited') {
       const { forMs, aheadCount, isMajorityMissing } = result;
       const seconds = (forMs / 1_000).toFixed(1);
-      const text = `not begun: it waited ${seconds} s behind ${aheadCount} others, and none of them got done`;
+      const text = `the call never started: it waited ${seconds} s behind ${aheadCount} calls that made no progress`;
       return new TabringError(isMajorityMissing ? 'no-majority' : 'timeout', text);
     }
     if (result.type === 'busy') {
-      return new TabringError('busy', 'this peer has too many transactions under way');
+      return new TabringError('busy', 'this peer has too many transactions in progress');
     }
     if (result.type === 'full') {
-      const text = 'the partition is full: it holds at most 10,000 values, and 16 MiB';
+      const text = 'the partition is full: it holds at most 10,000 values and 16 MiB';
       return new TabringError('busy', text);
     }
     if (result.type === 'conflict') {
-      return new TabringError('conflict', 'others were in the way until the time was up');
+      return new TabringError(
+        'conflict',
+        'the write conflicted on every attempt until the timeout',
+      );
     }
     if (result.type === 'unknown') {
       const transaction = nameOfTransaction(result.id, result.managers);
-      const text = 'nobody could tell in time whether it was written';
+      const text = 'the commit was not decided before the timeout, and may still take effect';
       return new TabringError('outcome-unknown', text, { transaction });
     }
-    return new TabringError('timeout', 'nobody answered in time');
+    return new TabringError('timeout', 'no peer answered before the timeout');
   }
 
   /**

@@ -18,20 +18,21 @@ export function checkTuning(changes: unknown): Partial<Tuning> {
   if (typeof changes !== 'object' || changes === null) {
     throw new TabringError(
       'invalid-argument',
-      'configure is given an object: { heartbeatMs: 300 }',
+      'configure expects an object, such as { heartbeatMs: 300 }',
     );
   }
   for (const [name, value] of Object.entries(changes)) {
     const known = Object.keys(RANGES).join(', ');
     if (!Object.hasOwn(RANGES, name)) {
-      const text = `${JSON.stringify(name.slice(0, 40))} cannot be configured: it can be ${known}`;
+      const text = `unknown setting ${JSON.stringify(name.slice(0, 40))}; expected one of ${known}`;
       throw new TabringError('invalid-argument', text);
     }
     const [min, max] = RANGES[name as keyof Tuning];
     const isWhole = name !== 'linkCountMin' || Number.isInteger(value);
     if (typeof value !== 'number' || !isWhole || !(value >= min && value <= max)) {
-      const given = typeof value === 'number' ? value : `a ${typeof value}`;
-      const text = `${name} is a number from ${min} to ${max}, not ${given}`;
+      const given = typeof value === 'number' ? value : typeof value;
+      const kind = name === 'linkCountMin' ? 'an integer' : 'a number';
+      const text = `${name} must be ${kind} from ${min} to ${max}, got ${given}`;
       throw new TabringError('invalid-argument', text);
     }
   }

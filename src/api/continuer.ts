@@ -17,10 +17,10 @@ const CONTINUE_TIMEOUT_MS = 60_000;
 /** Pause before an interrupted attempt is repeated. */
 const RETRY_MS = 100;
 
-/** The peers that keys wait for. */
+/** The offline peers that some keys are waiting for. */
 export type MissingTabs = {
   /**
-   * `'majority'`: too few tabs with replicas are here. `'merge'`: the data was being moved to another network of this
+   * `'majority'`: too few tabs with replicas are online. `'merge'`: the data was being moved to another network of this
    * name, whose tabs are gone. `'no-copy'`: the network continues without these peers, and only they have some keys.
    */
   readonly reason: AbsenceReason;

@@ -8,9 +8,9 @@ type Line = Required<Pick<TraceEntry, 'topic' | 'text' | 'data'>>;
 export function describeEvent(event: PeerEvent): Line | null {
   switch (event.type) {
     case 'ring.joined':
-      return { data: event, topic: 'ring', text: 'has a place on the ring' };
+      return { data: event, topic: 'ring', text: 'joined the ring' };
     case 'ring.joinFailed':
-      return { data: event, topic: 'ring', text: 'found no place on the ring' };
+      return { data: event, topic: 'ring', text: 'could not join the ring' };
     case 'ring.predChanged': {
       const verb = event.isGained ? 'takes over from' : 'gives part of its range to';
       const other = event.isGained ? event.from : event.pred;
@@ -22,7 +22,7 @@ export function describeEvent(event: PeerEvent): Line | null {
       return {
         data: event,
         topic: 'ring',
-        text: `met ${short(event.with.peer)} of another ring: they merge`,
+        text: `met ${short(event.with.peer)} of another ring; the rings merge`,
       };
     case 'ring.merged': {
       const pointers = event.pointerCount === 1 ? '1 pointer' : `${event.pointerCount} pointers`;
@@ -34,23 +34,27 @@ export function describeEvent(event: PeerEvent): Line | null {
       };
     }
     case 'ring.handedOver':
-      return { data: event, topic: 'ring', text: 'has left its place' };
+      return { data: event, topic: 'ring', text: 'handed over its position' };
     case 'link.up':
       return { data: event, topic: 'link', text: `link to ${short(event.peer)} is open` };
     case 'link.down': {
-      const how = event.isCertain ? 'said goodbye' : 'is gone: its link has ended';
+      const how = event.isCertain ? 'said goodbye' : 'disconnected without a goodbye';
       return { data: event, topic: 'link', text: `${short(event.peer)} ${how}` };
     }
     case 'link.failed':
-      return { data: event, topic: 'link', text: `no link to ${short(event.peer)} could be made` };
+      return { data: event, topic: 'link', text: `could not link to ${short(event.peer)}` };
     case 'detector.suspect':
       return {
         data: event,
         topic: 'detector',
-        text: event.isCertain ? `knows ${short(event.peer)} gone` : `suspects ${short(event.peer)}`,
+        text: event.isCertain ? `${short(event.peer)} has closed` : `suspects ${short(event.peer)}`,
       };
     case 'detector.alive':
-      return { data: event, topic: 'detector', text: `${short(event.peer)} is alive after all` };
+      return {
+        data: event,
+        topic: 'detector',
+        text: `${short(event.peer)} is no longer suspected`,
+      };
     case 'replica.waiting':
       return {
         data: event,
@@ -64,19 +68,19 @@ export function describeEvent(event: PeerEvent): Line | null {
       return {
         data: event,
         topic: 'ring',
-        text: 'met another network of this name: this one gives way to it',
+        text: 'found another network of this name, and merges into it',
       };
     case 'lineage.over':
       return {
         data: event,
         topic: 'store',
-        text: 'all is in the other network: begins anew as a peer of it',
+        text: 'all data is in the other network; restarts as a peer of that network',
       };
     case 'lineage.conflict':
       return {
         data: event,
         topic: 'store',
-        text: `both networks have a value of ${JSON.stringify(event.key)}`,
+        text: `both networks have a value for key ${JSON.stringify(event.key)}`,
       };
     case 'version.outdated':
       return {
@@ -85,7 +89,7 @@ export function describeEvent(event: PeerEvent): Line | null {
         text: `most tabs run version ${event.version} of the page`,
       };
     case 'replica.drained':
-      return { data: event, topic: 'store', text: 'has handed everything over' };
+      return { data: event, topic: 'store', text: 'handed over its replicas' };
     default:
       return null;
   }

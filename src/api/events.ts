@@ -7,6 +7,7 @@ import type { RingStatus } from './snapshot.ts';
 
 /** The peer's status on its ring has changed. */
 export class StatusChangeEvent extends Event {
+  /** The new status. */
   readonly status: RingStatus;
   constructor(status: RingStatus) {
     super('statuschange');
@@ -25,7 +26,7 @@ export class RingChangeEvent extends Event {
 export type TraceData =
   /** `joined`: the peer has a place on a ring. `joinFailed`: it found none. */
   | { readonly type: 'ring.joined' | 'ring.joinFailed' }
-  /** The peer's key range grew by what `from` held if `isGained`; otherwise it shrank in favour of `pred`. */
+  /** The predecessor changed from `from` to `pred`. `isGained`: the peer's key range grew; otherwise it shrank. */
   | {
       readonly type: 'ring.predChanged';
       readonly from: PeerRef;
@@ -36,7 +37,7 @@ export type TraceData =
   | { readonly type: 'ring.isolated' }
   /** Another ring was found, and is being merged with this one. */
   | { readonly type: 'ring.mergeStarted'; readonly with: PeerRef }
-  /** The merge is complete at this peer: this many pointers have moved, within `forMs`. */
+  /** The merge is complete at this peer. It changed `pointerCount` pointers and took `forMs`. */
   | {
       readonly type: 'ring.merged';
       readonly with: PeerRef;
@@ -50,9 +51,9 @@ export type TraceData =
   | { readonly type: 'link.down'; readonly peer: PeerId; readonly isCertain: boolean }
   /** A peer has been silent for too long. `isCertain`: this browser knows that the peer is gone. */
   | { readonly type: 'detector.suspect'; readonly peer: PeerId; readonly isCertain: boolean }
-  /** A suspected peer has answered after all. */
+  /** A suspected peer has answered. */
   | { readonly type: 'detector.alive'; readonly peer: PeerId }
-  /** The number of cells that wait for owners that are away; 0 when none waits any more. */
+  /** `cellCount` cells are blocked because their other owners are offline; 0 when all are served again. */
   | { readonly type: 'replica.waiting'; readonly cellCount: number }
   /** The peer has handed over its replicas: all of them if `isComplete`. */
   | { readonly type: 'replica.drained'; readonly isComplete: boolean }
@@ -75,14 +76,17 @@ export type TraceData =
 export interface TraceEntry {
   /** Milliseconds since the epoch. */
   readonly atMs: number;
+  /** The part of the peer that the entry is about. */
   readonly topic: 'ring' | 'link' | 'detector' | 'store' | 'bootstrap' | 'lifecycle';
+  /** The entry as text for people. The wording may change between releases. */
   readonly text: string;
-  /** The same as data, for programs; undefined for entries that are text only. */
+  /** The entry as structured data; undefined for entries that have only text. */
   readonly data?: TraceData;
 }
 
 /** Fired for each entry of the peer's event log. */
 export class TraceEvent extends Event {
+  /** The new log entry. */
   readonly entry: TraceEntry;
   constructor(entry: TraceEntry) {
     super('trace');
@@ -96,7 +100,9 @@ export class TraceEvent extends Event {
  * `returned`: a new tab has taken it as its own peer. `failed`: this tab cannot run it; its store is unchanged.
  */
 export class AdoptionEvent extends Event {
+  /** The id of the closed tab's peer. */
   readonly peer: PeerId;
+  /** What has happened to that peer. */
   readonly phase: AdoptionPhase;
   constructor(peer: PeerId, phase: AdoptionPhase) {
     super('adoption');
@@ -106,15 +112,17 @@ export class AdoptionEvent extends Event {
 }
 
 /**
- * Two networks of one name are being merged, and both had a value for this key: `mine` in the network that is given
- * up, `theirs` in the one that stays (undefined: deleted there). `kept` is the value that the key has now. Fired in
- * one tab of the network that is given up.
+ * Two networks of the same name are being merged, and both had a value for this key. Fired in one tab of the network
+ * that is dissolved.
  */
 export class LineageConflictEvent extends Event {
+  /** The key in conflict. */
   readonly key: string;
-  /** Undefined only for a key that was deleted after `continueWithout`, without a copy of its value. */
+  /** The value in the dissolved network. Undefined only if the key was deleted unread after `continueWithout`. */
   readonly mine: Value | undefined;
+  /** The value in the network that remains; undefined if the key was deleted there. */
   readonly theirs: Value | undefined;
+  /** The value that the key has now. */
   readonly kept: Value | undefined;
   constructor(conflict: Pick<LineageConflictEvent, 'key' | 'mine' | 'theirs' | 'kept'>) {
     super('lineageconflict');
@@ -139,10 +147,11 @@ export class TransactionEvent extends Event {
 }
 
 /**
- * This peer has joined, and keeps its replicas in memory only: because the page was not loaded over https, or because
- * the options of `join` say so. `message` is a text for the page's user.
+ * This peer has joined and keeps its replicas in memory only, either because the page was not loaded over https or
+ * because of the `store` option.
  */
 export class MemoryOnlyEvent extends Event {
+  /** An explanation that can be shown to the user. */
   readonly message: string;
   constructor(message: string) {
     super('memoryonly');
@@ -160,8 +169,9 @@ export class OutdatedEvent extends Event {
   }
 }
 
-/** A fault that no call's rejection reports: a full disk, an unreachable signaling server, … */
+/** A background error that belongs to no call, such as a full disk or an unreachable signaling server. */
 export class ProblemEvent extends Event {
+  /** The error; its `code` says what went wrong. */
   readonly error: TabringError;
   constructor(error: TabringError) {
     super('problem');

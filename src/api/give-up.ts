@@ -51,7 +51,7 @@ export function giveUpAfter(
   const run = (): (() => void) => {
     runsSinceMs = clock.now();
     return clock.after(leftMs + GRACE_MS, () =>
-      rejectNow(new TabringError('timeout', `not done within ${timeoutMs} ms`)),
+      rejectNow(new TabringError('timeout', `the call timed out after ${timeoutMs} ms`)),
     );
   };
   const left = (): number => (holdCount > 0 ? leftMs : leftMs - (clock.now() - runsSinceMs));

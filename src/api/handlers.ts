@@ -2,7 +2,15 @@ import { CODEC_VERSION, decode } from '../kernel/codec.ts';
 import { TabringError } from '../kernel/errors.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import type { HandlerOutcome } from '../messaging/messaging-contract.ts';
-import { checkHandlerName, encodePayload, isQuestion, reasonOf } from './arguments.ts';
+import {
+  checkFunction,
+  checkHandlerName,
+  encodePayload,
+  isQuestion,
+  reasonOf,
+} from './arguments.ts';
+import type { Environment } from './environment.ts';
+import { HandlerRun } from './handler-context.ts';
 import {
   requestsOf,
   runThrough,
@@ -18,9 +26,12 @@ export class Handlers {
   readonly #interceptors: readonly Interceptor[];
   /** By name; the key of the unnamed handler is undefined. */
   readonly #entries = new Map<string | undefined, Entry>();
+  readonly #environment: Environment;
+  readonly #running = new Set<HandlerRun>();
   #isOver = false;
 
-  constructor(interceptors: readonly Interceptor[]) {
+  constructor(interceptors: readonly Interceptor[], environment: Environment) {
+    this.#environment = environment;
     this.#interceptors = interceptors;
   }
 
@@ -30,15 +41,11 @@ export class Handlers {
     { merge }: HandleOptions,
   ): () => void {
     if (name !== undefined) checkHandlerName(name);
-    if (typeof handler !== 'function') {
-      throw new TabringError('invalid-argument', 'a handler is a function');
-    }
-    if (merge !== undefined && typeof merge !== 'function') {
-      throw new TabringError('invalid-argument', 'merge is a function of two answers');
-    }
+    checkFunction('handler', handler);
+    if (merge !== undefined) checkFunction('merge', merge);
     if (this.#entries.has(name)) {
-      const which = name === undefined ? 'a handler' : `a handler ${JSON.stringify(name)}`;
-      throw new TabringError('invalid-argument', `there is ${which} already: remove it first`);
+      const which = name === undefined ? 'an unnamed handler' : `handler ${JSON.stringify(name)}`;
+      throw new TabringError('invalid-argument', `${which} is already registered; remove it first`);
     }
     const entry = { handler, merge };
     this.#entries.set(name, entry);
@@ -53,10 +60,16 @@ export class Handlers {
     this.#entries.clear();
   }
 
+  /** Fires the signals of all running handlers. */
+  abortAll(reason: TabringError): void {
+    for (const run of [...this.#running]) run.abort(reason);
+  }
+
   async run(asked: {
     readonly handler?: string;
     readonly payload: Uint8Array;
     readonly from: PeerId;
+    readonly withinMs: number;
   }): Promise<HandlerOutcome> {
     const bytes = asked.payload.slice();
     if (isQuestion(bytes)) bytes[0] = CODEC_VERSION;
@@ -69,6 +82,8 @@ export class Handlers {
       payload: decoded.value,
     };
     const missing = new Error();
+    const run = new HandlerRun(asked.withinMs, this.#environment);
+    this.#running.add(run);
     try {
       const reply = await runThrough(
         requestsOf(this.#interceptors),
@@ -76,7 +91,7 @@ export class Handlers {
         ({ handler: name, payload, peer }) => {
           const entry = this.#entries.get(name);
           if (!entry) throw missing;
-          return entry.handler(payload, peer);
+          return entry.handler(payload, peer, run.context);
         },
       );
       return { type: 'reply', payload: encodePayload(reply) };
@@ -84,6 +99,9 @@ export class Handlers {
       if (error === missing) return { type: 'noHandler' };
       // An error thrown by the application is sent to the requester as the reply.
       return { type: 'threw', text: reasonOf(error) };
+    } finally {
+      this.#running.delete(run);
+      run.end();
     }
   }
 
@@ -96,7 +114,7 @@ export class Handlers {
   merge(name: string, a: Uint8Array, b: Uint8Array): Uint8Array {
     const merge = this.#entries.get(name)?.merge;
     try {
-      if (!merge) throw new Error('there is nothing to merge them with');
+      if (!merge) throw new Error('the handler has no merge function');
       const [first, second] = [decode(a.slice()), decode(b.slice())];
       if (!first || !second) throw new Error('an answer is not a valid value');
       return encodePayload(merge(first.value, second.value));

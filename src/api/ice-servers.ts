@@ -55,7 +55,7 @@ function checkList(iceServers: unknown): void {
   try {
     new RTCPeerConnection({ iceServers }).close();
   } catch (cause) {
-    const text = `iceServers are refused: ${messageOf(cause)}`;
+    const text = `the browser rejected iceServers: ${messageOf(cause)}`;
     throw new TabringError('invalid-argument', text, { cause });
   }
 }

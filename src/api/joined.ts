@@ -2,4 +2,6 @@
 export { askResult, refuseQuestion } from './ask.ts';
 export { checkTuning } from './check-tuning.ts';
 export { describeEvent } from './describe-event.ts';
+export { Meter } from './meter.ts';
+export { PeerWatches } from './peer-watch.ts';
 export { takeSnapshot } from './take-snapshot.ts';

@@ -5,9 +5,9 @@ import { decodeValue, encodeValue } from './arguments.ts';
 import { LineageConflictEvent, ProblemEvent } from './events.ts';
 
 /**
- * Chooses the value of a key that two networks of one name, now being merged, have both changed. `mine` is the value in
- * the network that is given up; `theirs` is the value in the one that stays, undefined when the key was deleted there.
- * Return undefined for the default, which is `theirs`.
+ * Resolves a conflict when two networks of the same name merge and both have changed a key. `mine` is the value in the
+ * network that is dissolved. `theirs` is the value in the network that remains, or undefined if the key was deleted
+ * there. Return the value to keep, or undefined for the default, which is `theirs`.
  *
  * A key that was written or deleted after `continueWithout` without a copy of its former value is a conflict, too. Then
  * the default is `mine`, which is undefined for a deletion.
@@ -62,6 +62,6 @@ function ask(
 }
 
 function problem(key: string, why: string, cause: unknown): ProblemEvent {
-  const text = `the conflict of key ${JSON.stringify(key)} is resolved by default: ${why}`;
+  const text = `the conflict on key ${JSON.stringify(key)} was resolved with the default value: ${why}`;
   return new ProblemEvent(new TabringError('handler-failed', text, { cause }));
 }

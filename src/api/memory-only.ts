@@ -2,7 +2,7 @@ import type { Environment } from './environment.ts';
 import { MemoryOnlyEvent } from './events.ts';
 import type { RingSnapshot } from './snapshot.ts';
 
-const LOST = 'when it closes, what no other tab holds is lost';
+const LOST = 'data that no other tab holds is lost when it closes';
 
 /** A text for the page's user: that the peer keeps nothing on disk, and why. Null if it does. */
 export function describeMemoryOnly({

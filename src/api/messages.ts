@@ -2,9 +2,11 @@ import type { Id } from '../kernel/identifier.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import type { Value } from '../kernel/value.ts';
 
-/** Another peer's `send` has arrived. */
+/** A message from another peer's `send`, or from `publish` in a group. */
 export class PeerMessageEvent extends Event {
+  /** The sender. */
   readonly from: PeerId;
+  /** The value that was sent. */
   readonly payload: Value;
   /** The channel that it was sent over; undefined for the default one. */
   readonly channel: 'media' | undefined;
@@ -16,11 +18,13 @@ export class PeerMessageEvent extends Event {
   }
 }
 
-/** Another peer's `broadcast` has arrived. */
+/** A message from another peer's `broadcast`. */
 export class BroadcastEvent extends Event {
+  /** The sender. */
   readonly from: PeerId;
+  /** The value that was sent. */
   readonly payload: Value;
-  /** The number of links that it has passed on its way here. */
+  /** The number of hops that the message took to reach this peer. */
   readonly hops: number;
   constructor(from: PeerId, payload: Value, hops: number) {
     super('broadcast');
@@ -30,10 +34,22 @@ export class BroadcastEvent extends Event {
   }
 }
 
+/** Tells a handler how long its reply is of use. */
+export interface HandlerContext {
+  /**
+   * Fires at the deadline, and when this peer is paused, restarts or leaves. Its `reason` is a `TabringError`. It does
+   * not fire when the caller aborts the request.
+   */
+  readonly signal: AbortSignal;
+  /** When the caller stops waiting, on the clock of `Tabring.environment.now`. Late by the request's travel time. */
+  readonly deadlineMs: number;
+}
+
 /** Handles a request. Its return value is the reply; an error that it throws rejects the request. */
 export type RequestHandler<Payload = Value, Reply = Value> = (
   payload: Payload,
   from: PeerId,
+  context: HandlerContext,
 ) => Reply | Promise<Reply>;
 
 export interface HandleOptions<Answer = Value, Merged extends Answer = Answer> {
@@ -45,13 +61,13 @@ export interface HandleOptions<Answer = Value, Merged extends Answer = Answer> {
 export interface AskResult<Answer = Value> {
   /** All answers, merged; undefined when there was none. */
   readonly answer: Answer | undefined;
-  /** Number of peers whose answers are included, this one among them. */
+  /** Number of peers whose answers are included, including this one. */
   readonly answered: number;
   /** Number of peers that received the question, but whose answers are not included. */
   readonly unanswered: number;
   /**
-   * The reasons for the first of the missing answers: `no-handler`, `handler-failed`, or `timeout` when the handler
-   * was still running.
+   * Why answers are missing, for the first few peers: `no-handler`, `handler-failed`, or `timeout` if the handler was
+   * still running.
    */
   readonly failures: readonly {
     readonly peer: PeerId;
@@ -59,7 +75,7 @@ export interface AskResult<Answer = Value> {
     readonly message: string;
   }[];
   /**
-   * Parts `[from, to)` of the ring from which no report came in time: peers there may not have received the question.
+   * Ranges `[from, to)` of the ring that did not report in time. Peers there may not have received the question.
    */
   readonly unreached: readonly { readonly from: Id; readonly to: Id }[];
 }
@@ -68,7 +84,7 @@ export interface AskResult<Answer = Value> {
 export interface BroadcastResult {
   /** Number of other peers that have received it. */
   readonly reached: number;
-  /** Parts `[from, to)` of the ring from which no report came in time: peers there may not have received it. */
+  /** Ranges `[from, to)` of the ring that did not report in time. Peers there may not have received it. */
   readonly unreached: readonly { readonly from: Id; readonly to: Id }[];
 }
 
@@ -76,6 +92,6 @@ export interface BroadcastResult {
 export interface PublishResult {
   /** Number of other members that have received it. */
   readonly delivered: number;
-  /** Members that it was sent to and that did not confirm: they may have it, or may be gone. */
+  /** Members that did not acknowledge it. They may have received it, or may be offline. */
   readonly undelivered: readonly PeerId[];
 }

@@ -12,14 +12,14 @@ import type { ElementRange } from '../replication/content/partition-key.ts';
 import type { Version } from '../replication/content/version.ts';
 import type { KeyChange } from '../replication/observation/observed-commits.ts';
 import { keepingPart } from '../runtime/driver.ts';
-import { checkKey } from './arguments.ts';
+import { checkFunction, checkKey } from './arguments.ts';
 import type { CallOptions } from './options.ts';
 
-/** How a change that an observer receives relates to the one before. */
+/** Details about a change that an observer receives. */
 export interface ObservedChange {
   /** Committed versions between the last one reported and this one may have been missed. */
   readonly isGap: boolean;
-  /** The value is this tab's own copy, which may be old: requested with `localFirst`. */
+  /** The value is this tab's own copy and may be stale. Only with `localFirst`. */
   readonly isLocal?: true;
 }
 
@@ -32,9 +32,11 @@ export type Observer<T = Value> = (
 
 /** A change of one of several keys that are observed together. */
 export interface ObservedKeyChange<T = Value> extends ObservedChange {
+  /** The key that changed. */
   readonly key: string;
   /** The new value; undefined when the key was deleted. */
   readonly value: T | undefined;
+  /** Grows with every change of the key. */
   readonly version: number;
 }
 
@@ -42,11 +44,11 @@ export interface ObservedKeyChange<T = Value> extends ObservedChange {
 export type CommitObserver<T = Value> = (changes: readonly ObservedKeyChange<T>[]) => void;
 
 export interface ObserveOptions {
-  /** Stops the observation, as calling the function that `observe` returned does. */
+  /** Stops the observation, like the function that `observe` returns. */
   readonly signal?: AbortSignal;
   /**
-   * Reports first the value that this tab has a copy of, if any, with `isLocal`: at once, even while too few other
-   * peers are there to say whether it is the newest. The next change may report the same version.
+   * First reports this tab's own copy, if it has one, with `isLocal`. That happens immediately, even without a
+   * majority. The next report may have the same version.
    */
   readonly localFirst?: boolean;
 }
@@ -84,13 +86,13 @@ type ObservedRange = {
 
 /** A change of one row of an observed range. */
 export interface ObservedRowChange<T = Value> {
+  /** The sort key of the row. */
   readonly sortKey: string;
   /** The new value; undefined when the row was deleted. */
   readonly value: T | undefined;
+  /** Grows with every change of the row. */
   readonly version: number;
-  /**
-   * Versions of the row between the last one reported and this one may have been missed, or other rows of its commit.
-   */
+  /** Earlier versions of this row, or other rows of the same commit, may have been missed. */
   readonly isGap: boolean;
 }
 
@@ -134,7 +136,7 @@ export class Observations {
     options: ObserveOptions,
   ): () => void {
     const distinct = [...new Set(keys.map(checkKey))];
-    if (distinct.length === 0) throw new TabringError('invalid-argument', 'no key is observed');
+    if (distinct.length === 0) throw new TabringError('invalid-argument', 'keys must not be empty');
     this.#check(observer, distinct.length);
     const commits = new (keepingPart.use().ObservedCommits)(distinct, {
       read: (key, onVersion) => void this.#readVersion(key).then(onVersion),
@@ -175,13 +177,11 @@ export class Observations {
   }
 
   #check(observer: unknown, keyCount: number): void {
-    if (typeof observer !== 'function') {
-      throw new TabringError('invalid-argument', 'an observer is a function');
-    }
+    checkFunction('observer', observer);
     if (this.#isOver) throw new TabringError('left', 'the peer has left the ring');
     const { observationCountMax } = OBSERVE_CONFIG;
     if (this.#open.size + keyCount <= observationCountMax) return;
-    throw new TabringError('busy', `a peer observes at most ${observationCountMax} keys`);
+    throw new TabringError('busy', `a tab can observe at most ${observationCountMax} keys`);
   }
 
   #begin(

@@ -1,4 +1,5 @@
 import { TabringError } from '../kernel/errors.ts';
+import type { Priority } from '../peer/call-lanes.ts';
 import type { PeerConfig } from '../peer/contract.ts';
 import type { Role } from '../ring/traits.ts';
 import type { LocalLinksChoice, LocalLinksMode } from '../runtime/link/local-links.ts';
@@ -7,6 +8,7 @@ import type { PeerStore } from '../runtime/store/peer-store.ts';
 import type { LineageConflictHandler } from './lineage-conflicts.ts';
 import {
   checkDegree,
+  checkFunction,
   checkNetwork,
   checkSecret,
   checkSignaling,
@@ -21,6 +23,7 @@ import { warnOfUnknownOptions } from './unknown-options.ts';
 const CONTINUE_AFTER_MS = 30_000;
 const CONTINUE_AFTER_MS_MIN = 1_000;
 
+/** Options of every asynchronous call. */
 export interface CallOptions {
   /** Cancels the call, which then rejects with `aborted`. */
   readonly signal?: AbortSignal;
@@ -29,28 +32,36 @@ export interface CallOptions {
    * unless the method says otherwise.
    */
   readonly timeoutMs?: number;
+  /**
+   * `'background'` queues reads and writes separately, so that they do not delay this tab's other calls. Use it for
+   * imports and other bulk work. It has no effect on messages. Default `'normal'`.
+   */
+  readonly priority?: Priority | undefined;
 }
 
+/** Options of `Tabring.send`. */
 export interface SendOptions extends CallOptions {
   /**
-   * `'media'`: sends the message once over the link to that peer, ahead of all queued ones, and not confirmed. The
-   * message may get lost or overtake others. For data that is useless when late: pointers, sound, pictures. At most
-   * 16,000 bytes.
+   * `'media'`: sends immediately over the direct link to the peer, without acknowledgement or retry. The message may
+   * be lost or reordered. Use it for data that is useless when late, such as pointer positions. At most 16,000 bytes.
    */
   readonly channel?: 'media' | undefined;
 }
 
+/** Options of `Tabring.request` and `Tabring.requestOwner`. */
 export interface RequestOptions extends CallOptions {
   /** The name of the handler to call, as given to `handle`. Default: the unnamed handler. */
   readonly handler?: string;
 }
 
+/** Options of `Tabring.ask`. */
 export interface AskOptions extends CallOptions {
   /** The name of the handler that answers, as given to `handle` together with a `merge`. */
   readonly handler: string;
 }
 
-export interface JoinOptions extends CallOptions {
+/** Options of `Tabring.join`. */
+export interface JoinOptions extends Omit<CallOptions, 'priority'> {
   /** Timeout for joining, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number;
   /** Name of the network, 1 to 128 bytes. All tabs with the same name form one ring. */
@@ -61,18 +72,18 @@ export interface JoinOptions extends CallOptions {
    */
   readonly signaling?: string | undefined;
   /**
-   * STUN and TURN servers. Default: what the signaling server hands out, else none. For credentials that expire, pass
+   * STUN and TURN servers. Default: those that the signaling server provides, if any. For credentials that expire, pass
    * a function: it is called when a link is opened, and its result is used for one minute. If it fails, a `problem`
    * event says so, and links use its last result.
    */
   readonly iceServers?: IceServersOption | undefined;
   /**
-   * When to link tabs of one browser profile and origin through the browser itself, which needs no network and less
-   * work than WebRTC: `always`; `fallback`, where WebRTC does not connect them soon; `never`. Default: `always` on
-   * pages with Web Locks (https) and a worker, else `fallback`.
+   * Whether tabs of one browser profile and origin link through the browser itself instead of WebRTC, which is cheaper
+   * and needs no network. `fallback` does so only if WebRTC does not connect quickly. Default: `always` on pages with
+   * Web Locks (https) and a worker, else `fallback`.
    */
   readonly localLinks?: LocalLinksMode | undefined;
-  /** Replicas of each item, 1 to 8, default 4. The tab that founds the network fixes it. */
+  /** Number of replicas of each key, 1 to 8. Default 4. Only the value of the tab that founds the network counts. */
   readonly replicationDegree?: number | undefined;
   /**
    * Whether this tab keeps replicas. `'auto'`, the default: yes, but a browser that is new to the network takes only
@@ -85,24 +96,23 @@ export interface JoinOptions extends CallOptions {
   /** Where this tab keeps its replicas. Default 'indexeddb'. */
   readonly store?: 'indexeddb' | 'memory' | PeerStore | undefined;
   /**
-   * Chooses the value of each key for which two networks of this name both have one when they are merged. This
-   * happens to networks that were founded apart, while their tabs could not reach each other. Default: the value of
-   * the network that stays (the older one, unless the other is much larger); a `lineageconflict` event reports both
-   * values.
+   * Resolves conflicts when two networks of this name merge and both have a value for a key. Such networks arise when
+   * tabs that cannot reach each other each found one. Default: the value of the network that remains, which is the
+   * older one unless the other is much larger. A `lineageconflict` event reports both values.
    */
   readonly onLineageConflict?: LineageConflictHandler | undefined;
   /**
    * What this tab does when other tabs vanish without leaving, and too few are left for a majority: `wait` for them,
    * the default; or `continue` after `continueAfterMs` with the remaining data, in a network of its own. When the
    * other tabs return, the two networks are merged key by key: a change made in only one of them is kept, and where
-   * both have changed a key, `onLineageConflict` decides. Use `wait` if nothing may ever be decided twice.
+   * both have changed a key, `onLineageConflict` decides. Use `wait` if conflicting commits are never acceptable.
    */
   readonly onMajorityLoss?: 'wait' | 'continue' | undefined;
   /** How long `continue` waits for the other tabs first, in milliseconds. Default 30,000; at least 1,000. */
   readonly continueAfterMs?: number | undefined;
   /**
-   * Closes the network: only tabs with this secret, a string or bytes, can find it, read and write in it. Another
-   * secret means another network, as another name does. The secret keeps strangers out; members can do everything,
+   * Makes the network private: only tabs with this secret can find it, read it and write to it. A different secret
+   * selects a different network, as a different name does. The secret keeps strangers out; members can do everything,
    * and the data on a member's own disk is not encrypted.
    */
   readonly secret?: string | Uint8Array | undefined;
@@ -122,10 +132,11 @@ export interface JoinOptions extends CallOptions {
    * a TURN server (`unreachable`).
    */
   readonly onObstacle?: ((error: TabringError) => void) | undefined;
-  /** For tests and experiments: the core's constants. */
+  /** Overrides the protocols' constants, for tests and experiments. Not stable between releases. */
   readonly config?: PeerConfig | undefined;
 }
 
+/** Options of `Tabring.get` and `Tabring.getVersioned`. */
 export interface GetOptions extends CallOptions {
   /**
    * `linearizable`, the default, returns the last value written. `local` returns the nearest copy: fast, but possibly
@@ -181,29 +192,34 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
  */
 export function checkOptions(options: JoinOptions, { isInPage = true } = {}): CheckedOptions {
   if (typeof options !== 'object' || options === null) {
-    throw new TabringError('invalid-argument', "join is given an object: { network: 'my-app' }");
+    throw new TabringError(
+      'invalid-argument',
+      "join expects an object, such as { network: 'my-app' }",
+    );
   }
   warnOfUnknownOptions(options, KNOWN);
   const { iceServers, onLineageConflict = null, onObstacle = null, store = 'indexeddb' } = options;
   const isStore = typeof store === 'object' && store !== null && typeof store.open === 'function';
   if (store !== 'indexeddb' && store !== 'memory' && !isStore) {
-    throw new TabringError('invalid-argument', "store is 'indexeddb', 'memory' or a PeerStore");
+    throw new TabringError(
+      'invalid-argument',
+      "store must be 'indexeddb', 'memory' or a PeerStore",
+    );
   }
   if (
     options.localLinks !== undefined &&
     !['fallback', 'always', 'never'].includes(options.localLinks)
   ) {
-    throw new TabringError('invalid-argument', "localLinks is 'fallback', 'always' or 'never'");
+    throw new TabringError(
+      'invalid-argument',
+      "localLinks must be 'fallback', 'always' or 'never'",
+    );
   }
   const localLinks = options.localLinks ?? 'auto';
   if (isInPage) checkPlatform({ localLinks, hasSignaling: options.signaling !== undefined });
   checkIceServers(iceServers);
-  if (onLineageConflict !== null && typeof onLineageConflict !== 'function') {
-    throw new TabringError('invalid-argument', 'onLineageConflict is a function');
-  }
-  if (onObstacle !== null && typeof onObstacle !== 'function') {
-    throw new TabringError('invalid-argument', 'onObstacle is a function');
-  }
+  if (onLineageConflict !== null) checkFunction('onLineageConflict', onLineageConflict);
+  if (onObstacle !== null) checkFunction('onObstacle', onObstacle);
   if (isInPage && store === 'indexeddb') checkPageStorage();
   return {
     network: checkNetwork(options.network),
@@ -230,16 +246,16 @@ function checkMajorityLoss({
   store,
 }: JoinOptions): number | null {
   if (onMajorityLoss !== 'wait' && onMajorityLoss !== 'continue') {
-    throw new TabringError('invalid-argument', "onMajorityLoss is 'wait' or 'continue'");
+    throw new TabringError('invalid-argument', "onMajorityLoss must be 'wait' or 'continue'");
   }
   if (!Number.isFinite(continueAfterMs) || continueAfterMs < CONTINUE_AFTER_MS_MIN) {
-    const text = `continueAfterMs is a number of at least ${CONTINUE_AFTER_MS_MIN}`;
+    const text = `continueAfterMs must be a number of at least ${CONTINUE_AFTER_MS_MIN}`;
     throw new TabringError('invalid-argument', text);
   }
   if (onMajorityLoss === 'wait') return null;
   if (typeof store === 'object') {
     const text =
-      "onMajorityLoss: 'continue' needs a second store, so it must be 'indexeddb' or 'memory'";
+      "onMajorityLoss: 'continue' needs a second store, so store must be 'indexeddb' or 'memory'";
     throw new TabringError('invalid-argument', text);
   }
   return continueAfterMs;

@@ -18,10 +18,10 @@ export function checkPageStorage(): void {
 
 function explain(): string {
   if (location.protocol === 'file:') {
-    return 'this page was opened from disk (file://), and the browser keeps nothing for such pages: open it through a web server';
+    return 'this page was opened from disk (file://), and the browser stores no data for such pages: open it through a web server';
   }
   if (self.origin === 'null') {
-    return 'this page is in a sandboxed frame, for which the browser keeps nothing: give the frame allow-same-origin';
+    return 'this page is in a sandboxed frame, for which the browser stores no data: give the frame allow-same-origin';
   }
-  return 'the browser is set to keep nothing for this page: allow its cookies and site data';
+  return 'the browser blocks storage for this page: allow its cookies and site data';
 }

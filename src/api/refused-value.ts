@@ -13,13 +13,13 @@ export function describeFlaw(value: unknown, flaw: Flaw): string {
   const path = flaw.path.toReversed();
   if (!flaw.isTooDeep) {
     return (
-      `${pathText(path)} is ${flaw.what}; a value is null, a boolean, a finite number, a well-formed ` +
+      `${pathText(path)} is ${flaw.what}; a value must be null, a boolean, a finite number, a well-formed ` +
       'string, a Uint8Array, or an array or plain object of these'
     );
   }
   const circle = findCircle(value, path);
-  if (circle) return `${pathText(circle.end)} leads back to ${pathText(circle.start)}, in a circle`;
-  return `${pathText(path)} is nested too deep; at most ${DEPTH_MAX} levels are allowed`;
+  if (circle) return `${pathText(circle.end)} is a circular reference to ${pathText(circle.start)}`;
+  return `${pathText(path)} is nested too deeply; the limit is ${DEPTH_MAX} levels`;
 }
 
 /** Describes the size of a value, and the part of it that takes more than half of it, if there is one. */

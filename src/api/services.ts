@@ -73,7 +73,8 @@ export class Services {
   readonly #ports: ServicePorts;
   readonly #groups = new Map<string, { readonly group: Group; isMember: boolean }>();
   readonly #interceptors: Interceptor[] = [];
-  readonly handlers = new Handlers(this.#interceptors);
+  readonly handlers: Handlers;
+  #hasLeft = false;
 
   /** Merges answers that meet at this peer on their way back; null when they have to stay separate. */
   readonly mergeAnswers: MergeAnswers = (handler, a, b) => {
@@ -86,6 +87,7 @@ export class Services {
 
   constructor(ports: ServicePorts) {
     this.#ports = ports;
+    this.handlers = new Handlers(this.#interceptors, ports.environment);
   }
 
   /** Adds an interceptor inside of the existing ones. Returns a function that removes it. */
@@ -94,7 +96,7 @@ export class Services {
     const isOne = [request, message].every(each => ['function', 'undefined'].includes(typeof each));
     if (!isOne || !(request ?? message)) {
       const text =
-        'an interceptor is { request(request, next) {…}, message(message, next) {…} }, or one of these';
+        'interceptor must have a method request(request, next), message(message, next), or both';
       throw new TabringError('invalid-argument', text);
     }
     const own = { ...(request && { request }), ...(message && { message }) };
@@ -108,7 +110,7 @@ export class Services {
   async send(peer: PeerId, payload: Value, options: SendOptions): Promise<void> {
     const { channel } = options;
     if (channel !== undefined && channel !== 'media') {
-      throw new TabringError('invalid-argument', "channel is 'media', or left out");
+      throw new TabringError('invalid-argument', "channel must be 'media' or undefined");
     }
     const message = { kind: 'send', peer, group: undefined, payload } as const;
     await this.#pass(message, options, async (changed, left) => {
@@ -125,11 +127,14 @@ export class Services {
   #sendMedia({ peer, payload }: Pick<InterceptedMessage, 'peer' | 'payload'>): void {
     const bytes = encodePayload(payload);
     if (bytes.length > MEDIA_BYTES_MAX) {
-      const text = `media messages have at most ${MEDIA_BYTES_MAX} bytes, not ${bytes.length}`;
+      const text = `a media message must be at most ${MEDIA_BYTES_MAX} bytes, got ${bytes.length}`;
       throw new TabringError('invalid-argument', text);
     }
     if (this.#ports.sendMedia(checkPeerId(peer), bytes)) return;
-    throw new TabringError('unreachable', 'there is no link to that peer, or it is behind');
+    throw new TabringError(
+      'unreachable',
+      'there is no direct link to the peer, or the link is congested',
+    );
   }
 
   /** Handles a message from the media channel of a link. */
@@ -192,6 +197,9 @@ export class Services {
     const known = this.#groups.get(name);
     if (known) return known.group;
     const group = new Group(name, {
+      environment: this.#ports.environment,
+      hasLeft: () => this.#hasLeft,
+      members: options => this.#members(name, options),
       join: options => this.#join(name, options),
       joinUnasked: () => this.#joinUnasked(name),
       leave: options => this.#leave(name, options),
@@ -257,9 +265,16 @@ export class Services {
     }
   }
 
+  /** The peer's run has ended, and with it the way back for replies. */
+  onInterrupted(): void {
+    this.handlers.abortAll(new TabringError('aborted', 'the peer was paused or restarted'));
+  }
+
   /** The peer is leaving for good: requests under way are still answered, new ones are refused. */
   onLeft(): void {
+    this.#hasLeft = true;
     this.handlers.clear();
+    this.handlers.abortAll(new TabringError('left', 'the peer has left the ring'));
   }
 
   async #onRequest(event: AskingEvent): Promise<void> {
@@ -295,6 +310,12 @@ export class Services {
     await this.#call({ type: 'groupLeave', group: name }, options, true);
   }
 
+  async #members(name: string, options: CallOptions): Promise<readonly PeerId[]> {
+    const result = await this.#call({ type: 'groupMembers', group: name }, options, true);
+    if (result.type !== 'listed') throw strange(result);
+    return result.members;
+  }
+
   async #publish(name: string, payload: Value, options: CallOptions): Promise<PublishResult> {
     const message = { kind: 'publish', peer: undefined, group: name, payload } as const;
     return this.#pass(message, options, async (changed, left) => {
@@ -326,7 +347,7 @@ export class Services {
     );
     const last = sent.at(-1);
     if (last) return last;
-    throw new TabringError('aborted', 'an interceptor did not pass the message on');
+    throw new TabringError('aborted', 'an interceptor dropped the message');
   }
 
   async #call(
@@ -342,6 +363,7 @@ export class Services {
       case 'delivered':
       case 'replied':
       case 'spread':
+      case 'listed':
       case 'published':
         return result;
       default:
@@ -376,17 +398,17 @@ async function within<Result>(
 function failure(op: MessagingOp, reason: MailFailure, text: string): TabringError {
   switch (reason) {
     case 'unknown':
-      return new TabringError('unreachable', 'the ring knows no peer of this name');
+      return new TabringError('unreachable', 'no peer with this id is on the ring');
     case 'absent':
-      return new TabringError('unreachable', 'the peer is not where the ring knows it');
+      return new TabringError('unreachable', 'the peer is no longer at its last known position');
     case 'silent':
       return new TabringError('unreachable', silence(op));
     case 'lost': {
-      const why = 'the request was sent, and its peer was lost: the handler may have run';
+      const why = 'the peer stopped answering after the request was sent; its handler may have run';
       return new TabringError('outcome-unknown', why);
     }
     case 'running':
-      return new TabringError('timeout', 'the handler was not done in time; it may be yet');
+      return new TabringError('timeout', 'the handler was still running at the timeout');
     case 'handler':
       return new TabringError('handler-failed', text);
     case 'noHandler':
@@ -394,18 +416,20 @@ function failure(op: MessagingOp, reason: MailFailure, text: string): TabringErr
         'no-handler',
         op.type === 'request' && op.handler !== undefined
           ? `the peer has no handler ${JSON.stringify(op.handler)}`
-          : 'the peer handles no requests',
+          : 'the peer has no unnamed handler',
       );
     case 'busy':
-      return new TabringError('busy', text || 'too much of this kind is under way');
+      return new TabringError('busy', text || 'too many messages are in progress');
   }
 }
 
 function silence(op: MessagingOp): string {
-  const isOfGroup = op.type === 'groupJoin' || op.type === 'groupPublish';
-  return isOfGroup ? 'no keeper of the group answered' : 'the peer did not confirm in time';
+  const isOfGroup = op.type.startsWith('group');
+  return isOfGroup
+    ? 'the peers that keep the member list did not answer'
+    : 'the peer did not acknowledge the message before the timeout';
 }
 
 function strange(result: PeerResult): TabringError {
-  return new TabringError('timeout', `nobody answered in time (${result.type})`);
+  return new TabringError('timeout', `no peer answered before the timeout (${result.type})`);
 }

@@ -12,7 +12,7 @@ export interface TransactionSet<T = Value> {
   add(value: T & Storable<T>): void;
   /** Removes a value, if it is in the set, when the transaction commits. */
   remove(value: T & Storable<T>): void;
-  /** All values as of one moment, with those that this transaction adds and without those that it removes. */
+  /** All values as of one moment, including this transaction's own changes. */
   values(): Promise<T[]>;
 }
 
@@ -26,6 +26,7 @@ export interface SetPorts {
  * Two values are the same if their content is, whatever the order of an object's members.
  */
 export class RingSet<T = Value> {
+  /** The name of the set. */
   readonly key: string;
   readonly #set: string;
   readonly #ports: SetPorts;
@@ -36,23 +37,22 @@ export class RingSet<T = Value> {
     this.#ports = ports;
   }
 
-  /** Adds a value; resolves when it is in the set, even if it already was. Rejects as `Tabring.put` does. */
+  /** Adds a value. Adding one that is already in the set is not an error. Rejects as `Tabring.put` does. */
   async add(value: T & Storable<T>, options: CallOptions = {}): Promise<void> {
     const bytes = encodeElement(value);
     const key = elementKey(this.#set, bytes);
     await this.#ports.write({ type: 'put', key, value: bytes }, options);
   }
 
-  /** Removes a value; resolves when it is not in the set, even if it never was. Rejects as `Tabring.put` does. */
+  /** Removes a value. Removing one that is not in the set is not an error. Rejects as `Tabring.put` does. */
   async remove(value: T & Storable<T>, options: CallOptions = {}): Promise<void> {
     const key = elementKey(this.#set, encodeElement(value));
     await this.#ports.write({ type: 'put', key, value: null }, options);
   }
 
   /**
-   * All values of the set, in no particular order: with every value added and without every value removed before the
-   * call. Changes made during the call may be seen in part; in a transaction all values are as of one moment. Rejects
-   * as `Tabring.get` does.
+   * All values of the set, in no particular order. Reflects every change that completed before the call, and possibly
+   * some concurrent ones; use a transaction for a snapshot. Rejects as `Tabring.get` does.
    */
   async values(options: CallOptions = {}): Promise<T[]> {
     const result = await this.#ports.read({ type: 'getSet', set: this.#set }, options);

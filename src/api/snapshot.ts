@@ -2,16 +2,19 @@ import type { Id } from '../kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
 
 /**
- * `joining`: looking for its place. `joined`: on a ring with other peers. `alone`: on a ring of one, which reads and
- * writes as usual. `isolated`: knows of other peers and reaches none. `paused`: the page is frozen. `left`: has left
- * for good.
+ * `joining`: the peer is joining or restarting. `joined`: on a ring with other peers. `alone`: on a ring of one, which reads and
+ * writes as usual. `isolated`: knows of other peers but cannot reach any. `paused`: the page is frozen. `left`: has left
+ * permanently.
  */
 export type RingStatus = 'joining' | 'joined' | 'alone' | 'isolated' | 'paused' | 'left';
 
 /** One peer of the ring, as described by its own answer to a survey. */
 export interface RingMember {
+  /** The peer's id, run and position. */
   readonly ref: PeerRef;
+  /** Its predecessor. */
   readonly pred: PeerRef;
+  /** Its successor. */
   readonly succ: PeerRef;
   /** Number of items of which this peer has a copy. */
   readonly items: number;
@@ -38,15 +41,15 @@ export interface LinkSnapshot {
 /** The peer of a closed tab of this browser, which this tab runs until its data has been handed over to other peers. */
 export interface HostedSnapshot {
   readonly id: PeerId;
-  /** Its position; null until it has taken its place. */
+  /** Its position; null until it has joined the ring. */
   readonly position: Id | null;
   readonly status: 'starting' | 'serving' | 'leaving';
 }
 
-/** Where a peer's records are stored, and how much space the browser has. Null: not known yet, or never reported. */
+/** Where a peer's records are stored, and how much space the browser has. Null means unknown. */
 export interface StoreSnapshot {
   readonly kind: 'indexeddb' | 'memory' | 'custom';
-  /** Whether the browser keeps them even when it runs out of space. */
+  /** Whether the storage is persistent, so that the browser does not evict it. */
   readonly isPersistent: boolean | null;
   /** Bytes stored by all pages of this origin together. */
   readonly usageBytes: number | null;
@@ -70,7 +73,7 @@ export interface RingSnapshot {
   readonly status: RingStatus;
   /** The role in effect: the role `'auto'` is `'probation'` or `'member'`. Missing before the store is open. */
   readonly role?: 'guest' | 'probation' | 'member' | 'always-on';
-  /** This peer; null until it has its identity and its place. */
+  /** This peer; null until it has joined the ring. */
   readonly self: PeerRef | null;
   /** The predecessor; null while it is not known. This peer is responsible for the range `(pred, self]`. */
   readonly pred: PeerRef | null;
@@ -84,8 +87,7 @@ export interface RingSnapshot {
   /** Linked peers that have been silent for too long. Any message from a peer ends the suspicion. */
   readonly suspected: readonly PeerId[];
   /**
-   * Peers once suspected or lost, which this one still contacts now and then: if one answers from another ring, the
-   * rings are merged.
+   * Lost peers that this one still probes periodically. If one answers from another ring, the rings are merged.
    */
   readonly passive: readonly PeerRef[];
   /** The merge with another ring that this peer is taking part in; null when there is none. */
@@ -117,7 +119,7 @@ export interface RingSnapshot {
   };
   /** Where this peer's records are stored. */
   readonly store: StoreSnapshot;
-  /** Counters since the start, by name: messages and bytes in and out, drops by reason, … */
+  /** Diagnostic counters of this run, by name. The names may change between releases; `metrics()` is typed. */
   readonly counters: Readonly<Record<string, number>>;
 }
 

@@ -43,6 +43,8 @@ export interface SupervisorPorts {
   onMedia(from: PeerId, bytes: Uint8Array): void;
   /** A session is on the ring: the first one, or one after a restart. */
   onReady(): void;
+  /** The session ends, and another will follow: after a pause, or at once. */
+  onInterrupted(): void;
   /** The peer has left for good. */
   onLeft(): void;
 }
@@ -175,7 +177,7 @@ export class Supervisor {
       if (!deadline.aborted) throw error;
       throw new TabringError(
         refusal?.code === 'other-release' ? 'other-release' : 'timeout',
-        `no place on the ring within ${timeoutMs} ms${refusal ? `: ${refusal.message}` : ''}`,
+        `could not join the ring within ${timeoutMs} ms${refusal ? `: ${refusal.message}` : ''}`,
         { cause: error },
       );
     }
@@ -273,8 +275,9 @@ export class Supervisor {
   async #restart(why: string, prepare?: () => Promise<void>): Promise<void> {
     const { environment } = this.#ports;
     const turn = ++this.#turn;
-    this.trace('lifecycle', `begins anew: ${why}`, { type: 'page.restarted', why });
+    this.trace('lifecycle', `restarts: ${why}`, { type: 'page.restarted', why });
     this.#awaitReady();
+    this.#ports.onInterrupted();
     this.#setStatus('joining');
     // The peer's lock is kept: otherwise another tab would adopt the peer.
     this.#ending = this.#session?.endKeepingStore() ?? Promise.resolve();
@@ -320,6 +323,7 @@ export class Supervisor {
     const ended = this.#session?.endWithGoodbye() ?? Promise.resolve();
     // A store that cannot be closed is left as it is: all confirmed writes are on disk.
     this.#ending = ended.catch(() => undefined);
+    this.#ports.onInterrupted();
     this.#setStatus('paused');
   }
 
@@ -369,7 +373,7 @@ export class Supervisor {
   #onStoreRoom(): void {
     this.calls.onStoreRoom();
     this.changed();
-    const text = 'the store takes writes again, and has all that it refused';
+    const text = 'the store accepts writes again, and has saved all that it refused';
     this.trace('store', text, { type: 'store.accepted' });
   }
 
@@ -391,7 +395,7 @@ export class Supervisor {
 
 function asTabringError(thrown: unknown): TabringError {
   if (thrown instanceof TabringError) return thrown;
-  return new TabringError('unreachable', 'could not join again', { cause: thrown });
+  return new TabringError('unreachable', 'could not rejoin the ring', { cause: thrown });
 }
 
 function hasLeft(): TabringError {

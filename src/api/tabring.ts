@@ -1,6 +1,6 @@
 import { TabringError } from '../kernel/errors.ts';
 import { idOf, SPACE, type Id } from '../kernel/identifier.ts';
-import { assert, type PeerId, type PeerRef } from '../kernel/machine.ts';
+import { assert, remember, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Storable, Value } from '../kernel/value.ts';
 import type { SurveyMember } from '../messaging/messaging-message.ts';
 import type { PeerEvent, PeerOp } from '../peer/contract.ts';
@@ -13,6 +13,8 @@ import type { ImportOptions } from '../runtime/store/transfer.ts';
 import { pause } from '../runtime/wait.ts';
 import {
   CALL_TIMEOUT_MS,
+  checkDelay,
+  checkFunction,
   checkKey,
   checkPeerId,
   checkPeerRef,
@@ -48,7 +50,12 @@ import {
 import { checkForget, type ForgetOptions } from './forget.ts';
 import type { Group } from './group.ts';
 import { joinedPart } from './joined-part.ts';
-import { hasOtherMembers, memberHost } from './member-host.ts';
+import type { Versioned } from './key-version.ts';
+import { LineageWatch, type Lineage, type LineageChangeEvent } from './lineage.ts';
+import type { Meter } from './meter.ts';
+import type { Metrics } from './metrics.ts';
+import type { PeerListener, PeerWatches, WatchPeerOptions } from './peer-watch.ts';
+import { hasOtherMembers, memberHost } from './member-hook.ts';
 import { tellMemoryOnly } from './memory-only.ts';
 import type { Interceptor } from './interceptors.ts';
 import type {
@@ -72,12 +79,8 @@ import { Services } from './services.ts';
 import { RingPartition, type Partition } from './partition.ts';
 import { RingSet } from './sets.ts';
 import { Supervisor } from './supervisor.ts';
-import {
-  isInTransaction,
-  runTransaction,
-  type Transaction,
-  type TransactionOptions,
-} from './transaction.ts';
+import { commitTransaction, isInTransaction, runTransaction } from './transaction.ts';
+import type { Commit, Transaction, TransactionOptions } from './transaction-types.ts';
 import { parseTransactionName } from './transaction-name.ts';
 import type { ReplicaSnapshot, RingMember, RingSnapshot, RingStatus } from './snapshot.ts';
 
@@ -87,6 +90,9 @@ const MERGE_TIMEOUT_MS = 20_000;
 const MERGE_POLL_MS = 200;
 /** Timeout of one such check. */
 const MERGE_LOOKUP_MS = 2_000;
+
+/** Maximum number of peers whose wrong suspicions are counted. */
+const SUSPECT_COUNT_MAX = 1_024;
 
 /** Export and import of peers: rarely needed. */
 const portablePart = new Part(() => import('./portable.ts'));
@@ -106,7 +112,7 @@ export interface TabringEventMap {
   ringchange: RingChangeEvent;
   /** A new entry for an event log. */
   trace: TraceEvent;
-  /** A fault that no call's rejection reports: the disk is full, the server does not answer. */
+  /** A background error that belongs to no call, such as a full disk or an unreachable signaling server. */
   problem: ProblemEvent;
   /** The peer has joined, and keeps nothing on disk. */
   memoryonly: MemoryOnlyEvent;
@@ -114,6 +120,8 @@ export interface TabringEventMap {
   adoption: AdoptionEvent;
   /** Two networks of one name are being merged, and both have a value for the same key. */
   lineageconflict: LineageConflictEvent;
+  /** This tab has moved to another lineage: its network was merged into another, or continues without a majority. */
+  lineagechange: LineageChangeEvent;
   /** Most tabs run a later version of the page. */
   outdated: OutdatedEvent;
   /** A transaction of this peer has been decided, or every participant has carried out the decision. */
@@ -125,7 +133,7 @@ export interface TabringEventMap {
 }
 
 /**
- * This tab's peer on a ring of tabs, which together keep a key/value store; no server holds any of it. Created by
+ * This tab's peer in a ring of tabs that together hold a replicated key/value store, without a server. Created by
  * `Tabring.join`.
  */
 export class Tabring extends EventTarget {
@@ -140,6 +148,11 @@ export class Tabring extends EventTarget {
   readonly #calls: Calls;
   readonly #services: Services;
   readonly #observations: Observations;
+  readonly #lineage: LineageWatch;
+  /** Created on first use. */
+  #peerWatches: PeerWatches | null = null;
+  readonly #wrongSuspicions = new Map<PeerId, number>();
+  #meter: Meter | null = null;
   #members: readonly SurveyMember[] = [];
 
   static {
@@ -147,16 +160,16 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Joins the ring of this network, or founds it when no other tab is there.
+   * Joins the ring of this network, or founds it if no other tab is online.
    *
-   * @throws TabringError `invalid-argument`; `signaling-unreachable` or `signaling-invalid` when the server does not
-   *   answer as it should and no tab of this browser is on the ring; `store-failed` or `store-full`; `unreachable` or
+   * @throws TabringError `invalid-argument`; `signaling-unreachable` or `signaling-invalid` when the signaling server
+   *   fails and no tab of this browser is on the ring; `store-failed` or `store-full`; `unreachable` or
    *   `timeout` (30 s by default) when there are other tabs, but none can be reached; `other-release` when their
-   *   release cannot talk to this one; `nobody-there` when no other tab is there and this one may not found the
+   *   release is incompatible; `nobody-there` when no other tab is online and this one may not found the
    *   network; `aborted`.
    */
   static async join(options: JoinOptions): Promise<Tabring> {
-    const host = memberHost();
+    const host = memberHost<Tabring>();
     if (!host) return Tabring.#join(PAGE_PLATFORM, options);
     return host(options, async given => {
       const ring = await Tabring.#join(PAGE_PLATFORM, given);
@@ -184,10 +197,10 @@ export class Tabring extends EventTarget {
    * tab that joins the network uses it as its own peer; or a tab that has already joined runs it beside its own until
    * its data has been handed over to other peers.
    *
-   * It is the same peer, in a newer run: if the old run still exists elsewhere, peers that have met the new run
-   * refuse the old one. The file lacks all promises that the peer made to others after the export. So with
-   * `replicas: 'keep'`, the default, import only the latest file of a peer, or all that is left of a network. If the
-   * peer continued after the export and other peers are there, use `replicas: 'relearn'`.
+   * The restored peer keeps its id. If the original still runs elsewhere, peers that have met the restored one refuse
+   * it. The file lacks every vote and write after the export. So use `replicas: 'keep'`, the default, only if the peer
+   * stopped at the export, or if the file is all that is left of the network. If the peer kept running and other peers
+   * are online, use `replicas: 'relearn'`.
    *
    * @throws TabringError `invalid-argument` when the file is damaged, of a later version, of another network or not
    *   an exported peer; `store-failed` when this browser has a store of that peer, or stores nothing on disk;
@@ -247,14 +260,24 @@ export class Tabring extends EventTarget {
       onReady: () => {
         this.#services.onReady();
         this.#observations.onReady();
+        const terms = supervisor.session?.driver?.peer.ring.state.terms;
+        const change = terms && this.#lineage.onReady(terms);
+        if (change) dispatch(change);
+      },
+      onInterrupted: () => {
+        this.#services.onInterrupted();
+        this.#wrongSuspicions.clear();
       },
       onLeft: () => {
         this.#services.onLeft();
         this.#observations.onLeft();
+        this.#peerWatches?.onLeft();
+        this.#meter?.stop();
       },
     });
     this.#supervisor = supervisor;
     this.#calls = supervisor.calls;
+    this.#lineage = new LineageWatch(this.#calls);
   }
 
   /** The name of the network, as given to `join`. */
@@ -267,7 +290,7 @@ export class Tabring extends EventTarget {
     return this.#supervisor.self.peer;
   }
 
-  /** This peer's position on the ring. Throws `TabringError` `left` before it has a place. */
+  /** This peer's position on the ring. Throws `TabringError` `left` before it has joined. */
   get position(): Id {
     return this.#supervisor.self.position;
   }
@@ -287,14 +310,19 @@ export class Tabring extends EventTarget {
     this.#supervisor.changed();
   }
 
+  /** The history of the network that this tab is in; `lineagechange` fires when it changes. */
+  get lineage(): Lineage {
+    return this.#lineage.current;
+  }
+
   /** This peer's status on the ring; `statuschange` fires when it changes. */
   get status(): RingStatus {
     return this.#supervisor.status;
   }
 
   /**
-   * Peers that are away and have to return before all keys can be read and written again, whether or not this tab has
-   * replicas of these keys. Empty when no peer is missing; changes with `ringchange`.
+   * The offline peers that must return before all keys can be read and written again, including keys of which this tab
+   * has no replica. Empty when no peer is missing. `ringchange` fires when it changes.
    */
   get waitingFor(): readonly PeerId[] {
     return this.#supervisor.awaited?.peers ?? [];
@@ -326,9 +354,9 @@ export class Tabring extends EventTarget {
    * Runs a function that reads and writes several keys atomically: all of it takes effect at one moment or not at all
    * (strict serializability). Resolves to the function's result once all its writes are safely stored.
    *
-   * Nothing is locked while the function runs. If other peers have written what it has read, it is run again. So it
-   * must only read, compute, and write through the `Transaction` that it is given. During a run, the values read may
-   * be inconsistent with each other; if the function throws because of that, it is run again, too.
+   * Nothing is locked while the function runs. If another peer changes a key that it has read, it runs again, so it must
+   * have no side effects outside its `Transaction`. The values read during a run may be inconsistent with each other;
+   * if the function throws in such a run, it also runs again.
    *
    * @throws TabringError `invalid-argument`, also when the `Transaction` is used after its end; `conflict` and
    *   `no-majority` (nothing was written); `outcome-unknown`: ask `outcome` later; `store-full`, `store-failed`,
@@ -339,6 +367,17 @@ export class Tabring extends EventTarget {
     options: TransactionOptions = {},
   ): Promise<T> {
     return runTransaction(this.#calls, work, options);
+  }
+
+  /**
+   * Like `transaction`, but also returns the versions of the keys at the commit. Pass them to `Transaction.assume` in a
+   * later transaction to save its reads.
+   */
+  commit<T>(
+    work: (transaction: Transaction) => Promise<T> | T,
+    options: TransactionOptions = {},
+  ): Promise<Commit<T>> {
+    return commitTransaction(this.#calls, work, options);
   }
 
   /**
@@ -369,7 +408,7 @@ export class Tabring extends EventTarget {
    * Stores a value under a key; resolves when a majority of its replicas has it on disk.
    *
    * @throws TabringError `invalid-argument`, `no-majority` and `conflict` (nothing was written),
-   *   `outcome-unknown` (it may take effect yet), `store-full` (as soon as there is room), `store-failed`, `timeout`,
+   *   `outcome-unknown` (it may still take effect), `store-full` (it takes effect once there is space), `store-failed`, `timeout`,
    *   `aborted`, `left`.
    */
   put<T>(key: string, value: T & Storable<T>, options?: CallOptions): Promise<void>;
@@ -380,7 +419,7 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * The value stored under a key, or undefined. Returns the last value written by any peer. `get<Task>(key)` sets the
+   * The value stored under a key, or undefined. The read is linearizable by default. `get<Task>(key)` sets the
    * type of the result, which is not checked.
    *
    * @throws TabringError `invalid-argument`, `no-majority`, `timeout`, `aborted`, `left`.
@@ -388,14 +427,17 @@ export class Tabring extends EventTarget {
   get<T = Value>(key: string, options?: GetOptions): Promise<NoInfer<T> | undefined>;
   get(key: string, options?: GetOptions): Promise<Value | undefined>;
   async get(key: string, options: GetOptions = {}): Promise<Value | undefined> {
-    const { consistency = 'linearizable' } = options;
-    if (consistency !== 'linearizable' && consistency !== 'local') {
-      throw new TabringError('invalid-argument', "consistency is 'linearizable' or 'local'");
-    }
-    const op: PeerOp = { type: 'get', key: checkKey(key), isLocal: consistency === 'local' };
+    const op: PeerOp = { type: 'get', key: checkKey(key), isLocal: isLocalRead(options) };
     const result = await this.#calls.read(op, options);
     assert(result.type === 'value', 'a read is answered with a value');
     return result.value === null ? undefined : decodeValue(result.value);
+  }
+
+  /** Like `get`, but also returns the key's version, for `Transaction.assume`. A key without a value has one, too. */
+  getVersioned<T = Value>(key: string, options?: GetOptions): Promise<Versioned<NoInfer<T>>>;
+  getVersioned(key: string, options?: GetOptions): Promise<Versioned>;
+  async getVersioned(key: string, options: GetOptions = {}): Promise<Versioned> {
+    return this.#calls.readVersioned(checkKey(key), isLocalRead(options), options);
   }
 
   /** Removes the value stored under a key, if there is one. Rejects as `put` does. */
@@ -426,7 +468,7 @@ export class Tabring extends EventTarget {
    * order of versions; `value` is undefined after a deletion. Returns a function that stops the observation, as
    * `signal` does.
    *
-   * No change is reported twice, or after a later one. `version` counts the changes of a key; it skips numbers only
+   * No change is reported twice or out of order. `version` counts the changes of a key; it skips numbers only
    * when the key is written again long after it was deleted. After a disconnection, a pause of the page, or the loss
    * of a majority of the key's owners, the observation continues with the newest version, with `isGap` unless nothing
    * can have been missed. With `localFirst` it begins with this tab's own copy.
@@ -457,7 +499,7 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * The peer that is responsible for a key's own identifier, and the number of links that the lookup passed.
+   * The peer that is responsible for a key's own identifier, and the number of hops that the lookup took.
    *
    * @throws TabringError `invalid-argument`, `timeout`, `aborted`, `left`.
    */
@@ -496,10 +538,26 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Merges this peer's ring with the ring of `ref`, if they are separate: resolves when `ref` can be reached on this
-   * ring. `ref` is that peer's `snapshot().self`, transferred here by any means. After a network partition, rings
-   * find each other by themselves; this method is for a program that knows of another ring of its network earlier, or
-   * has disabled the automatic merge.
+   * Calls `listener` with the state of another peer, and again when it changes. Works with or without a link to that
+   * peer, and costs one lookup a second. Returns a function that stops watching. A state is a hint: a peer that is
+   * only cut off is reported as `gone`, and later as `alive`.
+   *
+   * Throws TabringError `invalid-argument`; `busy` when this tab watches 256 peers; `left`.
+   */
+  watchPeer(peer: PeerId, listener: PeerListener, options: WatchPeerOptions = {}): () => void {
+    this.#supervisor.checkNotLeft();
+    this.#peerWatches ??= new (joinedPart.use().PeerWatches)({
+      environment: this.environment,
+      call: (op, callOptions) => this.#calls.call(op, callOptions, 'repeatable'),
+      isRunning: () => this.status !== 'joining' && this.status !== 'paused',
+    });
+    return this.#peerWatches.add(peer, listener, options);
+  }
+
+  /**
+   * Merges this peer's ring with the ring of `ref`, which is another peer's `snapshot().self`. Resolves when that peer
+   * can be reached on this ring. Rings merge automatically after a network partition; call this to merge sooner, or if
+   * automatic merging is disabled.
    *
    * @throws TabringError `invalid-argument`, `unreachable` (20 s by default), `aborted`, `left`.
    */
@@ -511,7 +569,7 @@ export class Tabring extends EventTarget {
     for (;;) {
       const leftMs = untilMs - this.environment.now();
       if (leftMs <= 0) {
-        const text = `the rings of ${target.peer} and of this peer did not become one in time`;
+        const text = `the ring of ${target.peer} did not merge with this one before the timeout`;
         throw new TabringError('unreachable', text);
       }
       // The command must be repeated after a restart of the peer; a peer that is restarting has no driver yet.
@@ -544,13 +602,13 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Sends a value of at most 64 KiB to the peer with this id; resolves when that peer has received it. There a
-   * `message` event fires, once. If `send` rejects, the message may still have arrived. With `channel: 'media'` it
+   * Sends a value of at most 64 KiB to the peer with this id; resolves when that peer has received it. The
+   * receiver gets one `message` event. If `send` rejects, the message may still have arrived. With `channel: 'media'` it
    * resolves as soon as the message has been sent, and its arrival is not confirmed.
    *
    * @throws TabringError `invalid-argument`; `unreachable` when the ring does not know the peer, or it does not
-   *   confirm; `busy` when 64 messages to it are under way; `outcome-unknown` when this peer had to restart
-   *   meanwhile; `timeout`, `aborted`, `left`.
+   *   confirm; `busy` when 64 messages to it are in progress; `outcome-unknown` when this peer restarted
+   *   during the call; `timeout`, `aborted`, `left`.
    */
   send<T>(peer: PeerId, payload: T & Storable<T>, options?: SendOptions): Promise<void>;
   send(peer: PeerId, payload: Value, options?: SendOptions): Promise<void>;
@@ -577,9 +635,9 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Sends a request to the peer that is responsible for a key now, which may be this peer itself: like `lookup`
-   * followed by `request`, repeated if that peer has left in between. So all requests about one key meet at one peer.
-   * The adopted peer of a closed tab runs no handlers, and is passed over.
+   * Sends a request to the peer that is currently responsible for a key, which may be this peer. Works like
+   * `lookup` followed by `request`, and retries if that peer has left in between. Adopted peers of closed tabs run no
+   * handlers and are skipped.
    *
    * @throws TabringError as `request` does.
    */
@@ -612,7 +670,7 @@ export class Tabring extends EventTarget {
    * Adds a handler for requests of other peers; returns a function that removes it. There is one handler for each
    * name, such as `chess/1`, and one without a name, so that libraries that share a ring each have their own. A
    * handler with a `merge` also answers questions to all peers: see `ask`. Throws TabringError `invalid-argument`
-   * when there is one with this name already.
+   * if the name is already in use.
    */
   handle<Payload = Value, Reply = Value>(
     handler: RequestHandler<Payload, Reply & Storable<Reply>>,
@@ -640,8 +698,8 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Calls the handler of this name at every peer of the ring, this one among them, and merges the answers on their
-   * way back: one message and one report per peer, however many there are. Every peer needs a handler that answers
+   * Calls the handler of this name at every peer of the ring, including this one, and merges the answers on their
+   * way back. Costs one message and one report per peer. Every peer needs a handler that answers
    * and merges: `ring.handle('count/1', () => 1, { merge: (a, b) => a + b })`.
    *
    * Answers that arrive too late are left out, as are those of peers without the handler, or whose handler throws:
@@ -649,7 +707,7 @@ export class Tabring extends EventTarget {
    * answers do not fit, those of the fewest peers are left out.
    *
    * @throws TabringError `invalid-argument`, also when this peer has no such handler with a `merge`; `handler-failed`
-   *   when `merge` throws here; `busy`; `outcome-unknown` when this peer had to restart meanwhile; `timeout`,
+   *   when `merge` throws here; `busy`; `outcome-unknown` when this peer restarted during the call; `timeout`,
    *   `aborted`, `left`.
    */
   ask<Answer = Value, Question = Value>(
@@ -662,7 +720,7 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Adds an interceptor for the application's messages to other peers. `request` wraps each call to a handler, at the
+   * Adds middleware for the application's requests and messages. `request` wraps each call to a handler, at the
    * tab that sends the request and at the tab that answers it; `message` wraps the messages of `send`, `broadcast`
    * and `publish`, outgoing and incoming. Each receives the call and `next`, which continues with the call and
    * applies the changes that it is given. So an interceptor can measure a call, rewrite it, answer it, repeat it
@@ -679,12 +737,12 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * Sends a value of at most 64 KiB to every other peer of the ring, where a `broadcast` event fires, once. Costs one
+   * Sends a value of at most 64 KiB to every other peer of the ring, which gets one `broadcast` event. Costs one
    * message per peer, passed on along a tree. Resolves when all peers have reported, or at the timeout: `unreached`
    * lists the parts of the ring from which no report came. A peer that is connected throughout is reached; one that
    * joins or is disconnected meanwhile may not be. (El-Ansary et al. 2003; Ghodsi 2006.)
    *
-   * @throws TabringError `invalid-argument`; `busy`; `outcome-unknown` when this peer had to restart meanwhile;
+   * @throws TabringError `invalid-argument`; `busy`; `outcome-unknown` when this peer restarted during the call;
    *   `timeout`, `aborted`, `left`.
    */
   broadcast<T>(payload: T & Storable<T>, options?: CallOptions): Promise<BroadcastResult>;
@@ -699,11 +757,11 @@ export class Tabring extends EventTarget {
   }
 
   /**
-   * A snapshot of this peer's store, as a file for `Tabring.import`: its identity, its position, its replicas. The
+   * Exports this peer's identity, position and replicas as a file for `Tabring.import`. The
    * peer keeps running.
    *
-   * @throws TabringError `store-failed`, `superseded`; `invalid-argument` when the application's own
-   *   store has no `read`; `timeout`, `aborted`, `left`.
+   * @throws TabringError `store-failed`, `superseded`; `invalid-argument` when a custom
+   *   store has no `read` method; `timeout`, `aborted`, `left`.
    */
   async export(options: CallOptions = {}): Promise<Blob> {
     const { signal } = options;
@@ -764,7 +822,24 @@ export class Tabring extends EventTarget {
     });
   }
 
-  /** Short for `addEventListener`; returns a function that removes the listener. */
+  /** Measurements of this tab's load and links, as plain data. Takes time in proportion to the stored items. */
+  metrics(): Metrics {
+    this.#meter ??= new (joinedPart.use().Meter)(this.environment, this.#wrongSuspicions);
+    if (this.status === 'left') this.#meter.stop();
+    return this.#meter.take(this.#supervisor.session?.driver ?? null);
+  }
+
+  /**
+   * Calls `callback` once after `delayMs`, measured by `environment.now`. Unlike `setTimeout` it is not throttled in
+   * hidden tabs, and it runs in virtual time in a simulation. Returns a function that cancels the timer; `leave` does
+   * not. Throws TabringError `invalid-argument`.
+   */
+  after(delayMs: number, callback: () => void): () => void {
+    checkFunction('callback', callback);
+    return this.environment.after(checkDelay(delayMs), callback);
+  }
+
+  /** Like `addEventListener`, but typed. Returns a function that removes the listener. */
   on<K extends keyof TabringEventMap>(
     type: K,
     listener: (event: TabringEventMap[K]) => void,
@@ -776,7 +851,7 @@ export class Tabring extends EventTarget {
 
   /**
    * Leaves the ring gracefully: when it resolves, other peers have this peer's data, and its store has been removed.
-   * If that exceeds the timeout, or no other peer is there, the store stays in this browser for the next tab. Calling
+   * If that exceeds the timeout, or no other peer is online, the store stays in this browser for the next tab. Calling
    * it again does nothing.
    */
   leave(options: CallOptions = {}): Promise<void> {
@@ -792,6 +867,16 @@ export class Tabring extends EventTarget {
     }
     if (event.type === 'version.outdated') this.dispatchEvent(new OutdatedEvent(event.version));
     if (event.type === 'lineage.over') this.#observations.onOtherNetwork();
+    if (event.type === 'detector.alive') {
+      const count = (this.#wrongSuspicions.get(event.peer) ?? 0) + 1;
+      remember(this.#wrongSuspicions, event.peer, count, SUSPECT_COUNT_MAX);
+    }
+    this.#peerWatches?.onEvent(event);
     return false;
   }
+}
+
+function isLocalRead({ consistency = 'linearizable' }: GetOptions): boolean {
+  if (consistency === 'linearizable' || consistency === 'local') return consistency === 'local';
+  throw new TabringError('invalid-argument', "consistency must be 'linearizable' or 'local'");
 }

@@ -24,5 +24,8 @@ export function parseTransactionName(name: unknown): {
   } catch {
     // Not a valid encoding: the same error as for any other invalid name.
   }
-  throw new TabringError('invalid-argument', 'this is not the name of a transaction');
+  throw new TabringError(
+    'invalid-argument',
+    'transaction must be the transaction property of an outcome-unknown error',
+  );
 }

@@ -1,7 +1,8 @@
 import { conflictPauseMs } from '../kernel/conflict-pause.ts';
 import { TabringError } from '../kernel/errors.ts';
-import type { Storable, Value } from '../kernel/value.ts';
+import type { Value } from '../kernel/value.ts';
 import type { PeerOp, PeerResult } from '../peer/contract.ts';
+import type { Priority } from '../peer/call-lanes.ts';
 import type { CommitItem } from '../transaction/transaction-contract.ts';
 import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
 import { isItemOf } from '../replication/content/partition-key.ts';
@@ -11,86 +12,38 @@ import { keepingPart } from '../runtime/driver.ts';
 import { pause } from '../runtime/wait.ts';
 import {
   CALL_TIMEOUT_MS,
+  checkFunction,
   checkKey,
   checkPartitionName,
+  checkPriority,
   checkTimeout,
   decodeValue,
+  describe,
   encodeValue,
 } from './arguments.ts';
-import type { Environment } from './environment.ts';
+import type { Calls } from './calls.ts';
 import { aborted, giveUpAfter, type GivingUp } from './give-up.ts';
-import type { CallOptions } from './options.ts';
-import type { RangePage } from './partition.ts';
+import { checkKeyVersion, versionOf, type Base, type KeyVersion } from './key-version.ts';
+import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
+import type {
+  Commit,
+  Transaction,
+  TransactionOptions,
+  TransactionPartition,
+} from './transaction-types.ts';
+
+export type { Transaction, TransactionOptions };
 
 /** Maximum size of all writes of a transaction, which must fit into one message. */
 const WRITTEN_BYTES_MAX = 1.5 * 2 ** 20;
 
 const ATTEMPTS_MAX = 100;
 
-export interface TransactionOptions extends CallOptions {
-  /**
-   * How often the function may be run if other peers write what it has read. Default 100; mostly the timeout ends it
-   * before. The longer a transaction has tried, the more others give way to it.
-   */
-  readonly attempts?: number;
-}
+/** The encoded value of a key; null if it has none. */
+type Read = Uint8Array | null;
 
-/** Reads and writes within a transaction; passed to the transaction's function. */
-export interface Transaction {
-  /**
-   * The value stored under a key, or undefined; includes what this transaction has written. Rejects as `Tabring.get`
-   * does, and is typed likewise.
-   */
-  get<T = Value>(key: string): Promise<NoInfer<T> | undefined>;
-  get(key: string): Promise<Value | undefined>;
-  /** The values of several keys, in the order of the keys; takes no longer than reading one. */
-  getAll<T = Value>(keys: readonly string[]): Promise<(NoInfer<T> | undefined)[]>;
-  getAll(keys: readonly string[]): Promise<(Value | undefined)[]>;
-  /** Stores a value when the transaction commits. Throws TabringError `invalid-argument`. */
-  put<T>(key: string, value: T & Storable<T>): void;
-  put(key: string, value: Value): void;
-  /** Removes a value when the transaction commits. */
-  delete(key: string): void;
-  /**
-   * The set of this name; see `Tabring.set`. A transaction is repeated because of changes that others make to the set
-   * only if it has called `values`.
-   */
-  set<T = Value>(key: string): TransactionSet<NoInfer<T>>;
-  set(key: string): TransactionSet;
-  /**
-   * The partition of this name; see `Tabring.partition`. A transaction that has read a range is repeated when others
-   * change anything in that range meanwhile, and only then.
-   */
-  partition<T = Value>(name: string): TransactionPartition<NoInfer<T>>;
-  partition(name: string): TransactionPartition;
-  /**
-   * Throws `reason`, and makes the transaction reject without writing anything, even if its function catches that. For
-   * helpers that fail between writes which belong together.
-   */
-  abort(reason: unknown): never;
-}
-
-/** A partition within a transaction. */
-export interface TransactionPartition<T = Value> {
-  /** The value stored under a sort key, or undefined; includes what this transaction has written. */
-  get(sortKey: string): Promise<T | undefined>;
-  /** A page of rows, with what this transaction has written and without what it has deleted. */
-  range(range?: RangeOptions): Promise<RangePage<T>>;
-  /** Stores a value when the transaction commits. Throws TabringError `invalid-argument`. */
-  put(sortKey: string, value: T & Storable<T>): void;
-  /** Removes a value when the transaction commits. */
-  delete(sortKey: string): void;
-}
-
-type Read = { readonly value: Uint8Array | null; readonly base: number };
-
-export interface TransactionPorts {
-  readonly environment: Environment;
-  callWithin(op: PeerOp, patience: GivingUp, kind: 'repeatable' | 'write'): Promise<PeerResult>;
-  /** Maps a failed result to an error. */
-  refusal(result: PeerResult): TabringError;
-}
+export type TransactionPorts = Pick<Calls, 'environment' | 'callWithin' | 'refusal'>;
 
 /** True while a transaction's function is running synchronously: a transaction begun then is nested in it. */
 let isInside = false;
@@ -124,22 +77,38 @@ export async function runTransaction<T>(
   work: (transaction: Transaction) => Promise<T> | T,
   options: TransactionOptions,
 ): Promise<T> {
-  if (typeof work !== 'function') throw invalid('a transaction is given a function to run');
-  if (isInside) throw invalid('a transaction cannot be begun inside another one');
+  return (await commitTransaction(ports, work, options)).result;
+}
+
+/** Like `runTransaction`, but also returns the versions of the keys. */
+export async function commitTransaction<T>(
+  ports: TransactionPorts,
+  work: (transaction: Transaction) => Promise<T> | T,
+  options: TransactionOptions,
+): Promise<Commit<T>> {
+  checkFunction('work', work);
+  if (isInside) throw invalid('transactions cannot be nested');
+  const priority = checkPriority(options);
   const { signal, attempts = ATTEMPTS_MAX } = options;
-  if (!Number.isInteger(attempts) || attempts < 1) throw invalid('attempts is an integer above 0');
+  if (!Number.isInteger(attempts) || attempts < 1) {
+    throw invalid(`attempts must be a positive integer, got ${describe(attempts)}`);
+  }
   const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
   if (signal?.aborted) throw aborted(signal);
   const patience = giveUpAfter(timeoutMs, signal, ports.environment);
   try {
     for (let attempt = 0; ; attempt++) {
       if (attempt >= attempts || (attempt > 0 && patience.leftMs <= 0)) {
-        throw new TabringError('conflict', `others were in the way of all ${attempt} attempts`);
+        throw new TabringError(
+          'conflict',
+          `the transaction conflicted on every attempt (${attempt} in all)`,
+        );
       }
       const { leftMs } = patience;
-      const run = new TransactionRun(ports, patience);
+      const run = new TransactionRun(ports, patience, priority);
       const outcome = await run.run(work, attempt);
-      if (outcome.isDone) return outcome.value;
+      if (outcome.isDone) return { result: outcome.value, versionOf: run.versions() };
+      await run.checkAssumptions();
       const pauseMs = conflictPauseMs({ attempt, tookMs: leftMs - patience.leftMs });
       await pause(ports.environment, ports.environment.random() * pauseMs, signal);
     }
@@ -156,7 +125,13 @@ class TransactionRun implements Transaction {
   /** The timeout of all runs together, including the time that the function takes. */
   readonly #patience: GivingUp;
   readonly #reads = new Map<string, Promise<Read>>();
-  readonly #seen = new Map<string, Read>();
+  readonly #seen = new Map<string, Base>();
+  readonly #assumed = new Map<string, Base>();
+  /** The new versions of the written keys, once they are committed. */
+  readonly #committed = new Map<string, Base>();
+  /** The lineages of all reads, assumed versions and commits. Counters of different ones cannot be compared. */
+  readonly #lineages = new Set<string>();
+  readonly #priority: Priority;
   readonly #writes = new Map<string, Uint8Array | null>();
   /** Sets that are read as a whole, by their keys. */
   readonly #sets = new Map<string, Promise<ReadonlyMap<string, Uint8Array>>>();
@@ -170,8 +145,9 @@ class TransactionRun implements Transaction {
   #isOver = false;
   #aborted: { readonly error: unknown } | null = null;
 
-  constructor(ports: TransactionPorts, patience: GivingUp) {
+  constructor(ports: TransactionPorts, patience: GivingUp, priority: Priority) {
     this.#ports = ports;
+    this.#priority = priority;
     this.#patience = patience;
   }
 
@@ -199,10 +175,32 @@ class TransactionRun implements Transaction {
     return { isDone: false };
   }
 
+  /** After a failed attempt: throws `conflict` if an assumed version is outdated, as no retry could succeed. */
+  async checkAssumptions(): Promise<void> {
+    if (this.#assumed.size === 0 || this.#patience.leftMs <= 0) return;
+    const checks = [...this.#assumed].map(async ([key, { base, wasAbsent }]) => {
+      const found = await this.#call({ type: 'get', key, isLocal: false }, 'repeatable');
+      if (found.type !== 'value') throw this.#ports.refusal(found);
+      const isSame = found.base <= base && (found.value === null) === wasAbsent;
+      if (isSame && this.#lineages.size === 1) return;
+      const text =
+        'a key has changed since the version that was given to assume; nothing was written';
+      throw new TabringError('conflict', text);
+    });
+    await Promise.all(checks);
+  }
+
+  /** Returns `Commit.versionOf`, which does not keep the values of this run in memory. */
+  versions(): Commit<unknown>['versionOf'] {
+    const [lineage = ''] = this.#lineages;
+    return versionsOf([this.#committed, this.#assumed, this.#seen], lineage);
+  }
+
   /** Whether all reads belong to one moment, so that nothing has to be compared at the commit. */
   get #isOneMoment(): boolean {
     const { count, areSnapshots } = this.#ranges ?? { count: 0, areSnapshots: true };
-    return this.#seen.size + count <= 1 && this.#contents.size === 0 && areSnapshots;
+    const isRead = this.#assumed.size === 0;
+    return isRead && this.#seen.size + count <= 1 && this.#contents.size === 0 && areSnapshots;
   }
 
   async #resultOf<T>(work: (transaction: Transaction) => Promise<T> | T): Promise<Result<T>> {
@@ -216,7 +214,9 @@ class TransactionRun implements Transaction {
       }
       const value = await frames[FRAME](running);
       if (this.#aborted) return this.#aborted;
-      if (this.#openCount > 0) throw invalid('a transaction must wait for all that it reads');
+      if (this.#openCount > 0) {
+        throw invalid('a transaction must await all its reads before it returns');
+      }
       return { value };
     } catch (error) {
       return { error };
@@ -235,7 +235,7 @@ class TransactionRun implements Transaction {
     this.#reads.set(key, known);
     this.#openCount += 1;
     try {
-      const { value } = await known;
+      const value = await known;
       return value === null ? undefined : decodeValue(value);
     } finally {
       this.#openCount -= 1;
@@ -252,6 +252,23 @@ class TransactionRun implements Transaction {
 
   delete(key: string): void {
     this.#write(checkKey(key), null);
+  }
+
+  assume(key: string, version: KeyVersion): void {
+    this.#assume(checkKey(key), version);
+  }
+
+  #assume(key: string, version: KeyVersion): void {
+    this.#check();
+    const { lineage, ...assumed } = checkKeyVersion(key, version);
+    const { base, wasAbsent } = this.#assumed.get(key) ?? assumed;
+    if (base !== assumed.base || wasAbsent !== assumed.wasAbsent) {
+      throw invalid('a transaction cannot assume two different versions of one key');
+    }
+    if (!this.#keys.has(key)) this.#checkCount();
+    this.#keys.add(key);
+    this.#assumed.set(key, assumed);
+    this.#lineages.add(lineage);
   }
 
   set(key: string): TransactionSet {
@@ -277,6 +294,7 @@ class TransactionRun implements Transaction {
       range: async (range = {}) => this.#range(partition, range),
       put: (sortKey, value) => this.#write(keyOf(sortKey), encodeValue(value)),
       delete: sortKey => this.#write(keyOf(sortKey), null),
+      assume: (sortKey, version) => this.#assume(keyOf(sortKey), version),
     };
   }
 
@@ -328,7 +346,7 @@ class TransactionRun implements Transaction {
     const replaced = this.#writes.get(key)?.length ?? 0;
     const bytes = this.#writtenBytes - replaced + (value?.length ?? 0);
     if (bytes > WRITTEN_BYTES_MAX) {
-      throw invalid(`a transaction writes at most 1.5 MiB; this one would write ${bytes} bytes`);
+      throw invalid(`a transaction can write at most 1.5 MiB; this one would write ${bytes} bytes`);
     }
     this.#writtenBytes = bytes;
     this.#writes.set(key, value);
@@ -336,14 +354,13 @@ class TransactionRun implements Transaction {
   }
 
   async #read(key: string): Promise<Read> {
-    this.#checkCount();
+    if (!this.#keys.has(key)) this.#checkCount();
     this.#keys.add(key);
     const op: PeerOp = { type: 'get', key, isLocal: false };
     const result = await this.#call(op, 'repeatable');
     if (result.type !== 'value') throw this.#ports.refusal(result);
-    const read = { value: result.value, base: result.base };
-    this.#seen.set(key, read);
-    return read;
+    this.#seen.set(key, { base: result.base, wasAbsent: result.value === null });
+    return result.value;
   }
 
   async #readSet(set: string): Promise<ReadonlyMap<string, Uint8Array>> {
@@ -361,20 +378,24 @@ class TransactionRun implements Transaction {
    */
   #checkCount(): void {
     if (this.#keys.size + (this.#ranges?.count ?? 0) < PLAN_ITEMS_MAX) return;
-    throw invalid(`a transaction has at most ${PLAN_ITEMS_MAX} keys, elements of sets, and ranges`);
+    throw invalid(`a transaction can use at most ${PLAN_ITEMS_MAX} keys, set elements and ranges`);
   }
 
   #items(hasWrites: boolean): CommitItem[] {
-    const keys = new Set([...this.#seen.keys(), ...(hasWrites ? this.#writes.keys() : [])]);
+    const keys = new Set([
+      ...this.#seen.keys(),
+      ...this.#assumed.keys(),
+      ...(hasWrites ? this.#writes.keys() : []),
+    ]);
     const sets = [...this.#contents].map(([key, content]) => {
       return { key, base: 0, content, value: undefined };
     });
     const items = [...keys].map(key => {
-      const read = this.#seen.get(key);
+      const read = olderOf(this.#assumed.get(key), this.#seen.get(key));
       return {
         key,
         base: read?.base ?? null,
-        wasAbsent: read?.value === null,
+        wasAbsent: read?.wasAbsent ?? false,
         value: hasWrites ? this.#writes.get(key) : undefined,
       };
     });
@@ -384,21 +405,52 @@ class TransactionRun implements Transaction {
   /** Returns false when the function has to be run again. */
   async #commit(items: readonly CommitItem[], attempt: number): Promise<boolean> {
     if (this.#patience.leftMs <= 0) {
-      throw new TabringError('timeout', 'the function was not done in time: nothing was written');
+      throw new TabringError(
+        'timeout',
+        'the transaction timed out before its commit; nothing was written',
+      );
     }
     const result = await this.#call({ type: 'commit', items, attempt }, 'write');
-    if (result.type === 'committed') return true;
     if (result.type === 'conflict') return false;
-    throw this.#ports.refusal(result);
+    if (result.type !== 'committed') throw this.#ports.refusal(result);
+    items.forEach(({ key, value }, i) => {
+      const version = result.versions[i];
+      if (version) this.#committed.set(key, { base: version.counter, wasAbsent: value === null });
+    });
+    return true;
   }
 
   #call(op: PeerOp, kind: 'repeatable' | 'write'): Promise<PeerResult> {
-    return this.#ports.callWithin(op, this.#patience, kind);
+    const ranked = { ...op, priority: this.#priority };
+    return this.#ports.callWithin(ranked, this.#patience, kind, lineage => {
+      this.#lineages.add(lineage);
+      return op.type !== 'commit' || this.#lineages.size === 1;
+    });
   }
 
   #check(): void {
-    if (this.#isOver) throw invalid('the transaction is over: it has returned, or took too long');
+    if (this.#isOver) throw invalid('the transaction has already finished or timed out');
   }
+}
+
+function olderOf(a: Base | undefined, b: Base | undefined): Base | undefined {
+  return a && b && b.base < a.base ? b : (a ?? b);
+}
+
+/** Looks a key up in each map in turn. */
+function versionsOf(
+  bases: readonly ReadonlyMap<string, Base>[],
+  lineage: string,
+): Commit<unknown>['versionOf'] {
+  return (name: string, sortKey?: string) => {
+    const { partitionKey, checkSortKey } = keepingPart.use().partitions;
+    const key =
+      sortKey === undefined
+        ? checkKey(name)
+        : partitionKey(checkPartitionName(name)) + checkSortKey(sortKey);
+    const base = bases.find(map => map.has(key))?.get(key);
+    return base && versionOf(key, base, lineage);
+  };
 }
 
 function invalid(message: string): TabringError {

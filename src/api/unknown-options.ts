@@ -11,7 +11,7 @@ export function warnOfUnknownOptions(options: object, known: Readonly<Record<str
     const nearest = nearestOf(name, Object.keys(known));
     const hint = nearest
       ? `did you mean "${nearest}"?`
-      : `it knows ${Object.keys(known).join(', ')}`;
+      : `the options are ${Object.keys(known).join(', ')}`;
     console.warn(`Tabring.join ignores the unknown option "${name.slice(0, 40)}": ${hint}`);
   }
 }

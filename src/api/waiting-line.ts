@@ -41,7 +41,7 @@ export class WaitingLine {
       const silentMs = this.#clock.now() - this.#signMs;
       for (const call of silentMs > LOOK_MS ? this.#waiting : []) {
         if (silentMs < call.timeoutMs) continue;
-        const text = `the peer did not get to it within ${call.timeoutMs} ms`;
+        const text = `the call never started: this peer was unresponsive for ${call.timeoutMs} ms`;
         call.reject(new TabringError('timeout', text));
       }
       if (this.#waiting.size > 0) this.#lookLater();

@@ -191,13 +191,14 @@ export class Participant {
     out: TransactionOut,
   ): Vote[] {
     const { id, plan } = prepare;
-    const { locks } = this.#parts.replicas;
+    const { locks, items, placement } = this.#parts.replicas;
     const before = locks.get(id)?.votes;
     const active = this.#active(plan, number, newer, out);
     const replicas = active.filter(replica => before?.get(number)?.has(replica) !== true);
     if (replicas.length === 0) return before ? this.#cast(plan, number, before) : [];
     const cast = this.#voteOn(prepare, number, out);
     if (!cast) return [];
+    items.countRequest(placement.slotOf(plan.items[number]?.key ?? ''));
     const part = locks.open(id, plan, out.now);
     castVote(part.votes, { item: number, replicas, counter: cast.counter });
     part.isVoted = true;

@@ -124,12 +124,12 @@ describe('arguments', () => {
     let deep: object = {};
     for (let i = 0; i < 64; i++) deep = { a: deep };
     expect(refuses(() => encodeValue({ tree: deep }), 'deep')).to.equal(
-      'tree.a.a.a.a.a….a.a.a.a.a.a is nested too deep; at most 64 levels are allowed',
+      'tree.a.a.a.a.a….a.a.a.a.a.a is nested too deeply; the limit is 64 levels',
     );
     const parent = { children: [{}] };
     parent.children[0] = { parent };
     expect(refuses(() => encodeValue({ parent }), 'a circle')).to.equal(
-      'parent.children[0].parent leads back to parent, in a circle',
+      'parent.children[0].parent is a circular reference to parent',
     );
   });
 
@@ -140,9 +140,9 @@ describe('arguments', () => {
       /^the value takes \d+ bytes encoded, most of them for pages\[0\]\.photo;/,
     );
     const many = refuses(() => encodeValue(Array(2 ** 20).fill('x')), 'many');
-    expect(many).to.match(/^the value takes \d+ bytes encoded; at most 1 MiB/);
+    expect(many).to.match(/^the value takes \d+ bytes encoded; the limit is 1 MiB/);
     const sent = refuses(() => encodePayload({ text: 'x'.repeat(2 ** 16) }), 'a message');
-    expect(sent).to.match(/most of them for text; at most 64 KiB are allowed in a message$/);
+    expect(sent).to.match(/most of them for text; the limit for a message is 64 KiB$/);
   });
 
   it('takes objects and bytes of another frame', () => {

@@ -38,13 +38,13 @@ describe('a peer that is configured while it runs', function () {
   it('takes nothing unknown, and nothing out of its range, and changes nothing then', async () => {
     const ring = await join();
     const wrong: [unknown, string][] = [
-      [undefined, 'configure is given an object'],
-      [{ heartbeat: 300 }, '"heartbeat" cannot be configured: it can be heartbeatMs, patienceMs'],
-      [{ heartbeatMs: 5 }, 'heartbeatMs is a number from 200 to 2000, not 5'],
+      [undefined, 'configure expects an object'],
+      [{ heartbeat: 300 }, 'unknown setting "heartbeat"; expected one of heartbeatMs, patienceMs'],
+      [{ heartbeatMs: 5 }, 'heartbeatMs must be a number from 200 to 2000, got 5'],
       [{ heartbeatMs: NaN }, 'not NaN'],
-      [{ repeatMs: '500' }, 'repeatMs is a number from 200 to 10000, not a string'],
-      [{ linkCountMin: 7.5 }, 'linkCountMin is a number from 4 to 200, not 7.5'],
-      [{ patienceMs: 2_000, stabilizeMs: 60_000 }, 'stabilizeMs is a number from 200 to 3000'],
+      [{ repeatMs: '500' }, 'repeatMs must be a number from 200 to 10000, got string'],
+      [{ linkCountMin: 7.5 }, 'linkCountMin must be an integer from 4 to 200, got 7.5'],
+      [{ patienceMs: 2_000, stabilizeMs: 60_000 }, 'stabilizeMs must be a number from 200 to 3000'],
     ];
     for (const [changes, text] of wrong) {
       const configure = (): void => ring.configure(changes as Partial<Tuning>);

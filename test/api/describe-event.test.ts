@@ -7,7 +7,7 @@ describe('the log of a peer', () => {
 
   it('tells when a merge begins and with whom', () => {
     const data = { type: 'ring.mergeStarted', with: other } as const;
-    const text = 'met abcdef of another ring: they merge';
+    const text = 'met abcdef of another ring; the rings merge';
     expect(describeEvent(data)).to.deep.equal({ data, topic: 'ring', text });
   });
 
@@ -28,9 +28,9 @@ describe('the log of a peer', () => {
       topic: 'detector',
       text: 'suspects abcdef',
     });
-    expect(describeEvent({ ...suspect, isCertain: true })?.text).to.equal('knows abcdef gone');
+    expect(describeEvent({ ...suspect, isCertain: true })?.text).to.equal('abcdef has closed');
     const alive = describeEvent({ type: 'detector.alive', peer: other.peer });
-    expect(alive?.text).to.equal('abcdef is alive after all');
+    expect(alive?.text).to.equal('abcdef is no longer suspected');
   });
 
   it('says nothing of what only the driver must know', () => {

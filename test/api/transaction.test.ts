@@ -69,7 +69,7 @@ describe('transactions in one page', function () {
     let kept: Transaction | undefined;
     await ring.transaction(tx => void (kept = tx));
     expect(await codeOf(kept!.get('a'))).to.equal('invalid-argument');
-    expect(() => kept!.put('a', 1)).to.throw(TabringError, 'the transaction is over');
+    expect(() => kept!.put('a', 1)).to.throw(TabringError, 'has already finished');
     const unwaited = ring.transaction(tx => void tx.get('a').catch(() => undefined));
     expect(await codeOf(unwaited)).to.equal('invalid-argument');
     expect(await ring.get('a')).to.equal(undefined);

@@ -157,7 +157,7 @@ describe('<ring-status>', () => {
     await element.updateComplete;
     expect(textOf(one(element, '[role=status]'))).to.equal('Alone on the ring');
     expect(all(element, '.caveat').map(textOf)).to.deep.equal([
-      'This page was not loaded over https, so this tab keeps data in memory only: when it closes, what no other tab holds is lost.',
+      'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
       'Closed tabs of this browser are noticed late.',
     ]);
     ring.change({ ...ring.state, status: 'joined' });

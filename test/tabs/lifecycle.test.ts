@@ -366,7 +366,10 @@ describe('a tab that is hidden', () => {
         assert.deepEqual(await runOf(tab), before[i], 'the same run');
         assert.equal(await get(tab, 'greeting'), 'hello');
         const lines = await linesOf(tab);
-        assert.ok(!lines.some(line => /suspects|is gone|begins anew/.test(line)), lines.join('\n'));
+        assert.ok(
+          !lines.some(line => /suspects|disconnected without|restarts/.test(line)),
+          lines.join('\n'),
+        );
       }
     }));
 });

@@ -88,7 +88,7 @@ describe('IceCache', () => {
 describe('an iceServers function', () => {
   const mistakes: [() => unknown, string][] = [
     [() => ({ iceServers: [] }), 'must be an array'],
-    [() => [{ urls: 'turn:127.0.0.1' }], 'iceServers are refused'],
+    [() => [{ urls: 'turn:127.0.0.1' }], 'the browser rejected iceServers'],
     [() => JSON.parse('<html>'), 'the iceServers function failed'],
   ];
   for (const [option, message] of mistakes) {
