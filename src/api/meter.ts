@@ -54,11 +54,12 @@ export class Meter {
   }
 
   #links(driver: SessionDriver): LinkMetrics[] {
-    const { links, detector } = driver.peer;
+    const { links, detector, transactions } = driver.peer;
     return [...links.openLinks.keys()].map(peer => {
       return {
         peer,
         roundTripMs: detector.roundTripMs(peer),
+        lateVotes: transactions?.manager.lateVotesOf(peer) ?? 0,
         wrongSuspicions: this.#wrongSuspicions.get(peer) ?? 0,
       };
     });

@@ -15,6 +15,8 @@ export interface LinkMetrics {
   readonly peer: PeerId;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */
   readonly roundTripMs: number | null;
+  /** Votes of that peer on this tab's commits that took much longer than votes usually do. */
+  readonly lateVotes: number;
   /** How often that peer was suspected and then answered. */
   readonly wrongSuspicions: number;
 }

@@ -1,11 +1,18 @@
-import { textOf, type Plan, type TransactionId } from '../replication/locks/plan.ts';
+import { textOf, type Outcome, type Plan, type TransactionId } from '../replication/locks/plan.ts';
 import type { Ballot } from '../replication/views/view.ts';
-import type { LeadResult } from './leader.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 
 /** The pause after a failed ballot; doubles each time. */
 const PAUSE_MS = 150;
 const PAUSE_GROWTH_MAX = 5;
+
+/** How an attempt to end a transaction turned out. */
+export type LeadResult =
+  | { readonly type: 'decided'; readonly outcome: Outcome }
+  /** It is over everywhere, and its outcome is forgotten. */
+  | { readonly type: 'settled' }
+  /** Too few peers have answered, or another leader has a higher ballot. */
+  | { readonly type: 'failed' };
 
 type Known = {
   readonly plan: Plan;

@@ -6,18 +6,11 @@ import {
   type TransactionId,
 } from '../replication/locks/plan.ts';
 import { compareBallots, type Ballot } from '../replication/views/view.ts';
-import { Ballots } from './ballots.ts';
+import { Ballots, type LeadResult } from './ballots.ts';
 import { OwnerRound, type HeardCells } from './owner-round.ts';
 import { outcomeHeard } from './tally.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type { TransactionClaimOk, TransactionRouted } from './transaction-message.ts';
-
-export type LeadResult =
-  | { readonly type: 'decided'; readonly outcome: Outcome }
-  /** It is over everywhere, and its outcome is forgotten. */
-  | { readonly type: 'settled' }
-  /** Too few peers have answered, or another leader has a higher ballot. */
-  | { readonly type: 'failed' };
 
 type Led = { readonly id: TransactionId; readonly plan: Plan };
 

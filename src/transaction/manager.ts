@@ -1,4 +1,4 @@
-import type { PeerId } from '../kernel/machine.ts';
+import { remember, type PeerId } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import {
   managersOf,
@@ -17,9 +17,10 @@ import { slotsOf } from '../replication/views/slot-runs.ts';
 import type { View } from '../replication/views/view.ts';
 import { BLOCK_SLOTS } from '../replication/views/view-finder.ts';
 import { MOVING_MS, type RoutingMoving } from '../routing/routing-message.ts';
+import type { LeadResult } from './ballots.ts';
 import { CommitLog } from './commit-log.ts';
 import type { Forgetting } from './forgetting.ts';
-import type { Leader, LeadResult } from './leader.ts';
+import type { Leader } from './leader.ts';
 import { onlyOf } from './ledger.ts';
 import type { Settler } from './settler.ts';
 import { VoteTally } from './tally.ts';
@@ -56,6 +57,9 @@ const LEAD_COUNT = 7;
 
 /** For how long an unsettled transaction counts as work that an owner still has to do. */
 const OWED_MS = 5_000;
+
+/** Maximum number of peers whose late votes are counted. */
+const VOTER_COUNT_MAX = 1_024;
 
 type Running = {
   readonly id: TransactionId;
@@ -99,6 +103,7 @@ export class TransactionManager {
   readonly #unsettled = new Map<number, number>();
   /** Time from a transaction's first message to each vote. */
   readonly #usualVote = new UsualTime();
+  readonly #lateVotes = new Map<PeerId, number>();
   #nextCounter = 1;
   readonly #forgetting: Forgetting;
   /** Until when the views of each block of slots are not looked up again. */
@@ -123,6 +128,11 @@ export class TransactionManager {
     return this.#running.size;
   }
 
+  /** The number of votes of this peer that took longer than the manager waits for them. */
+  lateVotesOf(peer: PeerId): number {
+    return this.#lateVotes.get(peer) ?? 0;
+  }
+
   commit(call: CommitCall, out: TransactionOut, onResult: (result: CommitResult) => void): void {
     this.#findViews(call, out, views => {
       if (this.#unsettled.size >= this.#parts.config.openCountMax) {
@@ -144,6 +154,9 @@ export class TransactionManager {
     const sinceMs = isOwn ? this.#unsettled.get(id.counter) : undefined;
     // Votes that arrive after the decision are measured, too.
     if (sinceMs !== undefined) {
+      if (out.now - sinceMs > this.#votePatienceMs) {
+        remember(this.#lateVotes, by, this.lateVotesOf(by) + 1, VOTER_COUNT_MAX);
+      }
       this.#usualVote.measure(Math.min(out.now - sinceMs, VOTE_MS_MAX));
     }
     const running = this.#running.get(textOf(id));

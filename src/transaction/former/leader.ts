@@ -8,7 +8,7 @@ import {
 import { compareBallots, type Ballot } from '../../replication/views/view.ts';
 import { proveAborted } from './fence.ts';
 import { majorityOf, placesOf, VoteTally } from './tally.ts';
-import type { LeadResult } from '../leader.ts';
+import type { LeadResult } from '../ballots.ts';
 import { Ballots } from '../ballots.ts';
 import { aborted } from '../tally.ts';
 import type { TransactionOut, TransactionParts } from '../transaction-contract.ts';
