@@ -31,6 +31,9 @@ type Alarm = {
 /** Alarms that are due within this time ring now: timers are no more exact than that. */
 const EARLY_MS = 1;
 
+/** `setTimeout` fires at once for a longer delay. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
 /** The longest time by which alarms may be late that are at least `EXACT_BELOW_MS` away. */
 const SLACK_MS_MAX = 250;
 const EXACT_BELOW_MS = 1_000;
@@ -83,7 +86,7 @@ class PageClock implements Clock {
     if (atMs >= this.#bellMs) return;
     const bell = ++this.#bell;
     this.#bellMs = atMs;
-    const delayMs = Math.max(0, atMs - this.now());
+    const delayMs = Math.min(Math.max(0, atMs - this.now()), DELAY_MS_MAX);
     if (this.#worker) this.#worker.postMessage([bell, delayMs]);
     else setTimeout(() => this.#onBell(bell), delayMs);
   }

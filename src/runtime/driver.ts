@@ -2,17 +2,11 @@ import { TabringError } from '../kernel/errors.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import type { PeerMessage } from '../peer/protocol.ts';
 import { Peer } from '../peer/peer.ts';
-import type {
-  PeerConfig,
-  PeerEffect,
-  PeerEvent,
-  PeerInput,
-  PeerOp,
-  PeerResult,
-} from '../peer/contract.ts';
+import type { PeerConfig, PeerEffect, PeerEvent, PeerInput, PeerOp } from '../peer/contract.ts';
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
 import type { IceServers, Link } from './link/link.ts';
+import { OpenCalls, type CallResult, type Line } from './open-calls.ts';
 import type { PageProfile } from './page-profile.ts';
 import { Part } from './part.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
@@ -68,27 +62,6 @@ export type DriverOptions = PagePeerOptions & {
 };
 
 /**
- * `notBegun`: the peer stopped before it had begun the call. Null: it stopped during the call, whose outcome is
- * unknown.
- */
-export type CallResult = PeerResult | 'notBegun' | null;
-
-/** Callbacks for a read or write, which waits in line behind others when the ring is busy. */
-export type Line = {
-  /** Other calls are ahead of it. */
-  onWaiting(): void;
-  /** Its turn has come. */
-  onBegun(): void;
-  /** Passes a function that withdraws the call as long as it has not begun. */
-  onPlaced(withdraw: () => void): void;
-};
-
-type OpenCall = {
-  readonly resolve: (result: CallResult) => void;
-  readonly line: Line | undefined;
-};
-
-/**
  * Runs one peer in a page: carries out the effects of its steps on real links, timers and disk, and turns events of
  * those into steps.
  *
@@ -102,7 +75,10 @@ export class PeerDriver {
   readonly #self: PeerId;
   readonly #links: PeerLinks;
   readonly #timers = new Map<string, () => void>();
-  readonly #calls = new Map<number, OpenCall>();
+  readonly #calls = new OpenCalls(
+    input => this.step(input),
+    () => this.#nextCall++,
+  );
   readonly #inputs: PeerInput[] = [];
   readonly #gate: WriteGate;
   #nextCall = 1;
@@ -190,15 +166,7 @@ export class PeerDriver {
   /** Carries out one call, unless the peer stops before. `line`: for a call that may have to wait. */
   call(op: PeerOp, timeoutMs: number, line?: Line): Promise<CallResult> {
     if (this.#isStopped) return Promise.resolve('notBegun');
-    return new Promise(resolve => {
-      const call = this.#nextCall++;
-      this.#calls.set(call, { resolve, line });
-      line?.onPlaced(() => {
-        if (!this.#calls.has(call)) return;
-        this.step({ type: 'command', command: { type: 'withdraw', call } });
-      });
-      this.step({ type: 'command', command: { type: 'call', call, timeoutMs, op } });
-    });
+    return this.#calls.begin(op, timeoutMs, line);
   }
 
   /**
@@ -242,11 +210,7 @@ export class PeerDriver {
     this.#links.close();
     this.#gate.stop();
     const waiting = new Set(this.#inputs.map(callOf));
-    for (const [call, { resolve }] of this.#calls) {
-      const isWaiting = waiting.has(call) || this.peer.calls.isWaiting(call);
-      resolve(isWaiting ? 'notBegun' : null);
-    }
-    this.#calls.clear();
+    this.#calls.end(call => waiting.has(call) || this.peer.calls.isWaiting(call));
   }
 
   #run(inputs: PeerInput[]): void {
@@ -326,7 +290,8 @@ export class PeerDriver {
       case 'persist':
         return this.#gate.write(effect.changes, effect.durability);
       case 'emit':
-        return this.#onEvent(effect.event);
+        if (!this.#calls.onEvent(effect.event)) this.#options.onEvent(effect.event);
+        return;
       case 'dial':
         return this.#links.dial(effect.peer, effect.session);
       case 'signal':
@@ -363,17 +328,6 @@ export class PeerDriver {
     if (error.code !== 'superseded') return queueMicrotask(() => this.#options.onStoreLost(error));
     this.stop();
     this.#options.onFatal(error);
-  }
-
-  #onEvent(event: PeerEvent): void {
-    if (event.type === 'call.waits') return this.#calls.get(event.call)?.line?.onWaiting();
-    if (event.type === 'call.begun') return this.#calls.get(event.call)?.line?.onBegun();
-    if (event.type === 'call.done') {
-      const call = this.#calls.get(event.call);
-      this.#calls.delete(event.call);
-      return call?.resolve(event.result);
-    }
-    this.#options.onEvent(event);
   }
 
   #count(name: string): void {

@@ -246,7 +246,7 @@ export class Entry {
   }
 }
 
-function nobodyThere(): TabringError {
+export function nobodyThere(): TabringError {
   const text =
     'no tab of this network is open, and this tab may not found it (it is a guest, or mayFound is false): check the name and the secret';
   return new TabringError('nobody-there', text);

@@ -1,16 +1,18 @@
 import type { PeerId } from '../kernel/machine.ts';
 import { createMemoryLinks } from './link/memory-link.ts';
 import { Switchboard } from './link/switchboard.ts';
-import type { HostedPeer } from './hosted-peer.ts';
+import type { PeerDriver } from './driver.ts';
 import type { LinkNegotiation, LinkNegotiationOptions } from './link/link.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
+
+type PagePeer = { readonly id: PeerId; readonly driver: PeerDriver };
 
 /**
  * The peers that one tab runs: its own, and those of closed siblings. Links between them are made in memory; a page
  * need not ask the browser for a connection to itself.
  */
 export class PagePeers {
-  readonly #peers = new Map<PeerId, HostedPeer>();
+  readonly #peers = new Map<PeerId, PagePeer>();
   readonly #switchboard = new Switchboard();
   /** When links to peers of other pages of this browser need no WebRTC. */
   readonly localLinks: LocalLinksChoice;
@@ -23,12 +25,12 @@ export class PagePeers {
     return this.#peers.has(peer);
   }
 
-  add(peer: HostedPeer): void {
+  add(peer: PagePeer): void {
     this.#peers.set(peer.id, peer);
   }
 
   /** Removes this run of a peer; a later run of the same peer stays. */
-  delete(peer: HostedPeer): void {
+  delete(peer: PagePeer): void {
     if (this.#peers.get(peer.id) === peer) this.#peers.delete(peer.id);
   }
 
@@ -45,7 +47,7 @@ export class PagePeers {
   }
 
   /** Makes a first contact between two peers of this page. Rejects with `TabringError` `unreachable`. */
-  async introduce(one: HostedPeer, other: HostedPeer): Promise<void> {
+  async introduce(one: PagePeer, other: PagePeer): Promise<void> {
     const [link, otherLink] = createMemoryLinks();
     await Promise.all([one.driver.addLink(link), other.driver.addLink(otherLink)]);
   }

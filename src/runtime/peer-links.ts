@@ -7,8 +7,13 @@ import type { Evidence } from '../ring/failure-detector.ts';
 import { encodeMessage, isReply, type PeerMessage } from '../peer/protocol.ts';
 import type { Clock } from './clock.ts';
 import { greet, type Greeting, type LinkSecret } from './greeting.ts';
-import type { Channel } from './link/framing.ts';
-import type { IceServers, Link, LinkNegotiation, LinkNegotiationOptions } from './link/link.ts';
+import type {
+  Channel,
+  IceServers,
+  Link,
+  LinkNegotiation,
+  LinkNegotiationOptions,
+} from './link/link.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { Outgoing } from './outgoing.ts';
 
@@ -42,6 +47,10 @@ export type Traffic = {
   bytesIn: number;
   bytesOut: number;
 };
+
+export function noTraffic(): Traffic {
+  return { framesIn: 0, framesOut: 0, messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0 };
+}
 
 /** Opens a link to a peer, by signals that travel over the ring. */
 export type Negotiate = (peer: PeerId, options: LinkNegotiationOptions) => LinkNegotiation;
@@ -79,14 +88,7 @@ type Negotiation = { readonly peer: PeerId; readonly negotiation: LinkNegotiatio
  * steps of the peer.
  */
 export class PeerLinks {
-  readonly traffic: Traffic = {
-    framesIn: 0,
-    framesOut: 0,
-    messagesIn: 0,
-    messagesOut: 0,
-    bytesIn: 0,
-    bytesOut: 0,
-  };
+  readonly traffic = noTraffic();
   readonly #options: PeerLinksOptions;
   readonly #links = new Map<PeerId, LinkEntry>();
   readonly #outgoing = new Outgoing((to, bytes, count) => this.#sendNow(to, bytes, count));

@@ -1,5 +1,11 @@
 export { Simulation, type PeerOptions } from './world/simulation.ts';
-export type { SimulatedPeer, SimulationOptions } from './world/simulation.ts';
+export type {
+  DriveOptions,
+  SimulatedJoinOptions,
+  SimulatedPeer,
+  SimulationOptions,
+  TabRef,
+} from './world/simulation.ts';
 export { LAN, LINK_FAILURE_MS, type SimulatedNetwork } from './world/network.ts';
 export { drawLatency, parseLatency, type Latency } from './world/latency.ts';
 export {

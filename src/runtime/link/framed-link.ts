@@ -5,13 +5,13 @@ import {
   isLastFrame,
   Reassembler,
   RECEIPT_MARK,
-  type Channel,
   type Frame,
 } from './framing.ts';
 import {
   MEDIA_BYTES_MAX,
   MESSAGE_BYTES_MAX,
   QUEUE_BYTES_MAX,
+  type Channel,
   type Link,
   type LinkEnd,
 } from './link.ts';

@@ -1,4 +1,4 @@
-import { MESSAGE_BYTES_MAX } from './link.ts';
+import { MESSAGE_BYTES_MAX, type Channel } from './link.ts';
 
 /** Every browser takes a data channel message of this size at once, and none is blocked by it. */
 export const FRAME_BYTES_MAX = 16 * 1024;
@@ -8,13 +8,6 @@ export const HEADER_BYTES = 8;
 
 /** The part of a message that fits into one frame. */
 export const PAYLOAD_BYTES_MAX = FRAME_BYTES_MAX - HEADER_BYTES;
-
-/**
- * The channel of a message. Messages of one channel keep their order. Frames of `usual` messages are sent before all
- * waiting `bulk` ones, so that no large transfer delays a vote or a heartbeat. A `media` message is one frame that is
- * sent once: it may get lost, or overtake others, and never waits.
- */
-export type Channel = 'usual' | 'bulk' | 'media';
 
 /** The first byte of every frame, by its channel. A later format uses others. */
 export const FRAME_MARKS: Readonly<Record<Channel, number>> = {

@@ -1,4 +1,9 @@
-import type { Channel } from './framing.ts';
+/**
+ * The channel of a message. Messages of one channel keep their order. Frames of `usual` messages are sent before all
+ * waiting `bulk` ones, so that no large transfer delays a vote or a heartbeat. A `media` message is one frame that is
+ * sent once: it may get lost, or overtake others, and never waits.
+ */
+export type Channel = 'usual' | 'bulk' | 'media';
 
 /** Why a link ended: the other side closed it, this side closed it, or it broke. */
 export type LinkEnd = 'closed-by-peer' | 'closed' | 'failed';

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { PeerEffect, PeerInput } from '../../peer/contract.ts';
 import type { PeerMessage } from '../../peer/protocol.ts';
-import type { PeerRun } from './peer-run.ts';
+import type { Bundle, PeerRun } from './peer-run.ts';
 import { Processors, type Process, type ProcessorOptions } from './processors.ts';
 
 /** Maximum size of a bundle, as between real pages. */
@@ -17,9 +17,6 @@ export interface PageWorld {
   carryOut(run: PeerRun, effects: readonly PeerEffect[]): void;
   send(run: PeerRun, to: PeerId, frame: PeerInput): void;
 }
-
-/** Messages that wait to be sent together. */
-export type Bundle = { readonly messages: PeerMessage[]; readonly sinceMs: number; bytes: number };
 
 /**
  * Peers whose steps take time, like those of real pages: inputs for a busy page wait in line, the effects of a step

@@ -93,8 +93,11 @@ export class FirstContacts {
 
   #found(run: PeerRun, position: Id | null): void {
     const { random, now } = this.#world;
-    const terms = run.peer.formerPlace?.terms ?? {
+    const { owner, peer } = run;
+    if (owner?.mayFound === false && !peer.formerPlace) return owner.onNobodyThere();
+    const terms = peer.formerPlace?.terms ?? {
       ...this.#world.terms(),
+      ...(owner?.degree && { degree: owner.degree }),
       foundedAtMs: now(),
       founder: run.host.id,
     };

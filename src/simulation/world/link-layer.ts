@@ -106,6 +106,18 @@ export class LinkLayer {
     return true;
   }
 
+  /** Sends on the media channel: unordered, and lost while the link is cut. Returns false without a link. */
+  sendLossy(from: LinkEnd, to: PeerId, onArrival: (end: LinkEnd) => void): boolean {
+    const link = from.links.get(to);
+    if (!link) return false;
+    const lane = link.a === from ? link.toB : link.toA;
+    if (link.isOver || lane.isCut || lane.isStalled) return true;
+    this.#world.at(this.#world.nowMs + this.#network.delayMs(from, lane.to), () => {
+      if (!lane.to.isOver && lane.to.links.get(from.id) === link) onArrival(lane.to);
+    });
+    return true;
+  }
+
   /** Sends a message frame by frame if it is bulk and the network limits the rate; otherwise returns false. */
   transfer(from: LinkEnd, to: PeerId, message: PeerMessage): boolean {
     const link = from.links.get(to);

@@ -102,6 +102,13 @@ export class Network {
     }
   }
 
+  /** Gives a new peer the partition side and the blocks of another one, whose tab it shares. */
+  placeBeside(peer: PeerId, other: PeerId): void {
+    this.#sides?.set(peer, this.sideOf(other));
+    for (const to of this.#blocked.get(other) ?? []) this.block(peer, to);
+    for (const blocked of this.#blocked.values()) if (blocked.has(other)) blocked.add(peer);
+  }
+
   block(from: PeerId, to: PeerId): void {
     const blocked = this.#blocked.get(from) ?? new Set();
     this.#blocked.set(from, blocked.add(to));

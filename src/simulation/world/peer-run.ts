@@ -1,8 +1,10 @@
+import type { TabringError } from '../../kernel/errors.ts';
 import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerInput, PeerResult } from '../../peer/contract.ts';
+import type { PeerConfig, PeerEvent, PeerInput, PeerResult } from '../../peer/contract.ts';
 import type { Peer } from '../../peer/peer.ts';
+import type { PeerMessage } from '../../peer/protocol.ts';
 import type { Profile } from '../../ring/traits.ts';
-import type { Bundle } from './busy-pages.ts';
+import type { Traffic } from '../../runtime/peer-links.ts';
 import type { Link } from './link-layer.ts';
 import type { Process } from './processors.ts';
 import type { SimulatedDisk } from './simulated-disk.ts';
@@ -21,6 +23,30 @@ export type SimulatedPeer = {
   incarnation: number;
 };
 
+/** Messages that wait to be sent together. */
+export type Bundle = { readonly messages: PeerMessage[]; readonly sinceMs: number; bytes: number };
+
+/** The session of a `Tabring`, which supervises a run instead of the simulation. */
+export type RunOwner = {
+  /** Overrides that of the simulation, key by key. */
+  readonly config: PeerConfig;
+  readonly version: string | null;
+  /** The replication degree of a network that this run founds; null for that of the simulation. */
+  readonly degree: number | null;
+  readonly mayFound: boolean;
+  readonly traffic: Traffic;
+  /** Whether the owner has told the peer to leave, and ends the run itself. */
+  isLeaving: boolean;
+  onEvent(event: PeerEvent): void;
+  onMedia(from: PeerId, bytes: Uint8Array): void;
+  onStoreFull(error: TabringError): void;
+  onStoreRoom(): void;
+  /** The run must end, and another one begin. */
+  onRestart(why: string): void;
+  /** There is no member, and the peer may not found the network. */
+  onNobodyThere(): void;
+};
+
 /** One run of one peer, from its start to its end. */
 export type PeerRun = {
   readonly id: PeerId;
@@ -28,6 +54,8 @@ export type PeerRun = {
   readonly links: Map<PeerId, Link>;
   readonly peer: Peer;
   readonly host: SimulatedPeer;
+  /** Null for a bare peer. */
+  readonly owner: RunOwner | null;
   readonly timers: Map<string, number>;
   readonly disk: SimulatedDisk;
   readonly calls: Map<number, (result: PeerResult) => void>;

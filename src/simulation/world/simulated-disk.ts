@@ -24,6 +24,8 @@ export interface DiskWorld {
   count(name: string): void;
   /** Called when this run of the peer can no longer use the store. */
   lose(): void;
+  onFull?(error: TabringError): void;
+  onRoom?(): void;
   /** Makes a write when the machine's store is free; if missing, each write takes a random time. */
   write?(go: () => void): void;
 }
@@ -61,8 +63,8 @@ export class SimulatedDisk implements GateStore {
       placement: () => world.placement(),
       send: (to, message) => world.send(to, message),
       count: name => world.count(name),
-      onFull: () => {},
-      onRoom: () => {},
+      onFull: error => world.onFull?.(error),
+      onRoom: () => world.onRoom?.(),
       onLost: () => world.lose(),
     });
   }

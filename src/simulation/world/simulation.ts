@@ -1,3 +1,5 @@
+import type { JoinOptions } from '../../api/options.ts';
+import type { Tabring } from '../../api/tabring.ts';
 import type { Id } from '../../kernel/identifier.ts';
 import type { PeerId, PeerRef, SessionId } from '../../kernel/machine.ts';
 import {
@@ -21,17 +23,21 @@ import type {
 import { memberProfile, type Profile, type Role, type Tenure } from '../../ring/traits.ts';
 import { BusyPages } from './busy-pages.ts';
 import { Dialings } from './dialing.ts';
+import { EventLoop } from './event-loop.ts';
 import { EventQueue } from './event-queue.ts';
 import { FirstContacts } from './first-contacts.ts';
 import { IndexedSet } from './indexed-set.ts';
 import { LinkLayer } from './link-layer.ts';
 import { LAN, Network, type SimulatedNetwork } from './network.ts';
-import type { PeerRun, SimulatedPeer } from './peer-run.ts';
+import { OpenPages } from './open-pages.ts';
+import { never, type Page } from './page.ts';
+import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import type { ProcessorOptions } from './processors.ts';
 import { Random } from './random.ts';
 import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
 import { SimulatedStore, type SimulatedImage } from './simulated-store.ts';
 import { TraceHash } from './trace-hash.ts';
+import { TrafficMeter } from './traffic-meter.ts';
 
 export type { SimulatedPeer } from './peer-run.ts';
 
@@ -80,6 +86,21 @@ export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLast
   readonly browser?: string;
 };
 
+/** A tab, named by its `Tabring` or by its `SimulatedPeer`. */
+export type TabRef = { readonly id: PeerId };
+
+export type SimulatedJoinOptions = Pick<PeerOptions, 'browser' | 'isReliable' | 'isLasting'> & {
+  /** Joins in this tab, with its disk. What the tab runs now is closed first. Default: a new tab. */
+  readonly tab?: TabRef;
+};
+
+export type DriveOptions = {
+  /** Virtual time after which `drive` rejects. Default: ten minutes. */
+  readonly withinMs?: number;
+};
+
+const DRIVE_MS = 600_000;
+
 /** A clock that may run fast or slow: since `sinceMs` it runs `rate` times as fast as virtual time. */
 type Clock = { readonly rate: number; readonly sinceMs: number; readonly shownMs: number };
 
@@ -115,6 +136,11 @@ export class Simulation {
   /** Called when a peer starts, with the damaged records of its store. */
   readonly onUp: ((host: SimulatedPeer, damaged: SimulatedImage['damaged']) => void)[] = [];
   readonly onEvent: ((host: SimulatedPeer, event: PeerEvent) => void)[] = [];
+  /**
+   * The code of the page. If set, `addPeer` and `restart` call it instead of starting a bare peer, so the tabs of a
+   * `FaultPlayer` run it too. It starts the tab's peer with `join(options, { tab })`. If it rejects, `drive` does.
+   */
+  application: ((tab: SimulatedPeer) => Promise<void>) | null = null;
   /** The terms of the next network to be founded. */
   terms: { readonly degree: number; readonly slotCount: number };
   messageCount = 0;
@@ -127,11 +153,18 @@ export class Simulation {
   readonly #config: PeerConfig;
   readonly #tamper: SimulationOptions['tamper'];
   /** Null if processors are infinitely fast. */
-  readonly #pages: BusyPages | null;
+  readonly #busy: BusyPages | null;
   readonly #dialings: Dialings;
   readonly #contacts: FirstContacts;
   readonly #queue = new EventQueue<Happening>();
+  readonly #loop = new EventLoop({
+    after: (delayMs, happening) => this.after(delayMs, happening),
+    happen: () => this.#happen(),
+  });
+  readonly #pages: OpenPages;
   readonly #abandoned = new Set<SimulatedPeer>();
+  /** Peers whose store was removed with their page: their tab starts a new peer. */
+  readonly #discarded = new Set<SimulatedPeer>();
   /** The tabs of each browser. */
   readonly #browsers = new Map<string, readonly SimulatedPeer[]>();
   readonly #runs = new Map<PeerId, PeerRun>();
@@ -140,6 +173,7 @@ export class Simulation {
   readonly #timerGrains = new Map<PeerId, number>();
   /** Stalls of messages that make a peer suspect another: by the suspecting peer, then by the suspected one. */
   readonly #stalls = new Map<PeerId, Map<PeerId, number>>();
+  readonly #meter = new TrafficMeter();
   readonly #trace = new TraceHash();
   #nowMs = 0;
   #eventCount = 0;
@@ -168,7 +202,7 @@ export class Simulation {
       step: (end, input) => this.#stepRun(end as PeerRun, input),
       onLinkFailed: () => this.onLinkFailed.forEach(listener => listener()),
     });
-    this.#pages = options.processors
+    this.#busy = options.processors
       ? new BusyPages(options.processors, {
           now,
           after,
@@ -200,7 +234,32 @@ export class Simulation {
         ),
       command: (run, command) => this.#stepRun(run, { type: 'command', command }),
       open: (a, b) => this.#open(a, b, null),
-      restart: run => this.restart(run.host),
+      restart: run => this.#restartRun(run, 'no peer of the ring answers'),
+    });
+    this.#pages = new OpenPages({
+      loop: this.#loop,
+      random: this.random,
+      after,
+      clockMs: ({ id }) => this.#clockMs(id),
+      clockRate: ({ id }) => this.#clocks.get(id)?.rate ?? 1,
+      isPaused: host => this.isPaused(host),
+      start: (host, owner) => this.#start(host, null, owner),
+      stop: host => {
+        this.#sayGoodbye(host);
+        this.#kill(host);
+      },
+      kill: host => this.#kill(host),
+      leave: host => this.leave(host),
+      step: (run, input) => this.#stepRun(run, input),
+      nextCall: () => this.#nextCall++,
+      sendMedia: (run, to, bytes) =>
+        this.#links.sendLossy(run, to, end => (end as PeerRun).owner?.onMedia(run.id, bytes)),
+      setProfile: (host, profile) => this.#setProfile(host, profile),
+      discard: host => {
+        this.#discarded.add(host);
+        this.abandon(host);
+      },
+      succeed: (host, make) => this.#succeed(host, make),
     });
   }
 
@@ -267,12 +326,104 @@ export class Simulation {
     return (this.#runs.get(host.id)?.pausedUntilMs ?? 0) > this.#nowMs;
   }
 
-  /** Adds a new tab, which joins the ring, or founds one if there is no other member. */
+  /**
+   * Opens a tab with a real `Tabring` in virtual time. Takes the options of `Tabring.join`, and rejects as it does.
+   * All tabs join one network. Use the ring inside `drive`; `join` itself also works outside.
+   */
+  async join(options: JoinOptions, { tab, ...peer }: SimulatedJoinOptions = {}): Promise<Tabring> {
+    const known = tab && this.tabOf(tab);
+    if (known) this.close(known);
+    const isKept = known && !this.#discarded.has(known);
+    const host = isKept ? known : this.#addHost({ ...peer, role: options?.role ?? 'auto' }, known);
+    const page = this.#pages.open(host);
+    const join = (): Promise<Tabring> => this.#pages.join(page, options);
+    if (this.#loop.isDriven) return join();
+    // Outside `drive`, time advances until the tab has joined or is gone.
+    return (await this.#loop.advance(() => page.whileOpen(join()))) ?? never();
+  }
+
+  /** Closes the tab's page if it is open, and joins again with the same disk and options. */
+  async reload(tab: TabRef): Promise<Tabring> {
+    const options = this.#pages.optionsOf(this.tabOf(tab));
+    if (!options) throw new RangeError(`${tab.id} is a bare peer: use restart instead of reload`);
+    return this.join(options, { tab });
+  }
+
+  /**
+   * Runs the simulation until `work` has finished, and settles like it. Promises settle between simulated events, so
+   * the same seed gives the same run. Also rejects with an error that a page reports, and after `withinMs`.
+   */
+  async drive<T>(
+    work: () => Promise<T> | T,
+    { withinMs = DRIVE_MS }: DriveOptions = {},
+  ): Promise<T> {
+    if (typeof work !== 'function') {
+      throw new TypeError(`drive must be given a function, got ${typeof work}`);
+    }
+    checkDuration('withinMs', withinMs);
+    return this.#loop.drive(work, withinMs);
+  }
+
+  /** Resolves after this much virtual time. For use inside `drive`. */
+  async sleep(durationMs: number): Promise<void> {
+    checkDuration('durationMs', durationMs);
+    if (!this.#loop.isRunning) await this.#loop.checkRunning();
+    await this.#loop.sleep(durationMs);
+  }
+
+  /** Stops virtual time until real work, such as reading a file, has finished. Settles like the work. */
+  external<T>(work: Promise<T>): Promise<T> {
+    return this.#loop.external(work);
+  }
+
+  /** Whether the page of this ring still runs: it has not crashed, closed or been reloaded. */
+  isOpen(ring: Tabring): boolean {
+    return !this.#pageOf(ring).isOver;
+  }
+
+  /**
+   * Settles like the promise, or resolves to undefined when the page of the ring ends first. The calls of a page that
+   * has ended never settle.
+   */
+  whileOpen<T>(ring: Tabring, promise: Promise<T>): Promise<T | undefined> {
+    return this.#pageOf(ring).whileOpen(promise);
+  }
+
+  /** The simulated peer of a ring, with its store and its state. Throws `RangeError` for one of another simulation. */
+  tabOf(tab: TabRef): SimulatedPeer {
+    const host = this.#pages.of(tab)?.host ?? this.hosts.get(tab?.id);
+    if (!host) throw new RangeError(`${tab?.id} is not a tab of this simulation`);
+    return host;
+  }
+
+  #pageOf(ring: Tabring): Page {
+    const page = this.#pages.of(ring);
+    if (!page) throw new RangeError('the ring must be one that join of this simulation returned');
+    return page;
+  }
+
+  /** Adds a new tab, whose peer joins the ring, or founds one if there is no other member. */
   addPeer(options: PeerOptions = {}): SimulatedPeer {
+    const host = this.#addHost(options);
+    this.#load(host, options.position ?? null);
+    return host;
+  }
+
+  #nextId(): PeerId {
+    return `peer-${String(this.#nextPeer).padStart(4, '0')}` as PeerId;
+  }
+
+  /** `beside`: the peer that the same tab ran before. */
+  #addHost(options: PeerOptions, beside?: SimulatedPeer): SimulatedPeer {
+    const id = this.#nextId();
     const number = this.#nextPeer++;
-    const id = `peer-${String(number).padStart(4, '0')}` as PeerId;
-    const { store = new SimulatedStore(), position = null, role = 'member', ...given } = options;
-    const { browser = this.#isOneBrowser ? 'browser' : id } = given;
+    const {
+      store = new SimulatedStore(),
+      position: _position,
+      role = 'member',
+      ...given
+    } = options;
+    const { browser = beside?.profile.browser ?? (this.#isOneBrowser ? 'browser' : id) } = given;
     const tabs = this.#browsers.get(browser) ?? [];
     const fresh = { ...memberProfile(browser), sinceMs: this.#nowMs };
     const known = tabs[0]?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
@@ -280,9 +431,27 @@ export class Simulation {
     const host: SimulatedPeer = { id, number, store, profile, peer: null, incarnation: 0 };
     this.hosts.set(id, host);
     this.#browsers.set(browser, [...tabs, host]);
-    this.#network.place(id);
-    this.#start(host, position);
+    if (beside) this.#network.placeBeside(id, beside.id);
+    else this.#network.place(id);
     return host;
+  }
+
+  /** Starts the application in the tab, or a bare peer if there is none. */
+  #load(host: SimulatedPeer, position: Id | null): void {
+    if (!this.application) return void this.#start(host, position, null);
+    this.#loop.wake();
+    this.application(host).catch((error: unknown) => this.#loop.fail(error));
+  }
+
+  #succeed(host: SimulatedPeer, make: (peer: PeerId) => SimulatedStore | null): boolean {
+    const store = make(this.#nextId());
+    if (!store) return false;
+    const next = this.#addHost({ store }, host);
+    next.profile = host.profile;
+    const clock = this.#clocks.get(host.id);
+    if (clock) this.#clocks.set(next.id, clock);
+    this.#pages.move(host, next);
+    return true;
   }
 
   /** Changes the role of a tab, like `Tabring.setRole`. */
@@ -296,7 +465,14 @@ export class Simulation {
   }
 
   /** Crashes the tab, without notice to other peers. Writes that are not durable are lost: see `CrashedWrites`. */
-  crash(host: SimulatedPeer, writes: CrashedWrites = 'lost'): void {
+  crash(tab: TabRef, writes: CrashedWrites = 'lost'): void {
+    const host = this.tabOf(tab);
+    this.#pages.end(host);
+    this.#kill(host, writes);
+  }
+
+  /** Ends the peer's run, but not its page. */
+  #kill(host: SimulatedPeer, writes: CrashedWrites = 'lost'): void {
     const run = this.#runs.get(host.id);
     if (!run) return;
     run.isOver = true;
@@ -331,27 +507,39 @@ export class Simulation {
    * it leave, which hands everything over.
    */
   adopt(host: SimulatedPeer): void {
-    this.restart(host);
+    this.crash(host);
+    this.#start(host, null, null);
     this.#leaveOnceThere(host);
   }
 
   /** Closes the tab, after a goodbye on every link. */
-  close(host: SimulatedPeer): void {
+  close(tab: TabRef): void {
+    this.#sayGoodbye(this.tabOf(tab));
+    this.crash(tab);
+  }
+
+  #sayGoodbye(host: SimulatedPeer): void {
     const run = this.#runs.get(host.id);
     if (!run) return;
     const isAsleep = run.pausedUntilMs > this.#nowMs || run.backlog.length > 0;
     if (!isAsleep) {
       // A closing page sends its goodbye at once, however busy it is.
       this.#stepAwake(run, { type: 'command', command: { type: 'goodbye' } });
-      this.#pages?.sendAll(run);
+      this.#busy?.sendAll(run);
     }
-    this.crash(host);
   }
 
-  /** Restarts the tab with its store. */
+  /** Crashes the tab and starts it again with its store: the `application`, or else a bare peer. See also `reload`. */
   restart(host: SimulatedPeer): void {
     this.crash(host);
-    this.#start(host, null);
+    this.#load(host, null);
+  }
+
+  /** Restarts a peer that cannot continue its run. The page, if it has one, continues. */
+  #restartRun(run: PeerRun, why: string): void {
+    if (run.owner) return run.owner.onRestart(why);
+    this.#kill(run.host);
+    this.#start(run.host, null, null);
   }
 
   /**
@@ -368,7 +556,8 @@ export class Simulation {
   }
 
   /** Removes the tab and its store for good. */
-  destroy(host: SimulatedPeer): void {
+  destroy(tab: TabRef): void {
+    const host = this.tabOf(tab);
     this.crash(host);
     host.store.wipe();
   }
@@ -415,7 +604,7 @@ export class Simulation {
   }
 
   /** Closes the channel between two peers; both notice. Returns false when there was none. */
-  dropLink(a: SimulatedPeer, b: SimulatedPeer): boolean {
+  dropLink(a: TabRef, b: TabRef): boolean {
     const [aRun, bRun] = [this.#runs.get(a.id), this.#runs.get(b.id)];
     return aRun !== undefined && bRun !== undefined && this.#links.drop(aRun, bRun);
   }
@@ -424,7 +613,7 @@ export class Simulation {
    * Makes the link between two peers drop all messages; neither notices until it fails. A new one may open meanwhile.
    * Returns false when there was none.
    */
-  loseLink(a: SimulatedPeer, b: SimulatedPeer): boolean {
+  loseLink(a: TabRef, b: TabRef): boolean {
     const [aRun, bRun] = [this.#runs.get(a.id), this.#runs.get(b.id)];
     return aRun !== undefined && bRun !== undefined && this.#links.lose(aRun, bRun);
   }
@@ -452,7 +641,7 @@ export class Simulation {
    * Makes the peer's clock, and the timers that it sets, run `rate` times as fast as those of other peers from now
    * on. Throws `RangeError` unless `rate` is above zero.
    */
-  setClockRate(host: SimulatedPeer, rate: number): void {
+  setClockRate(host: TabRef, rate: number): void {
     if (!(rate > 0) || !Number.isFinite(rate)) throw new RangeError(`no clock rate: ${rate}`);
     const shownMs = this.#clockMs(host.id);
     this.#clocks.set(host.id, { rate, sinceMs: this.#nowMs, shownMs });
@@ -480,11 +669,20 @@ export class Simulation {
    * Pauses the tab, like one that is frozen or starved; its inputs wait. Other peers cannot distinguish this from a
    * crash.
    */
-  pause(host: SimulatedPeer, forMs: number): void {
-    const run = this.#runs.get(host.id);
+  pause(tab: TabRef, forMs: number): void {
+    const run = this.#runs.get(tab.id);
     if (!run) return;
     run.pausedUntilMs = this.#nowMs + forMs;
-    this.after(forMs, () => this.#wake(run));
+    this.#queue.push(run.pausedUntilMs, () => {
+      this.#wake(run);
+      this.#pages.at(run.host)?.runTasks();
+    });
+  }
+
+  /** Freezes the page with notice, as mobile browsers do: its status is `'paused'`, and it rejoins afterwards. */
+  freeze(ring: Tabring, forMs: number): void {
+    checkDuration('forMs', forMs);
+    this.#pageOf(ring).freeze(forMs);
   }
 
   /** Makes the tab leave gracefully; it is gone once everything has been handed over. */
@@ -526,6 +724,7 @@ export class Simulation {
 
   /** Runs the simulation for this much virtual time. */
   run(durationMs: number): void {
+    this.#checkSynchronous();
     const endMs = this.#nowMs + durationMs;
     while (this.#queue.nextMs <= endMs) this.#happen();
     this.#nowMs = endMs;
@@ -533,12 +732,19 @@ export class Simulation {
 
   /** Runs the simulation until the condition holds; returns false at the time limit. */
   runUntil(isDone: () => boolean, withinMs: number): boolean {
+    this.#checkSynchronous();
     const endMs = this.#nowMs + withinMs;
     while (!isDone()) {
       if (this.#queue.nextMs > endMs) return false;
       this.#happen();
     }
     return true;
+  }
+
+  #checkSynchronous(): void {
+    if (this.#pages.count === 0) return;
+    const text = 'run, runUntil and await cannot run the promises of joined tabs';
+    throw new Error(`${text}: use await simulation.sleep(ms) inside simulation.drive`);
   }
 
   /** Schedules an action at a later virtual time. */
@@ -553,7 +759,7 @@ export class Simulation {
     next.item();
   }
 
-  #start(host: SimulatedPeer, position: Id | null): void {
+  #start(host: SimulatedPeer, position: Id | null, owner: RunOwner | null): PeerRun {
     const { incarnation, records, damaged } = host.store.open();
     const random = this.random.fork();
     let readMs = 0;
@@ -565,11 +771,12 @@ export class Simulation {
       // The clock advances while the peer works.
       now: () => (readMs = Math.max(this.#clockMs(host.id), readMs + CLOCK_STEP_MS)),
       random: () => random.next(),
-      config: this.#config,
+      config: this.#configOf(owner),
+      ...(owner?.version && { version: owner.version }),
       profile: host.profile,
       keeping: () => keeping,
     });
-    const process = this.#pages?.processOf(host.number) ?? null;
+    const process = this.#busy?.processOf(host.number) ?? null;
     const run: PeerRun = {
       id: host.id,
       process,
@@ -579,6 +786,7 @@ export class Simulation {
       links: new Map(),
       peer,
       host,
+      owner,
       timers: new Map(),
       disk: new SimulatedDisk(
         { store: host.store, incarnation, writeMsMax: this.#writeMsMax },
@@ -588,8 +796,10 @@ export class Simulation {
           send: (to, message) => this.#deliver(run, to, message),
           placement: () => peer.keeper?.placement ?? null,
           count: name => void peer.counters.set(name, (peer.counters.get(name) ?? 0) + 1),
-          lose: () => this.after(0, () => void (run.isOver || this.restart(host))),
-          ...(process && { write: (go: () => void) => this.#pages?.write(process, go) }),
+          lose: () =>
+            this.after(0, () => run.isOver || this.#restartRun(run, 'its store has failed')),
+          ...(owner && { onFull: owner.onStoreFull, onRoom: owner.onStoreRoom }),
+          ...(process && { write: (go: () => void) => this.#busy?.write(process, go) }),
         },
       ),
       calls: new Map(),
@@ -603,6 +813,16 @@ export class Simulation {
     for (const listener of this.onUp) listener(host, damaged);
     this.#carryOut(run, peer.start());
     this.#contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
+    return run;
+  }
+
+  #configOf(owner: RunOwner | null): PeerConfig {
+    const base = this.#config;
+    if (this.#pages.count === 0) return base;
+    // Among pages, a bare peer is like an adopted one: it has no handlers.
+    const own = owner?.config ?? { messaging: { isAttended: false } };
+    const broadcast = { ...base.messaging?.broadcast, ...own.messaging?.broadcast };
+    return { ...base, ...own, messaging: { ...base.messaging, ...own.messaging, broadcast } };
   }
 
   #step(id: PeerId, input: PeerInput): void {
@@ -622,7 +842,7 @@ export class Simulation {
 
   /** Makes a step: at once if processors are infinitely fast, otherwise when the page is free. */
   #stepSoon(run: PeerRun, input: PeerInput): void {
-    if (this.#pages && run.process) this.#pages.step(run, run.process, input);
+    if (this.#busy && run.process) this.#busy.step(run, run.process, input);
     else this.#stepAwake(run, input);
   }
 
@@ -654,6 +874,7 @@ export class Simulation {
   #begin(run: PeerRun, input: PeerInput): readonly PeerEffect[] {
     this.#eventCount += 1;
     this.#trace.add(this.#nowMs, run.number, input);
+    if (run.owner) this.#meter.countIn(run, input);
     return run.peer.step(input);
   }
 
@@ -724,8 +945,9 @@ export class Simulation {
     for (const listener of this.onSend) listener(run.host, message);
     const sentBytes = this.messageBytes;
     const received = this.#onTheWire(message);
-    if (this.#pages && run.process) {
-      this.#pages.send(run, run.process, to, received, this.messageBytes - sentBytes);
+    if (this.#pages.count > 0) this.#meter.countOut(run, received, this.messageBytes - sentBytes);
+    if (this.#busy && run.process) {
+      this.#busy.send(run, run.process, to, received, this.messageBytes - sentBytes);
     } else if (!this.#links.transfer(run, to, received)) {
       const input = { type: 'plainMessage', from, message: received } as const;
       this.#links.send(run, to, input, isBulk(received));
@@ -757,6 +979,7 @@ export class Simulation {
       session,
       incarnation: other.host.incarnation,
       kind: 'simulated',
+      ...(other.owner?.version && { version: other.owner.version }),
     });
     if (!this.#isOneBrowser) return;
     const { id: peer, incarnation } = other.host;
@@ -775,6 +998,7 @@ export class Simulation {
 
   #onEvent(run: PeerRun, event: PeerEvent): void {
     for (const listener of this.onEvent) listener(run.host, event);
+    run.owner?.onEvent(event);
     switch (event.type) {
       case 'call.done':
         run.calls.get(event.call)?.(event.result);
@@ -793,8 +1017,8 @@ export class Simulation {
         return this.#contacts.onProbe(run, event.peers);
       case 'lineage.over':
         return this.whenDurable(run.host, () => {
-          this.close(run.host);
-          this.restart(run.host);
+          if (!run.owner) this.#sayGoodbye(run.host);
+          this.#restartRun(run, 'its network was merged into another one');
         });
       case 'replica.drained':
         return this.after(0, () => this.#onDrained(run, event.isComplete));
@@ -818,7 +1042,7 @@ export class Simulation {
 
   /** Closes the tab. If data is left in its store, another tab of its profile adopts its peer. */
   #onDrained(run: PeerRun, isComplete: boolean): void {
-    if (run.isOver) return;
+    if (run.isOver || run.owner?.isLeaving) return;
     const { host } = run;
     this.close(host);
     if (isComplete) return;
@@ -847,4 +1071,9 @@ export class Simulation {
       if (from) this.#links.stall(from, run.id, false);
     });
   }
+}
+
+function checkDuration(name: string, value: number): void {
+  if (Number.isFinite(value) && value >= 0) return;
+  throw new RangeError(`${name} must be a finite number of at least 0, got ${value}`);
 }

@@ -2,9 +2,9 @@ import * as v from 'valibot';
 import { codeOf, isBusy } from '../../../src/collections/errors.ts';
 import { collection, type Collection } from '../../../src/collections/index.ts';
 import { Layout } from '../../../src/collections/layout.ts';
+import type { Tabring } from '../../../src/index.ts';
 import type { Random } from '../../../src/simulation/world/random.ts';
 import { auditRow } from './index-audit.ts';
-import type { SimulatedTab } from './simulated-tab.ts';
 
 /** `writes`: the numbers of all writes that have changed the card. */
 const CARD = v.object({
@@ -29,7 +29,7 @@ const SLUG_COUNT = 20;
 const BATCH_COUNT = 20;
 
 export type Page = {
-  readonly tab: SimulatedTab;
+  readonly ring: Tabring;
   readonly cards: Collection<Card>;
   readonly layout: Layout;
 };
@@ -37,9 +37,9 @@ export type Page = {
 /** What the caller was told of a write to some cards. */
 type Write = { readonly ids: readonly string[]; outcome: 'done' | 'refused' | 'unknown' };
 
-export function openPage(tab: SimulatedTab, isNew: boolean): Page {
-  const cards = collection(tab, 'cards', isNew ? NEW_SCHEMA : OLD_SCHEMA);
-  return { tab, cards, layout: new Layout(tab, 'cards') };
+export function openPage(ring: Tabring, isNew: boolean): Page {
+  const cards = collection(ring, 'cards', isNew ? NEW_SCHEMA : OLD_SCHEMA);
+  return { ring, cards, layout: new Layout(ring, 'cards') };
 }
 
 /** Whether a call may end like this in a storm. */
@@ -84,7 +84,7 @@ export class CardWork {
       else if (chance < 0.95) await this.#audit(page);
       else await this.#walk(page);
     } catch (error) {
-      if (!isExpected(error)) reportError(error);
+      if (!isExpected(error)) page.ring.environment.reportError(error);
     }
   }
 
@@ -115,11 +115,11 @@ export class CardWork {
   }
 
   /** One card or two, which a transaction inserts at once. */
-  async #insert({ tab, cards }: Page): Promise<void> {
+  async #insert({ ring, cards }: Page): Promise<void> {
     const ids = this.#newIds(1 + this.#random.below(2));
     await this.#write(ids, number => {
       const added = ids.map(id => ({ ...this.#card(id, [number]), slug: this.#slug() }));
-      return tab.transaction(tx => Promise.all(added.map(card => cards.in(tx).insert(card))));
+      return ring.transaction(tx => Promise.all(added.map(card => cards.in(tx).insert(card))));
     });
     this.#inserted.push(...ids);
   }
@@ -130,7 +130,7 @@ export class CardWork {
   }
 
   /** One change or two at once, perhaps of the same card. */
-  async #update({ tab, cards }: Page): Promise<void> {
+  async #update({ ring, cards }: Page): Promise<void> {
     const random = this.#random;
     const ids = Array.from({ length: 1 + random.below(2) }, () => random.pick(this.#hot));
     await this.#write(ids, number => {
@@ -138,7 +138,7 @@ export class CardWork {
         ...this.#card(card.id, [...card.writes, number]),
         slug: this.#slug(),
       });
-      return tab.transaction(tx => Promise.all(ids.map(id => cards.in(tx).update(id, change))));
+      return ring.transaction(tx => Promise.all(ids.map(id => cards.in(tx).update(id, change))));
     });
   }
 

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { collection } from '../../../src/collections/index.ts';
+import type { Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/world/simulation.ts';
 import { task, TASK, type Task } from '../tasks.ts';
-import { SimulatedTab } from './simulated-tab.ts';
-import { VirtualTime } from './virtual-time.ts';
-import { grow } from './world.ts';
+import { JOIN, untilWhole } from './world.ts';
 
 const PEER_COUNT = 8;
 const OWNER_COUNT = 10;
-/** Virtual time that any call may take. */
+/** Virtual time that the run may take. */
 const DAY_MS = 86_400_000;
 
 const OPTIONS = { row: TASK, indexes: { agenda: ['owner', 'due'] } } as const;
@@ -28,29 +27,27 @@ function* rowsTo(count: number): Iterable<Task> {
  */
 export async function runManyRows(rowCount: number, onProgress: (count: number) => void) {
   const sim = new Simulation({ seed: 1, degree: 3, hasCodec: false });
-  const errors: unknown[] = [];
-  const time = new VirtualTime(sim, error => errors.push(error));
-  try {
-    await grow(sim, time, PEER_COUNT);
-    const [writer, reader] = sim.members.map(host => new SimulatedTab(sim, time, host));
-    const filling = collection(writer!, 'tasks', OPTIONS).insertAll(rowsTo(rowCount), {
-      onProgress,
-    });
-    assert.equal(await time.finish(filling, DAY_MS), rowCount);
-    const costs = await time.finish(use(reader!, rowCount), DAY_MS);
-    assert.deepEqual(errors, []);
-    return costs;
-  } finally {
-    time.end();
-  }
+  const run = async () => {
+    const [writer, reader] = [await sim.join(JOIN), await sim.join(JOIN)];
+    for (let i = 2; i < PEER_COUNT; i++) await sim.join(JOIN);
+    await untilWhole(sim);
+    const tasks = collection(writer, 'tasks', OPTIONS);
+    assert.equal(await tasks.insertAll(rowsTo(rowCount), { onProgress }), rowCount);
+    return use(sim, reader, rowCount);
+  };
+  return sim.drive(run, { withinMs: DAY_MS });
 }
 
-async function use(tab: SimulatedTab, rowCount: number) {
-  const tasks = collection(tab, 'tasks', OPTIONS);
+async function use(sim: Simulation, ring: Tabring, rowCount: number) {
+  const tasks = collection(ring, 'tasks', OPTIONS);
+  let callCount = 0;
+  sim.onEvent.push((host, { type }) => {
+    if (type === 'call.done' && host.id === ring.id) callCount += 1;
+  });
   const costOf = async (call: () => Promise<unknown>, expected: unknown): Promise<number> => {
-    const before = tab.callCount;
+    const before = callCount;
     assert.deepEqual(await call(), expected);
-    return tab.callCount - before;
+    return callCount - before;
   };
   await tasks.ready();
   const middle = rowOf(Math.floor(rowCount / 2));

@@ -1,4 +1,5 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
+import type { Tabring } from '../../../src/index.ts';
 import { AimedCrashes } from '../../../src/simulation/faults/aimed-crashes.ts';
 import {
   FAULT_KINDS,
@@ -14,9 +15,7 @@ import { RingWatch } from '../../../src/simulation/checkers/ring-watch.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/world/simulation.ts';
 import { CardWork, isExpected, openPage, type Card, type Page } from './card-work.ts';
 import { auditAll } from './index-audit.ts';
-import { SimulatedTab } from './simulated-tab.ts';
-import { VirtualTime } from './virtual-time.ts';
-import { grow, untilWhole } from './world.ts';
+import { JOIN, untilWhole } from './world.ts';
 
 const PEER_COUNT = 6;
 const STORM_MS = 10_000;
@@ -38,7 +37,7 @@ type Live = { readonly page: Page; readonly field: 'rank' | 'code'; shown: reado
 
 /**
  * Pages work on a collection while all faults of the simulator go over their ring, of 3, 4 or 5 replicas. Runs are
- * split meanwhile, and pages with a new unique index appear beside the old ones. One storm at a time in a process.
+ * split meanwhile, and pages with a new unique index appear beside the old ones.
  */
 export function runStorm(seed: number): Promise<StormReport> {
   return new Storm(seed).run();
@@ -50,9 +49,9 @@ class Storm {
   readonly #random: Random;
   readonly #watch: RingWatch;
   readonly #guard: LossGuard;
-  readonly #time: VirtualTime;
+  readonly #rings = new Map<SimulatedPeer, Tabring>();
   readonly #work: CardWork;
-  readonly #pages = new Map<string, Page>();
+  readonly #pages = { old: new Map<Tabring, Page>(), new: new Map<Tabring, Page>() };
   readonly #lives = new Map<Live['field'], Live>();
   readonly #counts = { faults: 0, splits: 0, liveUpdates: 0 };
 
@@ -71,28 +70,44 @@ class Storm {
     this.#random = sim.random.fork();
     this.#watch = new RingWatch(sim);
     this.#guard = new LossGuard(sim, new ReplicaWatch(sim, found => this.#watch.report(found)));
-    this.#time = new VirtualTime(sim, error => this.#report(inspect(error)));
+    sim.application = async tab => void this.#rings.set(tab, await sim.join(JOIN, { tab }));
     this.#work = new CardWork(sim.random.fork(), text => this.#report(text));
   }
 
   async run(): Promise<StormReport> {
-    const [sim, time] = [this.#sim, this.#time];
+    const sim = this.#sim;
+    const phase = (work: () => Promise<unknown>, withinMs: number) => sim.drive(work, { withinMs });
     try {
-      await grow(sim, time, PEER_COUNT);
-      await time.finish(this.#work.prepare(this.#pageAt(sim.anyMember()!, false)), HEAL_MS_MAX);
-      await this.#storm();
-      await untilWhole(sim, time);
-      await time.finish(this.#checkEnd(), 2 * HEAL_MS_MAX);
+      await phase(() => this.#prepare(), 3 * HEAL_MS_MAX);
+      await phase(() => this.#storm(), STORM_MS + HEAL_MS_MAX);
+      await phase(() => untilWhole(sim), 3 * HEAL_MS_MAX);
+      await phase(() => this.#checkEnd(), 2 * HEAL_MS_MAX);
     } catch (error) {
       this.#report(inspect(error));
-    } finally {
-      time.end();
     }
     return {
       violations: this.#watch.violations.map(({ text }) => text),
       counts: { ...this.#work.counts, ...this.#counts },
       traceHash: sim.traceHash,
     };
+  }
+
+  async #prepare(): Promise<void> {
+    for (let i = 0; i < PEER_COUNT; i++) {
+      this.#sim.addPeer();
+      await this.#sim.sleep(500);
+    }
+    await untilWhole(this.#sim);
+    await this.#work.prepare(this.#pageAt(this.#random.pick(this.#activeRings()), false));
+  }
+
+  /** The rings whose pages can work now. */
+  #activeRings(): Tabring[] {
+    const sim = this.#sim;
+    const rings = sim.members
+      .filter(host => !sim.isPaused(host))
+      .map(host => this.#rings.get(host));
+    return rings.filter(ring => ring !== undefined).filter(ring => sim.isOpen(ring));
   }
 
   async #storm(): Promise<void> {
@@ -105,29 +120,31 @@ class Storm {
     const calls: Promise<void>[] = [];
     for (let atMs = 0; atMs < STORM_MS; atMs += ACT_MS) {
       if (random.next() < AIMED_SHARE) crashes.arm();
-      const host = sim.anyMember(random);
-      const isNew = atMs >= deployedMs && (host?.number ?? 0) % 2 === 0;
-      if (host && !sim.isPaused(host)) calls.push(this.#work.act(this.#pageAt(host, isNew)));
-      await this.#time.run(ACT_MS);
+      for (const ring of random.sample(this.#activeRings(), 1)) {
+        const isNew = atMs >= deployedMs && sim.tabOf(ring).number % 2 === 0;
+        calls.push(sim.whileOpen(ring, this.#work.act(this.#pageAt(ring, isNew))));
+      }
+      await sim.sleep(ACT_MS);
     }
     crashes.end();
     player.mend();
     this.#counts.faults = Object.values(player.counts).reduce((a, b) => a + b, crashes.count);
-    await this.#time.finish(Promise.all(calls), HEAL_MS_MAX);
+    await Promise.all(calls);
   }
 
-  /** The page of this run of the peer. One page of each schema has a live query. */
-  #pageAt(host: SimulatedPeer, isNew: boolean): Page {
-    const name = (of: boolean) => `${host.id} ${host.incarnation} ${of}`;
-    let page = this.#pages.get(name(isNew));
-    if (!page) {
-      const tab = this.#pages.get(name(!isNew))?.tab;
-      page = openPage(tab ?? new SimulatedTab(this.#sim, this.#time, host), isNew);
-      this.#pages.set(name(isNew), page);
-    }
+  /** The ring's collection with the old or the new schema. One page of each schema has a live query. */
+  #pageAt(ring: Tabring, isNew: boolean): Page {
+    const pages = this.#pages[isNew ? 'new' : 'old'];
+    const page = pages.get(ring) ?? openPage(ring, isNew);
+    pages.set(ring, page);
     const field = isNew ? 'code' : 'rank';
-    if (this.#lives.get(field)?.page.tab.isGone ?? true) this.#observe({ page, field, shown: [] });
+    if (!this.#isLive(field)) this.#observe({ page, field, shown: [] });
     return page;
+  }
+
+  #isLive(field: Live['field']): boolean {
+    const live = this.#lives.get(field);
+    return live !== undefined && this.#sim.isOpen(live.page.ring);
   }
 
   #observe(live: Live): void {
@@ -137,15 +154,15 @@ class Storm {
       this.#counts.liveUpdates += 1;
       this.#work.checkShown(cards);
     };
-    const onError = (error: unknown) => isExpected(error) || reportError(error);
+    const onError = (error: unknown) => isExpected(error) || this.#report(inspect(error));
     queryOf(live).observe(show, { size: LIVE_SIZE, onError });
   }
 
   /** No page calls `ready`: the new index must become complete, and live queries right, by themselves. */
   async #checkEnd(): Promise<void> {
-    const host = this.#sim.anyMember()!;
-    if (this.#lives.get('code')?.page.tab.isGone ?? true) this.#pageAt(host, true);
-    const { cards, layout } = this.#pageAt(host, false);
+    const ring = this.#random.pick(this.#activeRings());
+    if (!this.#isLive('code')) this.#pageAt(ring, true);
+    const { cards, layout } = this.#pageAt(ring, false);
     for (const live of this.#lives.values()) await this.#untilRight(live);
     const { faults, splitCount } = await auditAll(layout);
     for (const fault of faults) this.#report(fault);
@@ -157,7 +174,7 @@ class Storm {
     for (let waitedMs = 0; waitedMs < HEAL_MS_MAX; waitedMs += 1_000) {
       const page = live.shown.length > 0 && (await queryOf(live).page({ size: LIVE_SIZE }));
       if (page && isDeepStrictEqual(page.rows, live.shown)) return;
-      await new Promise(resolve => setTimeout(resolve, 1_000));
+      await this.#sim.sleep(1_000);
     }
     this.#report(`the live query by ${live.field} stays wrong, with ${live.shown.length} rows`);
   }

@@ -1,0 +1,102 @@
+import type { JoinOptions } from '../../api/options.ts';
+import type { Tabring } from '../../api/tabring.ts';
+import { TabringError } from '../../kernel/errors.ts';
+import type { SessionWorld } from './page-world.ts';
+import { never, Page } from './page.ts';
+import type { SimulatedPeer } from './peer-run.ts';
+import type { Random } from './random.ts';
+
+export interface OpenPagesWorld extends SessionWorld {
+  readonly random: Random;
+  /** Ends the peer's run without a goodbye. */
+  kill(host: SimulatedPeer): void;
+}
+
+/** The pages of a simulation that run a `Tabring`. */
+export class OpenPages {
+  readonly #world: OpenPagesWorld;
+  readonly #byHost = new Map<SimulatedPeer, Page>();
+  readonly #byRing = new WeakMap<object, Page>();
+  /** The options of each tab's last `join`. */
+  readonly #options = new Map<SimulatedPeer, JoinOptions>();
+  /** The former peers of tabs that are down. */
+  readonly #formerHosts = new Map<SimulatedPeer, readonly SimulatedPeer[]>();
+  #network: string | null = null;
+
+  constructor(world: OpenPagesWorld) {
+    this.#world = world;
+  }
+
+  get count(): number {
+    return this.#byHost.size;
+  }
+
+  at(host: SimulatedPeer): Page | undefined {
+    return this.#byHost.get(host);
+  }
+
+  /** The page that has created the ring, which may be over. */
+  of(ring: object): Page | undefined {
+    return this.#byRing.get(ring);
+  }
+
+  optionsOf(host: SimulatedPeer): JoinOptions | undefined {
+    return this.#options.get(host);
+  }
+
+  /** Opens a page in a tab that is down. */
+  open(host: SimulatedPeer): Page {
+    const page = new Page(this.#world, host, this.#world.random.fork());
+    page.formerHosts.push(...(this.#formerHosts.get(host) ?? []));
+    this.#byHost.set(host, page);
+    return page;
+  }
+
+  /** The API is loaded only now: a simulation of bare peers does not need it. */
+  async join(page: Page, options: JoinOptions): Promise<Tabring> {
+    const loading = import('./simulated-platform.ts').then(async module => {
+      await module.loadParts();
+      return module;
+    });
+    const { check, joinIn } = await this.#world.loop.external(loading);
+    if (page.isOver) return never();
+    const checked = check(options);
+    this.#checkNetwork(JSON.stringify([checked.network, checked.secret]));
+    const { signal: _signal, ...lasting } = options;
+    this.#options.set(page.host, lasting);
+    const ring = await joinIn(this.#world, page, { options, checked });
+    this.#byRing.set(ring, page);
+    return ring;
+  }
+
+  /** The page continues with another peer, and runs its former one beside it. */
+  move(from: SimulatedPeer, to: SimulatedPeer): void {
+    const [page, options] = [this.#byHost.get(from), this.#options.get(from)];
+    if (!page || !options) return;
+    this.#byHost.delete(from);
+    this.#byHost.set(to, page);
+    this.#options.set(to, options);
+    page.formerHosts.push(from);
+    page.host = to;
+  }
+
+  /** Ends the page of the tab, if it has one. */
+  end(host: SimulatedPeer): void {
+    const page = this.#byHost.get(host);
+    if (!page) return;
+    this.#byHost.delete(host);
+    page.end();
+    for (const former of page.formerHosts) this.#world.kill(former);
+    if (this.#options.get(host)?.store !== 'memory') {
+      return void this.#formerHosts.set(host, page.formerHosts);
+    }
+    for (const lost of [host, ...page.formerHosts]) this.#world.discard(lost);
+  }
+
+  #checkNetwork(network: string): void {
+    this.#network ??= network;
+    if (network === this.#network) return;
+    const text = 'all tabs of a simulation must join with the same network and secret';
+    throw new TabringError('invalid-argument', text);
+  }
+}

@@ -1,0 +1,25 @@
+import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerInput } from '../../peer/contract.ts';
+import type { Profile } from '../../ring/traits.ts';
+import type { PageClockWorld } from './page.ts';
+import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
+import type { SimulatedStore } from './simulated-store.ts';
+
+/** What the sessions of a `Tabring` need of the simulation: its runs, links and stores. */
+export interface SessionWorld extends PageClockWorld {
+  /** Starts a run of the peer, which then looks for members. Without an owner the simulation supervises it. */
+  start(host: SimulatedPeer, owner: RunOwner | null): PeerRun;
+  /** Ends the peer's run after a goodbye. Its page continues. */
+  stop(host: SimulatedPeer): void;
+  /** Makes a bare peer hand its data over and stop. */
+  leave(host: SimulatedPeer): void;
+  step(run: PeerRun, input: PeerInput): void;
+  /** A number that no other call has. */
+  nextCall(): number;
+  sendMedia(run: PeerRun, to: PeerId, bytes: Uint8Array): boolean;
+  setProfile(host: SimulatedPeer, profile: Profile): void;
+  /** Marks a peer whose store is removed. */
+  discard(host: SimulatedPeer): void;
+  /** Moves the page of `host` to a new peer with the store that `make` returns; false if that is null. */
+  succeed(host: SimulatedPeer, make: (peer: PeerId) => SimulatedStore | null): boolean;
+}

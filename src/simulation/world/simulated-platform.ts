@@ -1,0 +1,124 @@
+import { joinedPart } from '../../api/joined-part.ts';
+import { checkOptions, type CheckedOptions, type JoinOptions } from '../../api/options.ts';
+import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform.ts';
+import { joinOn, type Tabring } from '../../api/tabring.ts';
+import { TabringError } from '../../kernel/errors.ts';
+import type { Role } from '../../ring/traits.ts';
+import { keepingPart } from '../../runtime/driver.ts';
+import type { Session } from '../../runtime/session-contract.ts';
+import { STORE_TABLES } from '../../runtime/store/changes.ts';
+import { MemoryDisk, MemoryStore } from '../../runtime/store/memory-store.ts';
+import type { StoreImage, StoreRecord } from '../../runtime/store/peer-store.ts';
+import type { StorageState } from '../../runtime/store/storage-meter.ts';
+import type { SessionWorld } from './page-world.ts';
+import type { Page } from './page.ts';
+import type { SimulatedPeer } from './peer-run.ts';
+import { SimulatedSession } from './simulated-session.ts';
+import { SimulatedStore } from './simulated-store.ts';
+
+/** Loads the parts of the library that a page loads while it joins. */
+export async function loadParts(): Promise<void> {
+  await Promise.all([joinedPart.load(), keepingPart.load()]);
+}
+
+/** Checks the options of `Simulation.join`. Throws `TabringError` `invalid-argument`. */
+export function check(options: JoinOptions): CheckedOptions {
+  const checked = checkOptions(options, { isInPage: false });
+  if (typeof checked.store !== 'object') return checked;
+  const text = "store must be 'indexeddb' or 'memory' in a simulation, which has disks of its own";
+  throw new TabringError('invalid-argument', text);
+}
+
+/** Joins with the clock and randomness of the page, and the links and disk of its tab. */
+export function joinIn(
+  world: SessionWorld,
+  page: Page,
+  { options, checked }: { readonly options: JoinOptions; readonly checked: CheckedOptions },
+): Promise<Tabring> {
+  const degree = options.replicationDegree === undefined ? null : checked.degree;
+  const tab = new SimulatedTab(world, page, { ...checked, degree });
+  const platform = {
+    environment: page.environment,
+    check: () => checked,
+    load: () => Promise.resolve(),
+    prepare: () => Promise.resolve(() => Promise.resolve(tab)),
+  };
+  return joinOn(platform, options);
+}
+
+type TabOptions = Omit<CheckedOptions, 'degree'> & { readonly degree: number | null };
+
+class SimulatedTab implements Tab {
+  readonly network: string;
+  readonly store: TabStore;
+  readonly storage: StorageState = { isPersistent: true, usageBytes: null, quotaBytes: null };
+  readonly hasWebLocks = true;
+  readonly #world: SessionWorld;
+  readonly #page: Page;
+  readonly #options: TabOptions;
+
+  constructor(world: SessionWorld, page: Page, options: TabOptions) {
+    this.network = options.network;
+    this.#world = world;
+    this.#page = page;
+    this.#options = options;
+    this.store = {
+      get store() {
+        return new StoreCopy(page.host);
+      },
+      goOnAs: async make =>
+        world.succeed(page.host, peer => {
+          const records = make(recordsOf(page.host), peer);
+          return records && new SimulatedStore({ incarnation: 1, records });
+        }),
+      close: () => Promise.resolve(),
+    };
+    const { role, label, store } = options;
+    const { profile } = page.host;
+    const isLasting = profile.isLasting && store !== 'memory';
+    world.setProfile(page.host, { ...profile, role, isLasting, ...(label !== null && { label }) });
+  }
+
+  get role(): Role {
+    return this.#page.host.profile.role;
+  }
+
+  set role(role: Role) {
+    const { host, isOver } = this.#page;
+    if (!isOver) this.#world.setProfile(host, { ...host.profile, role });
+  }
+
+  openSession(request: SessionRequest): Session {
+    const { degree, version, store } = this.#options;
+    const storage = store === 'memory' ? store : 'indexeddb';
+    return new SimulatedSession(this.#world, this.#page, { ...request, degree, version, storage });
+  }
+
+  persist(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
+  watch(listener: TabListener): () => void {
+    this.#page.lifecycle = listener;
+    return () => void (this.#page.lifecycle = null);
+  }
+}
+
+/** A copy of a simulated disk as it is now, for `Tabring.export`. */
+class StoreCopy extends MemoryStore {
+  readonly #host: SimulatedPeer;
+
+  constructor(host: SimulatedPeer) {
+    super(new MemoryDisk(host.id));
+    this.#host = host;
+  }
+
+  override async read(): Promise<StoreImage> {
+    const { id: peer, incarnation } = this.#host;
+    return { peer, incarnation, records: recordsOf(this.#host), damaged: [] };
+  }
+}
+
+function recordsOf({ store }: SimulatedPeer): StoreRecord[] {
+  return STORE_TABLES.flatMap(table => [...store.rows(table)]);
+}

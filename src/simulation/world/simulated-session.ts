@@ -1,0 +1,170 @@
+import type { SessionRequest } from '../../api/platform.ts';
+import type { PeerEvent, PeerInput } from '../../peer/contract.ts';
+import { isSameNetwork } from '../../ring/ring-message.ts';
+import type { Hosted } from '../../runtime/adoption/adoption.ts';
+import { nobodyThere } from '../../runtime/entry.ts';
+import { OpenCalls } from '../../runtime/open-calls.ts';
+import { noTraffic } from '../../runtime/peer-links.ts';
+import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
+import { Deferred, unlessAborted } from '../../runtime/wait.ts';
+import type { SessionWorld } from './page-world.ts';
+import { never, type Page } from './page.ts';
+import type { PeerRun, RunOwner } from './peer-run.ts';
+
+/** Interval of the checks whether the peer of a former network can hand its data over. */
+const LOOK_MS = 1_000;
+
+export type SimulatedSessionOptions = SessionRequest &
+  Pick<RunOwner, 'degree' | 'version'> & { readonly storage: 'indexeddb' | 'memory' };
+
+/** A session whose peer the simulation runs, on simulated links and a simulated disk. */
+export class SimulatedSession implements Session {
+  driver: SessionDriver | null = null;
+  readonly refusal = null;
+  readonly #world: SessionWorld;
+  readonly #page: Page;
+  readonly #options: SimulatedSessionOptions;
+  readonly #calls: OpenCalls;
+  readonly #placed = new Deferred<void>();
+  readonly #drained = new Deferred<boolean>();
+  readonly #ended = new AbortController();
+  #run: PeerRun | null = null;
+
+  constructor(world: SessionWorld, page: Page, options: SimulatedSessionOptions) {
+    this.#world = world;
+    this.#page = page;
+    this.#options = options;
+    this.#calls = new OpenCalls(
+      input => this.#step(input),
+      () => world.nextCall(),
+    );
+  }
+
+  get storage(): 'indexeddb' | 'memory' {
+    return this.#options.storage;
+  }
+
+  get hosted(): readonly Hosted[] {
+    return this.#page.formerHosts.flatMap(({ id, peer }): Hosted[] => {
+      if (!peer) return [];
+      const { isOnRing, self } = peer.ring.state;
+      return [
+        {
+          id,
+          position: isOnRing ? self.position : null,
+          status: isOnRing ? 'serving' : 'starting',
+        },
+      ];
+    });
+  }
+
+  async start(signal: AbortSignal): Promise<void> {
+    if (this.#page.isOver) return never();
+    try {
+      if (!signal.aborted) this.#begin();
+      await unlessAborted(this.#placed.reached, AbortSignal.any([signal, this.#ended.signal]));
+    } catch (error) {
+      await this.end();
+      throw error;
+    }
+    for (const host of this.#page.formerHosts) if (!host.peer) this.#world.start(host, null);
+    this.#handOverFormer();
+  }
+
+  endWithGoodbye(): Promise<void> {
+    return this.end();
+  }
+
+  endKeepingStore(): Promise<void> {
+    return this.end();
+  }
+
+  async leave(signal: AbortSignal): Promise<void> {
+    if (this.#page.isOver) return never();
+    const run = this.#run;
+    let isHandedOver = false;
+    if (run?.owner && run.peer.keeper && !run.isOver) {
+      run.owner.isLeaving = true;
+      this.#step({ type: 'command', command: { type: 'leave' } });
+      // At the deadline the store stays, with the data that is left in it.
+      isHandedOver = await unlessAborted(this.#drained.reached, signal).catch(() => false);
+    }
+    await this.end();
+    if (run && isHandedOver) this.#world.discard(run.host);
+  }
+
+  async end(): Promise<void> {
+    if (this.#ended.signal.aborted || this.#page.isOver) return;
+    this.#ended.abort();
+    const run = this.#run;
+    if (!run) return;
+    for (const host of [run.host, ...this.#page.formerHosts]) this.#world.stop(host);
+    this.#calls.end(call => run.peer.calls.isWaiting(call));
+  }
+
+  #begin(): void {
+    const { config, degree, version, mayFound, ...listener } = this.#options;
+    const owner: RunOwner = {
+      config,
+      degree,
+      version,
+      mayFound,
+      traffic: noTraffic(),
+      isLeaving: false,
+      onEvent: event => this.#post(() => this.#onEvent(event)),
+      onMedia: (from, bytes) => this.#post(() => listener.onMedia?.(from, bytes)),
+      onStoreFull: error => this.#post(() => listener.onStoreProblem(error)),
+      onStoreRoom: () => this.#post(() => listener.onStoreRoom()),
+      onRestart: why => this.#post(() => listener.onRestart(why)),
+      onNobodyThere: () => this.#post(() => this.#placed.fail(nobodyThere())),
+    };
+    const world = this.#world;
+    const run = world.start(this.#page.host, owner);
+    this.#run = run;
+    this.driver = {
+      peer: run.peer,
+      traffic: owner.traffic,
+      malformedCount: 0,
+      step: input => this.#step(input),
+      call: async (op, timeoutMs, line) => {
+        if (!world.loop.isRunning) await world.loop.checkRunning();
+        return this.#ended.signal.aborted ? 'notBegun' : this.#calls.begin(op, timeoutMs, line);
+      },
+      sendMedia: (to, bytes) => world.sendMedia(run, to, bytes),
+      flush: () => new Promise(resolve => run.disk.whenDurable(() => this.#post(resolve))),
+    };
+  }
+
+  #step(input: PeerInput): void {
+    if (this.#run) this.#world.step(this.#run, input);
+  }
+
+  #post(task: () => void): void {
+    this.#page.post(() => this.#ended.signal.aborted || task());
+  }
+
+  #onEvent(event: PeerEvent): void {
+    if (this.#calls.onEvent(event)) return;
+    if (event.type === 'ring.joined') this.#placed.reach();
+    if (event.type === 'replica.drained') this.#drained.reach(event.isComplete);
+    this.#options.onEvent(event);
+  }
+
+  /** Lets the peers of former networks leave once the tab's own peer is back in their network. */
+  #handOverFormer(): void {
+    const { formerHosts, environment } = this.#page;
+    if (formerHosts.length === 0 || this.#ended.signal.aborted) return;
+    const own = this.#run?.peer;
+    const host = formerHosts.find(({ peer }) => {
+      const [ours, theirs] = [own?.ring.state.terms, peer?.ring.state.terms];
+      const isSettled = own?.keeper?.isSettled && peer?.keeper?.isSettled;
+      return isSettled && ours && theirs && isSameNetwork(ours, theirs);
+    });
+    if (host) {
+      formerHosts.splice(formerHosts.indexOf(host), 1);
+      this.#world.leave(host);
+      this.#options.onHostedChanged();
+    }
+    environment.after(LOOK_MS, () => this.#handOverFormer());
+  }
+}
