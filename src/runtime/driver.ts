@@ -10,10 +10,11 @@ import { OpenCalls, type CallResult, type Line } from './open-calls.ts';
 import type { PageProfile } from './page-profile.ts';
 import { Part } from './part.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
-import { PeerLinks, type Negotiate, type Traffic } from './peer-links.ts';
+import { PeerLinks, type Negotiate } from './peer-links.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
 import { WriteGate } from '../peer/write-gate.ts';
 import { PageGateStore } from './store/gate-store.ts';
+import type { LinkTraffic, Traffic } from './traffic.ts';
 
 /** The code that keeps replicas: a peer needs it only once it has a place. */
 export const keepingPart = new Part(() => import('../peer/keeping.ts'));
@@ -147,6 +148,11 @@ export class PeerDriver {
 
   get traffic(): Traffic {
     return this.#links.traffic;
+  }
+
+  /** Null without an open link to the peer. */
+  trafficOf(peer: PeerId): LinkTraffic | null {
+    return this.#links.trafficOf(peer);
   }
 
   /** Frames and messages that links dropped as malformed. */

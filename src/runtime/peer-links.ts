@@ -16,6 +16,7 @@ import type {
 } from './link/link.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { Outgoing } from './outgoing.ts';
+import { noTraffic, type LinkTraffic, type Traffic } from './traffic.ts';
 
 /** How long a replaced link stays open to deliver messages that were on their way. */
 const RETIRED_LINK_MS = 3_000;
@@ -37,20 +38,6 @@ const BULK_CHANNEL = 'bulk';
 
 /** Minimum interval between the steps that fragments cause. */
 const HEARD_MS = 100;
-
-/** The traffic of all links, in both directions; several messages may travel in one frame. */
-export type Traffic = {
-  framesIn: number;
-  framesOut: number;
-  messagesIn: number;
-  messagesOut: number;
-  bytesIn: number;
-  bytesOut: number;
-};
-
-export function noTraffic(): Traffic {
-  return { framesIn: 0, framesOut: 0, messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0 };
-}
 
 /** Opens a link to a peer, by signals that travel over the ring. */
 export type Negotiate = (peer: PeerId, options: LinkNegotiationOptions) => LinkNegotiation;
@@ -80,6 +67,7 @@ type LinkEntry = {
   /** Whether the other side supports channels. */
   readonly hasChannels: boolean;
   readonly bulk: BulkQueue;
+  readonly traffic: Traffic;
 } & Pick<Greeting, 'incarnation' | 'page'>;
 type Negotiation = { readonly peer: PeerId; readonly negotiation: LinkNegotiation };
 
@@ -120,6 +108,12 @@ export class PeerLinks {
     return this.#greet(link, null, null);
   }
 
+  /** Null without an open link to the peer. */
+  trafficOf(peer: PeerId): LinkTraffic | null {
+    const entry = this.#links.get(peer);
+    return entry ? { ...entry.traffic, malformedCount: entry.link.malformedCount } : null;
+  }
+
   /** The linked peer in the page with this bootstrap id; null if there is none. */
   peerIn(page: string): PeerId | null {
     for (const [peer, entry] of this.#links) if (entry.page === page) return peer;
@@ -153,9 +147,11 @@ export class PeerLinks {
       this.#options.count(entry ? 'link.refused' : 'link.none');
       return false;
     }
-    this.traffic.framesOut += 1;
-    this.traffic.messagesOut += messageCount;
-    this.traffic.bytesOut += bytes.length;
+    for (const traffic of [this.traffic, entry.traffic]) {
+      traffic.framesOut += 1;
+      traffic.messagesOut += messageCount;
+      traffic.bytesOut += bytes.length;
+    }
     return true;
   }
 
@@ -256,7 +252,8 @@ export class PeerLinks {
     const bulk = new BulkQueue(report => step({ type: 'bulk', ...report }));
     if (features.includes(BULK_CHANNEL)) link.separateBulk();
     link.onBulkProgress = count => bulk.onProgress(count, clock.now());
-    if (!isLess) this.#links.set(peer, { link, incarnation, page, rank, hasChannels, bulk });
+    const entry = { link, incarnation, page, rank, hasChannels, bulk, traffic: noTraffic() };
+    if (!isLess) this.#links.set(peer, entry);
     const former = isLess ? link : known?.link;
     if (former) {
       this.#malformedOnEnded += former.malformedCount;
@@ -307,9 +304,11 @@ export class PeerLinks {
         return this.#options.count('link.formerRun');
       }
       const parts = unbundle(bytes) ?? [bytes]; // The peer counts what it cannot read.
-      this.traffic.framesIn += 1;
-      this.traffic.messagesIn += parts.length;
-      this.traffic.bytesIn += bytes.length;
+      for (const traffic of [this.traffic, entry.traffic]) {
+        traffic.framesIn += 1;
+        traffic.messagesIn += parts.length;
+        traffic.bytesIn += bytes.length;
+      }
       step({ type: 'messages', from: peer, parts });
     };
   }

@@ -8,7 +8,7 @@ import type { PeerStore } from './store/peer-store.ts';
 /** What the API uses of the code that runs a peer. */
 export type SessionDriver = Pick<
   PeerDriver,
-  'peer' | 'traffic' | 'malformedCount' | 'step' | 'call' | 'sendMedia' | 'flush'
+  'peer' | 'traffic' | 'trafficOf' | 'malformedCount' | 'step' | 'call' | 'sendMedia' | 'flush'
 >;
 
 /** One period of a tab on a ring: opens the store, links to other members, and runs the peer until it ends. */

@@ -4,11 +4,11 @@ import type { PeerConfig, PeerEvent, PeerInput, PeerResult } from '../../peer/co
 import type { Peer } from '../../peer/peer.ts';
 import type { PeerMessage } from '../../peer/protocol.ts';
 import type { Profile } from '../../ring/traits.ts';
-import type { Traffic } from '../../runtime/peer-links.ts';
 import type { Link } from './link-layer.ts';
 import type { Process } from './processors.ts';
 import type { SimulatedDisk } from './simulated-disk.ts';
 import type { SimulatedStore } from './simulated-store.ts';
+import type { TrafficMeter } from './traffic-meter.ts';
 
 /** One simulated tab; its store outlives it. */
 export type SimulatedPeer = {
@@ -34,7 +34,7 @@ export type RunOwner = {
   /** The replication degree of a network that this run founds; null for that of the simulation. */
   readonly degree: number | null;
   readonly mayFound: boolean;
-  readonly traffic: Traffic;
+  readonly meter: TrafficMeter;
   /** Whether the owner has told the peer to leave, and ends the run itself. */
   isLeaving: boolean;
   onEvent(event: PeerEvent): void;

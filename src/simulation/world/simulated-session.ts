@@ -4,12 +4,12 @@ import { isSameNetwork } from '../../ring/ring-message.ts';
 import type { Hosted } from '../../runtime/adoption/adoption.ts';
 import { nobodyThere } from '../../runtime/entry.ts';
 import { OpenCalls } from '../../runtime/open-calls.ts';
-import { noTraffic } from '../../runtime/peer-links.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import { Deferred, unlessAborted } from '../../runtime/wait.ts';
 import type { SessionWorld } from './page-world.ts';
 import { never, type Page } from './page.ts';
 import type { PeerRun, RunOwner } from './peer-run.ts';
+import { TrafficMeter } from './traffic-meter.ts';
 
 /** Interval of the checks whether the peer of a former network can hand its data over. */
 const LOOK_MS = 1_000;
@@ -109,7 +109,7 @@ export class SimulatedSession implements Session {
       degree,
       version,
       mayFound,
-      traffic: noTraffic(),
+      meter: new TrafficMeter(),
       isLeaving: false,
       onEvent: event => this.#post(() => this.#onEvent(event)),
       onMedia: (from, bytes) => this.#post(() => listener.onMedia?.(from, bytes)),
@@ -123,7 +123,11 @@ export class SimulatedSession implements Session {
     this.#run = run;
     this.driver = {
       peer: run.peer,
-      traffic: owner.traffic,
+      traffic: owner.meter.total,
+      trafficOf: peer => {
+        const traffic = run.links.has(peer) ? owner.meter.links.get(peer) : undefined;
+        return traffic ? { ...traffic, malformedCount: 0 } : null;
+      },
       malformedCount: 0,
       step: input => this.#step(input),
       call: async (op, timeoutMs, line) => {

@@ -173,7 +173,6 @@ export class Simulation {
   readonly #timerGrains = new Map<PeerId, number>();
   /** Stalls of messages that make a peer suspect another: by the suspecting peer, then by the suspected one. */
   readonly #stalls = new Map<PeerId, Map<PeerId, number>>();
-  readonly #meter = new TrafficMeter();
   readonly #trace = new TraceHash();
   #nowMs = 0;
   #eventCount = 0;
@@ -874,7 +873,7 @@ export class Simulation {
   #begin(run: PeerRun, input: PeerInput): readonly PeerEffect[] {
     this.#eventCount += 1;
     this.#trace.add(this.#nowMs, run.number, input);
-    if (run.owner) this.#meter.countIn(run, input);
+    run.owner?.meter.onInput(input);
     return run.peer.step(input);
   }
 
@@ -945,7 +944,8 @@ export class Simulation {
     for (const listener of this.onSend) listener(run.host, message);
     const sentBytes = this.messageBytes;
     const received = this.#onTheWire(message);
-    if (this.#pages.count > 0) this.#meter.countOut(run, received, this.messageBytes - sentBytes);
+    if (this.#pages.count > 0) TrafficMeter.weigh(received, this.messageBytes - sentBytes);
+    run.owner?.meter.onSend(to, received);
     if (this.#busy && run.process) {
       this.#busy.send(run, run.process, to, received, this.messageBytes - sentBytes);
     } else if (!this.#links.transfer(run, to, received)) {

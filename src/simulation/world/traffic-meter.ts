@@ -1,26 +1,41 @@
+import type { PeerId } from '../../kernel/machine.ts';
 import type { PeerInput } from '../../peer/contract.ts';
 import type { PeerMessage } from '../../peer/protocol.ts';
-import type { PeerRun } from './peer-run.ts';
+import { noTraffic, type Traffic } from '../../runtime/traffic.ts';
 
-/** Counts the traffic of runs that have a `Tabring`. Each message counts as a frame; without the codec it has 0 bytes. */
+/** The encoded sizes of the messages on their way. */
+const sizes = new WeakMap<PeerMessage, number>();
+
+/** Counts the traffic of one run for its `Tabring`. Each message is a frame; without the codec it has 0 bytes. */
 export class TrafficMeter {
-  readonly #sizes = new WeakMap<PeerMessage, number>();
+  readonly total = noTraffic();
+  /** By the peer at the other end of each open link. */
+  readonly links = new Map<PeerId, Traffic>();
 
-  countOut({ owner }: PeerRun, message: PeerMessage, bytes: number): void {
-    if (bytes > 0) this.#sizes.set(message, bytes);
-    if (!owner) return;
-    owner.traffic.framesOut += 1;
-    owner.traffic.messagesOut += 1;
-    owner.traffic.bytesOut += bytes;
+  /** Records the size of a message for the meters of its sender and its receiver. */
+  static weigh(message: PeerMessage, bytes: number): void {
+    if (bytes > 0) sizes.set(message, bytes);
   }
 
-  countIn({ id, owner }: PeerRun, input: PeerInput): void {
-    if (input.type !== 'plainMessage' && input.type !== 'plainMessages') return;
-    if (!owner || input.from === id) return;
-    for (const message of input.type === 'plainMessage' ? [input.message] : input.messages) {
-      owner.traffic.framesIn += 1;
-      owner.traffic.messagesIn += 1;
-      owner.traffic.bytesIn += this.#sizes.get(message) ?? 0;
+  onSend(to: PeerId, message: PeerMessage): void {
+    this.#count(to, message, 'Out');
+  }
+
+  onInput(input: PeerInput): void {
+    if (input.type === 'linkUp') this.links.set(input.peer, noTraffic());
+    if (input.type === 'linkDown') this.links.delete(input.peer);
+    if (input.type === 'plainMessage') this.#count(input.from, input.message, 'In');
+    if (input.type !== 'plainMessages') return;
+    for (const message of input.messages) this.#count(input.from, message, 'In');
+  }
+
+  #count(peer: PeerId, message: PeerMessage, way: 'In' | 'Out'): void {
+    const link = this.links.get(peer);
+    if (!link) return; // A message of the peer to itself.
+    for (const traffic of [this.total, link]) {
+      traffic[`frames${way}`] += 1;
+      traffic[`messages${way}`] += 1;
+      traffic[`bytes${way}`] += sizes.get(message) ?? 0;
     }
   }
 }
