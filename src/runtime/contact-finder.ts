@@ -158,7 +158,7 @@ export class ContactFinder {
       if (!this.#isAlone() || this.#options.own()?.peer.lineages.isMeeting) continue;
       const others = await this.#findOthers();
       if (!this.#isAlone() || others.length === 0) continue;
-      return this.#options.onRestart('another ring of this network has turned up');
+      return this.#options.onRestart('found another ring of this network');
     }
   }
 

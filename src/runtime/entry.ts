@@ -175,7 +175,7 @@ export class Entry {
     const [isMet, own] = await Promise.all([finder.contact(contacts, driver, signal), running]);
     if (isMet) {
       if (await own.join(signal)) return true;
-      onTrace('bootstrap', 'no place was given: asking again who is there');
+      onTrace('bootstrap', 'the join was not accepted: looking for members again');
     }
     await pause(clock, RETRY_MS, signal); // The bootstrap will soon know whether they have left.
     return false;
@@ -187,7 +187,7 @@ export class Entry {
     if (!store.isOnDisk) return null;
     const placed = await claimPlaced({ network, except: this.#failed });
     if (placed === 'inUse') {
-      onTrace('store', 'a tab that starts or ends has a store of the network');
+      onTrace('store', 'a store of the network is locked by a tab that is starting or closing');
       this.#inUseSinceMs ??= clock.now();
       return clock.now() - this.#inUseSinceMs < IN_USE_MS ? 'inUse' : null;
     }
@@ -240,7 +240,7 @@ export class Entry {
   /** Founds a ring of one: that of the store, if it belongs to one. */
   #found(own: HostedPeer): void {
     const { degree, slotCount, clock, onTrace } = this.#options;
-    onTrace('bootstrap', 'nobody is here: founding the ring');
+    onTrace('bootstrap', 'no members found: founding the ring');
     const foundedAtMs = Math.floor(performance.timeOrigin + clock.now());
     own.found({ degree, slotCount, founder: own.id, foundedAtMs }, randomId(Math.random));
   }

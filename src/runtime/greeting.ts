@@ -57,7 +57,7 @@ export interface LinkSecret {
   isProof(said: Value, proof: Uint8Array): boolean;
 }
 
-const STRANGER = 'the other side does not speak our protocol';
+const STRANGER = 'the other side does not use the tabring protocol';
 
 /** Timeout of a greeting: a live page of ours answers at once. */
 const GREETING_MS = 5_000;
@@ -88,14 +88,18 @@ export function greet(
       link.close();
       reject(new TabringError(code, outcome));
     };
-    const cancel = clock.after(GREETING_MS, () => settle('the other side did not say hello'));
-    link.onEnd = () => settle('the link ended before hello was said');
+    const cancel = clock.after(GREETING_MS, () =>
+      settle('the other side did not send its greeting in time'),
+    );
+    link.onEnd = () => settle('the link ended before the greeting arrived');
     const onHello = (value: unknown): void => {
       const problem = protocolProblem(value);
       if (problem) return settle(problem.text, problem.code);
       const parsed = v.safeParse(greeting, value);
       if (!parsed.success) return settle(STRANGER);
-      if (parsed.output.network !== self.network) return settle('it is of another network');
+      if (parsed.output.network !== self.network) {
+        return settle('the other side belongs to another network');
+      }
       if (parsed.output.peer === self.peer) return settle('the other side is this peer itself');
       if (!secret) return settle(parsed.output);
       if (!isBound(link)) return settle('the certificates of the link are not known');
@@ -108,7 +112,7 @@ export function greet(
       const parsed = v.safeParse(proving, value);
       const said = saidBy(other, own, { fingerprints: swapped(link.fingerprints) });
       if (parsed.success && secret.isProof(said, parsed.output.proof)) return settle(other);
-      settle('the other side does not know the secret, or somebody sits in between');
+      settle('the other side does not know the secret, or the link is intercepted');
     };
     link.send(encode({ type: 'hello', protocol: PROTOCOLS.newest, ...own }));
   });

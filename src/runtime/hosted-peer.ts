@@ -205,7 +205,7 @@ export class HostedPeer {
     this.#options.onEvent(event);
     // Its store is being emptied: the next read comes after that.
     if (event.type === 'lineage.over') {
-      const why = 'another network of this name has all that this one held';
+      const why = 'its network was merged into another one of the same name';
       queueMicrotask(() => !this.isStopped && this.#options.onRestart(why, null)); // After the step.
     }
   }

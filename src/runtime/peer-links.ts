@@ -237,7 +237,10 @@ export class PeerLinks {
     const isStale = (this.#links.get(other.peer)?.incarnation ?? 0) > other.incarnation;
     if (this.#isClosed || isStale || (expected !== null && other.peer !== expected)) {
       link.close();
-      throw new TabringError('unreachable', 'somebody else answered than the one who was asked');
+      throw new TabringError(
+        'unreachable',
+        'the link is outdated, or leads to another peer than expected',
+      );
     }
     this.#adopt(link, other, session, self.peer < other.peer ? number : other.link);
     return other.peer;

@@ -31,7 +31,7 @@ export function checkPlatform(options: {
   if (typeof document === 'undefined') {
     throw new TabringError(
       'unsupported',
-      'tabring runs in pages: a worker, or Node, has no WebRTC. Join in the page, and pass messages',
+      'tabring must run in a page: workers and Node have no WebRTC. Join in the page, or use tabring/simulation in tests',
     );
   }
   if (options.hasSignaling) {

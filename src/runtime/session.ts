@@ -146,7 +146,10 @@ export class PageSession implements Session {
     await unlessAborted(keepingPart.load(), signal); // A founder has its place only after that.
     const damagedCount = this.driver?.peer.counters.get('store.damaged') ?? 0;
     if (damagedCount > 0) {
-      this.#options.onTrace('store', `damaged records, to be learned from others: ${damagedCount}`);
+      this.#options.onTrace(
+        'store',
+        `damaged records, to be restored from other peers: ${damagedCount}`,
+      );
     }
     bootstrap.setMember(true);
     void this.#finder.overAlone();
@@ -198,7 +201,7 @@ export class PageSession implements Session {
     try {
       await store.destroy();
     } catch {
-      onTrace('store', 'the store could not be removed; what was in it is at others');
+      onTrace('store', 'the store could not be removed; other peers have all its data');
     }
   }
 

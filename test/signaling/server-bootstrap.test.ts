@@ -82,7 +82,9 @@ describe('ServerBootstrap', () => {
       assert.equal((await a!.join()).role, 'founder');
       assert.equal((await b!.join()).role, 'joiner');
       await scene.stopServer();
-      await a!.tab.waitFor(() => pageLab.traces.includes('the signaling server is lost'));
+      await a!.tab.waitFor(() =>
+        pageLab.traces.includes('lost the connection to the signaling server'),
+      );
       await b!.echo();
       await scene.startServer();
       assert.equal((await c!.join()).role, 'joiner');
@@ -105,7 +107,10 @@ describe('ServerBootstrap', () => {
         const tab = await scene.open(options);
         await tab.join();
         proxy.hang();
-        const expected = ['connected to the signaling server', 'the signaling server is lost'];
+        const expected = [
+          'connected to the signaling server',
+          'lost the connection to the signaling server',
+        ];
         await tab.tab.waitFor((traces: string) => pageLab.traces.slice(0, 3).join() === traces, {
           arg: [...expected, expected[0]].join(),
           state: () => pageLab.traces,
@@ -208,7 +213,7 @@ describe('ServerBootstrap', () => {
       const tab = await scene.open(options);
       for (const signaling of ['ftp://127.0.0.1/', 'http://', 'http://a:b@127.0.0.1/', 'ws://x']) {
         const opening = tab.open({ ...options, signaling });
-        await assert.rejects(opening, /signaling is an http\(s\) address/);
+        await assert.rejects(opening, /signaling must be an http\(s\) address/);
       }
       await tab.open({ ...options, signaling: './nothing/here', isServerOnly: true });
       await assert.rejects(tab.introduce(), /code signaling-invalid/);

@@ -183,7 +183,7 @@ export class AdoptedPeer {
     for (let attempt = 1; attempt <= ATTEMPTS_MAX && !this.hasEnded; attempt++) {
       try {
         if (await this.#begin()) return true;
-        onTrace(`no place was given to ${short(this.id)}`);
+        onTrace(`the join of ${short(this.id)} was not accepted`);
       } catch (cause) {
         if (this.hasEnded) break;
         onTrace(`${short(this.id)} could not be started: ${textOf(cause)}`);
@@ -239,7 +239,7 @@ export class AdoptedPeer {
     run.stopWithGoodbye();
     // `#start` itself repeats a run that fails while it starts.
     if (this.#status === 'starting') return;
-    this.#options.onTrace(`${short(this.id)} begins anew: ${why}`);
+    this.#options.onTrace(`${short(this.id)} restarts: ${why}`);
     this.#servingSinceMs = Infinity;
     this.#setStatus('starting');
     void this.start();

@@ -126,14 +126,14 @@ export class CombinedBootstrap implements PageBootstrap {
         () => false,
       );
       throwIfAborted(options.signal);
-      if (isReached) throw new TabringError('unreachable', 'another tab was reached already');
+      if (isReached) throw new TabringError('unreachable', 'another tab was already reached');
       return this.#connectThroughServer(options);
     };
-    return [...tabs, { label: 'anybody on the signaling server', page: null, connect }];
+    return [...tabs, { label: 'any member on the signaling server', page: null, connect }];
   }
 
   async #connectThroughServer(options: { readonly signal: AbortSignal }): Promise<Link> {
-    let failure: unknown = new TabringError('unreachable', 'the signaling server knows nobody');
+    let failure: unknown = new TabringError('unreachable', 'the signaling server lists no members');
     try {
       const members = await this.#server.findMembers(options);
       for (const member of members.slice(0, SERVER_CONTACTS_MAX)) {
@@ -149,7 +149,7 @@ export class CombinedBootstrap implements PageBootstrap {
     }
     if (failure instanceof NoRoute) throw failure;
     throwIfAborted(options.signal);
-    throw new TabringError('unreachable', 'nobody on the signaling server could be reached', {
+    throw new TabringError('unreachable', 'no member on the signaling server could be reached', {
       cause: failure,
     });
   }

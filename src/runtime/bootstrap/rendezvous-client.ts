@@ -43,7 +43,7 @@ export class RendezvousClient {
   ): Promise<IceLease> {
     const { status, body } = await this.#fetch({ method: 'GET' }, signal).catch(async error => {
       if (!isThorough || !(await this.#isAnythingThere(signal))) throw error;
-      throw invalid('this page may not read what it answers');
+      throw invalid('this page is not allowed to read its responses');
     });
     return parseHello(status, body);
   }
@@ -116,7 +116,7 @@ async function readBody(response: Response): Promise<string> {
     bytes += value.length;
     if (bytes > BODY_BYTES_MAX) {
       reader.cancel().catch(() => {}); // The rest is not needed.
-      throw invalid('its answer does not end');
+      throw invalid('its response does not end');
     }
     text += decoder.decode(value, { stream: true });
   }

@@ -111,7 +111,7 @@ export class ServerBootstrap implements PageBootstrap {
       iceFailure: () => (this.#ice instanceof IceCache ? this.#ice.failure : undefined),
       mayAccept: () => this.#standing === 'member' && this.onLink !== null,
       onOpen: () => this.#onOpen(),
-      onLost: () => this.#onTrace('the signaling server is lost'),
+      onLost: () => this.#onTrace('lost the connection to the signaling server'),
       onLink: link => this.#onNewcomer(link),
     });
   }
@@ -137,7 +137,7 @@ export class ServerBootstrap implements PageBootstrap {
           this.#found(answer.renewMs);
           return { role: 'founder' };
         }
-        if (answer.type !== 'wait') throw invalid('its answer is not one to what was asked');
+        if (answer.type !== 'wait') throw invalid('its response does not match the request');
         await pause(this.#clock, answer.waitMs, signal);
       }
     } catch (error) {
@@ -149,7 +149,7 @@ export class ServerBootstrap implements PageBootstrap {
   async findMembers(options: { readonly signal: AbortSignal }): Promise<readonly PageContact[]> {
     const signal = AbortSignal.any([options.signal, this.#closed.signal]);
     const answer = await this.#ask({ action: 'find' }, signal);
-    if (answer.type !== 'members') throw invalid('its answer is not one to what was asked');
+    if (answer.type !== 'members') throw invalid('its response does not match the request');
     return answer.members.filter(id => id !== this.#connection.id).map(id => this.#contact(id));
   }
 
@@ -260,7 +260,7 @@ export class ServerBootstrap implements PageBootstrap {
         await pause(this.#clock, renewMs, signal);
         const answer = await this.#ask({ action: 'renew' }, signal).catch(() => null);
         if (answer === null || answer.type === 'found') continue;
-        return this.#onTrace('another tab founds the network as well');
+        return this.#onTrace('another tab is also founding the network');
       }
     };
     void renew()

@@ -182,7 +182,7 @@ export class ServerConnection {
       if (noRoute) throw noRoute;
       throwIfAborted(both);
       if (cause instanceof TabringError && cause.code !== 'aborted') throw cause;
-      const why = call.signal.aborted ? 'it is not there any more' : String(cause);
+      const why = call.signal.aborted ? 'the other tab is no longer connected' : String(cause);
       throw new TabringError('unreachable', `no link could be opened: ${why}`, { cause });
     } finally {
       calls.delete(call);
@@ -279,7 +279,7 @@ export class ServerConnection {
       this.#peer?.disconnect();
       if (this.#closed.signal.aborted) return aborted();
       if (error instanceof TabringError && error.code !== 'aborted') return error;
-      const why = late.signal.aborted ? 'is not open in time' : 'cannot be opened';
+      const why = late.signal.aborted ? 'did not open in time' : 'cannot be opened';
       const text = `The websocket of the signaling server at ${this.#options.address.url} ${why}.`;
       return new TabringError('signaling-unreachable', text, { cause: error });
     } finally {

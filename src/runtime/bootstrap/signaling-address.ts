@@ -20,7 +20,10 @@ export function parseSignalingAddress(text: string): SignalingAddress {
   // `fetch` refuses URLs with credentials.
   if (url === null || !isHttp || url.hostname === '' || url.username + url.password !== '') {
     const shown = JSON.stringify(text.slice(0, 80));
-    throw new TabringError('invalid-argument', `signaling is an http(s) address, not ${shown}`);
+    throw new TabringError(
+      'invalid-argument',
+      `signaling must be an http(s) address, got ${shown}`,
+    );
   }
   const secure = url.protocol === 'https:';
   const path = url.pathname.replace(/\/+$/, '');

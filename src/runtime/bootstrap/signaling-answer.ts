@@ -82,7 +82,7 @@ function parse<Schema extends v.GenericSchema>(
   if (status >= 200 && status < 300) {
     const result = v.safeParse(schema, json);
     if (result.success) return result.output;
-    throw invalid('its answer is not that of a tabring signaling server');
+    throw invalid('it does not respond like a tabring signaling server');
   }
   const refusal = v.safeParse(refusalSchema, json);
   if (!refusal.success) throw isFromProxy(status, body) ? unreachable(status) : wrongStatus(status);
@@ -113,7 +113,7 @@ function isFromProxy(status: number, body: string): boolean {
 function unreachable(status: number): TabringError {
   return new TabringError(
     'signaling-unreachable',
-    `A proxy answers for the signaling server, which is not there (HTTP ${status}).`,
+    `A proxy responded, but the signaling server behind it is down (HTTP ${status}).`,
   );
 }
 

@@ -90,7 +90,7 @@ export class TabLinks {
       throwIfAborted(signal);
       if (this.#isClosed) throw aborted();
       if (cause instanceof TabringError && cause.code !== 'aborted') throw cause;
-      const text = 'no link could be opened: the other tab does not answer, or does not want to';
+      const text = 'no link could be opened: the other tab did not answer, or refused';
       throw new TabringError('unreachable', text, { cause });
     } finally {
       stopWaiting();

@@ -76,7 +76,7 @@ export class LocalInbox {
         channel?.close();
         inbox?.close();
         return reject(
-          new TabringError('unreachable', 'this page cannot reach others of its browser'),
+          new TabringError('unreachable', 'this page cannot reach other tabs of its browser'),
         );
       }
       const abort = (): void => {

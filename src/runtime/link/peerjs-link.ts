@@ -56,12 +56,15 @@ async function opened(connection: DataConnection, options: DataConnectionOptions
       if (connection.open) return resolve();
       caller?.addEventListener('abort', abort, { signal });
       const fail = (reason: string, cause?: unknown): void => reject(notOpened(reason, cause));
-      timer = setTimeout(() => fail(`nobody answered within ${timeoutMs} ms`), timeoutMs);
+      timer = setTimeout(
+        () => fail(`the other side did not answer within ${timeoutMs} ms`),
+        timeoutMs,
+      );
       connection.once('open', resolve);
       // Settling twice does nothing, so these listeners may stay.
       connection.once('close', () => fail('the connection closed before it was open'));
       connection.once('error', error => fail(error.message, error));
-      onFailed(connection, () => fail('no way through the networks was found'), signal);
+      onFailed(connection, () => fail('no network route to the other side was found'), signal);
     });
   } finally {
     clearTimeout(timer);
@@ -73,7 +76,7 @@ function linkOver(connection: DataConnection): Link {
   const { dataChannel, serialization } = connection;
   // The other side has chosen the options of a received connection.
   if (serialization !== PEERJS_LINK_OPTIONS.serialization || !isReliable(dataChannel)) {
-    throw notOpened('the other side did not make the connection for a link');
+    throw notOpened('the other side opened a connection that is not a tabring link');
   }
   const over = new AbortController();
   const port = new ChannelPort(

@@ -74,7 +74,7 @@ class SimplePeerNegotiation implements LinkNegotiation {
     if (this.#state === 'ended') return;
     const signal = this.#signalCount++ < SIGNAL_COUNT_MAX ? parseSignal(data) : null;
     if (this.#state === 'open') return this.#onLateSignal(signal);
-    if (signal === null) return this.#fail('the other side sent something that is no signal');
+    if (signal === null) return this.#fail('the other side sent an invalid signal');
     if (signal.type !== 'candidate') {
       if (this.#hasDescription) return; // A duplicate or a forgery: the first description counts.
       if ((signal.type === 'answer') !== this.#options.isInitiator) {

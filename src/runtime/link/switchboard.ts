@@ -45,7 +45,7 @@ class MemoryNegotiation implements LinkNegotiation {
       this.#reject = reject;
     });
     this.link.catch(() => {}); // A caller that cancels need not await the link as well.
-    this.#timer = setTimeout(() => this.#fail('nobody answered in time'), timeoutMs);
+    this.#timer = setTimeout(() => this.#fail('the other side did not answer in time'), timeoutMs);
     this.#token = isInitiator ? newToken() : null;
     if (this.#token === null) return;
     const text = PREFIX + this.#token;

@@ -38,7 +38,9 @@ export class PageGateStore implements GateStore {
 
   async #afterOpening(isOver: () => boolean, write: () => Promise<void>): Promise<void> {
     const store = this.#store;
-    if (!(await store.isCurrent())) throw new TabringError('superseded', 'another tab has it');
+    if (!(await store.isCurrent())) {
+      throw new TabringError('superseded', 'another tab has taken this store over');
+    }
     if (isOver()) return; // The peer's next run may have opened it by now.
     await store.open();
     if (!isOver()) await write();

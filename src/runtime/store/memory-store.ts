@@ -72,7 +72,7 @@ export class MemoryStore implements PortableStore {
       throw new TabringError('store-failed', 'this is the store of another peer');
     }
     if (disk.incarnation > 0 || disk.recordCount > 0) {
-      throw new TabringError('store-failed', 'there is a store already');
+      throw new TabringError('store-failed', 'a store of this peer already exists');
     }
     const changes = copyChanges(records);
     if (changes.length > disk.recordCountMax) throw fullError();
@@ -142,7 +142,7 @@ function closedError(): TabringError {
 }
 
 function fullError(): TabringError {
-  return new TabringError('store-full', 'the store in memory may hold no more records');
+  return new TabringError('store-full', 'the in-memory store has reached its record limit');
 }
 
 function supersededError(): TabringError {

@@ -179,19 +179,21 @@ export function supersededError(): TabringError {
 }
 
 function takenError(): TabringError {
-  return new TabringError('store-failed', 'there is a store already');
+  return new TabringError('store-failed', 'a store of this peer already exists');
 }
 
 /** Converts an error of the browser's storage to a `TabringError`. */
 export function storeError(error: unknown, what: string): TabringError {
   if (error instanceof TabringError) return error;
   if (nameOf(error) === 'QuotaExceededError') {
-    return new TabringError('store-full', `${what}: no room is left for it`, { cause: error });
+    return new TabringError('store-full', `${what}: the storage quota is used up`, {
+      cause: error,
+    });
   }
   if (nameOf(error) === 'VersionError') {
     const text =
       `${what}: a later version of tabring has written it. ` +
-      'It is left as it is: this page needs that version';
+      'It was not changed: update this page to that version';
     return new TabringError('store-failed', text, { cause: error });
   }
   return new TabringError('store-failed', `${what}: ${String(error)}`, { cause: error });

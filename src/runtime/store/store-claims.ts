@@ -253,7 +253,10 @@ export async function makeStoreOf(options: {
   const { network, peer, make } = options;
   const locks = pageLocks();
   if (locks === null) {
-    throw new TabringError('store-failed', 'a page without Web Locks (not https) keeps nothing');
+    throw new TabringError(
+      'store-failed',
+      'a page without Web Locks (not https) cannot store data on disk',
+    );
   }
   const lock = await tryLock(locks, storeNameOf(network, peer));
   if (lock === null) throw new TabringError('store-failed', 'a tab of this browser runs that peer');

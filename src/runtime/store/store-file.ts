@@ -89,18 +89,18 @@ function withChecksum(parts: readonly Uint8Array[]): Uint8Array {
 export function readStoreFile(bytes: Uint8Array): StoreFile {
   const isOurs = MAGIC.every((byte, at) => bytes[at] === byte);
   const version = bytes[MAGIC.length] ?? 0;
-  if (!isOurs || version === 0) throw invalid('is no export of a tabring peer');
+  if (!isOurs || version === 0) throw invalid('is not an export of a tabring peer');
   if (version > FILE_VERSION) {
     throw invalid(`was written by a later version of tabring (format ${version})`);
   }
   const body = bytes.subarray(0, bytes.length - CHECKSUM_BYTES);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (view.getUint32(body.length, true) !== crc32c(body)) throw invalid('is cut short or damaged');
+  if (view.getUint32(body.length, true) !== crc32c(body)) throw invalid('is truncated or damaged');
   const [first, ...others] = parts(body.subarray(MAGIC.length + 1));
   const head = v.safeParse(header, first);
   const records = v.safeParse(v.array(record), others);
   if (!head.success || !records.success || head.output.recordCount !== records.output.length) {
-    throw invalid('does not hold what an export of a tabring peer holds');
+    throw invalid('lacks the contents of a tabring peer export');
   }
   const { network, peer, incarnation, madeAtMs, damaged } = head.output;
   return { network, peer, incarnation, madeAtMs, damaged, records: records.output };
@@ -115,7 +115,7 @@ function parts(bytes: Uint8Array): Value[] {
     const from = at + LENGTH_BYTES;
     const to = isWhole ? from + view.getUint32(at, true) : Infinity;
     const decoded = to <= bytes.length ? decode(bytes.slice(from, to)) : null;
-    if (!decoded) throw invalid('holds what no export of a tabring peer holds');
+    if (!decoded) throw invalid('has contents that are not valid in a tabring peer export');
     values.push(decoded.value);
     at = to;
   }

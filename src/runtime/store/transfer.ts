@@ -63,7 +63,7 @@ export async function importStore(
 export function openFile(bytes: Uint8Array, { network }: ImportOptions): StoreFile {
   const file = readStoreFile(bytes);
   if (file.network === network) return file;
-  const text = `the file is of the network ${JSON.stringify(file.network)}`;
+  const text = `the file belongs to the network ${JSON.stringify(file.network)}`;
   throw new TabringError('invalid-argument', text);
 }
 

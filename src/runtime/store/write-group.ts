@@ -71,7 +71,7 @@ export function writeGroup(group: Group): Promise<void> {
       abortIfRunning(transaction);
     };
     const interrupt = (): void =>
-      abort(new TabringError('store-failed', 'the page is about to stand still'));
+      abort(new TabringError('store-failed', 'the page is about to be frozen or unloaded'));
     transaction.onerror = ({ target }) => {
       const { error } = target as IDBRequest;
       // Only the journal's numbers can be taken.

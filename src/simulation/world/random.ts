@@ -44,7 +44,7 @@ export class Random {
 
   /** A random element of the list. Throws `RangeError` when the list is empty. */
   pick<T>(list: readonly T[]): T {
-    if (list.length === 0) throw new RangeError('nothing to pick from');
+    if (list.length === 0) throw new RangeError('the list to pick from must not be empty');
     return list[this.below(list.length)] as T;
   }
 

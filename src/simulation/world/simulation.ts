@@ -641,7 +641,8 @@ export class Simulation {
    * on. Throws `RangeError` unless `rate` is above zero.
    */
   setClockRate(host: TabRef, rate: number): void {
-    if (!(rate > 0) || !Number.isFinite(rate)) throw new RangeError(`no clock rate: ${rate}`);
+    if (!(rate > 0) || !Number.isFinite(rate))
+      throw new RangeError(`rate must be a finite number above 0, got ${rate}`);
     const shownMs = this.#clockMs(host.id);
     this.#clocks.set(host.id, { rate, sinceMs: this.#nowMs, shownMs });
   }
@@ -659,7 +660,7 @@ export class Simulation {
    */
   throttleTimers(host: SimulatedPeer, grainMs: number): void {
     if (!(grainMs > 0) || !Number.isFinite(grainMs)) {
-      throw new RangeError(`timers cannot fire every ${grainMs} ms`);
+      throw new RangeError(`grainMs must be a finite number above 0, got ${grainMs}`);
     }
     this.#timerGrains.set(host.id, grainMs);
   }

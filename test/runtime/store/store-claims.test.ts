@@ -227,7 +227,7 @@ describe('claims of stores', () => {
     expect(one.isNew).to.equal(true);
     expect(errors.map(({ message }) => message)).to.deep.equal([
       'the store cannot be opened: a later version of tabring has written it. ' +
-        'It is left as it is: this page needs that version',
+        'It was not changed: update this page to that version',
     ]);
     expect(await orphans()).to.deep.equal([]);
     expect((await indexedDB.databases()).map(database => database.name)).to.include(name);

@@ -263,7 +263,7 @@ describe('the file of a store', () => {
     bytes[12] = 2;
     expect(messageOf(() => readStoreFile(bytes))).to.include('later version of tabring (format 2)');
     expect(messageOf(() => readStoreFile(bytes.slice(0, 20)))).to.include('later version');
-    expect(messageOf(() => readStoreFile(Uint8Array.of(1, 2, 3)))).to.include('no export');
+    expect(messageOf(() => readStoreFile(Uint8Array.of(1, 2, 3)))).to.include('not an export');
   });
 
   it('is refused when its checksum is right and its content is not', () => {
@@ -276,14 +276,14 @@ describe('the file of a store', () => {
     ];
     for (const one of odd) {
       const bytes = writeStoreFile(one as unknown as typeof file);
-      expect(messageOf(() => readStoreFile(bytes))).to.include('does not hold');
+      expect(messageOf(() => readStoreFile(bytes))).to.include('lacks the contents');
     }
     const short = writeStoreFile(file);
     const body = short.slice(0, short.length - 4 - 5); // A part of the last record.
     const bytes = new Uint8Array(body.length + 4);
     bytes.set(body);
     new DataView(bytes.buffer).setUint32(body.length, crc32c(body), true);
-    expect(messageOf(() => readStoreFile(bytes))).to.include('holds what no export');
+    expect(messageOf(() => readStoreFile(bytes))).to.include('contents that are not valid');
   });
 });
 
