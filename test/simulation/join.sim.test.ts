@@ -16,7 +16,7 @@ async function withRings<T>(
   test: (sim: Simulation, ...rings: [Tabring, Tabring, Tabring, ...Tabring[]]) => Promise<T>,
   options: Partial<JoinOptions> = {},
 ): Promise<T> {
-  const sim = simulate();
+  const sim = simulate({ hasCodec: count <= 3 }); // The larger rings run for minutes.
   return sim.drive(async () => {
     const rings = [];
     for (let i = 0; i < count; i++) rings.push(await sim.join({ ...JOIN, ...options }));

@@ -28,77 +28,28 @@ import { EventQueue } from './event-queue.ts';
 import { FirstContacts } from './first-contacts.ts';
 import { IndexedSet } from './indexed-set.ts';
 import { LinkLayer } from './link-layer.ts';
-import { LAN, Network, type SimulatedNetwork } from './network.ts';
+import { LAN, Network } from './network.ts';
 import { OpenPages } from './open-pages.ts';
 import { never, type Page } from './page.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
-import type { ProcessorOptions } from './processors.ts';
 import { Random } from './random.ts';
 import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
 import { SimulatedStore, type SimulatedImage } from './simulated-store.ts';
+import type {
+  DriveOptions,
+  PeerOptions,
+  SimulatedJoinOptions,
+  SimulationOptions,
+  TabRef,
+} from './simulation-options.ts';
 import { TraceHash } from './trace-hash.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 
 export type { SimulatedPeer } from './peer-run.ts';
 
-export type SimulationOptions = {
-  readonly seed: number;
-  /** Latency, failure times, pairs without a link; default `LAN`. */
-  readonly network?: SimulatedNetwork;
-  /** Maximum time until a write is durable. */
-  readonly writeMsMax?: number;
-  readonly degree?: number;
-  readonly slotCount?: number;
-  /** Whether every message is encoded and decoded, as on a real link; off for large runs. */
-  readonly hasCodec?: boolean;
-  /** Whether all peers are tabs of one browser profile, whose locks show each of them when another one is gone. */
-  readonly isOneBrowser?: boolean;
-  readonly config?: PeerConfig;
-  /**
-   * Simulates the processor time of each step, as in real pages: `{}` for that of ordinary pages. Default: peers are
-   * infinitely fast.
-   */
-  readonly processors?: ProcessorOptions;
-  /**
-   * Lets each part of a partitioned network found its own ring, as happens when founders cannot reach each other.
-   * Otherwise newcomers that reach no member wait.
-   */
-  readonly hasManyFounders?: boolean;
-  /**
-   * Makes a newcomer wait while all other peers are down with their stores, for checks that know one network only.
-   * Otherwise it founds another one, as a tab of another browser does.
-   */
-  readonly hasOneNetwork?: boolean;
-  /**
-   * Called with every message before it is sent; may change it, or drop it by returning null: a planted defect, to
-   * test whether a check detects it.
-   */
-  readonly tamper?: (host: SimulatedPeer, to: PeerId, message: PeerMessage) => PeerMessage | null;
-};
+export type { DriveOptions, PeerOptions, SimulatedJoinOptions, SimulationOptions, TabRef };
 
-export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLasting'>> & {
-  readonly position?: Id;
-  /** The store of the peer with the same number in an earlier simulation, which returns with it. */
-  readonly store?: SimulatedStore;
-  /** Default `'member'`, so that a ring spreads its replicas without a minute of probation. */
-  readonly role?: Role;
-  /** Tabs with the same name are one failure domain. Default: a browser of its own, unless `isOneBrowser`. */
-  readonly browser?: string;
-};
-
-/** A tab, named by its `Tabring` or by its `SimulatedPeer`. */
-export type TabRef = { readonly id: PeerId };
-
-export type SimulatedJoinOptions = Pick<PeerOptions, 'browser' | 'isReliable' | 'isLasting'> & {
-  /** Joins in this tab, with its disk. What the tab runs now is closed first. Default: a new tab. */
-  readonly tab?: TabRef;
-};
-
-export type DriveOptions = {
-  /** Virtual time after which `drive` rejects. Default: ten minutes. */
-  readonly withinMs?: number;
-};
-
+/** Default time limit of `drive`. */
 const DRIVE_MS = 600_000;
 
 /** A clock that may run fast or slow: since `sinceMs` it runs `rate` times as fast as virtual time. */
@@ -119,8 +70,8 @@ const LOCK_MS = 24;
 const ADOPTION_MS = 500;
 
 /**
- * Simulates complete peers in virtual time on a seeded network: the same seed gives the same run, event for event. No
- * code here waits or reads a real clock.
+ * Simulates tabs in virtual time on a seeded network: the same seed gives the same run, event for event. `join` opens
+ * a tab with a real `Tabring`; `addPeer` starts a bare peer, which has the protocols but no API.
  */
 export class Simulation {
   readonly random: Random;
@@ -641,8 +592,9 @@ export class Simulation {
    * on. Throws `RangeError` unless `rate` is above zero.
    */
   setClockRate(host: TabRef, rate: number): void {
-    if (!(rate > 0) || !Number.isFinite(rate))
+    if (!(rate > 0) || !Number.isFinite(rate)) {
       throw new RangeError(`rate must be a finite number above 0, got ${rate}`);
+    }
     const shownMs = this.#clockMs(host.id);
     this.#clocks.set(host.id, { rate, sinceMs: this.#nowMs, shownMs });
   }

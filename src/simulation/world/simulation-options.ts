@@ -1,0 +1,67 @@
+import type { Id } from '../../kernel/identifier.ts';
+import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerConfig } from '../../peer/contract.ts';
+import type { PeerMessage } from '../../peer/protocol.ts';
+import type { Profile, Role } from '../../ring/traits.ts';
+import type { SimulatedNetwork } from './network.ts';
+import type { SimulatedPeer } from './peer-run.ts';
+import type { ProcessorOptions } from './processors.ts';
+import type { SimulatedStore } from './simulated-store.ts';
+
+export type SimulationOptions = {
+  readonly seed: number;
+  /** Latency, failure times, pairs without a link; default `LAN`. */
+  readonly network?: SimulatedNetwork;
+  /** Maximum time until a write is durable. */
+  readonly writeMsMax?: number;
+  readonly degree?: number;
+  readonly slotCount?: number;
+  /** Whether every message is encoded and decoded, as on a real link; off for large runs. */
+  readonly hasCodec?: boolean;
+  /** Whether all peers are tabs of one browser profile, whose locks show each of them when another one is gone. */
+  readonly isOneBrowser?: boolean;
+  readonly config?: PeerConfig;
+  /**
+   * Simulates the processor time of each step, as in real pages: `{}` for that of ordinary pages. Default: peers are
+   * infinitely fast.
+   */
+  readonly processors?: ProcessorOptions;
+  /**
+   * Lets each part of a partitioned network found its own ring, as happens when founders cannot reach each other.
+   * Otherwise newcomers that reach no member wait.
+   */
+  readonly hasManyFounders?: boolean;
+  /**
+   * Makes a newcomer wait while all other peers are down with their stores, for checks that know one network only.
+   * Otherwise it founds another one, as a tab of another browser does.
+   */
+  readonly hasOneNetwork?: boolean;
+  /**
+   * Called with every message before it is sent; may change it, or drop it by returning null: a planted defect, to
+   * test whether a check detects it.
+   */
+  readonly tamper?: (host: SimulatedPeer, to: PeerId, message: PeerMessage) => PeerMessage | null;
+};
+
+export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLasting'>> & {
+  readonly position?: Id;
+  /** The store of the peer with the same number in an earlier simulation, which returns with it. */
+  readonly store?: SimulatedStore;
+  /** Default `'member'`, so that a ring spreads its replicas without a minute of probation. */
+  readonly role?: Role;
+  /** Tabs with the same name are one failure domain. Default: a browser of its own, unless `isOneBrowser`. */
+  readonly browser?: string;
+};
+
+/** A tab, named by its `Tabring` or by its `SimulatedPeer`. */
+export type TabRef = { readonly id: PeerId };
+
+export type SimulatedJoinOptions = Pick<PeerOptions, 'browser' | 'isReliable' | 'isLasting'> & {
+  /** Joins in this tab, with its disk. What the tab runs now is closed first. Default: a new tab. */
+  readonly tab?: TabRef;
+};
+
+export type DriveOptions = {
+  /** Virtual time after which `drive` rejects. Default: ten minutes. */
+  readonly withinMs?: number;
+};
