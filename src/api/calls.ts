@@ -97,8 +97,8 @@ export class Calls {
         if (end) throw end;
         const ready = this.#ports.ready();
         const session = await Promise.race([ready.reached, givenUp]);
-        const terms = session.driver?.peer.ring.state.terms;
-        if (terms && guard && !guard(lineageIdOf(terms))) {
+        const terms = guard && session.driver?.peer.ring.state.terms;
+        if (terms && !guard(lineageIdOf(terms))) {
           return { type: 'conflict', id: null, isMixed: false };
         }
         let leave = (): void => undefined;

@@ -56,9 +56,12 @@ export class Meter {
   #links(driver: SessionDriver): LinkMetrics[] {
     const { links, detector, transactions } = driver.peer;
     return [...links.openLinks.keys()].map(peer => {
+      const traffic = driver.trafficOf(peer);
       return {
         peer,
         roundTripMs: detector.roundTripMs(peer),
+        ...trafficOf(traffic),
+        malformedFrames: traffic?.malformedCount ?? 0,
         lateVotes: transactions?.manager.lateVotesOf(peer) ?? 0,
         wrongSuspicions: this.#wrongSuspicions.get(peer) ?? 0,
       };

@@ -11,10 +11,12 @@ export interface TrafficMetrics {
 }
 
 /** One open link. Its traffic counts from the moment it opened. */
-export interface LinkMetrics {
+export interface LinkMetrics extends TrafficMetrics {
   readonly peer: PeerId;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */
   readonly roundTripMs: number | null;
+  /** Frames that this link dropped as malformed. */
+  readonly malformedFrames: number;
   /** Votes of that peer on this tab's commits that took much longer than votes usually do. */
   readonly lateVotes: number;
   /** How often that peer was suspected and then answered. */

@@ -7,7 +7,7 @@ async function pair(): Promise<[Tabring, Tabring]> {
   return [first, await join({ network: first.network })];
 }
 
-/** The hooks in a real page. `hooks.sim.test.ts` has the cases that need faults or time. */
+/** The hooks in a real page. `test/scenario/hooks.sim.test.ts` has the cases that need faults or time. */
 describe('the hooks for layers', function () {
   this.timeout(30_000);
   afterEach(leaveAll);
@@ -144,6 +144,7 @@ describe('the hooks for layers', function () {
     expect(metrics.calls.normal.writes).to.include({ started: 1, waiting: 0 });
     expect(metrics.traffic.messagesOut).to.be.above(0);
     expect(metrics.links.map(({ peer }) => peer)).to.deep.equal([bob.id]);
+    expect(metrics.links[0]?.bytesOut).to.be.within(1, metrics.traffic.bytesOut);
     const slots = [...metrics.slots, ...bob.metrics().slots];
     expect(slots.some(({ bytes, requests }) => bytes > 1_000 && requests > 0)).to.equal(true);
   });
