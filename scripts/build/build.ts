@@ -1,11 +1,10 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { build } from 'vite';
 import { parseArguments, UsageError } from '../arguments.ts';
 import { ROOT } from '../root.ts';
 import { inBuild } from './config.ts';
+import { buildDeclarations } from './declarations.ts';
 import { buildDemo } from './demo.ts';
 import { buildMemberPage } from './member.ts';
 import { describeSizes, overBudget, sizeOf } from './sizes.ts';
@@ -14,17 +13,17 @@ import { WHOLE_PARTS } from './whole-parts.ts';
 const USAGE = `npm run build -- [--out FOLDER] [--any-size]
 
 Builds into dist/ (or FOLDER):
-  index.js, elements.js, simulation.js,  for bundlers: dependencies stay imports
+  index.js, elements.js, simulation.js,  entry points for bundlers; dependencies stay imports
   elements-simulation.js,
   collections.js, react.js
-  types/                                 declarations of the same
-  tabring-elements.js                    all in one file, for a page without a bundler;
-                                         the licenses of what is in it are beside it
-  tabring-signaling.js                   the signaling server, a command that needs nothing but Node
-  tabring-member.js, member/             the always-on peer, which also needs a Chromium, and its page
-  demo/                                  the demo, for any static host
-  sizes.json                             bytes of the library alone, and with elements
-Fails when an entry point is larger than its budget, unless told that any size will do.`;
+  types/                                 their type declarations
+  tabring-elements.js                    library and elements in one file, for a page without a bundler
+  tabring-signaling.js                   the signaling server, a command that needs only Node
+  tabring-member.js, member/             the always-on peer and its page; it also needs Chromium
+  *.licenses.md                          the licenses of the dependencies in these bundles
+  demo/                                  the demo, for any static host (not in the package)
+  sizes.json                             the sizes of the bundles (not in the package)
+Fails if an entry point exceeds its size budget, unless --any-size is given.`;
 
 /** Entry points of the package, by the name of their file. */
 const ENTRIES = {
@@ -49,7 +48,7 @@ const SIGNALING_PARTS = [
 
 type Options = { readonly out: string; readonly isAnySizeFine: boolean };
 
-/** Null when it is to explain itself. */
+/** Returns null for `--help`. */
 function parseOptions(args: readonly string[]): Options | null {
   const { values } = parseArguments({
     args: [...args],
@@ -64,7 +63,7 @@ function parseOptions(args: readonly string[]): Options | null {
   return { out, isAnySizeFine: values['any-size'] === true };
 }
 
-/** What is installed with the package; helpers of the compiler are not. */
+/** Whether an import is installed with the package. Helpers of the compiler are not. */
 function isDependency(id: string): boolean {
   const manifest = readFileSync(join(ROOT, 'package.json'), 'utf8');
   const { dependencies, peerDependencies } = JSON.parse(manifest) as Readonly<
@@ -84,8 +83,7 @@ async function buildForBundlers(out: string): Promise<void> {
     inBuild(out, {
       build: {
         lib: { entry, formats: ['es'], fileName: (_, name) => `${name}.js` },
-        minify: false,
-        sourcemap: true,
+        minify: false, // Readable in a debugger, without source maps of three times its size.
         rolldownOptions: {
           external: isDependency,
           output: { chunkFileNames: 'chunks/[name]-[hash].js' },
@@ -125,7 +123,8 @@ async function bundle(name: string, path: string, { out, split = false }: Bundle
 /** The code of an entry point in one file. */
 async function bundleAsOne(name: string, path: string, out?: string): Promise<string> {
   const [chunk, ...others] = await bundle(name, path, out === undefined ? {} : { out });
-  if (chunk === undefined || others.length > 0) throw new Error(`${path} is not one file`);
+  if (chunk === undefined || others.length > 0)
+    throw new Error(`${path} must be bundled into exactly one file`);
   return chunk.code;
 }
 
@@ -164,39 +163,20 @@ async function buildCommand(name: string, source: string, out: string): Promise<
   );
 }
 
-/** TypeScript leaves `.ts` in the imports of declarations, where nothing of that name will be. */
-function buildTypes(out: string): void {
-  const types = join(out, 'types');
-  const tsc = join(packageFolder('typescript'), 'bin/tsc');
-  const project = join(ROOT, 'scripts/build/tsconfig.json');
-  const { status } = spawnSync(process.execPath, [tsc, '-p', project, '--outDir', types], {
-    stdio: ['ignore', 'inherit', 'inherit'],
-  });
-  if (status !== 0) throw new Error('the declarations cannot be built');
-  for (const name of readdirSync(types, { recursive: true, encoding: 'utf8' })) {
-    if (!name.endsWith('.d.ts')) continue;
-    const path = join(types, name);
-    const text = readFileSync(path, 'utf8');
-    writeFileSync(path, text.replaceAll(/(['"])(\.{1,2}\/[^'"\n]*)\.ts\1/g, '$1$2.js$1'));
-  }
-}
-
-function packageFolder(name: string): string {
-  return dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
-}
-
-/** A mistyped `--out` must not cost anybody a folder. */
+/** A mistyped `--out` must not delete an unrelated folder. */
 function assertOurs(out: string): void {
   const isOurs = out === join(ROOT, 'dist') || existsSync(join(out, 'sizes.json'));
   if (isOurs || !existsSync(out) || readdirSync(out).length === 0) return;
-  throw new UsageError(`${out} is not empty and not of an earlier build: it would be overwritten`);
+  throw new UsageError(
+    `${out} would be overwritten: --out must be an empty folder or an earlier build`,
+  );
 }
 
 async function main({ out, isAnySizeFine }: Options): Promise<void> {
   assertOurs(out);
   rmSync(out, { recursive: true, force: true });
   mkdirSync(out, { recursive: true });
-  buildTypes(out);
+  buildDeclarations(Object.values(ENTRIES), join(out, 'types'));
   await buildForBundlers(out);
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
   await buildCommand('tabring-signaling', 'signaling/cli.ts', out);

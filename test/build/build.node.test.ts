@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { expect } from 'chai';
 import { ROOT } from '../runner/files.ts';
@@ -110,6 +110,67 @@ describe('the build', () => {
     );
     const names = new Set(imports.map(name => name.split('/', name[0] === '@' ? 2 : 1).join('/')));
     expect(Object.keys({ ...dependencies, ...peerDependencies })).to.include.members([...names]);
+  });
+
+  describe('the package', () => {
+    let files: string[];
+    const read = (file: string): string => readFileSync(join(clone, file), 'utf8');
+
+    before(() => {
+      const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
+      const shell = process.platform === 'win32';
+      const { status, stdout, stderr } = spawnSync('npm', args, {
+        cwd: clone,
+        encoding: 'utf8',
+        shell,
+      });
+      expect(status, stderr).to.equal(0);
+      const [packed] = JSON.parse(stdout) as [{ files: { path: string }[] }];
+      files = packed.files.map(({ path }) => path);
+    });
+
+    /** The entry points and commands, and all files that they import. */
+    function reachable(): string[] {
+      const { exports, bin } = JSON.parse(read('package.json')) as {
+        exports: Record<string, string | Record<string, string>>;
+        bin: Record<string, string>;
+      };
+      const entries = Object.values(exports).flatMap(entry =>
+        typeof entry === 'string' ? [] : Object.values(entry),
+      );
+      const found = new Set(entries.map(entry => posix.normalize(entry)));
+      for (const file of found) {
+        for (const [, path] of read(file).matchAll(
+          /(?:from |import ?\(?)['"](\.\.?\/[^'"]+)\.js['"]/g,
+        )) {
+          found.add(
+            posix.join(posix.dirname(file), path + (file.endsWith('.d.ts') ? '.d.ts' : '.js')),
+          );
+        }
+      }
+      return [...found, ...Object.values(bin)];
+    }
+
+    it('has the entry points, the commands, the manual and the pictures of the README', () => {
+      const pictures = [...read('README.md').matchAll(/!\[[^\]]*\]\((?!https?:)([^)]+)\)/g)];
+      expect(files).to.include.members([
+        ...reachable(),
+        ...pictures.map(([, path]) => path),
+        ...readdirSync(join(dist, 'member'))
+          .filter(name => name.includes('.'))
+          .map(name => `dist/member/${name}`),
+        ...['dist/tabring-elements.js', 'dist/tabring-elements.licenses.md'],
+        ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/api.md', 'signaling/README.md'],
+      ]);
+    });
+
+    it('has nothing else: no sources, tests, demo, source maps or unused declarations', () => {
+      const used = new Set([...reachable(), 'dist/tabring-elements.js']);
+      // npm runs `prepare` when an application installs the unpacked folder.
+      const allowed =
+        /\.(md|png)$|^dist\/member\/|^(LICENSE|package\.json|scripts\/build\/prepare\.mjs)$/;
+      expect(files.filter(file => !used.has(file) && !allowed.test(file))).to.deep.equal([]);
+    });
   });
 
   for (const [resolution, react] of [
