@@ -1,9 +1,9 @@
 import { parseArgs, type ParseArgsConfig } from 'node:util';
 
-/** A command was called wrongly: it says so, with its usage, and ends with exit code 2. */
+/** Invalid arguments: the command prints the message and its usage, and exits with code 2. */
 export class UsageError extends Error {}
 
-/** As `parseArgs`, but for its errors. */
+/** Like `parseArgs`, but throws `UsageError`. */
 export function parseArguments<T extends ParseArgsConfig>(
   config: T,
 ): ReturnType<typeof parseArgs<T>> {
@@ -21,17 +21,17 @@ export function integer(name: string, text: string | undefined, [least, most]: R
   // Number('') is 0.
   const value = text.trim() === '' ? NaN : Number(text);
   if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw new UsageError(`--${name} is an integer from ${least} to ${most}, not '${text}'`);
+  throw new UsageError(`--${name} must be an integer from ${least} to ${most}, got '${text}'`);
 }
 
-/** Of a list with commas, in the order of all there are. */
+/** Parses a comma-separated list into ascending, distinct integers. */
 export function integers(name: string, text: string | undefined, range: Range): number[] | null {
   if (text === undefined) return null;
   const numbers = text.split(',').map(part => integer(name, part, range) ?? 0);
   return [...new Set(numbers)].sort((a, b) => a - b);
 }
 
-/** Those that `--only` names; all without it. */
+/** The items that `--only` names; all of them without it. */
 export function chosen<T extends string>(
   all: readonly T[],
   only: string | undefined,
@@ -40,7 +40,9 @@ export function chosen<T extends string>(
   const names = only.split(',');
   const unknown = names.find(name => !all.some(known => known === name));
   if (unknown !== undefined) {
-    throw new UsageError(`--only is some of ${all.join()}, not '${unknown}'`);
+    throw new UsageError(
+      `--only must be a comma-separated list of ${all.join()}, got '${unknown}'`,
+    );
   }
   return all.filter(name => names.includes(name));
 }

@@ -76,7 +76,7 @@ async function fromPlaywright(report: (line: string) => void): Promise<string | 
     const version = await versionOf(path);
     if (version !== undefined) return found(path, version, 'downloaded earlier', report);
   }
-  report('chromium: none on this system; downloading the one Playwright brings');
+  report("chromium: not installed; downloading Playwright's build");
   const manifest = createRequire(import.meta.url).resolve('playwright-core/package.json');
   const { code, output } = await run(
     process.execPath,
@@ -96,7 +96,7 @@ async function fromPlaywright(report: (line: string) => void): Promise<string | 
 async function fromDebian(report: (line: string) => void): Promise<string | undefined> {
   if (!existsSync('/etc/debian_version')) return undefined;
   if (process.getuid?.() !== 0) {
-    report('chromium: not root, so the package manager is not asked');
+    report('chromium: cannot install the Debian package without root');
     return undefined;
   }
   report('chromium: installing the Debian package "chromium" (apt-get update, apt-get install)');
@@ -121,7 +121,7 @@ async function fromDebian(report: (line: string) => void): Promise<string | unde
 /** The last words of a failed command, which is where it says why; stack traces are not for users. */
 function reason(output: string): string {
   const lines = output.split('\n').filter(line => line.trim() !== '' && !/^\s+at /.test(line));
-  return lines.slice(-3).join(' | ') || 'it said nothing';
+  return lines.slice(-3).join(' | ') || 'no output';
 }
 
 // Run as a program it only makes sure that there is a Chromium, for instance before the network goes.

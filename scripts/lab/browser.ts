@@ -78,10 +78,10 @@ export class TabBrowser {
     const profile = wantsProfile ? newProfile() : options.profile;
     const context = await launchContext(profile, options);
     const browser = context.browser();
-    if (browser === null) throw new Error('this Playwright gives no access to the browser');
+    if (browser === null) throw new Error('Playwright did not provide the browser of this context');
     const session = await browser.newBrowserCDPSession();
     const [pid] = await pidsOf(session, 'browser');
-    if (pid === undefined) throw new Error('this Chromium does not tell its process id');
+    if (pid === undefined) throw new Error('Chromium did not report its process id');
     return new TabBrowser({ browser, context, session, pid, profile, baseUrl });
   }
 
@@ -120,7 +120,7 @@ export class TabBrowser {
     const left = await untilEnded([this.pid, ...children], END_TIMEOUT_MS);
     for (const pid of left) process.kill(pid, 'SIGKILL');
     const stuck = await untilEnded(left, END_TIMEOUT_MS);
-    if (stuck.length > 0) throw new Error(`these processes do not end: ${stuck.join(', ')}`);
+    if (stuck.length > 0) throw new Error(`these processes did not exit: ${stuck.join(', ')}`);
   }
 
   /** Closes the browser; ends it by force if it does not. */

@@ -39,7 +39,9 @@ export async function waitFor<R, A = undefined, S = unknown>(
   if (state !== undefined) {
     last = await ask(page, state.toString(), { arg, ms: 0, pollMs: POLL_MS });
   }
-  throw new Error(`Not within ${timeoutMs} ms: ${what}\nlast state: ${inWords(last.value)}`);
+  throw new Error(
+    `Timed out after ${timeoutMs} ms waiting for: ${what}\nlast state: ${inWords(last.value)}`,
+  );
 }
 
 /** One look that lasts until the condition is met, the time is over, or the page is navigated. */

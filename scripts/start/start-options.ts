@@ -7,10 +7,10 @@ export const USAGE = `npm start -- [--port N] [--host NAME] [--signaling-port N]
 
 Serves the demo, and starts the signaling server through which its tabs meet for the first time.
   --port N            port of the demo (default ${PORT}, or the next free one)
-  --host NAME         address of the demo (default 127.0.0.1: this machine alone; 0.0.0.0: everybody)
-  --signaling-port N  port of the signaling server, on this machine alone: the demo passes
-                      /signaling on to it (default ${SIGNALING_PORT}, or the next free one)
-  --no-signaling      no signaling server: tabs of one browser find each other without
+  --host NAME         address of the demo (default 127.0.0.1: this machine only; 0.0.0.0: all interfaces)
+  --signaling-port N  port of the signaling server, on this machine only; the demo proxies
+                      /signaling to it (default ${SIGNALING_PORT}, or the next free one)
+  --no-signaling      no signaling server: tabs of one browser find each other directly
   --dev               for work on the pages: serves their sources, so that a reload shows what was
                       changed; tabs take some seconds to open. Without it the pages are built first,
                       if their sources have changed since the last time.
@@ -33,14 +33,15 @@ export function readStartOptions(args: readonly string[]): StartOptions | null {
   const values = parse(args);
   if (values.help === true) return null;
   if (values['no-signaling'] === true && values['signaling-port'] !== undefined) {
-    throw new UsageError('--signaling-port and --no-signaling exclude each other');
+    throw new UsageError('--signaling-port and --no-signaling cannot be used together');
   }
   // An empty one would be every address of this machine.
-  if (values.host?.trim() === '') throw new UsageError('--host is a name or an address, not ""');
+  if (values.host?.trim() === '')
+    throw new UsageError('--host must be a name or an address, got ""');
   const port = portOf('--port', values.port);
   const signalingPort = portOf('--signaling-port', values['signaling-port']);
   if (port !== undefined && port === signalingPort) {
-    throw new UsageError('--port and --signaling-port are two servers: give them two ports');
+    throw new UsageError('--port and --signaling-port must be different ports');
   }
   return {
     port,
@@ -73,5 +74,5 @@ function portOf(name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const port = /^\d+$/.test(text) ? Number(text) : NaN;
   if (port >= 1 && port <= 65_535) return port;
-  throw new UsageError(`${name} is a port from 1 to 65535, not "${text}"`);
+  throw new UsageError(`${name} must be a port from 1 to 65535, got "${text}"`);
 }

@@ -42,7 +42,8 @@ async function choosePort(
     const problem = await tryPort(port, host);
     if (problem === undefined) return port;
     if (problem === 'EADDRINUSE') continue;
-    if (problem === 'EACCES') throw new Error(`Port ${port} needs more rights.`);
+    if (problem === 'EACCES')
+      throw new Error(`Port ${port} needs administrator rights: choose another one with ${name}.`);
     throw new Error(`Cannot listen at ${host}: ${problem}. Choose another address with --host.`);
   }
   throw new Error(
@@ -122,7 +123,7 @@ function describe(urls: readonly string[], signaling: SignalingProcess | undefin
       `    to start it again:  npm run signaling -- --port ${port}`,
     );
   } else {
-    lines.push('  no signaling server: tabs of one browser find each other without');
+    lines.push('  no signaling server: tabs of one browser find each other directly');
   }
   return [...lines, '  to stop everything: Ctrl+C', ''].join('\n');
 }
@@ -155,7 +156,7 @@ async function main(): Promise<void> {
   }
   const end = await signaling?.ended;
   if (end !== undefined && !isStopping) {
-    console.log(`The signaling server has ended (${end}); the demo goes on without.`);
+    console.log(`The signaling server has ended (${end}); the demo continues without it.`);
   }
 }
 

@@ -17,7 +17,7 @@ export function findFlaw(value: unknown, depth: number): Flaw | null {
     case 'boolean':
       return null;
     case 'string':
-      return value.isWellFormed() ? null : flaw('a text with half of a surrogate pair');
+      return value.isWellFormed() ? null : flaw('a string with a lone surrogate');
     case 'number':
       return Number.isFinite(value) ? null : flaw(String(value));
     case 'bigint':
@@ -62,12 +62,12 @@ function flawOfObject(object: object, depth: number): Flaw | null {
     return isBytes(object) ? null : flaw(`an instance of ${classOf(object)}`);
   }
   if (Object.getOwnPropertySymbols(object).length > 0) {
-    return flaw('an object with a symbol as the name of a member');
+    return flaw('an object with a symbol key');
   }
   // Not `entries`, for speed: every record passes here.
   for (const name of Object.keys(object)) {
-    if (name === '__proto__') return flaw('an object with a member named __proto__');
-    if (!name.isWellFormed()) return flaw('an object whose member has half of a surrogate pair');
+    if (name === '__proto__') return flaw('an object with a property named __proto__');
+    if (!name.isWellFormed()) return flaw('an object with a lone surrogate in a property name');
     const found = findFlaw((object as Readonly<Record<string, unknown>>)[name], depth - 1);
     if (found) return within(name, found);
   }

@@ -102,7 +102,7 @@ export function remember<K, V>(map: Map<K, V>, key: K, value: V, countMax: numbe
 
 /** Fails the build when a closed union is not handled in full, and the run when types lied. */
 export function unreachable(value: never): never {
-  throw new Error(`unreachable: ${JSON.stringify(value)}`);
+  throw new Error(`internal error in tabring: unexpected value ${JSON.stringify(value)}`);
 }
 
 /** Stops the peer on a mistake of our own: after a broken invariant its state cannot be trusted. */

@@ -137,7 +137,7 @@ export class FingerTable {
   ) {
     const { arity } = config;
     if (!Number.isInteger(arity) || arity < ARITY_MIN || arity > ARITY_MAX) {
-      throw new RangeError(`the arity is to be ${ARITY_MIN} to ${ARITY_MAX}, not ${arity}`);
+      throw new RangeError(`arity must be from ${ARITY_MIN} to ${ARITY_MAX}, got ${arity}`);
     }
     this.#ring = parts.ring;
     this.#links = parts.links;

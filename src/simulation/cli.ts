@@ -5,6 +5,6 @@ try {
   process.exitCode = main();
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
-  console.error(`${error.message}\n\nnpm run sim -- --help tells all options.`);
+  console.error(`${error.message}\n\nRun npm run sim -- --help for all options.`);
   process.exitCode = 2;
 }

@@ -112,7 +112,7 @@ describe('arguments', () => {
       'owner is an instance of Person': { owner: new Person() },
       'index is an instance of Map': { index: new Map() },
       'samples is an instance of Float32Array': { samples: new Float32Array(1) },
-      'name is a text with half of a surrogate pair': { name: '\ud800' },
+      'name is a string with a lone surrogate': { name: '\ud800' },
     };
     for (const [start, value] of Object.entries(refused)) {
       const message = refuses(() => encodeValue(value), start);

@@ -75,13 +75,13 @@ describe('npm run bench', () => {
 
   it('says what is wrong with its options', () => {
     const wrong: readonly (readonly [args: string, message: RegExp])[] = [
-      ['--nodes 16,7', /--nodes is an integer from 8 to 20000, not '7'/],
-      ['--nodes 16,', /--nodes is an integer from 8 to 20000, not ''/],
-      ['--arity 1', /--arity is an integer from 2 to 16, not '1'/],
-      ['--move-nodes 2', /--move-nodes is an integer from 4 to 256, not '2'/],
-      ['--commit-nodes 65', /--commit-nodes is an integer from 8 to 64, not '65'/],
-      ['--balance-nodes 1', /--balance-nodes is an integer from 2 to 2000, not '1'/],
-      ['--tabs 3', /--tabs is an integer from 4 to 16, not '3'/],
+      ['--nodes 16,7', /--nodes must be an integer from 8 to 20000, got '7'/],
+      ['--nodes 16,', /--nodes must be an integer from 8 to 20000, got ''/],
+      ['--arity 1', /--arity must be an integer from 2 to 16, got '1'/],
+      ['--move-nodes 2', /--move-nodes must be an integer from 4 to 256, got '2'/],
+      ['--commit-nodes 65', /--commit-nodes must be an integer from 8 to 64, got '65'/],
+      ['--balance-nodes 1', /--balance-nodes must be an integer from 2 to 2000, got '1'/],
+      ['--tabs 3', /--tabs must be an integer from 4 to 16, got '3'/],
       ['--unknown', /unknown/i],
     ];
     for (const [args, message] of wrong) {
@@ -91,7 +91,7 @@ describe('npm run bench', () => {
     assert.equal(status, 2);
     assert.match(
       stderr,
-      /--only is some of tabs,collections,overlay,claims,balance,moves,commits, not 'ring'/,
+      /--only must be a comma-separated list of tabs,collections,overlay,claims,balance,moves,commits, got 'ring'/,
     );
     assert.match(stderr, /npm run bench -- \[options\]/);
     const help = bench('--help');

@@ -89,8 +89,8 @@ describe('the check by mutants', () => {
   it('refuses bad options, says what is wrong, and exits with 2', () => {
     const cases: [string[], RegExp][] = [
       [['--only', 'nobody'], /no mutant and no area is called "nobody"/],
-      [['--jobs', '0'], /--jobs is an integer from 1 to 16, not '0'/],
-      [['--jobs', 'many'], /--jobs is an integer/],
+      [['--jobs', '0'], /--jobs must be an integer from 1 to 16, got '0'/],
+      [['--jobs', 'many'], /--jobs must be an integer/],
       [['--onyl', 'x'], /--onyl/],
       [['goodbye-ignored'], /goodbye-ignored/],
     ];

@@ -27,11 +27,11 @@ describe('the simulator’s command, exploring view changes', () => {
     const cases: [string[], RegExp][] = [
       [
         ['dance'],
-        /--explore-views is one of same, different, newcomer, owner, one, pair, guest, trio, junior, juniors, not "dance"/,
+        /--explore-views must be one of same, different, newcomer, owner, one, pair, guest, trio, junior, juniors, got "dance"/,
       ],
-      [['same', '--degree', '6'], /--degree is an integer from 2 to 5, not "6"/],
-      [['same', '--late', '3'], /--late is an integer from 0 to 2, not "3"/],
-      [['same', '--states', 'all'], /--states is an integer/],
+      [['same', '--degree', '6'], /--degree must be an integer from 2 to 5, got "6"/],
+      [['same', '--late', '3'], /--late must be an integer from 0 to 2, got "3"/],
+      [['same', '--states', 'all'], /--states must be an integer/],
     ];
     for (const [args, message] of cases) {
       const { status, stderr, stdout } = explore(...args);

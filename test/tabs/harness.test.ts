@@ -189,7 +189,7 @@ describe('a lab', () => {
         });
       }),
     );
-    expect(error.message).to.match(/Not within 100 ms: the other title/);
+    expect(error.message).to.match(/Timed out after 100 ms waiting for: the other title/);
     expect(error.message).to.match(/"title": "plain"/);
     expect(error.message).to.match(/warning: a hint/);
   });

@@ -180,12 +180,12 @@ describe('npm start', () => {
   });
 
   const mistakes = [
-    { args: ['--port', '0'], reason: '--port is a port from 1 to 65535, not "0"' },
-    { args: ['--port', '8e3'], reason: '--port is a port from 1 to 65535, not "8e3"' },
-    { args: ['--signaling-port', '65536'], reason: '--signaling-port is a port' },
-    { args: ['--port', '8080', '--signaling-port', '8080'], reason: 'give them two ports' },
+    { args: ['--port', '0'], reason: '--port must be a port from 1 to 65535, got "0"' },
+    { args: ['--port', '8e3'], reason: '--port must be a port from 1 to 65535, got "8e3"' },
+    { args: ['--signaling-port', '65536'], reason: '--signaling-port must be a port' },
+    { args: ['--port', '8080', '--signaling-port', '8080'], reason: 'must be different ports' },
     { args: ['--fast'], reason: "Unknown option '--fast'" },
-    { args: ['--no-signaling', '--signaling-port', '9000'], reason: 'exclude each other' },
+    { args: ['--no-signaling', '--signaling-port', '9000'], reason: 'cannot be used together' },
   ];
   it('refuses bad options, and says what is wrong', () => {
     for (const { args, reason } of mistakes) {

@@ -12,7 +12,7 @@ function commitOrdersOptionsOf(values: Values, seed: number): CommitOrdersOption
   const scenario = COMMIT_SCENARIOS.find(one => one === name);
   if (!scenario) {
     const known = COMMIT_SCENARIOS.join(', ');
-    throw new UsageError(`--explore-commit-orders is one of ${known}, not "${name}"`);
+    throw new UsageError(`--explore-commit-orders must be one of ${known}, got "${name}"`);
   }
   return {
     scenario,

@@ -281,7 +281,7 @@ function outOfRange(
   [least, most]: readonly [number, number],
   kind: string,
 ): UsageError {
-  return new UsageError(`--${name} is ${kind} from ${least} to ${most}, not "${text}"`);
+  return new UsageError(`--${name} must be ${kind} from ${least} to ${most}, got "${text}"`);
 }
 
 /** Parses `A..B`; null for any other form. */
@@ -294,7 +294,10 @@ export function range(
   if (!match) return null;
   const from = integer(name, match[1], bounds) ?? 0;
   const to = integer(name, match[2], bounds) ?? 0;
-  if (from > to) throw new UsageError(`--${name} runs from the lower to the higher, not "${text}"`);
+  if (from > to)
+    throw new UsageError(
+      `--${name} must be a range from the lower to the higher number, got "${text}"`,
+    );
   return [from, to];
 }
 
@@ -369,7 +372,7 @@ export function refuseStrange(values: Values, what: keyof typeof MEANT): void {
   const isExploring =
     ['load', 'people', 'availability'].includes(what) || what.startsWith('explore');
   throw new UsageError(
-    `--${strange} has no meaning with --${isExploring ? what : `workload ${what}`}`,
+    `--${strange} cannot be used with --${isExploring ? what : `workload ${what}`}`,
   );
 }
 
@@ -378,7 +381,7 @@ export function scheduleOf({ schedule }: Values): number[] | null {
   if (schedule === undefined) return null;
   const choices = schedule === '' ? [] : schedule.split(',').map(Number);
   if (choices.every(choice => Number.isInteger(choice) && choice >= 0)) return choices;
-  throw new UsageError('--schedule is a list of choices, 0 or more, with commas');
+  throw new UsageError('--schedule must be a comma-separated list of non-negative integers');
 }
 
 export function workloadOf(values: Values): WorkloadName | 'store' {
@@ -387,7 +390,8 @@ export function workloadOf(values: Values): WorkloadName | 'store' {
   const name = values.workload ?? (isOverlay ? 'none' : 'store');
   const known = [...WORKLOADS, 'store'] as const;
   const workload = known.find(one => one === name);
-  if (!workload) throw new UsageError(`--workload is one of ${known.join(', ')}, not "${name}"`);
+  if (!workload)
+    throw new UsageError(`--workload must be one of ${known.join(', ')}, got "${name}"`);
   refuseStrange(values, workload);
   return workload;
 }
@@ -395,7 +399,8 @@ export function workloadOf(values: Values): WorkloadName | 'store' {
 /** Reads the fault plan; null when the option is missing. */
 export function planOf(values: Values, readFile: (name: string) => string): FaultPlan | null {
   if (values.plan === undefined) return null;
-  if (values.faults !== undefined) throw new UsageError('--plan and --faults exclude each other');
+  if (values.faults !== undefined)
+    throw new UsageError('--plan and --faults cannot be used together');
   const isInline = values.plan.trimStart().startsWith('[');
   const plan = parsePlan(isInline ? values.plan : readFile(values.plan));
   if (typeof plan === 'string') throw new UsageError(`--plan: ${plan}`);
@@ -414,7 +419,7 @@ export function faultsOf(values: Values, workload: WorkloadName): readonly Fault
     const kind = known.find(one => one === name.trim());
     if (kind) return kind;
     const names = [...known, 'all', 'none'].join(', ');
-    throw new UsageError(`--faults is a list of ${names}; "${name}" is none of them`);
+    throw new UsageError(`--faults must be a comma-separated list of ${names}, got "${name}"`);
   });
 }
 
@@ -426,17 +431,19 @@ export function sessionsOf(text: string | undefined): Sessions | null {
     if (type === 'exponential' && !list.includes(',')) return { type, meanMs: 1_000 * a };
     if (type === 'pareto' && b > 0) return { type, leastMs: 1_000 * a, shape: b };
   }
-  throw new UsageError(`--sessions is exponential:MEAN or pareto:LEAST,SHAPE, not "${text}"`);
+  throw new UsageError(`--sessions must be exponential:MEAN or pareto:LEAST,SHAPE, got "${text}"`);
 }
 
 export function networkOf(values: Values): SimulatedNetwork {
   const latency = values.latency === undefined ? null : parseLatency(values.latency);
   if (values.latency !== undefined && !latency) {
-    throw new UsageError(`--latency is no distribution: "${values.latency}"`);
+    throw new UsageError(
+      `--latency must be a distribution such as 1..20 or exponential:MEAN,LEAST, got "${values.latency}"`,
+    );
   }
   const regions = /^(\d+),([\d.]+)$/.exec(values.regions ?? '');
   if (values.regions !== undefined && !regions) {
-    throw new UsageError(`--regions is COUNT,MS, not "${values.regions}"`);
+    throw new UsageError(`--regions must be COUNT,MS, got "${values.regions}"`);
   }
   const unlinkableShare = number('unlinkable', values.unlinkable, [0, 0.5]);
   const failureS = number('link-failure', values['link-failure'], [0.1, 3_600]);

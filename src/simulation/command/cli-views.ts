@@ -12,7 +12,9 @@ export function viewOptionsOf(values: Values): ViewExploreOptions {
   const name = values['explore-views'];
   const scenario = VIEW_SCENARIOS.find(one => one === name);
   if (!scenario) {
-    throw new UsageError(`--explore-views is one of ${VIEW_SCENARIOS.join(', ')}, not "${name}"`);
+    throw new UsageError(
+      `--explore-views must be one of ${VIEW_SCENARIOS.join(', ')}, got "${name}"`,
+    );
   }
   const hasWriter = values.writer === true;
   const isOfPeople = isShared(scenario);

@@ -109,7 +109,8 @@ function storeRun(values: Values, seed: number): number {
 
 function overlayOptions(values: Values, seed: number, nodes: number): OverlayRunOptions {
   const workload = workloadOf(values);
-  if (workload === 'store') throw new UsageError('a storm goes over any workload but store');
+  if (workload === 'store')
+    throw new UsageError('--seeds and faults cannot be used with --workload store');
   const durationS = number('duration', values.duration, [0, 86_400]) ?? 30;
   const arity = integer('arity', values.arity, [2, 16]);
   const sessions = sessionsOf(values.sessions);
@@ -142,7 +143,7 @@ function slotsOf(values: Values): { readonly slotCount?: number } {
   const slotCount = integer('slots', values.slots, [1, 65_536]);
   if (slotCount === null) return {};
   if (!Number.isInteger(Math.log2(slotCount))) {
-    throw new UsageError(`--slots is a power of two, not "${values.slots}"`);
+    throw new UsageError(`--slots must be a power of two, got "${values.slots}"`);
   }
   return { slotCount };
 }
@@ -283,7 +284,7 @@ function sizeOf(seed: number, [least, most]: readonly [number, number]): number 
 
 function exploreRun(values: Values, seed: number): number {
   const scenario = EXPLORE_SCENARIOS.find(name => name === (values.scenario ?? 'join'));
-  if (!scenario) throw new UsageError(`--scenario is one of ${EXPLORE_SCENARIOS.join(', ')}`);
+  if (!scenario) throw new UsageError(`--scenario must be one of ${EXPLORE_SCENARIOS.join(', ')}`);
   const options = {
     scenario,
     seed,
@@ -417,7 +418,7 @@ export function main(): number {
   }
   const seeds = range('seeds', values.seeds, SEEDS);
   if (values.seeds !== undefined && !seeds) {
-    throw new UsageError(`--seeds is a range A..B, not "${values.seeds}"`);
+    throw new UsageError(`--seeds must be a range A..B, got "${values.seeds}"`);
   }
   if (values.load) {
     refuseStrange(values, 'load');
@@ -432,7 +433,7 @@ export function main(): number {
     return peopleRun(values, seeds ?? [seed, seed]);
   }
   if (!seeds && range('nodes', values.nodes, NODES)) {
-    throw new UsageError('--nodes takes a range only together with --seeds');
+    throw new UsageError('--nodes can be a range only together with --seeds');
   }
   const workload = workloadOf(values);
   if (seeds) return batch(values, seeds);

@@ -388,5 +388,5 @@ export function parsePlan(text: string): FaultPlan | string {
   const result = v.safeParse(v.array(fault), json);
   if (result.success) return [...result.output].sort((a, b) => a.atMs - b.atMs);
   const [issue] = result.issues;
-  return `${v.getDotPath(issue) ?? 'the whole'}: ${issue.message}`;
+  return `${v.getDotPath(issue) ?? 'plan'}: ${issue.message}`;
 }

@@ -27,10 +27,16 @@ function run(...args: readonly string[]) {
 describe('npm run bench:others', () => {
   it('says what is wrong with its options', () => {
     const wrong: readonly (readonly [args: string, message: RegExp])[] = [
-      ['--rounds 0', /--rounds is an integer from 1 to 50, not '0'/],
-      ['--rounds 1.5', /--rounds is an integer from 1 to 50, not '1.5'/],
-      ['--only yjs,gun', /--only is some of tabring,yjs,trystero,libp2p, not 'gun'/],
-      ['--tables --only yjs', /--only is some of tabring,tinybase,rxdb, not 'yjs'/],
+      ['--rounds 0', /--rounds must be an integer from 1 to 50, got '0'/],
+      ['--rounds 1.5', /--rounds must be an integer from 1 to 50, got '1.5'/],
+      [
+        '--only yjs,gun',
+        /--only must be a comma-separated list of tabring,yjs,trystero,libp2p, got 'gun'/,
+      ],
+      [
+        '--tables --only yjs',
+        /--only must be a comma-separated list of tabring,tinybase,rxdb, got 'yjs'/,
+      ],
       ['--only yjs --write', /--write needs the whole table, not --only/],
       ['--unknown', /unknown/i],
     ];
@@ -39,7 +45,7 @@ describe('npm run bench:others', () => {
     }
     const { status, stderr } = run('--rounds', 'x');
     assert.equal(status, 2);
-    assert.match(stderr, /^--rounds is an integer.*\n\nnpm run bench:others -- \[options\]/);
+    assert.match(stderr, /^--rounds must be an integer.*\n\nnpm run bench:others -- \[options\]/);
   });
 
   it('takes all libraries unless told otherwise, and those it is told in its own order', () => {
