@@ -12,7 +12,6 @@ import {
   refuseStrange,
   scheduleOf,
   sessionsOf,
-  USAGE,
   UsageError,
   workloadOf,
   type Values,
@@ -23,6 +22,7 @@ import { loadRuns } from './cli-load.ts';
 import { peopleRuns } from './cli-people.ts';
 import type { PeopleReport } from '../workloads/people-run.ts';
 import { partOf, progressOn } from './cli-progress.ts';
+import { USAGE } from './cli-usage.ts';
 import { viewRun } from './cli-views.ts';
 import { commitOrdersRun } from './cli-commit-orders.ts';
 import { exploreCommit } from '../explorers/commit-explorer.ts';
