@@ -123,8 +123,9 @@ async function bundle(name: string, path: string, { out, split = false }: Bundle
 /** The code of an entry point in one file. */
 async function bundleAsOne(name: string, path: string, out?: string): Promise<string> {
   const [chunk, ...others] = await bundle(name, path, out === undefined ? {} : { out });
-  if (chunk === undefined || others.length > 0)
+  if (chunk === undefined || others.length > 0) {
     throw new Error(`${path} must be bundled into exactly one file`);
+  }
   return chunk.code;
 }
 

@@ -36,6 +36,7 @@ function emit(outDir: string): void {
   const { status } = spawnSync(process.execPath, [tsc, '-p', project, '--outDir', outDir], {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
-  if (status !== 0)
+  if (status !== 0) {
     throw new Error('TypeScript could not emit the declarations: see its errors above');
+  }
 }

@@ -36,8 +36,9 @@ export function readStartOptions(args: readonly string[]): StartOptions | null {
     throw new UsageError('--signaling-port and --no-signaling cannot be used together');
   }
   // An empty one would be every address of this machine.
-  if (values.host?.trim() === '')
+  if (values.host?.trim() === '') {
     throw new UsageError('--host must be a name or an address, got ""');
+  }
   const port = portOf('--port', values.port);
   const signalingPort = portOf('--signaling-port', values['signaling-port']);
   if (port !== undefined && port === signalingPort) {

@@ -42,8 +42,9 @@ async function choosePort(
     const problem = await tryPort(port, host);
     if (problem === undefined) return port;
     if (problem === 'EADDRINUSE') continue;
-    if (problem === 'EACCES')
+    if (problem === 'EACCES') {
       throw new Error(`Port ${port} needs administrator rights: choose another one with ${name}.`);
+    }
     throw new Error(`Cannot listen at ${host}: ${problem}. Choose another address with --host.`);
   }
   throw new Error(

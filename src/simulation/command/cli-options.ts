@@ -125,10 +125,11 @@ export function range(
   if (!match) return null;
   const from = integer(name, match[1], bounds) ?? 0;
   const to = integer(name, match[2], bounds) ?? 0;
-  if (from > to)
+  if (from > to) {
     throw new UsageError(
       `--${name} must be a range from the lower to the higher number, got "${text}"`,
     );
+  }
   return [from, to];
 }
 
@@ -221,8 +222,9 @@ export function workloadOf(values: Values): WorkloadName | 'store' {
   const name = values.workload ?? (isOverlay ? 'none' : 'store');
   const known = [...WORKLOADS, 'store'] as const;
   const workload = known.find(one => one === name);
-  if (!workload)
+  if (!workload) {
     throw new UsageError(`--workload must be one of ${known.join(', ')}, got "${name}"`);
+  }
   refuseStrange(values, workload);
   return workload;
 }
@@ -230,8 +232,9 @@ export function workloadOf(values: Values): WorkloadName | 'store' {
 /** Reads the fault plan; null when the option is missing. */
 export function planOf(values: Values, readFile: (name: string) => string): FaultPlan | null {
   if (values.plan === undefined) return null;
-  if (values.faults !== undefined)
+  if (values.faults !== undefined) {
     throw new UsageError('--plan and --faults cannot be used together');
+  }
   const isInline = values.plan.trimStart().startsWith('[');
   const plan = parsePlan(isInline ? values.plan : readFile(values.plan));
   if (typeof plan === 'string') throw new UsageError(`--plan: ${plan}`);

@@ -109,8 +109,9 @@ function storeRun(values: Values, seed: number): number {
 
 function overlayOptions(values: Values, seed: number, nodes: number): OverlayRunOptions {
   const workload = workloadOf(values);
-  if (workload === 'store')
+  if (workload === 'store') {
     throw new UsageError('--seeds and faults cannot be used with --workload store');
+  }
   const durationS = number('duration', values.duration, [0, 86_400]) ?? 30;
   const arity = integer('arity', values.arity, [2, 16]);
   const sessions = sessionsOf(values.sessions);
