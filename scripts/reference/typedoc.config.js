@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs';
+import { OptionDefaults } from 'typedoc';
+
+const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
+
+/** The source of every entry point that the package exports, so that a new one needs no change here. */
+const entryPoints = Object.values(manifest.exports).flatMap(({ types }) =>
+  types === undefined ? [] : [types.replace(/^\.\/dist\/types\/(.+)\.d\.ts$/, '../../src/$1.ts')],
+);
+
+export default {
+  name: 'tabring',
+  includeVersion: true,
+  entryPoints,
+  tsconfig: 'tsconfig.json',
+  out: '../../dist/reference',
+  readme: 'none',
+  // `npm run types` checks the types, with the project's own compiler.
+  skipErrorChecking: true,
+  // Leaves out what is inherited from the DOM and from Lit.
+  excludeExternals: true,
+  excludeProtected: true,
+  disableSources: true,
+  // The tags that describe custom elements.
+  blockTags: [...OptionDefaults.blockTags, '@slot', '@csspart', '@cssprop'],
+  // Some signatures name internal types, and Lit's inherited comments link to Lit's own.
+  validation: { notExported: false, invalidLink: false },
+  plugin: ['./entry-names.js'],
+};
