@@ -1,33 +1,21 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { describe, it } from 'node:test';
+import { builtKilobytes, QUOTES, SIZES_FILE } from '../../scripts/quoted-sizes.ts';
+import { read } from '../documentation/pages.ts';
 
-const ROOT = new URL('../..', import.meta.url);
-
-/** Sizes drift with every change; a table further off than this is not true any more. */
+/** Sizes drift with every change; a quote that is further off than this is no longer true. */
 const TOLERANCE = 0.04;
 
-const ROWS: Readonly<Record<string, string>> = {
-  library: 'library alone',
-  libraryAtStart: 'library at start [^|]*',
-  elements: 'library and elements',
-};
-
-describe('the sizes quoted in BENCHMARKS.md', () => {
-  const sizes = new URL('dist/sizes.json', ROOT);
+describe('the sizes quoted in README.md and BENCHMARKS.md', () => {
   // The build writes the sizes; `.ci/run` builds before it tests.
-  it('are those of the last build', { skip: !existsSync(sizes) && 'not built yet' }, () => {
-    const built = JSON.parse(readFileSync(sizes, 'utf8')) as Record<string, { brotli: number }>;
-    const page = readFileSync(new URL('BENCHMARKS.md', ROOT), 'utf8');
-    for (const [entry, name] of Object.entries(ROWS)) {
-      const row = new RegExp(`size: ${name} *\\| *([\\d.]+) kB`).exec(page);
-      assert.ok(row, `it quotes the size of: ${name}`);
-      const quoted = Number(row[1]) * 1000;
-      const actual = built[entry]?.brotli ?? 0;
-      const off = Math.abs(quoted - actual) / actual;
+  it('are those of the last build', { skip: !existsSync(SIZES_FILE) && 'not built yet' }, () => {
+    for (const { page, entry, pattern } of QUOTES) {
+      const quoted = Number(pattern.exec(read(page))?.[0]);
+      const built = builtKilobytes(entry);
       assert.ok(
-        off < TOLERANCE,
-        `${name}: quoted ${quoted}, build ${actual}; npm run bench -- --write`,
+        Math.abs(quoted - built) / built < TOLERANCE,
+        `${page} quotes ${quoted} kB for ${entry}, the build has ${built} kB: npm run sizes`,
       );
     }
   });

@@ -1,18 +1,16 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
-import { RELEASE } from '../src/kernel/release.ts';
-import { ROOT } from './runner/files.ts';
+import { RELEASE } from '../../src/kernel/release.ts';
+import { ROOT } from '../runner/files.ts';
+import { BLOCKS, filesIn, isModule, PAGES, read } from './pages.ts';
 
-const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
+/** Blocks that hold nothing to run: output, diagrams, grammars and data. */
+const LISTINGS = new Set(['', 'text', 'mermaid', 'sql', 'csv', 'json']);
 
-const filesIn = (folder: string, { recursive = false } = {}): string[] =>
-  readdirSync(join(ROOT, folder), { recursive, encoding: 'utf8' }).map(name => `${folder}/${name}`);
-
-const PAGES = ['README.md', 'BENCHMARKS.md', 'CHANGELOG.md', 'signaling/README.md'].concat(
-  filesIn('docs'),
-);
+/** Files for other programs, which are the only blocks that may be excused from tests. */
+const CONFIGURATIONS = new Set(['ini', 'nginx']);
 
 /** Where messages are defined. */
 const LAYERS = [
@@ -68,6 +66,51 @@ describe('the documentation', () => {
   it('and the library name the same release', () => {
     const { version } = JSON.parse(read('package.json')) as { version: string };
     assert.equal(RELEASE, version);
+  });
+
+  it('lists every page in its index', () => {
+    const index = read('docs/README.md');
+    const names = filesIn('docs').map(page => page.slice('docs/'.length));
+    const missing = names.filter(name => name !== 'README.md' && !index.includes(`](${name})`));
+    assert.deepEqual(missing, []);
+  });
+
+  it('names the package file of this release', () => {
+    for (const page of PAGES) {
+      for (const [name] of read(page).matchAll(/tabring-[\d.]+\.tgz/g)) {
+        assert.equal(name, `tabring-${RELEASE}.tgz`, page);
+      }
+    }
+  });
+
+  it('has no code block that no test covers', () => {
+    const untested = BLOCKS.filter(block => {
+      const { page, language, testedBy, isExcused } = block;
+      if (testedBy !== undefined) return !read(testedBy).includes(page);
+      if (isExcused) return !CONFIGURATIONS.has(language);
+      // `commands.node.test.ts` checks the shell commands.
+      return !isModule(block) && language !== 'sh' && !LISTINGS.has(language);
+    });
+    const advice = 'test the block, and write <!-- tested by FILE --> above it';
+    assert.deepEqual(
+      untested.map(block => block.place),
+      [],
+      advice,
+    );
+  });
+
+  it('has headline figures that agree with the measurements', () => {
+    const [, summary = '', ...sections] = read('BENCHMARKS.md').split(/^## /m);
+    const rows = [...summary.matchAll(/^\|[^|]+\| (\d[^|]*?) +\|.*\[(.+)\]/gm)];
+    assert.ok(rows.length > 0);
+    for (const [, figure = '', title = ''] of rows) {
+      const section = sections.find(text => text.startsWith(title));
+      assert.ok(section?.includes(`| ${figure} `), `${figure} is not in "${title}"`);
+    }
+    for (const [, figure = ''] of read('README.md').matchAll(/\*\*(\d[\d.]*) (?!kB)/g)) {
+      const isQuoted = rows.some(([, quoted = '']) => parseFloat(quoted) === Number(figure));
+      assert.ok(isQuoted, `the README's ${figure} is not in the summary of BENCHMARKS.md`);
+    }
   });
 
   it('has a README that is read in one go', () => {
