@@ -16,4 +16,6 @@ export { RingTransaction } from './ring-transaction/ring-transaction.ts';
 export type { TransactionSource } from './ring-transaction/transaction-source.ts';
 export { RingStatusElement } from './ring-status/ring-status.ts';
 export { ringContext } from './shared/context.ts';
+export { explainError, type ErrorText } from './shared/error-text.ts';
+export { peerColour, peerName } from './shared/names.ts';
 export type { ReactElements } from './react.ts';

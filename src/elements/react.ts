@@ -25,6 +25,7 @@ type Listener<Type extends Event> = ((event: Type) => void) | undefined;
  * only attributes, which have names with a hyphen.
  */
 export interface ReactElements {
+  /** Set `onLineageConflict` and `onObstacle` through a `ref`: React treats such props as event listeners. */
   'tab-ring': Props<
     TabRing,
     | 'network'
@@ -35,10 +36,23 @@ export interface ReactElements {
     | 'joinRing'
     | 'ringRole'
     | 'label'
+    | 'localLinks'
+    | 'onMajorityLoss'
+    | 'continueAfterMs'
+    | 'secret'
+    | 'mayFound'
+    | 'version'
+    | 'timeoutMs'
+    | 'config'
   > & {
     readonly 'replication-degree'?: number | string | undefined;
     readonly 'ring-role'?: TabRing['ringRole'];
     readonly 'ice-servers'?: string | undefined;
+    readonly 'local-links'?: TabRing['localLinks'];
+    readonly 'on-majority-loss'?: TabRing['onMajorityLoss'];
+    readonly 'continue-after-ms'?: number | string | undefined;
+    readonly 'may-found'?: 'true' | 'false' | undefined;
+    readonly 'timeout-ms'?: number | string | undefined;
     readonly onringready?: Listener<RingReadyEvent>;
     readonly onringerror?: Listener<RingErrorEvent>;
   };

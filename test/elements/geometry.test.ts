@@ -11,7 +11,7 @@ import {
 } from '../../src/elements/ring-view/circle.ts';
 import { boxAround, placeLabels } from '../../src/elements/ring-view/labels.ts';
 import { spread, warp } from '../../src/elements/ring-view/spread.ts';
-import { shortName, shortNames } from '../../src/elements/shared/names.ts';
+import { peerName, peerNames, shortName } from '../../src/elements/shared/names.ts';
 
 const angles = fc
   .array(fc.double({ min: 0, max: TURN, maxExcluded: true, noNaN: true }), {
@@ -140,14 +140,20 @@ describe('placeLabels', () => {
 });
 
 describe('the names of peers', () => {
-  it('are as short as tells them apart, and all of one length', () => {
-    const names = shortNames(['abcdef01', 'abcdff02', '12345678']);
-    expect([...names.values()]).to.deep.equal(['abcde', 'abcdf', '12345']);
+  const ids = Array.from({ length: 10_000 }, (_, i) => `peer-${i}`);
+
+  it('are two short words, of which all 768 pairs occur', () => {
+    const names = new Set(ids.map(peerName));
+    expect(names.size).to.equal(768);
+    for (const name of names) expect(name).to.match(/^[A-Z][a-z]{2,4} [A-Z][a-z]{2,4}$/);
   });
 
-  it('end at eight characters even where that does not tell them apart', () => {
-    const names = shortNames(['same-same-1', 'same-same-2']);
-    expect([...names.values()]).to.deep.equal(['same-sam', 'same-sam']);
+  it('get a part of the id only where two peers have the same name', () => {
+    const name = peerName('first');
+    const namesake = ids.find(id => peerName(id) === name)!;
+    const other = ids.find(id => peerName(id) !== name)!;
+    const names = peerNames(['first', namesake, other]);
+    expect([...names.values()]).to.deep.equal([`${name} fi`, `${name} pe`, peerName(other)]);
   });
 
   it('show nothing that is invisible or turns the text around it', () => {

@@ -96,7 +96,7 @@ describe('<ring-log>', () => {
     const before = texts();
     one(log, '.pause').click();
     ring.trace('meanwhile');
-    await until(() => textOf(one(log, '.pause')) === 'Go on (1 new)', 'the count');
+    await until(() => textOf(one(log, '.pause')) === 'Resume (1 new)', 'the count');
     expect(texts()).to.deep.equal(before);
     one(log, '.pause').click();
     await log.updateComplete;
@@ -158,7 +158,7 @@ describe('<ring-status>', () => {
     expect(textOf(one(element, '[role=status]'))).to.equal('Alone on the ring');
     expect(all(element, '.caveat').map(textOf)).to.deep.equal([
       'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
-      'Closed tabs of this browser are noticed late.',
+      'Without Web Locks, closed tabs take longer to detect.',
     ]);
     ring.change({ ...ring.state, status: 'joined' });
     await element.updateComplete;

@@ -80,7 +80,7 @@ describe('<ring-overview>', () => {
     source.change(twoRings(30));
     await until(() => centre(view) === '30 peers 2 rings', 'two rings');
     source.change({ peers: [] });
-    await until(() => centre(view).startsWith('Nobody'), 'nobody');
+    await until(() => centre(view).startsWith('No peers'), 'no peers');
   });
 
   it('says how many are on branches, and that a ring is wound up', async () => {
@@ -127,7 +127,7 @@ describe('<ring-overview>', () => {
     };
     expect(beside(6)[3], 'the circle').to.be.above(100);
     expect(beside(5)[3], 'no circle').to.equal(0);
-    expect(textOf(one(view, '.legend'))).to.include('suspected by somebody');
+    expect(textOf(one(view, '.legend'))).to.include('suspected');
   });
 
   it('draws who merges with whom, and whom the chosen peer has lost', async () => {
@@ -156,8 +156,8 @@ describe('<ring-overview>', () => {
     press(stage, 'Home');
     for (let i = 0; i < 3; i++) press(stage, 'ArrowRight');
     await view.updateComplete;
-    expect(textOf(one(view, '.details'))).to.match(/^Peer 3.*Passive list 10/);
-    expect(textOf(one(view, '.legend'))).to.include('on its passive list');
+    expect(textOf(one(view, '.details'))).to.match(/^Peer 3.*Lost peers 10/);
+    expect(textOf(one(view, '.legend'))).to.include('lost, still contacted');
     source.change(overviewOf(12));
     await until(() => !isLine(0, 7), 'the end of the merge');
   });
@@ -183,7 +183,7 @@ describe('<ring-overview>', () => {
     expect([place.ariaPosInSet, place.ariaSetSize]).to.deep.equal(['1', '12']);
     await walk('Enter');
     expect(one(view, '[role=option]').ariaSelected).to.equal('true');
-    expect(textOf(one(view, '.details'))).to.match(/^Peer 0.*Successors 2.*Fingers.*Passive list/);
+    expect(textOf(one(view, '.details'))).to.match(/^Peer 0.*Successors 2.*Fingers.*Lost peers/);
     await walk('Escape');
     expect(chosen).to.deep.equal(['0', undefined]);
   });

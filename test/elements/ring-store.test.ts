@@ -80,7 +80,7 @@ describe('<ring-store>', () => {
     ring.failure = new TabringError('no-majority', '1 of 4 replicas answered');
     fill('greeting', 'hello');
     click('put');
-    await until(() => result().includes('Too few copies can be reached.'), 'the failure');
+    await until(() => result().includes('Too few replicas are online.'), 'the failure');
     expect(result()).to.include('1 of 4 replicas answered');
     expect(all(element, '.key'), 'a key that was not stored').to.have.length(0);
   });

@@ -45,7 +45,7 @@ describe('the story of a commit', () => {
   it('tells who voted against it', () => {
     const trace = commitOf(REFS, { outcome: 'aborted', refuser: REFS[2]! });
     const vote = tellCommit(trace)[1]!;
-    expect(vote.text).to.contain('4 of 4 were heard, 1 of them against it');
+    expect(vote.text).to.contain('4 of 4 participants voted, 1 of them against');
     const refusals = vote.flights.filter(({ isRefusal }) => isRefusal);
     expect(new Set(refusals.map(({ from }) => from))).to.deep.equal(new Set([REFS[2]!.peer]));
   });
@@ -115,7 +115,7 @@ describe('<ring-transaction>', () => {
     await until(() => shownPhase() === 'Prepare', 'the first phase');
     press(one(view, '.phase.shown button'), 'ArrowRight');
     await until(() => shownPhase() === 'Vote', 'the second phase');
-    expect(textOf(one(view, '[role=status]'))).to.match(/^Vote: Participants vote/);
+    expect(textOf(one(view, '[role=status]'))).to.match(/^Vote: 4 of 4 participants voted/);
     expect(view.shadowRoot!.activeElement).to.equal(one(view, '.phase.shown button'));
     await until(() => all(view, '.flight.vote').length === 4, 'all votes');
     press(one(view, '.phase.shown button'), 'ArrowLeft');
@@ -144,7 +144,10 @@ describe('<ring-transaction>', () => {
     await told();
     expect(textOf(one(view, '.phase.shown .text'))).to.equal('0 have confirmed so far.');
     ring.commit(commitOf(REFS));
-    await until(() => /All have done so/.test(textOf(one(view, '.phase.shown'))), 'it is settled');
+    await until(
+      () => /All participants have confirmed/.test(textOf(one(view, '.phase.shown'))),
+      'it is settled',
+    );
     expect(number()).to.equal('1 of 1');
   });
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { RingView } from '../../src/elements/index.ts';
+import { peerName, RingView } from '../../src/elements/index.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRefs, randomRing, ringOf } from './fixtures.ts';
 import { all, frames, one, Playground, textOf, until } from './helpers.ts';
@@ -126,12 +126,12 @@ describe('<ring-view> following a ring', () => {
     const status = one(view, '[role=status]');
     await until(() => textOf(status) === '5 peers on the ring.', 'the first count');
     ring.change(ringOf(refs.slice(0, 4)));
-    const name = refs[4]!.peer.slice(0, 4);
+    const name = peerName(refs[4]!.peer);
     await until(() => textOf(status) === `Peer ${name} left. 4 peers on the ring.`, 'who left');
     ring.change(ringOf(refs.slice(0, 2)));
     await until(() => textOf(status) === '2 peers left. 2 peers on the ring.', 'how many left');
     ring.change(ringOf(refs.slice(0, 3)));
-    const back = refs[2]!.peer.slice(0, 4);
+    const back = peerName(refs[2]!.peer);
     await until(() => textOf(status) === `Peer ${back} joined. 3 peers on the ring.`, 'who came');
   });
 
@@ -142,15 +142,15 @@ describe('<ring-view> following a ring', () => {
     await until(() => textOf(status) === '5 peers on the ring.', 'the first count');
     const calm = ring.state;
     const { peer } = calm.members[1]!.ref;
-    const name = peer.slice(0, 4);
+    const name = peerName(peer);
     ring.change({ ...calm, suspected: [peer] });
     await until(() => textOf(status).includes(`Peer ${name} is suspected.`), 'the suspicion');
     ring.change(calm);
-    await until(() => textOf(status).includes(`Peer ${name} answers after all.`), 'its end');
+    await until(() => textOf(status).includes(`Peer ${name} is responding again.`), 'its end');
     ring.change({ ...calm, merging: { with: calm.members[2]!.ref, sinceMs: 0 } });
     await until(() => textOf(status).includes('A merge with another ring has begun.'), 'a merge');
     ring.change(calm);
-    await until(() => textOf(status).includes('The merge is over.'), 'its end');
+    await until(() => textOf(status).includes('The merge has finished.'), 'its end');
   });
 
   it('does not take the first survey for arrivals', async () => {

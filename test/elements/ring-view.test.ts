@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RingSnapshot } from '../../src/api/snapshot.ts';
-import { RingView } from '../../src/elements/index.ts';
+import { peerColour, peerName, RingView } from '../../src/elements/index.ts';
 import { randomRefs, randomRing, ref, replicasOf, ringOf } from './fixtures.ts';
 import { all, one, Playground, press, textOf, until } from './helpers.ts';
 
@@ -93,9 +93,7 @@ describe('<ring-view> drawing a snapshot', () => {
         const refs = randomRefs(2 + seed, seed);
         const view = await draw(ringOf(refs), { replicas: replicasOf(`key ${seed}`, refs) });
         const self = all<SVGElement>(view, '.label.self').map(textOf);
-        expect(self, `${widthPx} px, seed ${seed}`).to.deep.equal([
-          `you${refs[0]!.peer.slice(0, 4)}`,
-        ]);
+        expect(self, `${widthPx} px, seed ${seed}`).to.deep.equal(['you']);
         view.remove();
       }
     }
@@ -167,7 +165,7 @@ describe('<ring-view> drawing a snapshot', () => {
     expect(peersOf('.peer.unconfirmed')).to.deep.equal([refs[1]!.peer]);
     expect(all(view, 'svg.ring .pointer.succ.odd')).to.have.length(1);
     expect(textOf(one(view, '.count')), 'who did not answer is not counted').to.equal('5 peers');
-    expect(textOf(one(view, '.legend'))).to.match(/branch.*suspected.*only heard of/);
+    expect(textOf(one(view, '.legend'))).to.match(/branch.*suspected.*not confirmed/);
   });
 
   /** How far from the middle of the circle a peer is drawn. */
@@ -187,12 +185,12 @@ describe('<ring-view> drawing a snapshot', () => {
       const option = one(view, `[data-peer="${branch.peer}"]`);
       expect(option.getAttribute('aria-label'))
         .to.match(/on a branch/)
-        .and.not.match(/not heard/);
+        .and.not.match(/not confirmed/);
     }
     expect(all(view, 'svg.ring .pointer.succ')).to.have.length(6);
     expect(all(view, 'svg.ring .pointer.succ.odd')).to.have.length(2);
     expect(textOf(one(view, '.count'))).to.equal('6 peers');
-    expect(textOf(one(view, '.details'))).to.match(/Branches \w{4}, \w{4}/);
+    expect(textOf(one(view, '.details'))).to.match(/Branches \w+ \w+, \w+ \w+/);
   });
 
   it('draws a branch of a branch farther out', async () => {
@@ -218,13 +216,13 @@ describe('<ring-view> drawing a snapshot', () => {
     const view = await draw({ ...snapshot, links, suspected: [peer] });
     const dot = (): SVGElement => one<SVGElement>(view, `[data-peer="${peer}"]`);
     expect(dot().classList.contains('suspected')).to.equal(true);
-    expect(textOf(one(view, '.details'))).to.match(new RegExp(`Suspects ${peer.slice(0, 4)}`));
+    expect(textOf(one(view, '.details'))).to.match(new RegExp(`Suspects ${peerName(peer)}`));
     view.snapshot = snapshot;
     await view.updateComplete;
     expect(dot().classList.contains('suspected')).to.equal(false);
     expect(dot().classList.contains('cleared')).to.equal(true);
-    expect(dot().getAttribute('aria-label')).to.include('answers after all');
-    expect(textOf(one(view, '.legend'))).to.include('answers after all');
+    expect(dot().getAttribute('aria-label')).to.include('responding again');
+    expect(textOf(one(view, '.legend'))).to.include('responding again');
     await until(() => !dot().classList.contains('cleared'), 'the mark goes');
   });
 
@@ -312,6 +310,41 @@ describe('<ring-view> drawing a snapshot', () => {
     expect(details()).to.include(snapshot.self!.peer);
   });
 
+  it('shows the transport of each link on its line, in the legend and to screen readers', async () => {
+    const snapshot = randomRing(4);
+    const kinds = ['peerjs', 'simple-peer', 'local'] as const;
+    const links = snapshot.links.map((link, i) => ({ ...link, kind: kinds[i]! }));
+    const view = await draw({ ...snapshot, links });
+    const tags = all(view, '[part=transport]').map(textOf);
+    expect(tags).to.have.members(['WebRTC', 'WebRTC', 'local']);
+    expect(all(view, 'svg.ring .chord.local')).to.have.length(1);
+    expect(textOf(one(view, '.legend'))).to.match(/WebRTC link.*local link/);
+    const labels = links.map(({ peer }) => one(view, `[data-peer="${peer}"]`).ariaLabel);
+    expect(labels.map(label => /(\w+) link/.exec(label!)?.[1])).to.deep.equal([
+      'WebRTC',
+      'WebRTC',
+      'local',
+    ]);
+  });
+
+  it('gives each peer the colour in its name, unless the page has set one for all', async () => {
+    const snapshot = randomRing(5);
+    const view = await draw(snapshot);
+    const probe = page.add(document.createElement('span'));
+    const colourOf = (peer: string): string =>
+      getComputedStyle(one(view, `[data-peer="${peer}"] .halo + .dot`)).getPropertyValue(
+        '--_colour',
+      );
+    const others = snapshot.members.slice(1).map(({ ref: { peer } }) => peer);
+    for (const peer of others) {
+      probe.style.color = peerColour(peer);
+      const dot = one(view, `[data-peer="${peer}"] .dot`);
+      await until(() => getComputedStyle(dot).fill === getComputedStyle(probe).color, 'its colour');
+    }
+    view.style.setProperty('--tabring-peer', 'navy');
+    expect(new Set(others.map(colourOf))).to.deep.equal(new Set(['navy']));
+  });
+
   it('treats identities as text', async () => {
     const view = await draw(ringOf([ref('<img src=x onerror=alert(1)>', 5), ref('b<b>', 9)]));
     expect(all(view, 'img, b')).to.have.length(0);
@@ -335,6 +368,9 @@ describe('<ring-view> drawing a snapshot', () => {
       const texts = ['ink', 'muted', 'peer', 'self', 'finger', 'branch', 'suspect'];
       const luminances = new Map([
         ...texts.map(name => [name, seen('', `var(--_${name})`)] as const),
+        ...randomRefs(100, 1).map(
+          ({ peer }) => [peerName(peer), seen('', peerColour(peer))] as const,
+        ),
         ...Array.from({ length: 8 }, (_, i) => {
           return [`replica ${i}`, seen(`colour-${i}`, 'var(--_colour)')] as const;
         }),
@@ -410,8 +446,8 @@ describe('<ring-view> drawing a snapshot', () => {
     it('names every peer, with what it is to this one', async () => {
       const view = await draw(randomRing(5));
       const labels = options(view).map(option => option.getAttribute('aria-label'));
-      expect(labels[0]).to.match(/^You, peer \w{4}, .*7 items, 1 of 5$/);
-      expect(labels[1]).to.match(/^Peer \w{4}, your successor.*, 2 of 5$/);
+      expect(labels[0]).to.match(/^You, peer \w+ \w+, .*7 items, 1 of 5$/);
+      expect(labels[1]).to.match(/^Peer \w+ \w+, your successor.*, 2 of 5$/);
       expect(labels[4]).to.match(/your predecessor/);
     });
   });

@@ -63,6 +63,15 @@ describe('<tab-ring>', () => {
         'replication-degree': '5',
         store: 'memory',
         'ice-servers': '[{"urls":"stun:localhost"}]',
+        'local-links': 'never',
+        'ring-role': 'member',
+        label: 'Kitchen',
+        'on-majority-loss': 'continue',
+        'continue-after-ms': '5000',
+        secret: 'open sesame',
+        'may-found': 'false',
+        version: '2',
+        'timeout-ms': '9000',
       }),
     );
     await element.ready;
@@ -74,6 +83,15 @@ describe('<tab-ring>', () => {
       replicationDegree: 5,
       store: 'memory',
       iceServers: [{ urls: 'stun:localhost' }],
+      localLinks: 'never',
+      role: 'member',
+      label: 'Kitchen',
+      onMajorityLoss: 'continue',
+      continueAfterMs: 5_000,
+      secret: 'open sesame',
+      mayFound: false,
+      version: '2',
+      timeoutMs: 9_000,
     });
   });
 
@@ -267,6 +285,45 @@ describe('<tab-ring>', () => {
     const element = page.add(make({ network: 'demo', 'ice-servers': 'stun:localhost' }));
     expect((await failureOf(element.ready)).code).to.equal('invalid-argument');
     expect(joins.asked).to.deep.equal([]);
+  });
+
+  for (const [name, text, message] of [
+    ['timeout-ms', '5s', '"timeout-ms" must be a number, got "5s"'],
+    ['replication-degree', '', '"replication-degree" must be a number, got ""'],
+    ['may-found', 'no', '"may-found" must be "true" or "false", got "no"'],
+    ['ice-servers', '{}', '"ice-servers" must be a JSON array'],
+    ['local-links', 'sometimes', 'localLinks'],
+    ['on-majority-loss', 'panic', 'onMajorityLoss'],
+    ['secret', '', 'secret'],
+  ] as const) {
+    it(`refuses ${name}="${text}", and says why`, async () => {
+      const element = document.createElement('tab-ring');
+      element.setAttribute('network', 'refused');
+      element.setAttribute(name, text);
+      expect((await failureOf(page.add(element).ready)).code).to.equal('invalid-argument');
+      await element.updateComplete;
+      expect(textOf(one(element, '[role=alert]'))).to.include(message);
+    });
+  }
+
+  it('calls its latest callbacks, and does not join again for them or for an equal config', async () => {
+    const heard: string[] = [];
+    const settings = (name: string) => ({
+      onObstacle: () => void heard.push(`${name} obstacle`),
+      onLineageConflict: () => void heard.push(`${name} conflict`),
+      config: { degree: 3 },
+    });
+    joins.gate = new Promise(() => {});
+    const element = page.add(Object.assign(make(), settings('old')));
+    await until(() => joins.asked.length === 1, 'asked');
+    Object.assign(element, settings('new'));
+    await frames();
+    expect(joins.asked).to.have.length(1);
+    const { onObstacle, onLineageConflict, config } = joins.asked[0]!;
+    onObstacle!(new TabringError('other-release', 'another release'));
+    Reflect.apply(onLineageConflict!, undefined, []);
+    expect(heard).to.deep.equal(['new obstacle', 'new conflict']);
+    expect(config).to.deep.equal({ degree: 3 });
   });
 
   it('lets nobody hear of a rejection who did not ask', async () => {

@@ -76,7 +76,7 @@ export const styles = css`
     overflow-wrap: anywhere;
   }
 
-  /* Each with a sign of its own: colours alone do not tell everybody. */
+  /* Each mark has its own sign, for users who cannot tell the colours apart. */
   .text::before {
     display: inline-block;
     inline-size: 1.5em;

@@ -65,12 +65,12 @@ const FOLLOW_PX = 24;
  * @cssprop --tabring-surface - Background of buttons.
  * @cssprop --tabring-ink - Text.
  * @cssprop --tabring-muted - Times and topics.
- * @cssprop --tabring-line - Hairlines.
+ * @cssprop --tabring-line - Borders and thin lines.
  * @cssprop --tabring-tint - Background of the lines.
  * @cssprop --tabring-peer - Marks of links that open, and of peers that are alive.
  * @cssprop --tabring-suspect - Problems, and marks of peers that are gone.
  * @cssprop --tabring-merge - Marks of rings that are merged.
- * @cssprop --tabring-focus - The mark of keyboard focus.
+ * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-log')
 export class RingLog extends LitElement {
@@ -150,19 +150,11 @@ export class RingLog extends LitElement {
           ${this.topics.map(topic => this.#renderFilter(topic))}
         </div>
         <button class="pause" type="button" @click=${this.#onPause}>
-          ${this.paused ? `Go on (${this.#missed()} new)` : 'Pause'}
+          ${this.paused ? `Resume (${this.#missed()} new)` : 'Pause'}
         </button>
       </div>
-      <ol
-        class="lines"
-        part="lines"
-        role="log"
-        aria-live="off"
-        aria-label="Event log"
-        tabindex="0"
-        @scroll=${this.#onScroll}
-      >
-        ${lines.length === 0 ? html`<li class="empty">Nothing has happened yet.</li>` : ''}
+      <ol class="lines" part="lines" aria-label="Event log" tabindex="0" @scroll=${this.#onScroll}>
+        ${lines.length === 0 ? html`<li class="empty">No events yet.</li>` : ''}
         ${repeat(
           lines,
           ({ number }) => number,

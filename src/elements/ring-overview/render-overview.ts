@@ -25,13 +25,13 @@ export function describeSpot({ peer, standing }: Spot, { rings, spots }: Layout)
   const isSuspected = spots.some(other => other.peer.suspected.includes(peer.ref.peer));
   return [
     `Peer ${peer.name}`,
-    ...(standing === null ? ['without a place'] : []),
+    ...(standing === null ? ['not on a ring'] : []),
     ...(standing && rings.length > 1 ? [`on ring ${standing.ring + 1} of ${rings.length}`] : []),
     ...(standing && standing.depth > 0 ? ['on a branch'] : []),
     ...(isSuspected ? ['suspected'] : []),
-    ...(peer.isCleared ? ['answers after all'] : []),
+    ...(peer.isCleared ? ['responding again'] : []),
     ...(peer.mergingWith ? ['merging'] : []),
-    ...(peer.isPaused ? ['asleep'] : []),
+    ...(peer.isPaused ? ['frozen'] : []),
   ].join(', ');
 }
 
@@ -51,14 +51,14 @@ export function renderSpot(spot: Spot, { layout, snapshot, source }: SpotOptions
   const suspects = layout.spots.filter(other => other.peer.suspected.includes(peer.ref.peer));
   const facts: readonly Fact[] = [
     ['Position', `${((peer.ref.position / SPACE) * 360).toFixed(1)}°`],
-    ['Answers for', describeShare(peer.ref, snapshot?.pred)],
+    ['Key range', describeShare(peer.ref, snapshot?.pred)],
     ['Successors', names(peer.successors.map(ref => ref.peer))],
     ['Predecessor', peer.pred ? nameOf(peer.pred.peer) : UNKNOWN],
     ['Branches', names(snapshot?.branches.map(ref => ref.peer) ?? [])],
     ['Fingers', names([...new Set(snapshot?.fingers.map(({ ref }) => ref.peer) ?? [])])],
     ['Suspects', names(peer.suspected)],
     ['Suspected by', names(suspects.map(other => other.peer.ref.peer))],
-    ['Passive list', names(peer.passive.map(ref => ref.peer))],
+    ['Lost peers', names(peer.passive.map(ref => ref.peer))],
     ['Links', String(snapshot?.links.length ?? 0)],
   ];
   return html`<section class="details" part="details" aria-label="Details of a peer">
@@ -79,31 +79,31 @@ export function renderOverviewLegend(layout: Layout, active: RingSnapshot | null
       [true, 'peer and successor', svg`<path class="to" d="M2 6H24"></path>${dot('peer')}`],
       [
         sideCount > 1,
-        'the parts of the cut network',
+        'sides of the partition',
         svg`${dot('peer', 5)}${dot('second', 13)}${sideCount > 2 ? dot('third', 21) : nothing}`,
       ],
       [branchCount > 0, 'branch', svg`<path class="branch" d="M13 6L24 11"></path>${dot('peer')}`],
       [
         spots.some(({ peer }) => peer.suspected.length > 0),
-        'suspected by somebody',
+        'suspected',
         svg`${dot('small')}<circle class="suspect" cx="13" cy="6" r="5.5"></circle>`,
       ],
       [
         spots.some(({ peer }) => peer.isCleared),
-        'suspicion taken back',
+        'responding again',
         svg`${dot('small')}<circle class="cleared" cx="13" cy="6" r="5.5"></circle>`,
       ],
-      [spots.some(({ peer }) => peer.isPaused), 'asleep', dot('paused')],
+      [spots.some(({ peer }) => peer.isPaused), 'frozen', dot('paused')],
       [
         spots.some(({ standing }) => standing?.isBroken),
-        'successor has gone',
+        'successor is gone',
         svg`<path class="broken" d="M2 6H24"></path>`,
       ],
       [layout.mergingCount > 0, 'merging', svg`<path class="merge" d="M2 6H24"></path>`],
       [(active?.fingers.length ?? 0) > 0, 'finger', svg`<path class="finger" d="M2 6H24"></path>`],
       [
         (active?.passive.length ?? 0) > 0,
-        'on its passive list',
+        'lost, still contacted',
         svg`<path class="passive" d="M2 6H24"></path>`,
       ],
     ];

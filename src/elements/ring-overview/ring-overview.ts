@@ -46,14 +46,14 @@ const TELL_MS = 1_500;
  * @cssprop --tabring-surface - Background of the drawing.
  * @cssprop --tabring-ink - Text.
  * @cssprop --tabring-muted - Secondary text and lines.
- * @cssprop --tabring-line - Hairlines.
+ * @cssprop --tabring-line - Borders and thin lines.
  * @cssprop --tabring-peer - Peers; in a partitioned network those of the first part.
  * @cssprop --tabring-self - Peers of the third part.
  * @cssprop --tabring-finger - Routing shortcuts.
  * @cssprop --tabring-branch - Branches of the ring.
  * @cssprop --tabring-suspect - Suspected peers.
  * @cssprop --tabring-merge - Merges.
- * @cssprop --tabring-focus - The mark of keyboard focus, and peers of the second part.
+ * @cssprop --tabring-focus - The focus indicator, and peers of the second part.
  */
 @customElement('ring-overview')
 export class RingOverviewElement extends LitElement {
@@ -154,8 +154,8 @@ export class RingOverviewElement extends LitElement {
           layout && spot
             ? renderSpot(spot, { layout, snapshot, source: this.source })
             : html`<p class="hint">
-                Choose a peer to see what it knows: tap it or point at it, or use <kbd>←</kbd>
-                <kbd>→</kbd> and <kbd>Enter</kbd>.
+                Select a peer to see its state: point at it, or use <kbd>←</kbd> <kbd>→</kbd> and
+                <kbd>Enter</kbd>.
               </p>`
         }
         ${layout ? renderOverviewLegend(layout, snapshot) : nothing}
@@ -241,7 +241,7 @@ export class RingOverviewElement extends LitElement {
   #colours(nowMs: number): Palette {
     const probe = this.renderRoot.querySelector<HTMLElement>('.probe');
     if (this.#palette && (nowMs - this.#paletteMs < PALETTE_MS || !probe)) return this.#palette;
-    if (!probe) throw new Error('nothing to read the colours from');
+    if (!probe) throw new Error('<ring-overview> must be rendered before its colours are read');
     this.#paletteMs = nowMs;
     this.#palette = readPalette(probe);
     return this.#palette;
@@ -339,7 +339,7 @@ function renderCentre(layout: Layout): TemplateResult {
   const { spots, rings, branchCount, mergingCount } = layout;
   if (spots.length === 0) {
     return html`<div class="centre" part="centre">
-      <p><strong>Nobody</strong><span>No peer is there</span></p>
+      <p><strong>No peers</strong><span>The ring is empty</span></p>
     </div>`;
   }
   const isMany = rings.filter(({ core }) => core.length > 1).length > 1;

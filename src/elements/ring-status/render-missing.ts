@@ -1,13 +1,14 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import type { MissingTabs } from '../../api/continuer.ts';
+import { peerName } from '../shared/names.ts';
 
 /** Further peers are only counted. */
 const NAMED_COUNT_MAX = 5;
 
 const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
-  majority: 'Some data can be neither read nor changed meanwhile.',
+  majority: 'Until then, some data cannot be read or changed.',
   merge: 'The data was being moved to another network of this name, whose tabs are gone.',
-  'no-copy': 'Some data has no copy here, and cannot be read meanwhile.',
+  'no-copy': 'Some data has no replica here, and cannot be read until then.',
 };
 
 export type MissingView = {
@@ -57,6 +58,6 @@ function renderPeer({ id, label, sinceMs }: MissingTabs['peers'][number]): Templ
     ? 'an unknown time'
     : since.toLocaleString([], { timeStyle: 'short', ...(!isToday && { dateStyle: 'medium' }) });
   return html`<li>
-    <bdi>${label ?? `Tab ${id.slice(0, 6)}`}</bdi> <span class="since">missing since ${text}</span>
+    <bdi>${label ?? peerName(id)}</bdi> <span class="since">missing since ${text}</span>
   </li>`;
 }

@@ -19,7 +19,7 @@ const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
   joining: 'Joining…',
   joined: 'On the ring',
   alone: 'Alone on the ring',
-  isolated: 'Cut off from the others',
+  isolated: 'Disconnected from the other tabs',
   paused: 'Paused',
   left: 'Left the ring',
 };
@@ -39,8 +39,8 @@ const CONTINUED = { title: 'Continuing without the others', advice: '' };
  * @csspart caveat - A limit of this page.
  * @cssprop --tabring-surface - Background of buttons.
  * @cssprop --tabring-muted - Secondary text.
- * @cssprop --tabring-peer - The mark of a good status.
- * @cssprop --tabring-suspect - The mark of a bad one, and of problems.
+ * @cssprop --tabring-peer - The indicator of a working peer.
+ * @cssprop --tabring-suspect - The indicator of a failed or isolated peer, and problems.
  */
 @customElement('ring-status')
 export class RingStatusElement extends LitElement {
@@ -117,9 +117,9 @@ export class RingStatusElement extends LitElement {
       <div><strong>${title}.</strong> ${advice} <small>${error.message}</small></div>
       <button
         type="button"
-        aria-label=${`Put away: ${title}`}
+        aria-label=${`Dismiss: ${title}`}
         @click=${() => {
-          this.#putAway(error.code);
+          this.#dismiss(error.code);
           // The button that had the focus is removed.
           this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
         }}
@@ -135,7 +135,7 @@ export class RingStatusElement extends LitElement {
     if (missing || this.#missing) this.requestUpdate();
     this.#missing = missing;
     if (this.#problems.has('store-full') && !this.ring?.snapshot().store.isFull) {
-      this.#putAway('store-full');
+      this.#dismiss('store-full');
     }
   }
 
@@ -144,7 +144,7 @@ export class RingStatusElement extends LitElement {
     this.requestUpdate();
   }
 
-  #putAway(code: TabringErrorCode): void {
+  #dismiss(code: TabringErrorCode): void {
     this.#problems.delete(code);
     this.requestUpdate();
   }
@@ -153,7 +153,7 @@ export class RingStatusElement extends LitElement {
 function renderCaveats(platform: RingSnapshot['platform']): TemplateResult {
   const caveats = [
     describeMemoryOnly(platform),
-    platform.hasWebLocks ? null : 'Closed tabs of this browser are noticed late.',
+    platform.hasWebLocks ? null : 'Without Web Locks, closed tabs take longer to detect.',
   ].filter(text => text !== null);
   return html`${caveats.map(text => html`<p class="caveat" part="caveat">${text}</p>`)}`;
 }

@@ -25,7 +25,15 @@ export const styles = css`
   }
 
   textarea {
+    max-block-size: 12rem;
     resize: vertical;
+    field-sizing: content;
+  }
+
+  /* For pages that give the form two columns. */
+  .buttons,
+  .result {
+    grid-column: 1 / -1;
   }
 
   .buttons {

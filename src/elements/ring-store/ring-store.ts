@@ -45,11 +45,11 @@ const KEYS_MAX = 12;
  * @cssprop --tabring-surface - Background of fields and buttons.
  * @cssprop --tabring-ink - Text.
  * @cssprop --tabring-muted - Secondary text.
- * @cssprop --tabring-line - Hairlines.
+ * @cssprop --tabring-line - Borders and thin lines.
  * @cssprop --tabring-tint - Background of the selected key.
  * @cssprop --tabring-peer - The main button, and messages of success.
  * @cssprop --tabring-suspect - Error messages.
- * @cssprop --tabring-focus - The mark of keyboard focus.
+ * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-store')
 export class RingStore extends LitElement {
@@ -150,8 +150,8 @@ export class RingStore extends LitElement {
       <button
         class="forget"
         type="button"
-        aria-label=${`Take ${key} off the list`}
-        title="Take off the list; the value stays"
+        aria-label=${`Remove ${key} from the list`}
+        title="Remove from the list; the value is kept"
         @click=${() => this.#forget(key)}
       >
         ×

@@ -12,6 +12,7 @@ import {
 import { boxAround, placeLabels, type PlacedLabel } from '../ring-view/labels.ts';
 import { spread, warp } from '../ring-view/spread.ts';
 import type { Stage } from '../ring-view/stage.ts';
+import { nameLines } from '../shared/names.ts';
 import { castOf, type Flight, type Phase, type PhaseName } from './commit-story.ts';
 import type { SeenCommit } from './commits-controller.ts';
 
@@ -179,7 +180,7 @@ function labels(actors: readonly ActorShape[], stage: Stage): PlacedLabel<ActorS
   const { widthPx, heightPx, fontPx, radiusPx } = stage;
   const requests = actors.map(actor => ({
     subject: actor,
-    lines: [actor.isSelf ? 'you' : actor.name, rolesOf(actor)],
+    lines: [...(actor.isSelf ? ['you'] : nameLines(actor.name)), rolesOf(actor)],
     places: [0, 12, -12].map(aside => ({
       angle: actor.angle + aside / radiusPx,
       radius: radiusPx + actor.radius + HELD_PX + 3,

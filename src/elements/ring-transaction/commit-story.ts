@@ -87,9 +87,9 @@ function prepare(trace: CommitTrace, votes: readonly Flight[]): Part {
     return [{ from: trace.manager, to: peer, fromMs: atMs, untilMs: Math.max(atMs, untilMs) }];
   });
   const repeats = stepsOf(trace, 'repeat').length;
-  const again = repeats > 0 ? ` ${repeats} of the requests had to be repeated.` : '';
+  const again = repeats > 0 ? ` ${repeats} of the requests had to be resent.` : '';
   const keys = trace.items.length === 1 ? 'the key' : `${trace.items.length} keys`;
-  const text = `The manager asks all who hold ${keys} to lock them.${again}`;
+  const text = `The manager asks the replicas to lock ${keys}.${again}`;
   return { name: 'prepare', title: 'Prepare', text, flights };
 }
 
@@ -97,22 +97,23 @@ function vote(trace: CommitTrace, flights: readonly Flight[]): Part {
   const voters = new Set(flights.map(({ from }) => from));
   const refusers = new Set(flights.filter(flight => flight.isRefusal).map(({ from }) => from));
   const all = new Set(trace.items.flatMap(item => item.participants));
-  const no = refusers.size > 0 ? `, ${refusers.size} of them against it` : '';
-  const text = `Participants vote: ${voters.size} of ${all.size} were heard${no}. If all agree, that decides.`;
+  const no = refusers.size > 0 ? `, ${refusers.size} of them against` : '';
+  const text = `${voters.size} of ${all.size} participants voted${no}. A unanimous vote decides.`;
   return { name: 'vote', title: 'Vote', text, flights };
 }
 
 /** The phase that follows if a participant disagreed or did not answer in time. */
 function accepted(trace: CommitTrace, atMs: number): Part {
   const flights = toHome(trace, atMs);
-  const text = 'They did not all agree in time: its home accepts what most have said.';
+  const text =
+    'The vote was not unanimous in time, so the home participants accept the majority’s result.';
   return { name: 'accepted', title: 'Accepted', text, flights };
 }
 
 /** The phase that follows if not all votes came in time, or the owners of a key had just changed. */
 function ended(trace: CommitTrace, atMs: number): Part {
   const flights = toHome(trace, atMs);
-  const text = 'Votes are missing: the manager has it ended as it stands.';
+  const text = 'Votes are missing, so the manager asks the home participants to decide.';
   return { name: 'lead', title: 'Ended early', text, flights };
 }
 
@@ -138,8 +139,8 @@ function decision(trace: CommitTrace): Part {
     });
   const text =
     trace.outcome === 'committed'
-      ? 'Committed: everybody stores what is new, and unlocks.'
-      : 'Aborted: everybody unlocks, and nothing is changed.';
+      ? 'Commit: the participants store the new values and unlock.'
+      : 'Abort: the participants unlock, and nothing changes.';
   return { name: 'decision', title: 'Decision', text, flights };
 }
 
@@ -151,7 +152,7 @@ function acknowledged(trace: CommitTrace): Part {
       : [{ from: peer, to: trace.manager, fromMs: (fromMs + atMs) / 2, untilMs: atMs }],
   );
   const text = trace.isSettled
-    ? 'All have done so: the transaction can be forgotten.'
+    ? 'All participants have confirmed.'
     : `${flights.length} ${flights.length === 1 ? 'has' : 'have'} confirmed so far.`;
   return { name: 'acknowledged', title: 'Acknowledged', text, flights };
 }

@@ -7,7 +7,7 @@ import { isOverview } from '../ring-overview/ring-source.ts';
 import { knownRefs } from '../ring-view/model.ts';
 import { SurveyController } from '../ring-view/survey-controller.ts';
 import { Frame } from '../shared/frame.ts';
-import { shortNames } from '../shared/names.ts';
+import { peerNames } from '../shared/names.ts';
 import { RingController } from '../shared/ring-controller.ts';
 import type { JoinState } from '../shared/context.ts';
 import type { TransactionSource } from './transaction-source.ts';
@@ -142,7 +142,7 @@ export class CommitsController implements ReactiveController {
     const ids = [...all.keys()];
     const names = from.nameOf
       ? new Map(ids.map(id => [id, from.nameOf?.(id) ?? id]))
-      : shortNames(ids);
+      : peerNames(ids);
     const self = isOverview(snapshot) ? undefined : snapshot.self?.peer;
     this.#places = { refs, names, self, atMs };
     return this.#places;

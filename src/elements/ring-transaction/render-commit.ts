@@ -70,7 +70,7 @@ function renderLabel(
   return svg`<text class=${classMap(classes)} part="label" font-size=${fontPx}>
     ${lines.map(
       (line, index) =>
-        svg`<tspan class=${index === 0 ? 'name' : 'role'} x=${show(centre.x)} y=${show(top + index * linePx)}>${line}</tspan>`,
+        svg`<tspan class=${index < lines.length - 1 ? 'name' : 'role'} x=${show(centre.x)} y=${show(top + index * linePx)}>${line}</tspan>`,
     )}
   </text>`;
 }

@@ -30,7 +30,7 @@ export const styles = css`
     fill: color-mix(in srgb, var(--_muted) 55%, var(--_surface));
   }
 
-  /* Who says it gives a message its colour. */
+  /* A message has the colour of its sender's role. */
   .flight,
   .phase {
     --_colour: var(--_self);
@@ -121,7 +121,6 @@ export const styles = css`
 
   .label {
     fill: var(--_muted);
-    font-family: var(--_mono);
     text-anchor: middle;
     dominant-baseline: central;
   }
@@ -135,7 +134,7 @@ export const styles = css`
     fill: var(--_self);
   }
 
-  /* Inside of the circle. */
+  /* Shown inside the circle. */
   .empty {
     grid-template-columns: calc(var(--_radius) * 1.6);
     place-content: center;

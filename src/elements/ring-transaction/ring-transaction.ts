@@ -24,8 +24,8 @@ const WIDTH_PX_MAX = 520;
 const LABEL_LENGTH = 7;
 
 /**
- * Draws how transactions commit: the manager, the participants of each key, those of them that decide when not all
- * agree (the replicated managers), and the messages of each phase, slowly enough to follow. It shows the newest
+ * Draws how transactions commit: the manager, the participants of each key, the home participants that decide when
+ * the votes differ, and the messages of each phase, slowly enough to follow. It shows the newest
  * commit as soon as the one before has been played. A user who steps back, with the buttons or the arrow keys, stays
  * at that commit.
  *
@@ -45,13 +45,13 @@ const LABEL_LENGTH = 7;
  * @cssprop --tabring-surface - Background of the drawing.
  * @cssprop --tabring-ink - Text.
  * @cssprop --tabring-muted - Secondary text and lines.
- * @cssprop --tabring-line - Hairlines.
+ * @cssprop --tabring-line - Borders and thin lines.
  * @cssprop --tabring-tint - Background of the phase that is shown.
  * @cssprop --tabring-self - The manager and its messages.
  * @cssprop --tabring-peer - Participants, and a commit.
- * @cssprop --tabring-finger - Replicated managers and their messages.
+ * @cssprop --tabring-finger - Home participants and their messages.
  * @cssprop --tabring-suspect - Votes against a transaction, and an abort.
- * @cssprop --tabring-focus - The mark of keyboard focus.
+ * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-transaction')
 export class RingTransaction extends LitElement {
@@ -173,13 +173,13 @@ export class RingTransaction extends LitElement {
         ${renderCommit(scene, stage)}
       </svg>
       <ul class="legend" part="legend">
-        <li class="manager"><b>TM</b> manager</li>
-        <li class="replicated"><b>home</b> participant that decides if others disagree</li>
+        <li class="manager"><b>TM</b> transaction manager</li>
+        <li class="replicated"><b>home</b> decides if votes differ</li>
         <li><b>TP</b> participant</li>
       </ul>
       ${
         scene.missingCount > 0
-          ? html`<p class="missing">${scene.missingCount} more, whose places are not known</p>`
+          ? html`<p class="missing">${scene.missingCount} more at unknown positions</p>`
           : nothing
       }
     </div>`;
@@ -192,7 +192,7 @@ export class RingTransaction extends LitElement {
     return html`<div class="choice" role="group" aria-label="Transaction">
       <button
         type="button"
-        aria-label="The one before"
+        aria-label="Previous transaction"
         ?disabled=${number <= first}
         @click=${() => this.#go(-1)}
       >
@@ -201,20 +201,21 @@ export class RingTransaction extends LitElement {
       <span class="number">${number} of ${last}</span>
       <button
         type="button"
-        aria-label="The one after"
+        aria-label="Next transaction"
         ?disabled=${number === last}
         @click=${() => this.#go(1)}
       >
         ›
       </button>
       <button type="button" class="follow" @click=${this.#onFollow}>
-        ${this.#isFollowing ? 'Hold' : 'Go on'}
+        ${this.#isFollowing ? 'Pause' : 'Resume'}
       </button>
     </div>`;
   }
 
-  #renderPhase({ name, title, text, endedMs }: Phase, index: number): TemplateResult {
+  #renderPhase({ name, title, text, endedMs, flights }: Phase, index: number): TemplateResult {
     const isShown = index === this.#playback.phase;
+    const at = flights.length === 0 ? '' : `${ESTIMATED.has(name) ? '≈ ' : ''}${inMs(endedMs)}`;
     return html`<li class="phase ${name} ${isShown ? 'shown' : ''}">
       <button
         type="button"
@@ -223,7 +224,7 @@ export class RingTransaction extends LitElement {
         @click=${() => this.#step(index)}
       >
         <span class="title">${title}</span>
-        <span class="at">${ESTIMATED.has(name) ? '≈ ' : ''}${inMs(endedMs)}</span>
+        <span class="at">${at}</span>
         <span class="text">${text}</span>
       </button>
     </li>`;
@@ -232,7 +233,8 @@ export class RingTransaction extends LitElement {
   get #stage(): Stage {
     const widthPx = Math.min(WIDTH_PX_MAX, this.#size.widthPx);
     const peerCount = this.#shown?.trace.items.flatMap(item => item.participants).length ?? 1;
-    return stageFor({ widthPx, peerCount: Math.min(peerCount, 16), nameLength: LABEL_LENGTH });
+    const labels = { nameLength: LABEL_LENGTH, lineCount: 3 };
+    return stageFor({ widthPx, peerCount: Math.min(peerCount, 16), ...labels });
   }
 
   #show(commit: SeenCommit | undefined): void {

@@ -12,6 +12,6 @@ export interface TransactionSource {
   on(type: 'transaction', listener: (event: { readonly commit: CommitTrace }) => void): () => void;
   /** The positions of the peers. */
   snapshot(): RingSnapshot | RingOverview;
-  /** The name of a peer; by default the first characters of its id. */
+  /** The name of a peer; by default its `peerName`. */
   nameOf?(peer: PeerId): string;
 }

@@ -66,12 +66,14 @@ export class Announcer implements ReactiveController {
       ),
       ...told(
         cleared.map(({ name }) => name),
-        ['answers after all', 'answer after all'],
+        ['is responding again', 'are responding again'],
       ),
     );
     const isMerging = snapshot.merging !== null;
     if (isMerging !== this.#isMerging) {
-      this.#notes.push(isMerging ? 'A merge with another ring has begun.' : 'The merge is over.');
+      this.#notes.push(
+        isMerging ? 'A merge with another ring has begun.' : 'The merge has finished.',
+      );
     }
     this.#isMerging = isMerging;
   }

@@ -53,7 +53,7 @@ export const keyReplicas = css`
     font-weight: 700;
   }
 
-  /* Its group is just changing its view: all there, and silent. */
+  /* A frozen replica is complete, but answers no requests during a view change. */
   .replica.frozen .pin {
     stroke: var(--_on-colour);
     stroke-dasharray: 2 2;

@@ -42,7 +42,7 @@ export function boxAround({ x, y }: Point, width: number, height: number): Box {
   return { left: x - width / 2, top: y - height / 2, right: x + width / 2, bottom: y + height / 2 };
 }
 
-function overlaps(a: Box, b: Box): boolean {
+export function overlaps(a: Box, b: Box): boolean {
   return (
     a.left < b.right + GAP_PX &&
     b.left < a.right + GAP_PX &&
@@ -57,7 +57,7 @@ export interface Disc {
   readonly radius: number;
 }
 
-function touches(box: Box, { centre, radius }: Disc): boolean {
+export function touches(box: Box, { centre, radius }: Disc): boolean {
   const x = Math.max(box.left, Math.min(centre.x, box.right));
   const y = Math.max(box.top, Math.min(centre.y, box.bottom));
   return Math.hypot(centre.x - x, centre.y - y) < radius + 1;

@@ -5,7 +5,7 @@ import type {
   RingSnapshot,
 } from '../../api/snapshot.ts';
 import { isSamePeer, type PeerId, type PeerRef } from '../../kernel/machine.ts';
-import { shortNames } from '../shared/names.ts';
+import { peerNames } from '../shared/names.ts';
 
 /** One replica of the shown key, with its index, which determines its colour. */
 export interface KeyReplica extends ReplicaSnapshot {
@@ -86,7 +86,7 @@ export function ringModel(
   const numbered = replicas.map((replica, index) => ({ ...replica, index }));
   const refs = knownRefs(snapshot, replicas);
   const members = membersOf(snapshot, refs);
-  const names = shortNames([...refs.keys()]);
+  const names = peerNames([...refs.keys()]);
   const peers = [...refs.values()]
     .toSorted((a, b) => a.position - b.position || (a.peer < b.peer ? -1 : 1))
     .map(ref => peerModel(ref, { snapshot, members, replicas: numbered, names, cleared }));

@@ -12,18 +12,18 @@ interface Words {
 /** The text in the centre while there is no ring whose peers can be counted. */
 const WORDS: Readonly<Record<Exclude<RingStatus, 'joined' | 'alone'>, Words>> = {
   joining: { head: 'Joining…', text: 'Looking for the other tabs' },
-  isolated: { head: 'Cut off', text: 'Other tabs are known, but none of them answers' },
-  paused: { head: 'Paused', text: 'The browser has put this page to sleep' },
-  left: { head: 'Left', text: 'This tab is not on the ring any more' },
+  isolated: { head: 'Disconnected', text: 'None of the other tabs answers' },
+  paused: { head: 'Paused', text: 'The browser has frozen this page' },
+  left: { head: 'Left', text: 'This tab has left the ring' },
 };
 
 /** The text while there is no peer yet, by the state of the enclosing `<tab-ring>`. */
 const WORDS_BEFORE: Readonly<Record<JoinState | 'none', Words>> = {
-  none: { head: 'No ring', text: 'Put this inside a <tab-ring>' },
+  none: { head: 'No ring', text: 'Put this element inside a <tab-ring>' },
   idle: WORDS.joining,
   joining: WORDS.joining,
   joined: WORDS.joining,
-  failed: { head: 'Not joined', text: 'This tab could not get onto the ring' },
+  failed: { head: 'Not joined', text: 'This tab could not join the ring' },
   left: WORDS.left,
 };
 
@@ -61,7 +61,7 @@ function renderWords(
   if (status === 'alone') {
     return html`<div class="words">
       <slot name="invite"
-        ><strong>Just you so far</strong><span>Open this page in a second tab</span></slot
+        ><strong>Only this tab so far</strong><span>Open this page in a second tab</span></slot
       >
     </div>`;
   }

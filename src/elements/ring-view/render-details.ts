@@ -2,50 +2,56 @@ import { html, nothing, type TemplateResult } from 'lit';
 import { SPACE } from '../../kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../kernel/machine.ts';
 import { describeShare, renderFacts, renderNames, UNKNOWN, type Fact } from '../shared/facts.ts';
-import { shortName } from '../shared/names.ts';
+import { peerName } from '../shared/names.ts';
 import { count } from './announcer.ts';
 import { colourOf, type KeyReplica, type PeerModel, type RingModel } from './model.ts';
-import { rolesOf } from './render-peers.ts';
+import { ownColour, rolesOf } from './render-peers.ts';
+import { transportOf } from './transports.ts';
 
 /** Maximum number of names in a row. */
 const NAMES_MAX = 3;
 
 /**
- * Renders the known data of one peer as a description list. The rows are always the same, so that the layout is
- * stable.
+ * Renders the name and the roles of one peer, and its technical details behind a disclosure. The rows are always the
+ * same, so that the layout is stable.
  */
 export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult {
   const { ref } = peer;
   const { snapshot } = model;
   const nameOfId = (id: PeerId): string =>
-    model.peers.find(each => each.ref.peer === id)?.name ?? shortName(id);
+    model.peers.find(each => each.ref.peer === id)?.name ?? peerName(id);
   const nameOf = (other: PeerRef | null): string => (other ? nameOfId(other.peer) : UNKNOWN);
   const facts: readonly Fact[] = [
-    ['Identity', html`<bdi class="id">${ref.peer}</bdi>`],
+    ['Peer id', html`<bdi class="id">${ref.peer}</bdi>`],
     ['Position', html`${degrees(ref)}<span class="id"> ${ref.position}</span>`],
-    ['Starts', String(ref.incarnation)],
+    ['Incarnation', String(ref.incarnation)],
     ['Successor', html`<bdi class="name">${nameOf(peer.succ)}</bdi>`],
     ['Predecessor', html`<bdi class="name">${nameOf(peer.pred)}</bdi>`],
     ['Branches', peer.isSelf ? renderNames(snapshot.branches.map(nameOf), NAMES_MAX) : UNKNOWN],
     ['Suspects', peer.isSelf ? renderNames(snapshot.suspected.map(nameOfId), NAMES_MAX) : UNKNOWN],
-    ['Lost', peer.isSelf ? renderNames(snapshot.passive.map(nameOf), NAMES_MAX) : UNKNOWN],
-    ['Answers for', describeShare(ref, peer.pred)],
-    ['Holds', peer.items === null ? UNKNOWN : count(peer.items, 'item')],
+    ['Lost peers', peer.isSelf ? renderNames(snapshot.passive.map(nameOf), NAMES_MAX) : UNKNOWN],
+    ['Key range', describeShare(ref, peer.pred)],
+    ['Stores', peer.items === null ? UNKNOWN : count(peer.items, 'item')],
     ['Version', html`<bdi class="name">${versionText(peer)}</bdi>`],
     ['Link', linkText(peer)],
     ['Round trip', roundTrip(peer)],
   ];
   return html`<section class="details" part="details" aria-label="Details of a peer">
-    <p class="title ${peer.isSelf ? 'self' : ''}">
+    <p class="title ${peer.isSelf ? 'self' : ''}" .style=${ownColour(ref.peer)}>
       ${peer.isSelf ? html`<span class="you">you</span>` : nothing}
       <bdi>${peer.name}</bdi>
     </p>
-    ${renderRoles(peer)} ${renderFacts(facts)}
+    ${renderRoles(peer)}
+    <details part="facts">
+      <summary>Technical details</summary>
+      ${renderFacts(facts)}
+    </details>
   </section>`;
 }
 
 function renderRoles(peer: PeerModel): TemplateResult {
-  const roles = peer.isSelf ? ['this peer', ...rolesOf(peer)] : rolesOf(peer);
+  const link = peer.link?.state === 'open' ? [`${transportOf(peer.link)} link`] : [];
+  const roles = [...(peer.isSelf ? ['this tab'] : link), ...rolesOf(peer)];
   return html`<p class="roles">${(roles.length > 0 ? roles : ['another peer']).join(' · ')}</p>
     <p class="chips">${peer.replicas.map(replica => renderReplica(replica))}</p>`;
 }
@@ -67,8 +73,9 @@ function degrees({ position }: PeerRef): string {
 
 function linkText({ isSelf, isSuspected, link }: PeerModel): string {
   if (isSelf) return UNKNOWN;
-  if (link === null) return 'none, reached over others';
-  return `${isSuspected ? 'silent' : link.state}, ${link.kind}`;
+  if (link === null) return 'none, routed through other peers';
+  const through = link.kind === 'peerjs' ? ', set up by the signaling server' : '';
+  return `${isSuspected ? 'silent' : link.state}, ${transportOf(link)}${through}`;
 }
 
 function roundTrip({ link }: PeerModel): string {

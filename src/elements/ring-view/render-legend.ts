@@ -1,12 +1,20 @@
 import { html, svg, type SVGTemplateResult, type TemplateResult } from 'lit';
 import type { RingModel } from './model.ts';
 import type { Scene } from './scene.ts';
+import { transportOf, type Transport } from './transports.ts';
 
 interface Entry {
   readonly isShown: boolean;
   readonly text: string;
   readonly sample: SVGTemplateResult;
 }
+
+const LINK_TEXTS: Readonly<Record<Transport, string>> = {
+  WebRTC: 'WebRTC link',
+  local: 'local link (inside this browser)',
+  memory: 'link inside this page',
+  simulated: 'simulated link',
+};
 
 const ARROW = 'M24 6L16 2.5V9.5Z';
 
@@ -17,7 +25,7 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
   const entries: readonly Entry[] = [
     {
       isShown: scene.range !== null,
-      text: 'what you answer for',
+      text: 'your key range',
       sample: svg`<path class="range" d="M2 6H24"></path>`,
     },
     {
@@ -35,11 +43,11 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
       text: 'finger (shortcut)',
       sample: line('chord finger', ARROW),
     },
-    {
-      isShown: others.some(peer => peer.link !== null && !peer.isFinger),
-      text: 'link',
-      sample: line('chord'),
-    },
+    ...Object.entries(LINK_TEXTS).map(([transport, text]) => ({
+      isShown: others.some(({ link }) => link?.state === 'open' && transportOf(link) === transport),
+      text,
+      sample: line(transport === 'local' ? 'chord local' : 'chord'),
+    })),
     {
       isShown: others.some(peer => peer.link?.state === 'opening'),
       text: 'link opening',
@@ -47,7 +55,7 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
     },
     {
       isShown: peers.some(peer => peer.isBranch),
-      text: 'branch beside the ring',
+      text: 'on a branch',
       sample: svg`<g class="peer branch">${dot}</g>`,
     },
     {
@@ -57,13 +65,13 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
     },
     {
       isShown: peers.some(peer => peer.isCleared),
-      text: 'answers after all',
+      text: 'responding again',
       sample: svg`<g class="peer cleared">${dot}
         <circle class="cleared-mark" cx="13" cy="6" r="5"></circle></g>`,
     },
     {
       isShown: peers.some(peer => peer.isPassive),
-      text: 'lost, kept for a merge',
+      text: 'lost, still contacted',
       sample: svg`<g class="peer unconfirmed passive">${dot}</g>`,
     },
     {
@@ -73,7 +81,7 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
     },
     {
       isShown: peers.some(peer => !peer.isMember && !peer.isPassive),
-      text: 'only heard of',
+      text: 'not confirmed',
       sample: svg`<g class="peer unconfirmed">${dot}</g>`,
     },
     ...(['active', 'frozen', 'learning', 'unreachable'] as const).map(state => ({

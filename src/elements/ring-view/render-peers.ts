@@ -2,12 +2,14 @@ import { nothing, svg, type SVGTemplateResult } from 'lit';
 import { classMap } from 'lit/directives/class-map.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { PeerId } from '../../kernel/machine.ts';
+import { peerColour } from '../shared/names.ts';
 import { count } from './announcer.ts';
 import { arcPath, show, TURN } from './circle.ts';
 import type { PlacedLabel } from './labels.ts';
 import { colourOf, type PeerModel } from './model.ts';
 import type { PeerShape, Scene } from './scene.ts';
 import type { Stage } from './stage.ts';
+import { transportOf } from './transports.ts';
 
 export interface PeerOptions {
   readonly stage: Stage;
@@ -61,6 +63,7 @@ function renderPeer(
     part=${peer.isSelf ? 'peer self' : 'peer'}
     role="option"
     data-peer=${id}
+    .style=${ownColour(id)}
     tabindex=${id === reachable ? 0 : -1}
     aria-selected=${id === pinned ? 'true' : 'false'}
     aria-label=${`${describePeer(peer)}, ${place}`}
@@ -76,6 +79,11 @@ function renderPeer(
       ${renderHeld(peer, radius)}
     </g>
   </g>`;
+}
+
+/** Set as a property, because a strict content security policy blocks the `style` attribute. */
+export function ownColour(peer: PeerId): string {
+  return `--_own: ${peerColour(peer)}`;
 }
 
 /** Renders a circle with one segment for each replica that the peer owns, in the replica's colour. */
@@ -114,6 +122,7 @@ export function describePeer(peer: PeerModel): string {
   return [
     peer.isSelf ? `You, peer ${peer.name}` : `Peer ${peer.name}`,
     ...rolesOf(peer),
+    ...(peer.link?.state === 'open' ? [`${transportOf(peer.link)} link`] : []),
     ...(peer.items === null ? [] : [count(peer.items, 'item')]),
     ...peer.replicas.map(({ index, state }) => `replica ${index + 1} ${state}`),
   ].join(', ');
@@ -127,9 +136,9 @@ export function rolesOf(peer: PeerModel): string[] {
     ...(peer.isFinger ? ['finger'] : []),
     ...(peer.isBranch ? ['on a branch'] : []),
     ...(peer.isSuspected ? ['suspected'] : []),
-    ...(peer.isCleared ? ['answers after all'] : []),
-    ...(peer.isPassive ? ['lost, kept for a merge'] : []),
-    ...(peer.isMergedWith ? ['of a ring that is being merged with'] : []),
-    ...(peer.isMember || peer.isPassive ? [] : ['not heard of in the last survey']),
+    ...(peer.isCleared ? ['responding again'] : []),
+    ...(peer.isPassive ? ['lost, still contacted'] : []),
+    ...(peer.isMergedWith ? ['on the ring being merged'] : []),
+    ...(peer.isMember || peer.isPassive ? [] : ['not confirmed by the last survey']),
   ];
 }

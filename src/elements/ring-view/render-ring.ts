@@ -7,6 +7,7 @@ import { colourOf } from './model.ts';
 import type { Ghost } from './motion-controller.ts';
 import type { ChordShape, PointerShape, ReplicaShape, Scene } from './scene.ts';
 import type { Stage } from './stage.ts';
+import { transportOf, type TransportTag } from './transports.ts';
 
 export interface RingOptions {
   readonly stage: Stage;
@@ -38,6 +39,7 @@ export function renderRing(
       ({ kind, from }) => `${kind} ${from.ref.peer}`,
       shape => renderPointer(shape, active),
     )}
+    ${scene.transports.map(renderTransport)}
     ${replicas.map(renderLead)}
     ${scene.replicas.map(shape => renderPin(shape, stage))}
   </g>`;
@@ -66,6 +68,7 @@ function renderChord(
     finger: to.isFinger,
     merging: to.isMergedWith,
     unlinked: to.link === null,
+    local: to.link !== null && transportOf(to.link) === 'local',
     opening: to.link?.state === 'opening',
     suspected: to.isSuspected,
     active: to.ref.peer === active,
@@ -74,6 +77,10 @@ function renderChord(
     <path class="line" d=${path}></path>
     ${arrow === null ? nothing : svg`<path class="head" d=${arrow}></path>`}
   </g>`;
+}
+
+function renderTransport({ transport, centre }: TransportTag): SVGTemplateResult {
+  return svg`<text class="transport" part="transport" x=${show(centre.x)} y=${show(centre.y)}>${transport}</text>`;
 }
 
 function renderPointer(shape: PointerShape, active: PeerId | undefined): SVGTemplateResult {

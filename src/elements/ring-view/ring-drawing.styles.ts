@@ -1,8 +1,8 @@
 import { css } from 'lit';
 
-/** What the shapes of the drawing look like. */
+/** Styles of the shapes in the drawing. */
 export const drawing = css`
-  /* The circle and what runs along it. */
+  /* The circle and the pointers along it. */
   path,
   circle {
     fill: none;
@@ -21,8 +21,8 @@ export const drawing = css`
 
   .zero-label,
   .pin-number,
+  .transport,
   .label {
-    font-family: var(--_mono);
     text-anchor: middle;
     dominant-baseline: central;
   }
@@ -41,7 +41,11 @@ export const drawing = css`
   }
 
   .range {
-    stroke: color-mix(in srgb, var(--_self) 26%, var(--_surface));
+    stroke: color-mix(
+      in srgb,
+      var(--tabring-self, var(--_own-self, var(--_self))) 26%,
+      var(--_surface)
+    );
     stroke-width: 9;
   }
 
@@ -90,15 +94,15 @@ export const drawing = css`
     stroke-width: 3;
   }
 
-  /* Across the circle. */
+  /* Links and fingers. */
   .chord {
     --_colour: var(--_muted);
     animation: fade-in 0.5s;
   }
 
   .chord .line {
-    stroke-width: 1;
-    opacity: 0.55;
+    stroke-width: 1.25;
+    opacity: 0.7;
   }
 
   .chord.finger {
@@ -108,6 +112,21 @@ export const drawing = css`
   .chord.finger .line {
     stroke-width: 1.5;
     opacity: 0.8;
+  }
+
+  .chord.local .line {
+    stroke-dasharray: 8 3 1 3;
+  }
+
+  .transport {
+    fill: var(--_muted);
+    font-size: 10.5px;
+    font-weight: 600;
+    paint-order: stroke;
+    stroke: var(--_surface);
+    stroke-width: 5;
+    stroke-linejoin: round;
+    pointer-events: none;
   }
 
   .chord.unlinked .line {
@@ -156,7 +175,7 @@ export const drawing = css`
   }
 
   .with-key .chord:not(.active) {
-    opacity: 0.3;
+    opacity: 0.5;
   }
 
   .with-key .pred:not(.active) {
@@ -165,13 +184,13 @@ export const drawing = css`
 
   /* The peers. */
   .peer {
-    --_colour: var(--_peer);
+    --_colour: var(--tabring-peer, var(--_own, var(--_peer)));
     cursor: pointer;
     outline: none;
   }
 
   .peer.self {
-    --_colour: var(--_self);
+    --_colour: var(--tabring-self, var(--_own, var(--_self)));
   }
 
   .body {
@@ -251,7 +270,7 @@ export const drawing = css`
   }
 
   .pulse {
-    stroke: var(--_self);
+    stroke: var(--_colour);
     stroke-width: 2;
     opacity: 0;
     transform-origin: 0 0;
@@ -285,7 +304,6 @@ export const drawing = css`
   }
 
   .label.self {
-    fill: var(--_self);
     font-weight: 700;
   }
 
@@ -293,7 +311,7 @@ export const drawing = css`
     font-weight: 700;
   }
 
-  /* A ring that is not there, or not reached. */
+  /* A peer that has left, is paused or is isolated. */
   .left .dot,
   .paused .dot,
   .isolated .peer:not(.self) .dot {
@@ -308,6 +326,16 @@ export const drawing = css`
   .paused .chord,
   .isolated .chord {
     opacity: 0.4;
+  }
+
+  @media (forced-colors: active) {
+    .peer {
+      --_colour: var(--_peer);
+    }
+
+    .peer.self {
+      --_colour: var(--_self);
+    }
   }
 
   @keyframes search {

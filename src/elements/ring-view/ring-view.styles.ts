@@ -73,18 +73,30 @@ export const styles = css`
 
   .title {
     margin: 0;
-    font: 650 1.25rem/1.3 var(--_mono);
+    color: var(--tabring-peer, var(--_own));
+    font-size: 1.15rem;
+    font-weight: 650;
+    line-height: 1.3;
   }
 
   .title.self {
-    color: var(--_self);
+    --_colour: var(--tabring-self, var(--_own));
+    color: var(--_colour);
+  }
+
+  summary {
+    inline-size: fit-content;
+    padding-block: 0.2rem;
+    color: var(--_muted);
+    font-size: 0.9rem;
+    cursor: pointer;
   }
 
   .you {
     margin-inline-end: 0.4ch;
-    padding: 0.05em 0.5em;
+    padding: 0.15em 0.6em;
     border-radius: 1em;
-    background: var(--_self);
+    background: var(--_colour);
     color: var(--_on-colour);
     font:
       650 0.8rem/1.5 system-ui,
@@ -103,7 +115,7 @@ export const styles = css`
     display: flex;
     flex-wrap: wrap;
     gap: 0.25rem;
-    margin: 0.25rem 0 0.5rem;
+    margin: 0.2rem 0;
   }
 
   .chip {
@@ -119,10 +131,6 @@ export const styles = css`
     color: var(--_muted);
     font: 0.78rem/1.5 var(--_mono);
     overflow-wrap: anywhere;
-  }
-
-  .name {
-    font-family: var(--_mono);
   }
 
   .legend * {

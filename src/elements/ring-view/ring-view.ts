@@ -6,6 +6,7 @@ import type { PeerId } from '../../kernel/machine.ts';
 import type { RingSource } from '../ring-overview/ring-source.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { factStyles } from '../shared/facts.ts';
+import { peerColour } from '../shared/names.ts';
 import { stageStyles } from '../shared/stage.styles.ts';
 import { theme } from '../shared/theme.ts';
 import { Announcer } from './announcer.ts';
@@ -32,10 +33,12 @@ import { SurveyController } from './survey-controller.ts';
 
 /** Maximum distance of the pointer from the dot that it selects. */
 const REACH_PX = 26;
+/** Length of the longest word of a peer's name. */
+const NAME_LENGTH = 5;
 
 /**
  * Draws a ring as one peer sees it: all peers on the circle by position, the pointers between neighbours, this peer's
- * links, fingers and range, and the replicas of one key. Branches are drawn off the circle with the pointer to their
+ * links with their transport, its fingers and range, and the replicas of one key. Branches are drawn off the circle with the pointer to their
  * successor, and suspected peers are marked. Lost peers that are remembered for a merge are on a circle of their own
  * inside, from which a merge brings them back.
  *
@@ -53,21 +56,23 @@ const REACH_PX = 26;
  * @csspart predecessor - A pointer to a predecessor.
  * @csspart finger - A routing shortcut.
  * @csspart link - A link that is not a routing shortcut.
+ * @csspart transport - The name of a link's transport, where there is room for it.
  * @csspart strand - The inner circle of lost peers that are remembered for a merge.
  * @csspart replica - The pin of one replica of the key.
  * @csspart details - The panel about one peer.
+ * @csspart facts - The disclosure with the technical details of that peer.
  * @csspart legend - The legend of lines and dots.
  * @cssprop --tabring-surface - Background of the drawing.
  * @cssprop --tabring-ink - Text.
  * @cssprop --tabring-muted - Secondary text and lines.
- * @cssprop --tabring-line - Hairlines.
- * @cssprop --tabring-self - This peer.
- * @cssprop --tabring-peer - The other peers and the ring.
+ * @cssprop --tabring-line - Borders and thin lines.
+ * @cssprop --tabring-self - This peer and its range. By default they have the colour in its name.
+ * @cssprop --tabring-peer - The ring and the other peers. By default each peer has the colour in its name.
  * @cssprop --tabring-finger - Routing shortcuts.
  * @cssprop --tabring-branch - Branches of the ring.
  * @cssprop --tabring-suspect - Suspected peers.
  * @cssprop --tabring-merge - A merge with another ring.
- * @cssprop --tabring-focus - The mark of keyboard focus.
+ * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-view')
 export class RingView extends LitElement {
@@ -99,7 +104,7 @@ export class RingView extends LitElement {
 
   #model: RingModel | undefined;
   #scene: Scene | undefined;
-  #stage: Stage = stageFor({ widthPx: 0, peerCount: 1, nameLength: 4 });
+  #stage: Stage = stageFor({ widthPx: 0, peerCount: 1, nameLength: NAME_LENGTH });
   #hovered: PeerId | undefined;
   #focused: PeerId | undefined;
   #pinned: PeerId | undefined;
@@ -145,7 +150,7 @@ export class RingView extends LitElement {
     this.#stage = stageFor({
       widthPx: this.#size.widthPx,
       peerCount: this.#model?.peers.length ?? 1,
-      nameLength: Math.max(4, ...(this.#model?.peers.map(({ name }) => name.length) ?? [])),
+      nameLength: NAME_LENGTH,
     });
     this.#forgetDeparted();
     const targets = this.#model ? targetPlaces(this.#model, this.#stage) : new Map();
@@ -168,7 +173,8 @@ export class RingView extends LitElement {
     if (this.#given.isOverview) return this.#renderOverview();
     const peer = model?.peers.find(({ ref }) => ref.peer === this.#active) ?? model?.self;
     // The listeners are not on the SVG element: in Chromium the Tab key stops at an SVG that listens to focus.
-    return html`<div class="layout">
+    const colour = model?.self ? `--_own-self: ${peerColour(model.self.ref.peer)}` : '';
+    return html`<div class="layout" .style=${colour}>
       <div
         class="stage"
         part="stage"
@@ -199,7 +205,7 @@ export class RingView extends LitElement {
       exportparts="stage, centre, details, legend"
       .source=${this.#given.source}
       @peerselect=${(event: PeerSelectEvent) => this.dispatchEvent(new PeerSelectEvent(event.peer))}
-      >A whole ring is drawn once tabring/elements/simulation is loaded.</ring-overview
+      >Import tabring/elements/simulation to draw a simulated ring.</ring-overview
     >`;
   }
 

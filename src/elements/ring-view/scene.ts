@@ -1,4 +1,5 @@
 import type { PeerId } from '../../kernel/machine.ts';
+import { nameLines } from '../shared/names.ts';
 import {
   angleOf,
   arcPath,
@@ -16,6 +17,7 @@ import type { KeyReplica, PeerModel, RingModel } from './model.ts';
 import { spread, warp } from './spread.ts';
 import type { Place } from './motion-controller.ts';
 import type { Stage } from './stage.ts';
+import { placeTransportTags, type TransportTag } from './transports.ts';
 
 export interface PeerShape {
   readonly peer: PeerModel;
@@ -41,6 +43,8 @@ export interface PointerShape {
 /** A link or a routing shortcut from this peer to another, across the circle. */
 export interface ChordShape {
   readonly to: PeerModel;
+  /** The start, the control point and the end of the quadratic curve. */
+  readonly curve: readonly [Point, Point, Point];
   readonly path: string;
   readonly arrow: string | null;
 }
@@ -61,6 +65,7 @@ export interface Scene {
   readonly peers: readonly PeerShape[];
   readonly pointers: readonly PointerShape[];
   readonly chords: readonly ChordShape[];
+  readonly transports: readonly TransportTag[];
   readonly range: string | null;
   /** Radius of the inner circle of lost peers; null when there are none. */
   readonly strandPx: number | null;
@@ -134,10 +139,12 @@ export function composeScene(model: RingModel, options: SceneOptions): Scene {
   );
   const byId = new Map(peers.map(shape => [shape.peer.ref.peer, shape]));
   const replicas = model.replicas.map(replica => replicaShape(replica, { toShown, byId, stage }));
+  const links = chords(model, byId);
   return {
     peers,
     pointers: peers.flatMap(shape => pointers(shape, { peers, byId, stage })),
-    chords: chords(model, byId),
+    chords: links,
+    transports: placeTransportTags(links, peers, options),
     range: range(model, { byId, stage }),
     strandPx: model.peers.some(peer => peer.isPassive) ? stage.radiusPx - stage.strandPx : null,
     replicas,
@@ -258,7 +265,7 @@ function chords(model: RingModel, byId: ReadonlyMap<PeerId, PeerShape>): ChordSh
     .filter(({ peer }) => !peer.isSelf)
     .filter(({ peer }) => peer.isFinger || peer.isMergedWith || peer.link !== null)
     .map(to => {
-      const { path, direction } = chord(
+      const { path, control, direction } = chord(
         from.centre,
         to.centre,
         Math.abs(shortestTurn(from.angle, to.angle)),
@@ -266,7 +273,7 @@ function chords(model: RingModel, byId: ReadonlyMap<PeerId, PeerShape>): ChordSh
       const back = pointAt(direction + Math.PI, to.radius + 3);
       const tip = { x: to.centre.x + back.x, y: to.centre.y + back.y };
       const arrow = to.peer.isFinger ? arrowPath(tip, direction, 8) : null;
-      return { to: to.peer, path, arrow };
+      return { to: to.peer, curve: [from.centre, control, to.centre] as const, path, arrow };
     });
 }
 
@@ -352,7 +359,7 @@ function labels(
   ];
   const requests = peers.map(shape => ({
     subject: shape.peer,
-    lines: shape.peer.isSelf ? ['you', shape.peer.name] : [shape.peer.name],
+    lines: shape.peer.isSelf ? ['you'] : nameLines(shape.peer.name),
     places: labelPlaces(shape, { stage, active, orbit }),
     priority: priority(shape.peer, active),
   }));

@@ -27,12 +27,15 @@ const STRAND_PART = 0.3;
 export interface StageOptions {
   readonly widthPx: number;
   readonly peerCount: number;
-  /** Length of a peer's name in characters. */
+  /** Length of the longest line of a label, in characters. */
   readonly nameLength: number;
+  /** Number of lines of a label. Default 2. */
+  readonly lineCount?: number;
 }
 
 /** Fits the ring and its labels into a width; the height follows. */
-export function stageFor({ widthPx: wanted, peerCount, nameLength }: StageOptions): Stage {
+export function stageFor(options: StageOptions): Stage {
+  const { widthPx: wanted, peerCount, nameLength, lineCount = 2 } = options;
   const widthPx = Math.max(WIDTH_PX_MIN, Math.floor(wanted));
   const isNarrow = widthPx < NARROW_PX;
   const fontPx = isNarrow ? 11 : 12.5;
@@ -41,7 +44,7 @@ export function stageFor({ widthPx: wanted, peerCount, nameLength }: StageOption
   const branchPx = isNarrow ? 20 : 26;
   const dotPxMax = isNarrow ? 7.5 : 10;
   const marginX = dotPxMax + branchPx + 5 + nameLength * fontPx * 0.62 + 3;
-  const marginY = 1.35 * dotPxMax + 1 + orbitPx + 3 + 2 * fontPx * 1.25 + 3;
+  const marginY = 1.35 * dotPxMax + 1 + orbitPx + 3 + lineCount * fontPx * 1.25 + 3;
   const radiusPx = Math.min(RADIUS_PX_MAX, widthPx / 2 - marginX);
   const dotPx = (2 * Math.PI * radiusPx) / (Math.max(peerCount, 1) * 4);
   return {

@@ -1,89 +1,100 @@
 import { TabringError, type TabringErrorCode } from '../../kernel/errors.ts';
 
-/** Explains an error to a user of the page, and what they can do. */
+/** An error in words for the user of a page. */
 export interface ErrorText {
+  /** What happened, in a few words and without a full stop. */
   readonly title: string;
+  /** What it means or what the user can do, in whole sentences. */
   readonly advice: string;
 }
 
 const TEXTS: Readonly<Record<TabringErrorCode, ErrorText>> = {
-  aborted: { title: 'Stopped', advice: 'This was called off before it was done.' },
-  timeout: { title: 'No answer in time', advice: 'The other tabs were too slow. Try again.' },
-  'invalid-argument': { title: 'Not accepted', advice: 'Something given here is not allowed.' },
+  aborted: { title: 'Cancelled', advice: 'The operation was cancelled before it finished.' },
+  timeout: { title: 'Timed out', advice: 'The other tabs did not answer in time. Try again.' },
+  'invalid-argument': { title: 'Invalid input', advice: 'A value or a setting is not valid.' },
   unsupported: {
-    title: 'Not possible in this browser',
-    advice: 'It has no WebRTC, or that is switched off: other browsers cannot be reached.',
+    title: 'Not supported by this browser',
+    advice: 'WebRTC is missing or turned off, so other browsers cannot be reached.',
   },
   'no-majority': {
-    title: 'Too few copies can be reached',
-    advice: 'Fewer than a majority of the tabs that hold this key answered. Nothing was changed.',
+    title: 'Too few replicas are online',
+    advice: 'A majority of the tabs that store this key must answer. Nothing was changed.',
   },
   conflict: {
-    title: 'Others were in the way',
-    advice: 'Nothing was written. Many write the same just now: try again.',
+    title: 'Conflict with other writes',
+    advice: 'Other tabs changed the same data at the same time. Nothing was written. Try again.',
   },
   'outcome-unknown': {
     title: 'Not confirmed',
     advice: 'The change was sent, but may or may not take effect. Read the key to find out.',
   },
   unreachable: {
-    title: 'The others cannot be reached',
-    advice: 'Other tabs are known, but none of them answers. Check the network connection.',
+    title: 'Other tabs cannot be reached',
+    advice: 'None of the known tabs answers. Check the network connection.',
   },
   'other-release': {
     title: 'Other tabs run another version',
-    advice: 'Close them, or load them again: this one goes on by itself then.',
+    advice: 'Close or reload them. This tab then continues automatically.',
   },
   'nobody-there': {
-    title: 'Nobody is there',
-    advice: 'Check the name of the network, and its secret.',
+    title: 'Network not found',
+    advice: 'No other tab is online. Check the name of the network and its secret.',
   },
   'handler-failed': {
-    title: 'The other tab could not answer',
-    advice: 'It got the request, and its answer was an error.',
+    title: 'The request failed',
+    advice: 'The other tab received the request and answered with an error.',
   },
   'no-handler': {
-    title: 'The other tab answers no requests',
-    advice: 'It is on the ring, but nothing in it answers.',
+    title: 'The request is not supported',
+    advice: 'The other tab has no handler for this request.',
   },
-  busy: { title: 'Too much at once', advice: 'A limit is reached. Try again in a moment.' },
+  busy: { title: 'Too many requests', advice: 'A limit was reached. Try again in a moment.' },
   'signaling-unreachable': {
     title: 'The signaling server does not answer',
-    advice: 'Tabs on the ring go on without it; new ones from other browsers cannot find it.',
+    advice: 'Connected tabs keep working, but tabs of other browsers cannot join.',
   },
   'signaling-invalid': {
-    title: 'That is not a signaling server',
-    advice: 'The address answered with something else. Check the signaling address.',
+    title: 'Not a signaling server',
+    advice: 'The server sent an unexpected response. Check the signaling URL.',
   },
   'store-full': {
-    title: 'The disk is full',
-    advice: 'The browser has no room left for this tab’s copies.',
+    title: 'Storage is full',
+    advice: 'The browser has no space left for this tab’s data.',
   },
   'store-failed': {
-    title: 'Storage refused',
-    advice: 'The browser does not let this page keep data. Private windows often refuse it.',
+    title: 'Storage is not available',
+    advice: 'The browser does not let this page store data. This is common in private windows.',
   },
   'store-lost': {
-    title: 'This tab’s copies were cleared',
-    advice: 'Somebody, or the browser for want of room, has removed them. It goes on as a new tab.',
+    title: 'This tab’s data was cleared',
+    advice: 'The user or the browser deleted the site’s data. The tab continues as a new peer.',
   },
   superseded: {
     title: 'Another tab took over',
-    advice: 'This tab’s place on the ring is run by another tab now.',
+    advice: 'Another tab of this browser now runs this tab’s peer.',
   },
   left: { title: 'Not on the ring', advice: 'This tab has left the ring.' },
 };
+
+/** Explains a thrown value to the user of a page: a `TabringError` by its code, anything else by its message. */
+export function explainError(thrown: unknown): ErrorText {
+  if (isTabringError(thrown)) return describeError(thrown);
+  return { title: 'Unexpected error', advice: messageOf(thrown) };
+}
 
 /** The explanation of an error, by its code. */
 export function describeError(error: TabringError): ErrorText {
   return TEXTS[error.code];
 }
 
-/** Converts a thrown value to a `TabringError`: only faults of our own are not one already. */
+/** Converts a thrown value to a `TabringError`: anything else comes from a bug. */
 export function toTabringError(thrown: unknown): TabringError {
   if (isTabringError(thrown)) return thrown;
-  const message = thrown instanceof Error ? thrown.message : String(thrown);
-  return new TabringError('unreachable', message, { cause: thrown });
+  return new TabringError('unreachable', messageOf(thrown), { cause: thrown });
+}
+
+function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
 }
 
 /** Checks by structure, because a page may contain the library twice, each copy with its own class. */

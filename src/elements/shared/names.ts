@@ -1,22 +1,92 @@
-const NAME_LENGTH_MIN = 4;
-const NAME_LENGTH_MAX = 8;
+/** The first word of a name, with its colour on a light and on a dark surface. Each has a text contrast of 4.5. */
+const COLOURS = [
+  ['Amber', '#8f5a00', '#fbbf24'],
+  ['Blue', '#1d4ed8', '#7aa7ff'],
+  ['Brown', '#7a4a2b', '#d2a07e'],
+  ['Coral', '#c2410c', '#ff9470'],
+  ['Cyan', '#0e7490', '#22d3ee'],
+  ['Green', '#15773a', '#4ade80'],
+  ['Olive', '#5f6f0f', '#bfd04a'],
+  ['Pink', '#c0267e', '#f78fc7'],
+  ['Plum', '#7e22ce', '#cf9bfb'],
+  ['Red', '#c01c28', '#ff7f7f'],
+  ['Slate', '#4b5a70', '#aebccf'],
+  ['Teal', '#0b766f', '#2dd4bf'],
+] as const;
+
+/** The second word. No word has more than five letters, so that names fit beside a ring on a phone. */
+const ANIMALS =
+  `Ant Bat Bear Bee Bison Camel Carp Cat Cobra Cod Crab Crane Crow Deer Dingo Dove Duck Eagle Eel Egret
+  Elk Emu Finch Fox Frog Gecko Goat Goose Gull Hare Hawk Heron Horse Hyena Ibex Ibis Jay Kiwi Koala Lark Lemur Lion
+  Llama Lynx Mole Moose Moth Mouse Newt Orca Otter Owl Panda Puma Quail Raven Robin Seal Shark Stork Swan Tiger Wolf
+  Zebra`.split(/\s+/);
+
+const ID_LENGTH_MIN = 2;
+const ID_LENGTH_MAX = 8;
+
+/** FNV-1a with a final mix, because ids may differ in a single character. */
+function hashOf(id: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < id.length; at++) hash = Math.imul(hash ^ id.charCodeAt(at), 0x01000193);
+  return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) >>> 8;
+}
+
+function colourEntry(id: string): (typeof COLOURS)[number] {
+  return COLOURS[hashOf(id) % COLOURS.length] ?? COLOURS[0];
+}
 
 /**
- * The first characters of a peer's id, as its name. An id comes from the network and may contain any text: invisible
- * characters, and those that change the direction of text, are replaced by dots.
+ * A readable name for a peer, such as "Teal Otter". It is derived from the id, so it is the same in every tab. There
+ * are 768 names: two peers can have the same one.
  */
-export function shortName(id: string, length: number = NAME_LENGTH_MIN): string {
+export function peerName(id: string): string {
+  const animal = ANIMALS[Math.floor(hashOf(id) / COLOURS.length) % ANIMALS.length];
+  return `${colourEntry(id)[0]} ${animal}`;
+}
+
+/** The colour in a peer's name, as a CSS colour that follows `color-scheme`. */
+export function peerColour(id: string): string {
+  const [, light, dark] = colourEntry(id);
+  return `light-dark(${light}, ${dark})`;
+}
+
+/** The names of these peers. Peers with the same name get the first characters of their ids as a third word. */
+export function peerNames<T extends string>(ids: readonly T[]): ReadonlyMap<T, string> {
+  const namesakes = new Map<string, T[]>();
+  for (const id of new Set(ids)) {
+    const name = peerName(id);
+    namesakes.set(name, [...(namesakes.get(name) ?? []), id]);
+  }
+  const names = new Map<T, string>();
+  for (const [name, group] of namesakes) {
+    const length = distinctLength(group);
+    for (const id of group) {
+      names.set(id, group.length > 1 ? `${name} ${shortName(id, length)}` : name);
+    }
+  }
+  return names;
+}
+
+function distinctLength(ids: readonly string[]): number {
+  for (let length = ID_LENGTH_MIN; length < ID_LENGTH_MAX; length++) {
+    if (new Set(ids.map(id => shortName(id, length))).size === ids.length) return length;
+  }
+  return ID_LENGTH_MAX;
+}
+
+/** A name as the two lines of a label. */
+export function nameLines(name: string): string[] {
+  const [first = '', ...rest] = name.split(' ');
+  return rest.length === 0 ? [first] : [first, rest.join(' ')];
+}
+
+/**
+ * The first characters of a peer's id. An id comes from the network and may contain any text, so invisible characters
+ * and those that change the direction of text are replaced by dots.
+ */
+export function shortName(id: string, length = 4): string {
   return Array.from(id)
     .slice(0, length)
     .join('')
     .replace(/[\p{C}\p{Z}]/gu, '·');
-}
-
-/** The shortest names of equal length that are unique among these peers. */
-export function shortNames<T extends string>(ids: readonly T[]): ReadonlyMap<T, string> {
-  for (let length = NAME_LENGTH_MIN; ; length++) {
-    const names = new Map(ids.map(id => [id, shortName(id, length)]));
-    const isUnique = new Set(names.values()).size === names.size;
-    if (isUnique || length === NAME_LENGTH_MAX) return names;
-  }
 }

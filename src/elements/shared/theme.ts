@@ -51,7 +51,7 @@ export const theme = css`
     white-space: nowrap;
   }
 
-  /* Colours the user has chosen for everything: shapes and dashes tell the rest. */
+  /* With forced colours, shapes and dashes carry the meaning. */
   @media (forced-colors: active) {
     :host {
       --_surface: Canvas;

@@ -1,6 +1,6 @@
 import type { TabringError } from '../../kernel/errors.ts';
 
-/** A `<tab-ring>` could not join its ring, or lost its place on it. */
+/** A `<tab-ring>` could not join its ring, or its peer was stopped by an error. */
 export class RingErrorEvent extends Event {
   readonly error: TabringError;
   constructor(error: TabringError) {

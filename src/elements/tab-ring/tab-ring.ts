@@ -1,14 +1,15 @@
 import { ContextProvider } from '@lit/context';
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
 import { Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../kernel/errors.ts';
-import { ROLES, type Role } from '../../ring/traits.ts';
+import { ROLES } from '../../ring/traits.ts';
 import { joinStateContext, ringContext } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError, toTabringError } from '../shared/error-text.ts';
 import { controls, theme } from '../shared/theme.ts';
+import { JoinOptionsElement } from './join-options-element.ts';
 import { Ready } from './ready.ts';
 import { RingErrorEvent } from './ring-error-event.ts';
 import { RingReadyEvent } from './ring-ready-event.ts';
@@ -22,77 +23,25 @@ type Standing =
   | { readonly mode: 'joined'; readonly ring: Tabring; readonly stop: () => void }
   | { readonly mode: 'failed'; readonly error: TabringError };
 
-const JOIN_PROPERTIES = [
-  'network',
-  'signaling',
-  'replicationDegree',
-  'store',
-  'iceServers',
-  'version',
-  'secret',
-  'mayFound',
-  'label',
-] as const satisfies readonly (keyof TabRing)[];
-
 /**
  * Holds one peer: joins the ring when it is inserted into a document, leaves it when it is removed, and provides the
- * peer to the elements inside it. Moving it within the page does neither. When its attributes change, it leaves the
- * old ring and joins the new one.
+ * peer to the elements inside it. Moving it within the page does neither. Its attributes and properties are the
+ * options of `Tabring.join`; when they change, it leaves the old ring and joins the new one.
  *
  * @summary Joins a ring of tabs and provides it to the elements inside.
  * @slot - Elements that use the ring, and anything else.
  * @event {RingReadyEvent} ringready - The ring was joined; `event.ring` is the peer.
- * @event {RingErrorEvent} ringerror - Joining failed or the place was lost; `event.error` is the reason.
+ * @event {RingErrorEvent} ringerror - Joining failed, or the peer was stopped by an error; `event.error` is the reason.
  * @csspart error - The message shown when joining failed.
  * @csspart retry - The button that tries again.
  * @cssprop --tabring-surface - Background of the message.
  * @cssprop --tabring-suspect - Colour of the message's border.
  */
 @customElement('tab-ring')
-export class TabRing extends LitElement {
+export class TabRing extends JoinOptionsElement {
   static override styles = [theme, controls, styles];
 
-  /** Name of the network: tabs with the same name form one ring. Required. */
-  @property() network = '';
-
-  /** Address of the signaling server; without one, tabs of this browser find each other. */
-  @property() signaling?: string;
-
-  /** Number of replicas of every item, if this tab founds the network. */
-  @property({ type: Number, attribute: 'replication-degree' }) replicationDegree?: number;
-
-  /** Where replicas are stored: `indexeddb`, `memory`, or (as a property) a custom store. */
-  @property() store?: NonNullable<JoinOptions['store']>;
-
-  /** ICE servers for WebRTC; the attribute is their JSON array, and the property may also be a function. */
-  @property({
-    attribute: 'ice-servers',
-    converter: { fromAttribute: parseIceServers },
-    // Templates make a new function at each render; that is no reason to join again.
-    hasChanged: (value, old) =>
-      value !== old && !(typeof value === 'function' && typeof old === 'function'),
-  })
-  iceServers?: NonNullable<JoinOptions['iceServers']>;
-
-  /** The version of the page: other peers see it, and it decides whether an `outdated` event fires. */
-  @property() version?: string;
-
-  /** Closes the network to tabs without this secret. Not an attribute, because those can be read in the page. */
-  @property({ attribute: false }) secret?: string | Uint8Array;
-
-  /** If false, joins only an existing network. */
-  @property({ attribute: false }) mayFound?: boolean;
-
-  /**
-   * Whether this tab keeps replicas: `auto`, `member`, `guest` or `always-on`. A change takes effect without joining
-   * again. It is not called `role`, which belongs to ARIA.
-   */
-  @property({ attribute: 'ring-role' }) ringRole?: Role;
-
-  /** A name for this tab, which other tabs show when they wait for it. */
-  @property() label?: string;
-
-  /** The function that joins a ring. Tests, and pages that have a ring already, can replace it. */
+  /** The function that joins a ring. Tests, and pages that already have a ring, can replace it. */
   @property({ attribute: false })
   joinRing: (options: JoinOptions) => Promise<Tabring> = options => Tabring.join(options);
 
@@ -145,7 +94,8 @@ export class TabRing extends LitElement {
 
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (!this.isConnected) return;
-    const hasNewOptions = JOIN_PROPERTIES.some(name => changed.has(name));
+    const hasNewOptions =
+      this.hasNewOptions(changed) || (changed.has('timeoutMs') && this.#standing.mode === 'failed');
     const { ring } = this;
     const role = this.ringRole || 'auto';
     // Joining again reports an invalid role like any other invalid option.
@@ -186,47 +136,15 @@ export class TabRing extends LitElement {
         const standing = this.#standing;
         if (signal.aborted || standing.mode !== 'joining') return;
         this.#become({ ...standing, obstacle });
+        this.onObstacle?.(obstacle);
       };
-      const ring = await this.joinRing({ ...this.#options(), onObstacle, signal });
+      const ring = await this.joinRing({ ...this.joinOptions(), onObstacle, signal });
       if (signal.aborted) return await leaveQuietly(ring); // It had joined before the abort took effect.
       this.#arrive(ring);
     } catch (thrown) {
       // After an abort another attempt may be under way, which this failure must not affect.
       if (!signal.aborted) this.#fail(toTabringError(thrown));
     }
-  }
-
-  #options(): JoinOptions {
-    const { network, signaling, store, version, secret, mayFound, ringRole, label } = this;
-    // A removed attribute is null.
-    const replicationDegree = this.replicationDegree ?? undefined;
-    const given = this.iceServers ?? undefined;
-    const iceServers = typeof given === 'function' ? () => this.#currentIceServers() : given;
-    if (!network) {
-      throw new TabringError(
-        'invalid-argument',
-        'Give <tab-ring> a "network" attribute: tabs with the same name form one ring.',
-      );
-    }
-    if (given !== undefined && typeof given !== 'function' && !Array.isArray(given)) {
-      throw new TabringError('invalid-argument', 'The "ice-servers" attribute is no JSON array.');
-    }
-    return {
-      network,
-      ...(signaling ? { signaling } : {}),
-      ...(replicationDegree === undefined ? {} : { replicationDegree }),
-      ...(store ? { store } : {}),
-      ...(version ? { version } : {}),
-      ...(ringRole ? { role: ringRole } : {}),
-      ...(label ? { label } : {}),
-      ...(secret === undefined ? {} : { secret }),
-      ...(mayFound === undefined ? {} : { mayFound }),
-      ...(iceServers === undefined ? {} : { iceServers }),
-    };
-  }
-
-  #currentIceServers(): readonly RTCIceServer[] | Promise<readonly RTCIceServer[]> {
-    return typeof this.iceServers === 'function' ? this.iceServers() : (this.iceServers ?? []);
   }
 
   #arrive(ring: Tabring): void {
@@ -266,7 +184,7 @@ export class TabRing extends LitElement {
 
   #leave(): void {
     if (this.#standing.mode === 'joining') {
-      this.#ready.reject(new TabringError('aborted', '<tab-ring> was removed before it joined.'));
+      this.#ready.reject(new TabringError('aborted', '<tab-ring> was removed before it joined'));
     }
     if (this.#standing.mode === 'joined') this.#ready.begin();
     void this.#stop();
@@ -287,16 +205,6 @@ export class TabRing extends LitElement {
 /** Leaves a ring, and ignores a failure to do so gracefully: the other peers will notice. */
 async function leaveQuietly(ring: Tabring): Promise<void> {
   await ring.leave().catch(() => {});
-}
-
-/** Parses the attribute. Invalid JSON stays text, which `#options` turns into a visible error. */
-function parseIceServers(text: string | null): unknown {
-  if (text === null) return undefined;
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
 }
 
 declare global {

@@ -1,0 +1,147 @@
+import { LitElement, type PropertyValues } from 'lit';
+import { property } from 'lit/decorators.js';
+import type { JoinOptions } from '../../api/options.ts';
+import { TabringError } from '../../kernel/errors.ts';
+import type { Role } from '../../ring/traits.ts';
+import { attribute, JSON_ARRAY, NUMBER, readValue, TEXT, TRUE_OR_FALSE } from './attributes.ts';
+
+/** A change of one of these needs a new join. */
+const JOIN_PROPERTIES = [
+  'network',
+  'signaling',
+  'iceServers',
+  'localLinks',
+  'replicationDegree',
+  'label',
+  'store',
+  'onLineageConflict',
+  'onMajorityLoss',
+  'continueAfterMs',
+  'secret',
+  'mayFound',
+  'version',
+  'config',
+] as const satisfies readonly (keyof JoinOptionsElement)[];
+
+/** Templates create a new function at each render, which is no reason to join again. */
+function hasChangedUnlessFunction(value: unknown, old: unknown): boolean {
+  return value !== old && !(typeof value === 'function' && typeof old === 'function');
+}
+
+/** The options of `Tabring.join` as attributes and properties: the base class of `<tab-ring>`. */
+export abstract class JoinOptionsElement extends LitElement {
+  /** Name of the network: tabs with the same name form one ring. Required. */
+  @property() network = '';
+
+  /** URL of the signaling server. Without one, only tabs of this browser find each other. */
+  @property() signaling?: string;
+
+  /** STUN and TURN servers. The attribute is a JSON array; the property may also be a function. */
+  @property({ ...attribute('ice-servers', JSON_ARRAY), hasChanged: hasChangedUnlessFunction })
+  iceServers?: NonNullable<JoinOptions['iceServers']>;
+
+  /** When tabs of one browser are linked without WebRTC: `always`, `fallback` or `never`. */
+  @property({ attribute: 'local-links' }) localLinks?: NonNullable<JoinOptions['localLinks']>;
+
+  /** Number of replicas of each key, if this tab founds the network. */
+  @property(attribute('replication-degree', NUMBER)) replicationDegree?: number;
+
+  /**
+   * Whether this tab keeps replicas: `auto`, `member`, `guest` or `always-on`. A change takes effect without joining
+   * again. It is not called `role`, which belongs to ARIA.
+   */
+  @property({ attribute: 'ring-role' }) ringRole?: Role;
+
+  /** A name for this tab, which other tabs show while they wait for it. */
+  @property() label?: string;
+
+  /** Where replicas are stored: `indexeddb`, `memory`, or (as a property) a custom store. */
+  @property() store?: NonNullable<JoinOptions['store']>;
+
+  /** Chooses a key's value when two networks are merged and both have one. */
+  @property({ attribute: false, hasChanged: hasChangedUnlessFunction })
+  onLineageConflict?: NonNullable<JoinOptions['onLineageConflict']>;
+
+  /** What this tab does when too few tabs are left for a majority: `wait` or `continue`. */
+  @property({ attribute: 'on-majority-loss' }) onMajorityLoss?: 'wait' | 'continue';
+
+  /** How long `continue` first waits for the other tabs, in milliseconds. */
+  @property(attribute('continue-after-ms', NUMBER)) continueAfterMs?: number;
+
+  /**
+   * Closes the network to tabs without this secret. Everyone who can load the markup can read the attribute, so set
+   * the property if the markup is public. The property is never copied to the attribute.
+   */
+  @property(attribute('secret', TEXT)) secret?: string | Uint8Array;
+
+  /** If false, the tab joins only an existing network. The attribute is `true` or `false`. */
+  @property(attribute('may-found', TRUE_OR_FALSE)) mayFound?: boolean;
+
+  /** The application's version. An `outdated` event fires when most peers run a later one. */
+  @property() version?: string;
+
+  /** Timeout for joining, in milliseconds. A change applies to the next join. */
+  @property(attribute('timeout-ms', NUMBER)) timeoutMs?: number;
+
+  /** Called with the reason while a join has to wait. The element shows the reason as well. */
+  @property({ attribute: false }) onObstacle?: (error: TabringError) => void;
+
+  /** The constants of the protocols, for tests and experiments. Compared by content. */
+  @property({
+    attribute: false,
+    hasChanged: (value, old) => JSON.stringify(value) !== JSON.stringify(old),
+  })
+  config?: NonNullable<JoinOptions['config']>;
+
+  /** Whether these changes need a new join. */
+  protected hasNewOptions(changed: PropertyValues): boolean {
+    return JOIN_PROPERTIES.some(name => changed.has(name));
+  }
+
+  /** The options that are set. Throws `invalid-argument` for text that cannot be read; `join` checks the values. */
+  protected joinOptions(): JoinOptions {
+    if (!this.network) {
+      const text = '<tab-ring> needs a "network" attribute: tabs with the same name form one ring';
+      throw new TabringError('invalid-argument', text);
+    }
+    const iceServers = this.#iceServers();
+    const { onLineageConflict } = this;
+    // The type makes the compiler check that no option is missing.
+    const options: Record<Exclude<keyof JoinOptions, 'signal' | 'onObstacle'>, unknown> = {
+      network: this.network,
+      signaling: this.signaling || undefined,
+      iceServers: typeof iceServers === 'function' ? () => this.#currentIceServers() : iceServers,
+      localLinks: this.localLinks || undefined,
+      replicationDegree: readValue(this.replicationDegree, 'replication-degree', NUMBER),
+      role: this.ringRole || undefined,
+      label: this.label || undefined,
+      store: this.store || undefined,
+      onLineageConflict:
+        typeof onLineageConflict === 'function'
+          ? (...args: Parameters<typeof onLineageConflict>) =>
+              (this.onLineageConflict ?? onLineageConflict)(...args)
+          : onLineageConflict,
+      onMajorityLoss: this.onMajorityLoss || undefined,
+      continueAfterMs: readValue(this.continueAfterMs, 'continue-after-ms', NUMBER),
+      secret: this.secret,
+      mayFound: readValue(this.mayFound, 'may-found', TRUE_OR_FALSE),
+      version: this.version || undefined,
+      timeoutMs: readValue(this.timeoutMs, 'timeout-ms', NUMBER),
+      config: this.config,
+    };
+    // A removed attribute is null. A null secret is passed on: a mistake must not open the network.
+    const given = Object.entries(options).filter(
+      ([name, value]) => value !== undefined && (value !== null || name === 'secret'),
+    );
+    return { ...Object.fromEntries(given), network: this.network };
+  }
+
+  #iceServers(): JoinOptions['iceServers'] {
+    return readValue(this.iceServers, 'ice-servers', JSON_ARRAY);
+  }
+
+  #currentIceServers(): readonly RTCIceServer[] | Promise<readonly RTCIceServer[]> {
+    const current = this.#iceServers();
+    return typeof current === 'function' ? current() : (current ?? []);
+  }
+}
