@@ -1,21 +1,31 @@
 import { fileURLToPath } from 'node:url';
 import type { Plugin, UserConfig } from 'vite';
+import { DEMO_FRAME } from './demo/frame/vite-plugin.ts';
+import tsconfig from './tsconfig.json' with { type: 'json' };
 
 /**
- * Dependencies that Vite bundles before it serves a page, because a browser cannot load them as they
- * are. Named here, with discovery off, so that no page is ever reloaded in the middle of
- * something because Vite met a new one. All others are ES modules and are served file by file,
- * which also keeps every `lit/…` path on one and the same Lit.
+ * Dependencies that browsers cannot load as they are. They are listed here, with discovery off, so that Vite never
+ * reloads a page because it has found a new one. All others are ES modules and are served file by file, which also
+ * keeps all `lit/…` imports on one copy of Lit.
  */
 const PREBUNDLED = [
   'peerjs', // Imports `sdp`, which is CommonJS.
   'simple-peer/simplepeer.min.js', // A UMD file.
+  'react',
+  'react/jsx-runtime',
+  'react/jsx-dev-runtime',
+  'react-dom/client',
 ];
 
+/** The demo imports the package by name, as an application does; here the names lead to the sources. */
+const ENTRIES = Object.entries(tsconfig.compilerOptions.paths).map(([name, [path = '']]) => ({
+  find: new RegExp(`^${name}$`),
+  replacement: fileURLToPath(new URL(path, import.meta.url)),
+}));
+
 /**
- * Stands in for Vite's client, which reloads pages and fails loudly without its websocket. What pages
- * ask of it is left: `import.meta.hot` is undefined, and a dynamic import of an address that is
- * known only when it runs gets the query by which Vite knows imports.
+ * Replaces Vite's client, which reloads pages and fails without its WebSocket. It keeps the two functions that pages
+ * need: `import.meta.hot` is undefined, and dynamic imports get the query by which Vite recognises them.
  */
 const CLIENT = `
 export const createHotContext = () => undefined;
@@ -23,7 +33,7 @@ export const injectQuery = (url, query) =>
   /^[./]/.test(url) ? url.replace(/[?#]|$/, end => '?' + query + (end === '?' ? '&' : end)) : url;
 `;
 
-/** A tab is a peer: it is not reloaded behind its user's back. Edits show on the next reload. */
+/** A reload would restart the tab's peer, so edits show only when the user reloads. */
 const WITHOUT_RELOADS: Plugin = {
   name: 'tabring:without-reloads',
   config: () => ({ server: { hmr: false, ws: false } }),
@@ -34,12 +44,15 @@ const WITHOUT_RELOADS: Plugin = {
   },
 };
 
-/** What the demo under `npm start`, the tests and the build share. */
+/** Shared by `npm start`, the tests and the build. */
 const config: UserConfig = {
   root: fileURLToPath(new URL('.', import.meta.url)),
   base: './',
   optimizeDeps: { include: PREBUNDLED, noDiscovery: true },
-  plugins: [WITHOUT_RELOADS],
+  resolve: { alias: ENTRIES },
+  plugins: [WITHOUT_RELOADS, DEMO_FRAME],
+  // The 'use client' of tabring/react means nothing in a page's bundle.
+  build: { rolldownOptions: { checks: { moduleLevelDirective: false } } },
   clearScreen: false,
 };
 

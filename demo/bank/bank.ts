@@ -1,11 +1,11 @@
-import type { Tabring, Transaction } from '../../src/index.ts';
+import type { Tabring, Transaction } from 'tabring';
 
 export const ACCOUNTS = ['Ada', 'Ben', 'Cleo', 'Dina', 'Emil', 'Fay', 'Gus', 'Hana'] as const;
 
-/** What everybody has when the bank opens. */
+/** The first balance of every account. */
 const OPENING_BALANCE = 100;
 
-/** Money is neither made nor lost here: every read of all accounts must find this much. */
+/** Transfers keep the total: every read of all accounts must find this sum. */
 export const TOTAL = ACCOUNTS.length * OPENING_BALANCE;
 
 export type Account = (typeof ACCOUNTS)[number];
@@ -16,7 +16,7 @@ export interface Transfer {
   readonly amount: number;
 }
 
-/** Accounts that are nowhere but on the ring. Every method is one transaction, and rejects as that does. */
+/** Accounts stored on the ring. Each method runs one transaction, and rejects if it fails. */
 export class Bank {
   readonly #ring: Tabring;
 
@@ -24,7 +24,7 @@ export class Bank {
     this.#ring = ring;
   }
 
-  /** Gives every account its first balance, unless some tab has done so before. */
+  /** Gives every account its first balance, unless another tab has already done so. */
   open(): Promise<void> {
     return this.#ring.transaction(async transaction => {
       const values = await transaction.getAll(ACCOUNTS.map(keyOf));
@@ -39,8 +39,7 @@ export class Bank {
   }
 
   /**
-   * Resolves to false when the account has not so much. `onCommit` is called each time that there is
-   * nothing left to do but to commit.
+   * Resolves to false when the account has too little money. `onCommit` is called before each attempt to commit.
    */
   transfer({ from, to, amount }: Transfer, onCommit?: () => void): Promise<boolean> {
     return this.#ring.transaction(async transaction => {
@@ -56,7 +55,7 @@ export class Bank {
 
 async function read(transaction: Transaction, accounts: readonly Account[]): Promise<number[]> {
   const values = await transaction.getAll(accounts.map(keyOf));
-  // Somebody else may use the same key: what is no number is no money.
+  // Another page on this network may have stored something else under the key.
   return values.map(value => (typeof value === 'number' ? value : 0));
 }
 

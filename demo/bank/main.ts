@@ -1,17 +1,14 @@
-import { TabRing } from '../../src/elements/index.ts';
-import { shortName } from '../../src/elements/shared/names.ts';
-import { ringAddress } from '../address.ts';
-import { find } from '../find.ts';
+import { peerName, TabRing } from 'tabring/elements';
+import { find } from '../frame/find.ts';
+import { joinPage } from '../frame/frame.ts';
 import { ACCOUNTS } from './bank.ts';
 import { BankPage } from './page.ts';
-
-const DEFAULT_NETWORK = 'bank';
 
 function option(account: string): HTMLOptionElement {
   return new Option(account, account);
 }
 
-/** A tab opened from this one has automatic transfers on: that is what it is for. */
+/** Tabs that are opened from this one start with automatic transfers on. */
 function linkToOthers(): void {
   const other = new URL(location.href);
   other.searchParams.delete('ended');
@@ -23,17 +20,17 @@ function linkToOthers(): void {
   }
 }
 
-/** What the page shows after its end, without a peer. */
+/** Shows the page of a killed tab, which has no peer. */
 function showEnd(peer: TabRing): void {
-  document.title = 'Ended · tabring';
+  document.title = 'Killed · tabring';
   const page = document.createElement('div');
   page.className = 'page';
   page.append(...peer.childNodes);
-  page.querySelector('ring-status')?.remove();
+  for (const live of page.querySelectorAll('ring-status, #invite')) live.remove();
   peer.replaceWith(page);
 }
 
-/** Without a ring there is nobody to transfer, and nothing to be in the middle of. */
+/** The buttons need a ring. */
 function setUsable(isUsable: boolean): void {
   for (const selector of ['#transfer button', '#kill']) {
     find(selector, HTMLButtonElement).disabled = !isUsable;
@@ -41,12 +38,13 @@ function setUsable(isUsable: boolean): void {
 }
 
 function start(): void {
-  linkToOthers();
-  const peer = find('#peer', TabRing);
   const query = new URLSearchParams(location.search);
-  if (query.has('ended')) return showEnd(peer);
-  const { network, signaling, isInMemory } = ringAddress(DEFAULT_NETWORK);
-  find('#network', HTMLElement).textContent = network;
+  if (query.has('ended')) {
+    linkToOthers();
+    return showEnd(find('tab-ring', TabRing));
+  }
+  const peer = joinPage('bank');
+  linkToOthers();
   find('#automatic', HTMLInputElement).checked = query.has('automatic');
   find('#from', HTMLSelectElement).append(...ACCOUNTS.map(option));
   find('#to', HTMLSelectElement).append(...ACCOUNTS.map(option));
@@ -54,7 +52,7 @@ function start(): void {
 
   let work = new AbortController();
   peer.addEventListener('ringready', ({ ring }) => {
-    document.title = `${shortName(ring.id)} · bank · tabring`;
+    document.title = `${peerName(ring.id)} · bank · tabring`;
     work.abort();
     work = new AbortController();
     setUsable(true);
@@ -64,10 +62,6 @@ function start(): void {
     work.abort();
     setUsable(false);
   });
-
-  if (isInMemory) peer.store = 'memory';
-  if (signaling !== undefined) peer.signaling = signaling;
-  peer.network = network;
 }
 
 start();

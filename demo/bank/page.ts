@@ -1,36 +1,36 @@
-import type { Tabring } from '../../src/index.ts';
-import { describeError, toTabringError } from '../../src/elements/shared/error-text.ts';
+import type { Tabring } from 'tabring';
+import { explainError } from 'tabring/elements';
 import { ACCOUNTS, Bank, TOTAL, type Account, type Transfer } from './bank.ts';
 import { endSuddenly } from './sudden-end.ts';
 
-/** Pause between two readings of all accounts, and between two automatic transfers. */
+/** Pauses between reads of all accounts, and between automatic transfers. */
 const READ_MS = 1_000;
 const TRANSFER_MS_MIN = 300;
 const TRANSFER_MS_MAX = 1_500;
 const AMOUNT_MAX = 30;
-/** What fills the bar of an account. */
+/** The balance that fills an account's bar. */
 const BAR_MAX = 300;
-/** So many transfers are begun when the tab is to end in the middle of one. */
+/** Number of transfers that are started when the tab is killed. */
 const LAST_TRANSFER_COUNT = 3;
-/** Their messages to others, of which a few get out. */
+/** Maximum number of their messages that are still sent. */
 const LAST_MESSAGE_COUNT_MAX = 8;
 
 export type Find = <T extends Element>(selector: string, type: new () => T) => T;
 
-/** The bank's page: reads all accounts again and again, and transfers by hand or by itself. */
+/** The bank's page: reads all accounts repeatedly, and makes manual and automatic transfers. */
 export class BankPage {
   readonly #find: Find;
   readonly #bank: Bank;
   readonly #ring: Tabring;
   readonly #signal: AbortSignal;
   #readCount = 0;
-  /** Totals that were wrong: not one is ever forgotten. */
+  /** Every wrong total that was read. */
   readonly #wrongTotals: number[] = [];
   #transferCount = 0;
-  /** One by hand is under way. */
+  /** Whether a manual transfer is running. */
   #isTransferring = false;
 
-  /** Works until the signal says that the ring is gone. */
+  /** Runs until `signal` is aborted. */
   constructor(find: Find, ring: Tabring, signal: AbortSignal) {
     this.#find = find;
     this.#ring = ring;
@@ -46,7 +46,7 @@ export class BankPage {
       () => READ_MS,
     );
     void this.#repeat(
-      () => this.#transferByItself(),
+      () => this.#transferAutomatically(),
       () => TRANSFER_MS_MIN + Math.random() * (TRANSFER_MS_MAX - TRANSFER_MS_MIN),
     );
   }
@@ -77,7 +77,7 @@ export class BankPage {
     }
   }
 
-  /** Rests for as long as the work took, at least: on a slow machine less is done, not all of it late. */
+  /** Pauses at least as long as the work took, so that a slow machine does not fall behind. */
   async #repeat(work: () => Promise<void>, delayMs: () => number): Promise<void> {
     while (!this.#signal.aborted) {
       const sinceMs = performance.now();
@@ -94,7 +94,7 @@ export class BankPage {
       this.#show(balances);
       state.textContent = '';
     } catch (error) {
-      if (!this.#signal.aborted) state.textContent = `Not read just now: ${inWords(error)}`;
+      if (!this.#signal.aborted) state.textContent = `The last read failed. ${inWords(error)}`;
     }
   }
 
@@ -107,15 +107,14 @@ export class BankPage {
     const count = this.#readCount;
     this.#find('#reads', HTMLElement).textContent =
       wrongCount > 0
-        ? `wrong in ${wrongCount} of ${count} readings`
+        ? `wrong in ${wrongCount} of ${count} reads`
         : count === 1
-          ? 'as it must be'
-          : `as it must be, in all ${count} readings`;
+          ? 'unchanged'
+          : `unchanged in ${count} reads`;
     this.#find('#alarm', HTMLElement).hidden = wrongCount === 0;
     this.#find('#wrong-totals', HTMLElement).textContent = this.#wrongTotals.slice(-5).join(', ');
     const tabCount = Math.max(1, this.#ring.snapshot().members.length);
-    this.#find('#tabs', HTMLElement).textContent =
-      tabCount === 1 ? 'this tab alone' : `${tabCount} tabs`;
+    this.#find('#tabs', HTMLElement).textContent = tabCount === 1 ? 'this tab' : `${tabCount} tabs`;
     ACCOUNTS.forEach((account, i) => {
       const row = this.#find(`[data-account=${account}]`, HTMLElement);
       const balance = balances[i] ?? 0;
@@ -133,7 +132,7 @@ export class BankPage {
     return { from: account('#from'), to: account('#to'), amount };
   }
 
-  /** A second click is no second transfer. */
+  /** Ignores clicks while a transfer is running. */
   async #transferByHand(): Promise<void> {
     if (this.#isTransferring) return;
     const transfer = this.#wanted();
@@ -144,14 +143,14 @@ export class BankPage {
     this.#isTransferring = false;
   }
 
-  /** What comes of it is written where no screen reader reads it out: there is one after the other. */
-  async #transferByItself(): Promise<void> {
+  /** The result is not in a live region: screen readers would announce one every second. */
+  async #transferAutomatically(): Promise<void> {
     if (!this.#find('#automatic', HTMLInputElement).checked) return;
     const did = await this.#transfer(anyTransfer());
     this.#find('#did', HTMLElement).textContent = did;
   }
 
-  /** In words, what came of it. */
+  /** Returns the result as a sentence. */
   async #transfer({ from, to, amount }: Transfer): Promise<string> {
     const sinceMs = performance.now();
     try {
@@ -160,14 +159,14 @@ export class BankPage {
       if (isDone) this.#transferCount += 1;
       this.#find('#transfers', HTMLElement).textContent = String(this.#transferCount);
       return isDone
-        ? `${from} → ${to}: ${amount}, done in ${ms} ms.`
-        : `${from} has less than ${amount}: nothing was moved.`;
+        ? `${from} → ${to}: ${amount}, committed in ${ms} ms.`
+        : `${from} has less than ${amount}: nothing was transferred.`;
     } catch (error) {
       return this.#signal.aborted ? '' : `${from} → ${to}: ${amount}. ${inWords(error)}`;
     }
   }
 
-  /** Begins some transfers, and ends the tab while what it says of them is on its way. */
+  /** Starts some transfers, and kills the tab while their messages are being sent. */
   #end(): void {
     const address = new URL(location.href);
     address.searchParams.set('ended', '');
@@ -181,9 +180,9 @@ export class BankPage {
       };
       return this.#bank.transfer(anyTransfer(), arm);
     });
-    // Mostly nobody will be there to hear how they ended.
+    // Usually the page is gone before they settle.
     void Promise.allSettled(transfers).then(() => {
-      if (!isArmed) this.#say('No transfer came to its commit, so the tab is still here.');
+      if (!isArmed) this.#say('No transfer reached its commit, so the tab was not killed.');
     });
   }
 
@@ -203,7 +202,7 @@ function anyTransfer(): Transfer {
 }
 
 function inWords(error: unknown): string {
-  const { title, advice } = describeError(toTabringError(error));
+  const { title, advice } = explainError(error);
   return `${title}. ${advice}`;
 }
 

@@ -1,10 +1,9 @@
-/** Alone on the ring nobody is sent anything; then it ends after so long. */
+/** A tab that is alone sends no messages, and is killed after this time. */
 const WAIT_MS = 500;
 
 /**
- * Ends this page in the middle of what it is saying: so many more messages get out, and from then on
- * not a word, not even the goodbye that a page which is closed has time for. To all others that is a
- * crash. Then the page goes to `address`.
+ * Simulates a crash: lets `messageCount` more WebRTC messages through, then drops everything, including the goodbye
+ * of a closing page, and navigates to `address`.
  */
 export function endSuddenly(messageCount: number, address: string): void {
   const { send } = RTCDataChannel.prototype;
@@ -14,7 +13,7 @@ export function endSuddenly(messageCount: number, address: string): void {
     if (isOver) return;
     isOver = true;
     BroadcastChannel.prototype.postMessage = () => undefined;
-    // Of the listeners on one target those that capture are called first.
+    // Capturing listeners run first, so the library's listener is never called.
     addEventListener('pagehide', event => event.stopImmediatePropagation(), { capture: true });
     location.replace(address);
   };

@@ -1,7 +1,7 @@
-import { RingLog, RingTransaction, RingView } from '../../src/elements/index.ts';
+import { RingLog, RingTransaction, RingView } from 'tabring/elements';
 import { Page } from './page.ts';
 
-/** The one element of the page that `id` names, which must be of that class. */
+/** The element with this id. Throws if there is none, or if it is of another class. */
 function find<T extends Element>(id: string, type: new () => T): T {
   const element = document.getElementById(id);
   if (!(element instanceof type)) throw new Error(`the page has no ${id}`);

@@ -1,14 +1,14 @@
-import type { RingLog, RingTransaction, RingView } from '../../src/elements/index.ts';
-import type { PeerId } from '../../src/kernel/machine.ts';
+import type { RingLog, RingTransaction, RingView } from 'tabring/elements';
+import type { PeerId } from 'tabring';
 import { PEER_COUNT_MAX, World, type Figures } from './world.ts';
 
-/** What one animation frame may spend on the simulation: the rest is for drawing, and for the user. */
+/** Time that one animation frame may spend on the simulation; the rest is for drawing and input. */
 const FRAME_BUDGET_MS = 9;
-/** Virtual time between two looks at the clock. */
+/** Virtual time between checks of that budget. */
 const SLICE_MS = 5;
-/** A frame that comes later than this is not made up for: the tab was hidden or busy. */
+/** The simulation does not catch up on longer gaps between frames: the tab was hidden or busy. */
 const FRAME_MS_MAX = 100;
-/** Numbers change no faster than one can read them. */
+/** Interval between updates of the figures, so that they can be read. */
 const FIGURES_MS = 200;
 const STEP_MS = 100;
 const CROWD = 50;
@@ -22,7 +22,7 @@ export interface Shown {
   readonly commits: RingTransaction;
 }
 
-/** The page of the simulation: hands time to the world, and what the user wants. */
+/** The simulation's page: advances virtual time, and passes the user's actions to the world. */
 export class Page {
   readonly #find: Find;
   readonly #view: RingView;
@@ -54,12 +54,12 @@ export class Page {
     return this.#world;
   }
 
-  /** Begins to follow the screen's frames. Nothing moves while the page is hidden. */
+  /** Runs the simulation in animation frames. Nothing moves while the page is hidden. */
   start(): void {
     requestAnimationFrame(nowMs => this.#onFrame(nowMs));
   }
 
-  /** Starts over with what the form says. */
+  /** Starts over with the form's seed and number of peers. */
   reset(): void {
     this.#world = this.#newWorld();
     this.#chosen = undefined;
@@ -166,7 +166,7 @@ export class Page {
     this.#showPace();
   };
 
-  /** As much virtual time as is due, or as there is time for: then the simulation runs slower. */
+  /** Runs the virtual time that is due. If the frame's budget ends first, the simulation slows down. */
   #run(wallMs: number): void {
     const speed = Number(this.#find('speed', HTMLSelectElement).value);
     this.#owedMs += wallMs * speed;
@@ -196,8 +196,7 @@ function inWords(figures: Figures): Readonly<Record<string, string>> {
   const { peerCount, waitingCount, lastMergeMs, ringCount, isLoopy } = figures;
   return {
     'figure-time': `${(figures.nowMs / 1_000).toFixed(1)} s`,
-    'figure-peers':
-      waitingCount > 0 ? `${peerCount} (${waitingCount} without a place)` : `${peerCount}`,
+    'figure-peers': waitingCount > 0 ? `${peerCount} (${waitingCount} joining)` : `${peerCount}`,
     'figure-rings': isLoopy ? `${ringCount} (loopy)` : String(ringCount),
     'figure-branches': String(figures.branchCount),
     'figure-suspicions': String(figures.suspicionCount),

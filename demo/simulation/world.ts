@@ -1,40 +1,33 @@
-import { TraceEvent, type TraceEntry } from '../../src/api/events.ts';
-import { SimulatedRing } from '../../src/elements/simulation.ts';
-import { findRings, type RingsFound } from '../../src/elements/ring-overview/rings.ts';
-import type { PeerId } from '../../src/kernel/machine.ts';
-import {
-  Random,
-  Simulation,
-  type PeerEvent,
-  type SimulatedPeer,
-} from '../../src/simulation/index.ts';
+import { TraceEvent, type PeerId, type TraceEntry } from 'tabring';
+import { findRings, SimulatedRing, type RingsFound } from 'tabring/elements/simulation';
+import { Random, Simulation, type PeerEvent, type SimulatedPeer } from 'tabring/simulation';
 
 export const PEER_COUNT_MAX = 500;
 
-/** How fast the first peers join. */
+/** Interval at which the first peers join. */
 const JOIN_MS = 10;
-/** Rings are counted, and events summed up for the log, once in so much virtual time. */
+/** Intervals of virtual time at which rings are counted, and events are summed up for the log. */
 const LOOK_MS = 50;
 const SUM_UP_MS = 500;
-/** So long a number of rings must last to be told. */
+/** A number of rings is logged once it has lasted this long. */
 const LAST_MS = 300;
 /** Messages are counted over this much virtual time. */
 const RATE_MS = 2_000;
-/** The share of peers that a fault meets. */
+/** The share of peers that a fault affects. */
 const FAULT_SHARE = 0.1;
-/** What is written in transactions, two or three of them at a time. */
+/** Each transaction writes two or three of these keys. */
 const KEYS = ['apple', 'cherry', 'fig', 'lemon', 'pear', 'plum', 'quince'];
 /** How long a frozen peer sleeps. */
 const FREEZE_MS = 8_000;
 
 export interface WorldOptions {
-  /** The same seed, and the same done to it at the same times, gives the same run. */
+  /** The same seed and the same actions at the same times give the same run. */
   readonly seed: number;
   /** 1 to `PEER_COUNT_MAX`. */
   readonly peerCount: number;
 }
 
-/** What the page tells in numbers. Times are virtual. */
+/** The figures that the page shows. Times are virtual. */
 export interface Figures {
   readonly nowMs: number;
   readonly peerCount: number;
@@ -55,11 +48,11 @@ export interface Figures {
   readonly lastMergeMs: number | null;
 }
 
-/** A simulated ring with all that can be done to it, and a log of what follows. */
+/** A simulated ring with its faults and an event log. */
 export class World extends EventTarget {
   readonly simulation: Simulation;
   readonly ring: SimulatedRing;
-  /** Draws whom a fault meets: apart from the simulation's own chance. */
+  /** Picks the victims of faults, independently of the simulation's own randomness. */
   readonly #random: Random;
   readonly #rates: { readonly atMs: number; readonly messageCount: number }[] = [];
   readonly #sums = new Map<PeerEvent['type'], number>();
@@ -73,7 +66,7 @@ export class World extends EventTarget {
   #toldCount = 0;
   #mergeMs: number | null = null;
   #lastMergeMs: number | null = null;
-  /** When what was cut off was healed last. */
+  /** When the network was last healed. */
   #healMs: number | null = null;
 
   constructor({ seed, peerCount }: WorldOptions) {
@@ -103,12 +96,12 @@ export class World extends EventTarget {
     };
   }
 
-  /** Peers that are still to come from the beginning. */
+  /** Initial peers that have not been added yet. */
   get expectedCount(): number {
     return this.#waiting;
   }
 
-  /** Whether anything is cut off that `heal` would mend. */
+  /** Whether the network has no partition and no one-way link. */
   get isWhole(): boolean {
     return this.simulation.isWhole;
   }
@@ -127,16 +120,16 @@ export class World extends EventTarget {
     }
   }
 
-  /** A flash crowd: all of them at once, as many as there is room for. */
+  /** Adds peers all at once, up to `PEER_COUNT_MAX` in total. */
   addPeers(count: number): void {
     const { liveCount } = this.simulation;
     const room = PEER_COUNT_MAX - liveCount - this.#waiting;
     const added = Math.max(0, Math.min(count, room));
     for (let i = 0; i < added; i++) this.simulation.addPeer();
-    this.#tell('lifecycle', `${peersThat(added, 'comes', 'come')} at once`);
+    this.#tell('lifecycle', `${peersThat(added, 'joins', 'join')} at once`);
   }
 
-  /** Without a peer, one drawn by chance. Nobody is told. */
+  /** Crashes a peer without notice; by default a random one. */
   crashOne(peer?: PeerId): void {
     const chosen = peer === undefined ? undefined : this.simulation.hosts.get(peer);
     const [host] = chosen?.peer ? [chosen] : this.#random.sample(this.simulation.livePeers, 1);
@@ -153,7 +146,7 @@ export class World extends EventTarget {
     this.ring.changed();
   }
 
-  /** Cuts the network into parts that do not hear each other. Who is in which is left to chance. */
+  /** Partitions the peers at random. */
   cut(partCount: number): void {
     const hosts = this.#random.sample(this.simulation.livePeers, PEER_COUNT_MAX);
     const parts = Array.from({ length: partCount }, (_, part) =>
@@ -171,21 +164,21 @@ export class World extends EventTarget {
   heal(): void {
     this.#healMs = this.simulation.nowMs;
     this.simulation.heal();
-    this.#tell('lifecycle', 'the network is whole again');
+    this.#tell('lifecycle', 'the network is healed');
     this.ring.changed();
   }
 
-  /** Some peers suspect the one next to them, which is there and well. */
+  /** Makes some peers suspect a healthy neighbour. */
   suspectFalsely(): void {
     const fooled = this.#someOf(this.simulation.members).filter(host => {
       const state = host.peer?.ring.state;
       const other = this.#random.next() < 0.5 ? state?.succ : state?.pred;
       return other !== undefined && this.simulation.suspect(host, other.peer);
     });
-    this.#tell('lifecycle', `${peers(fooled.length)} will suspect a neighbour that is well`);
+    this.#tell('lifecycle', `${peers(fooled.length)} will suspect a healthy neighbour`);
   }
 
-  /** Some peers do nothing for a while, as frozen tabs; then they wake with what they knew. */
+  /** Pauses some peers like frozen tabs; they resume with their old state. */
   freeze(): void {
     const hosts = this.#someOf(this.simulation.livePeers);
     for (const host of hosts) this.simulation.pause(host, FREEZE_MS);
@@ -196,17 +189,14 @@ export class World extends EventTarget {
     this.ring.changed();
   }
 
-  /** What some peers say does not reach their successors any more, while the way back is open. */
+  /** Drops the messages of some peers to their successors, but not those in the other direction. */
   makeOneWay(): void {
     const hosts = this.#someOf(this.simulation.members);
     for (const host of hosts) {
       const succ = host.peer?.ring.state.succ;
       if (succ && succ.peer !== host.id) this.simulation.block(host.id, succ.peer);
     }
-    this.#tell(
-      'lifecycle',
-      `${peersThat(hosts.length, 'is', 'are')} not heard by the next one any more`,
-    );
+    this.#tell('lifecycle', `${peers(hosts.length)} can no longer send to the next peer`);
   }
 
   /** Calls the listener with every line of the log; its times are virtual. */
@@ -216,7 +206,7 @@ export class World extends EventTarget {
     return () => this.removeEventListener(type, untyped);
   }
 
-  /** Without a peer, one drawn by chance writes two or three keys, all of them or none. */
+  /** Writes two or three keys in one transaction; by default from a random peer. */
   transact(peer?: PeerId): void {
     const chosen = peer === undefined ? undefined : this.simulation.hosts.get(peer);
     const host = chosen?.peer ? chosen : this.simulation.anyMember(this.#random);
@@ -227,7 +217,7 @@ export class World extends EventTarget {
     const list = keys.join(' and ').replace(' and ', keys.length > 2 ? ', ' : ' and ');
     this.#tell('store', `peer ${host.number} writes ${list} in one transaction`);
     this.simulation.call(host, { type: 'commit', items, attempt: 0 }, ({ type }) => {
-      this.#tell('store', `peer ${host.number}: ${ENDS[type] ?? 'nobody answered in time'}`);
+      this.#tell('store', `peer ${host.number}: ${ENDS[type] ?? 'timed out'}`);
     });
   }
 
@@ -269,7 +259,7 @@ export class World extends EventTarget {
     this.#noticeMerge();
   }
 
-  /** While pointers move there is a ring more or less for a moment: told is what lasts. */
+  /** The count flickers while pointers move, so only a lasting one is logged. */
   #noticeRings(count: number): void {
     const { nowMs } = this.simulation;
     if (count !== this.#ringCount) {
@@ -288,7 +278,7 @@ export class World extends EventTarget {
     }
   }
 
-  /** A merge is over when everybody is on the one ring, or nobody is at work on it any more. */
+  /** A merge has finished when all peers are on one ring, or no peer is merging any more. */
   #noticeMerge(): void {
     const { rings, branchCount } = this.#found;
     if (this.#mergeMs === null || rings.length !== 1) return;
@@ -301,7 +291,7 @@ export class World extends EventTarget {
     this.#tell('ring', `one ring again, ${seconds} s after the merge began`);
   }
 
-  /** Events come in hundreds: they are told by their number. */
+  /** Events come in hundreds, so the log gives their counts. */
   #sumUp(): void {
     this.#sumUpMs = this.simulation.nowMs;
     const of = (type: PeerEvent['type']): number => this.#sums.get(type) ?? 0;
@@ -309,22 +299,14 @@ export class World extends EventTarget {
       if (count > 0) this.#tell(topic, text);
     };
     const suspected = this.#summedUp.size;
-    told('ring', of('ring.joined'), `${peers(of('ring.joined'))} took a place`);
-    told(
-      'ring',
-      of('ring.isolated'),
-      `${peersThat(of('ring.isolated'), 'reaches', 'reach')} nobody any more`,
-    );
+    told('ring', of('ring.joined'), `${peers(of('ring.joined'))} joined`);
+    told('ring', of('ring.isolated'), `${peersThat(of('ring.isolated'), 'is', 'are')} isolated`);
     told(
       'detector',
       of('detector.suspect'),
       `${count(of('detector.suspect'), 'suspicion')} of ${peers(suspected)}`,
     );
-    told(
-      'detector',
-      of('detector.alive'),
-      `${count(of('detector.alive'), 'suspicion')} taken back`,
-    );
+    told('detector', of('detector.alive'), `${count(of('detector.alive'), 'suspicion')} cleared`);
     this.#sums.clear();
     this.#summedUp.clear();
   }
@@ -345,10 +327,10 @@ export class World extends EventTarget {
 
 /** How a transaction ended, by the type of its result. */
 const ENDS: Readonly<Record<string, string>> = {
-  committed: 'all of it is written',
-  conflict: 'nothing is written, others were in the way',
-  noMajority: 'nothing is written, too few copies can be reached',
-  unknown: 'nobody knows yet how it ended',
+  committed: 'committed',
+  conflict: 'aborted, conflict with another transaction',
+  noMajority: 'aborted, no majority of replicas',
+  unknown: 'outcome unknown',
 };
 
 function peers(amount: number): string {

@@ -1,9 +1,9 @@
-import type { Tabring } from '../../src/index.ts';
-import { shortName } from '../../src/elements/shared/names.ts';
+import type { Tabring } from 'tabring';
+import { peerName } from 'tabring/elements';
 
 const PLACE = 'tabring-wiki author';
 
-/** The name that was given last in this browser; empty for none. */
+/** The name last entered in this browser; empty for none. */
 export function readAuthor(): string {
   try {
     return localStorage.getItem(PLACE) ?? '';
@@ -20,7 +20,7 @@ export function writeAuthor(name: string): void {
   }
 }
 
-/** Whoever gives no name is called as their tab is elsewhere on these pages. */
+/** Without a name, the author is named after the tab's peer. */
 export function authorName(ring: Tabring, name = readAuthor()): string {
-  return name || `tab ${shortName(ring.id)}`;
+  return name || peerName(ring.id);
 }

@@ -1,15 +1,15 @@
 import * as v from 'valibot';
-import type { Tabring } from '../../src/index.ts';
-import { collection } from '../../src/collections/index.ts';
+import type { Tabring } from 'tabring';
+import { collection } from 'tabring/collections';
 import { cleanTitle, idOf, isTitle, TITLE_RULE } from './titles.ts';
 
-/** A page and its revision are written together, and a transaction has room for 1.5 MiB. */
+/** A page and its revision are written together, and a transaction is limited to 1.5 MiB. */
 const TEXT_BYTES_MAX = 200_000;
 
 const Title = v.pipe(v.string(), v.transform(cleanTitle), v.check(isTitle, TITLE_RULE));
 const Text = v.pipe(
   v.string(),
-  v.maxBytes(TEXT_BYTES_MAX, 'A page has room for 200 kB of text: make two of it.'),
+  v.maxBytes(TEXT_BYTES_MAX, 'A page must not exceed 200 kB of text. Split it into two pages.'),
 );
 
 /** A page as it is now. Its `id` is its title in lower case. */
@@ -26,7 +26,7 @@ const Page = v.object({
 /** The text of one revision. It is never changed. */
 const Revision = v.object({ id: v.string(), text: Text });
 
-/** What is told of a revision in lists, which do without its text. */
+/** A revision's metadata for lists, without its text. */
 const Change = v.object({
   id: v.string(),
   page: v.string(),
@@ -37,7 +37,7 @@ const Change = v.object({
   note: v.string(),
   /** Characters that the page has gained, or lost if it is negative. */
   growth: v.number(),
-  /** Different for every save: by it a tab knows its own again. */
+  /** A random id of the save, by which a retry recognises its first attempt. */
   save: v.string(),
 });
 
@@ -46,7 +46,7 @@ const Link = v.object({
   id: v.string(),
   /** The title of the page with the link. */
   from: v.string(),
-  /** Where it leads to, as that page spells it. */
+  /** The target's title, as that page spells it. */
   to: v.string(),
 });
 
@@ -55,9 +55,9 @@ const Import = v.object({ title: Title, text: Text });
 
 /** A text that several people write at once, until one of them saves it: see `shared-text.ts`. */
 const Shared = v.object({
-  /** Of the page. */
+  /** The id of the page. */
   id: v.string(),
-  /** Another one each time that a text is begun anew. */
+  /** Changes each time the shared text is started again. */
   session: v.string(),
   /** The revision that the text was made from. */
   base: v.number(),
@@ -71,7 +71,7 @@ export type SharedRow = v.InferOutput<typeof Shared>;
 export type ImportRow = v.InferOutput<typeof Import>;
 export type Wiki = ReturnType<typeof openWiki>;
 
-/** Everything that the wiki keeps on the ring. */
+/** All collections of the wiki. */
 export function openWiki(ring: Tabring) {
   return {
     ring,

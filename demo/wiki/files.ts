@@ -1,13 +1,13 @@
-import { importFile, type ImportFileOptions } from '../../src/collections/index.ts';
+import { importFile, type ImportFileOptions } from 'tabring/collections';
 import type { ImportRow, Wiki } from './collections.ts';
 import { linksOf } from './markup.ts';
 import { newSaveName, writePage, type Save } from './save.ts';
 import { idOf } from './titles.ts';
 
-/** Of waiting pages, so many are looked at together. */
+/** Number of pending pages that are read at once. */
 const PAGES_AT_ONCE = 30;
 
-/** A transaction has room for 256 keys, and 1.5 MiB. */
+/** A transaction is limited to 256 keys and 1.5 MiB. */
 const KEYS_MAX = 200;
 const CHARACTERS_MAX = 300_000;
 /** A page, its revision, the change with two entries in indexes, and the row that waited; some are in new runs. */
@@ -43,7 +43,7 @@ export async function saveImports(
   }
 }
 
-/** Saves as many of these pages as one transaction has room for, and returns how many that are. */
+/** Saves as many of these pages as fit in one transaction, and returns their number. */
 async function saveSome(wiki: Wiki, author: string, rows: readonly ImportRow[]): Promise<number> {
   const batch: Save[] = [];
   let [keys, characters] = [0, 0];
@@ -60,7 +60,7 @@ async function saveSome(wiki: Wiki, author: string, rows: readonly ImportRow[]):
     const saved = await Promise.all(
       batch.map(async draft => {
         const { type } = await writePage(wiki, tx, draft);
-        // Others have just saved this page: it is read again in the next turn.
+        // Another tab has just saved this page; the next batch reads it again.
         if (type === 'outdated') return false;
         return wiki.imports.in(tx).delete(draft.title);
       }),

@@ -1,8 +1,8 @@
-import { TabRing } from '../../src/elements/index.ts';
-import { ringAddress } from '../address.ts';
-import { find } from '../find.ts';
-import { followVersions, version } from '../new-version.ts';
+import type { Tabring } from 'tabring';
+import { find } from '../frame/find.ts';
+import { joinPage } from '../frame/frame.ts';
 import { openWiki } from './collections.ts';
+import { addSamplePages } from './sample-pages.ts';
 import { WikiAll } from './views/all-pages.ts';
 import { WikiCategories } from './views/categories-view.ts';
 import { WikiChanges } from './views/changes-view.ts';
@@ -13,8 +13,10 @@ import { WikiPage } from './views/page-view.ts';
 import { WikiRevision } from './views/revision-view.ts';
 import { WikiSearch } from './views/search-view.ts';
 import { WikiApp } from './views/wiki-app.ts';
+import { explain } from './words.ts';
 
-const DEFAULT_NETWORK = 'wiki';
+/** The wiki is shown after this time even if the sample pages are still being written. */
+const SAMPLES_WAIT_MS = 2_000;
 
 const ELEMENTS: Readonly<Record<string, CustomElementConstructor>> = {
   'wiki-all': WikiAll,
@@ -29,24 +31,19 @@ const ELEMENTS: Readonly<Record<string, CustomElementConstructor>> = {
   'wiki-app': WikiApp,
 };
 
-function start(): void {
-  for (const [name, element] of Object.entries(ELEMENTS)) customElements.define(name, element);
-  const { network, signaling, isInMemory } = ringAddress(DEFAULT_NETWORK);
-  const peer = find('#peer', TabRing);
-  const app = find('wiki-app', WikiApp);
-  find('#network', HTMLElement).textContent = network;
-  find('.open-tab', HTMLAnchorElement).href = location.href;
-
-  // When the ring is lost the last state stays in the page, with what somebody is writing.
-  peer.addEventListener('ringready', ({ ring }) => {
-    app.wiki = openWiki(ring);
-    followVersions(ring);
-  });
-
-  if (isInMemory) peer.store = 'memory';
-  if (version !== undefined) peer.version = version;
-  if (signaling !== undefined) peer.signaling = signaling;
-  peer.network = network;
+async function showWiki(app: WikiApp, ring: Tabring): Promise<void> {
+  const wiki = openWiki(ring);
+  if (!new URLSearchParams(location.search).has('empty')) {
+    const adding = addSamplePages(wiki).catch((error: unknown) => {
+      console.warn(`The sample pages were not added. ${explain(error)}`, error);
+    });
+    await Promise.race([adding, new Promise(resolve => setTimeout(resolve, SAMPLES_WAIT_MS))]);
+  }
+  if (ring.status !== 'left') app.wiki = wiki;
 }
 
-start();
+for (const [name, element] of Object.entries(ELEMENTS)) customElements.define(name, element);
+// If the ring is lost, the page keeps its last state, including unsaved text.
+joinPage('wiki').addEventListener('ringready', ({ ring }) => {
+  void showWiki(find('wiki-app', WikiApp), ring);
+});

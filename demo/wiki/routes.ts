@@ -18,12 +18,12 @@ const VIEWS = [
 
 export type View = (typeof VIEWS)[number];
 
-/** What is shown, as the address has it behind its #: links, the way back and bookmarks work by themselves. */
+/** The current view. It is kept in the URL's fragment, so links, the Back button and bookmarks work. */
 export interface Route {
   readonly view: View;
-  /** Of a page or a category; what is searched for. */
+  /** The title of a page or a category, or the search text. */
   readonly title: string;
-  /** Of the revision that is shown. */
+  /** The number of the revision that is shown. */
   readonly revision: number;
 }
 
@@ -35,7 +35,7 @@ export function readRoute(hash: string): Route {
   return { view, title, revision: Math.trunc(Number(parts.get('revision'))) || 1 };
 }
 
-/** What links have as their `href`. */
+/** The `href` of a view. */
 export function addressOf(view: View, title = '', revision?: number): string {
   const parts = new URLSearchParams();
   if (view !== 'page') parts.set('view', view);

@@ -1,10 +1,10 @@
-import type { StoreTransaction } from '../../src/collections/index.ts';
+import type { StoreTransaction } from 'tabring/collections';
 import { linkId, revisionId, type PageRow, type Wiki } from './collections.ts';
 import { linksOf } from './markup.ts';
 import { mergeTexts } from './merge.ts';
 import { cleanTitle, idOf } from './titles.ts';
 
-/** What somebody wants to save. */
+/** A text to be saved. */
 export interface Draft {
   readonly title: string;
   readonly text: string;
@@ -26,14 +26,14 @@ export type Outcome =
   /** Others have changed the same place. `both` has their text and this one there. */
   | { readonly type: 'conflict'; readonly theirs: PageRow; readonly both: string };
 
-/** What came of it: others had saved before if it is `outdated`, and nothing was written. */
+/** The result of one attempt. `outdated`: another tab saved first, and nothing was written. */
 export type Attempt =
   | { readonly type: 'saved'; readonly revision: number }
   | { readonly type: 'outdated'; readonly page: PageRow };
 
-/** A save without an answer is tried again so often. */
+/** Maximum attempts of a save whose outcome is unknown. */
 const ATTEMPTS_MAX = 5;
-/** So often others may save first, each time, before the one who saves is asked. */
+/** Maximum automatic merges before the user is asked. */
 const MERGES_MAX = 20;
 
 /** Saves a page; merges it with what others have saved since the draft was begun, if that is possible. */
@@ -54,7 +54,7 @@ export async function savePage(wiki: Wiki, draft: Draft): Promise<Outcome> {
   }
 }
 
-/** A draft, and the name of this attempt to save it. */
+/** A draft with the id of its save. */
 export type Save = Draft & { readonly save: string };
 
 export function newSaveName(): string {
@@ -74,7 +74,7 @@ async function untilConfirmed(wiki: Wiki, draft: Save): Promise<Attempt> {
   }
 }
 
-/** What a save does in its transaction: writes the page, its new revision, the change and the links, all of them or none. */
+/** Writes the page, its new revision, the change and the links in the transaction `tx`. */
 export async function writePage(wiki: Wiki, tx: StoreTransaction, draft: Save): Promise<Attempt> {
   const { base, text, author, note, save } = draft;
   const [pages, changes] = [wiki.pages.in(tx), wiki.changes.in(tx)];

@@ -1,5 +1,5 @@
 import * as Y from 'yjs';
-import type { Group } from '../../src/index.ts';
+import type { Group } from 'tabring';
 import { revisionId, type SharedRow, type Wiki } from './collections.ts';
 import type { Unsaved } from './drafts.ts';
 import { mergeTexts } from './merge.ts';

@@ -1,10 +1,11 @@
-/** Titles are parts of keys, which have room for so much in UTF-8. */
+/** Maximum length in UTF-8: titles are parts of keys. */
 const TITLE_BYTES_MAX = 160;
 
-/** What a new title has to be like, for the one who writes it. */
-export const TITLE_RULE = 'A title has up to 160 letters, and no brackets [ ] or bars |.';
+/** Shown when a title is invalid. */
+export const TITLE_RULE =
+  'A title must have 1 to 160 characters (fewer in non-Latin scripts), and no brackets [ ] or bars |.';
 
-/** A title as it is shown: with single spaces, and without what would break its line. */
+/** Normalises a title: single spaces, and no control characters. */
 export function cleanTitle(title: string): string {
   return title
     .normalize('NFC')
@@ -12,7 +13,7 @@ export function cleanTitle(title: string): string {
     .trim();
 }
 
-/** What a page is found by: “garden” and “Garden” are one page. */
+/** The key of a page: “garden” and “Garden” are one page. */
 export function idOf(title: string): string {
   return cleanTitle(title).toLowerCase();
 }

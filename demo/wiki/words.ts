@@ -1,11 +1,11 @@
-import { describeError, toTabringError } from '../../src/elements/shared/error-text.ts';
+import { explainError } from 'tabring/elements';
 
 const AWAY =
-  'The tabs that keep this are closed or cannot be reached. Nothing is lost: it is back as soon as they are.';
-const CROWDED = 'Many are writing at this moment. Try again in a little while.';
-const GONE = 'This tab is not on the ring any more. Load the page again to go on.';
+  'The tabs that store this are closed or cannot be reached. It is available again when they return.';
+const CROWDED = 'Many tabs are writing right now. Try again in a moment.';
+const GONE = 'This tab has left the ring. Reload the page to continue.';
 
-/** What a failure means to somebody who reads or writes a page. */
+/** Explanations for the wiki's users, by error code. */
 const SENTENCES: Readonly<Record<string, string>> = {
   'no-majority': AWAY,
   unreachable: AWAY,
@@ -15,7 +15,7 @@ const SENTENCES: Readonly<Record<string, string>> = {
   left: GONE,
   superseded: GONE,
   incomplete: 'Not all pages could be read in time. Try again in a moment.',
-  'index-building': 'This list is being made at this moment. It is here soon.',
+  'index-building': 'The index for this list is still being built. Try again in a moment.',
 };
 
 /** A failure in one or two sentences. */
@@ -23,9 +23,11 @@ export function explain(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   const sentence = SENTENCES[code];
   if (sentence !== undefined) return sentence;
-  // Of a file or a row that is refused the message says what is wrong, and where.
-  if (code.startsWith('invalid-') && error instanceof Error) return sentenceOf(error.message);
-  const { title, advice } = describeError(toTabringError(error));
+  // The message for an invalid file or row, and the wiki's own errors, already say what is wrong.
+  if ((code === '' || code.startsWith('invalid-')) && error instanceof Error) {
+    return sentenceOf(error.message);
+  }
+  const { title, advice } = explainError(error);
   return `${title}. ${advice}`;
 }
 
@@ -48,7 +50,7 @@ const DAYS_MAX = 7;
 const RELATIVE = new Intl.RelativeTimeFormat('en', { numeric: 'auto' });
 const DATE = new Intl.DateTimeFormat('en', { dateStyle: 'medium' });
 
-/** “5 minutes ago”, and the date of what is older than a week. Clocks of other tabs may be ahead. */
+/** “5 minutes ago”, or the date after a week. Clocks of other tabs may be ahead. */
 export function timeAgo(atMs: number): string {
   const ageMs = Date.now() - atMs;
   if (ageMs >= DAYS_MAX * 86_400_000) return DATE.format(atMs);

@@ -1,7 +1,7 @@
 import { cachedBuild } from '../build/cached-build.ts';
 import { buildDemo } from '../build/demo.ts';
 
-/** What the pages are told when they are built, or served as sources: see `address.ts`. */
+/** Tells the pages where the signaling server is: see `demo/frame/address.ts`. */
 const SIGNALING_VARIABLE = 'VITE_SIGNALING';
 
 /** Has the pages ask for a signaling server at this path of theirs; null: at none. */

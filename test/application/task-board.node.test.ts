@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { ROOT } from '../runner/files.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
-import { InstalledTaskBoard } from './task-board-installed.ts';
+import { InstalledTaskBoard } from './installed-task-board.ts';
 
 /** The machine may be busy. */
 const PATIENCE = { timeout: 20_000 };

@@ -72,7 +72,7 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(figure('suspicions')).to.equal('0');
     expect(figure('merge')).to.match(/^\d+\.\d\d s$/);
     const lines = await log();
-    const story = ['the network is cut into 30 + 30', '2 rings', 'the network is whole again'];
+    const story = ['the network is cut into 30 + 30', '2 rings', 'the network is healed'];
     expect(lines).to.include.members(story);
     expect(lines.some(line => /another ring: they merge/.test(line))).to.equal(true);
     expect(lines.some(line => /one ring again, .* after the merge began/.test(line))).to.equal(
@@ -110,7 +110,7 @@ describe('the page of the simulation, with time in our hands', () => {
     page.advance(SPLIT_MS);
     expect(figure('suspicions')).to.equal('0');
     expect(figure('rings')).to.equal('1');
-    expect((await log()).some(line => /suspicions? taken back/.test(line))).to.equal(true);
+    expect((await log()).some(line => /suspicions? cleared/.test(line))).to.equal(true);
   });
 
   it('takes frozen peers back when they wake', () => {
@@ -149,7 +149,7 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(keys.length).to.be.within(2, 3);
     const lines = await log();
     expect(lines.some(line => /^peer \d+ writes .* in one transaction$/.test(line))).to.equal(true);
-    expect(lines.some(line => /^peer \d+: all of it is written$/.test(line))).to.equal(true);
+    expect(lines.some(line => /^peer \d+: committed$/.test(line))).to.equal(true);
   });
 
   it('starts over with the seed and the number of the form', async () => {

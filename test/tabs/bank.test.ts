@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { TabRing } from '../../src/elements/index.ts';
 import { BANK } from '../scale.ts';
+import { BUSY_LINKS } from './demo-links.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 
 /** Replicas of tabs that were killed last may have to come back first; a lock that is left lasts for ever. */
@@ -9,7 +10,7 @@ const WRITE_MS = 30_000;
 const TOTAL = 800;
 
 function pathOf(network: string): string {
-  return `/demo/bank/?network=${network}&automatic`;
+  return `/demo/bank/?network=${network}&automatic&${BUSY_LINKS}`;
 }
 
 interface Reading {
@@ -151,7 +152,7 @@ describe('the bank', () => {
       for (let i = 0; i < 4; i++) tabs.push(await openBank(browser, network));
       const victim = tabs.shift()!;
       await victim.page.locator('#kill').click();
-      await victim.page.getByRole('heading', { name: /ended in the middle/ }).waitFor();
+      await victim.page.getByRole('heading', { name: /killed in the middle/ }).waitFor();
       await stopTransfers(tabs);
       for (const tab of tabs) assert.equal(await writeAll(tab), TOTAL, tab.name);
       await victim.page.getByRole('link', { name: 'Open this tab again' }).click();

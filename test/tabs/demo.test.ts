@@ -8,8 +8,8 @@ import { withLab, type Tab, type TabBrowser } from './harness.ts';
 const DEMO = '/index.html?network=demo-test';
 
 /** Opens the demo, and waits until its picture shows so many peers. */
-async function openDemo(browser: TabBrowser, peerCount: number): Promise<Tab> {
-  const tab = await browser.openTab(DEMO);
+async function openDemo(browser: TabBrowser, peerCount: number, query = ''): Promise<Tab> {
+  const tab = await browser.openTab(DEMO + query);
   await untilShown(tab, peerCount);
   return tab;
 }
@@ -87,7 +87,7 @@ function focusedPeer(tab: Tab): Promise<string | null> {
 
 /** Presses the Tab key until a peer of the picture has the focus. */
 async function tabToRing(tab: Tab): Promise<string> {
-  for (let presses = 0; presses < 20; presses++) {
+  for (let presses = 0; presses < 30; presses++) {
     await tab.page.keyboard.press('Tab');
     const peer = await focusedPeer(tab);
     if (peer !== null) return peer;
@@ -102,6 +102,8 @@ describe('the demo, without a server', () => {
       const first = await openDemo(browser, 1);
       const second = await openDemo(browser, 2);
       await untilShown(first, 2);
+      const links = await first.evaluate(() => document.querySelector('tab-ring')!.localLinks);
+      assert.equal(links, 'fallback');
 
       const writing = form(first);
       await writing.key.fill('a colour');
@@ -109,6 +111,7 @@ describe('the demo, without a server', () => {
       await writing.button('Store').click();
       await untilSaid(first, 'Stored “a colour”.');
       await untilPinned(first);
+      await second.page.locator('ring-store [part=key]', { hasText: 'a colour' }).waitFor();
 
       const reading = form(second);
       await reading.key.fill('a colour');
@@ -146,14 +149,14 @@ describe('the demo, without a server', () => {
               state: () => document.querySelector('.together')?.textContent,
             },
           );
-        for (const tab of [first, second]) await says(tab, 'summary', '2 tabs hold 2 copies');
+        for (const tab of [first, second]) await says(tab, 'summary', '2 tabs hold 2 replicas');
 
         const title = await second.page.title();
-        const name = title.split(' ')[0]!;
+        const name = title.split(' · ')[0]!;
         await first.page.getByRole('button', { name, exact: true }).focus();
         await first.page.keyboard.press('Enter');
         await says(first, 'wave', `${name} answered after`);
-        await says(second, 'wave', 'waves at this tab');
+        await says(second, 'wave', 'pinged this tab');
         assert.equal(await second.page.title(), `Here! ${title}`);
         await second.waitFor(wanted => document.title === wanted, {
           arg: title,
@@ -167,18 +170,20 @@ describe('the demo, without a server', () => {
             return [heartbeatMs, patienceMs];
           });
         assert.deepEqual(await configuration(), [450, 1_000]);
-        await first.page.getByLabel('Notice the end of a tab').selectOption('patient');
+        await first.page.getByLabel('Detect a crashed tab').selectOption('patient');
         assert.deepEqual(await configuration(), [1_000, 5_000]);
         await second.close();
-        await says(first, 'summary', 'This tab holds 1 copy');
+        await says(first, 'summary', 'This tab holds 1 replica');
       }),
   );
 
-  it('keeps the list of keys fresh in every tab', () =>
+  it('shows the transport of its links, and keeps the list of keys fresh in every tab', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
-      const first = await openDemo(browser, 1);
-      const second = await openDemo(browser, 2);
+      // On a busy machine the default, `fallback`, may choose a local link.
+      const first = await openDemo(browser, 1, '&links=never');
+      const second = await openDemo(browser, 2, '&links=never');
+      await second.page.locator('ring-view .legend', { hasText: 'WebRTC link' }).waitFor();
       const { key, value } = form(first);
       await key.fill('greeting');
       await value.fill('good morning');
@@ -223,13 +228,17 @@ describe('the demo, without a server', () => {
       await tab.waitFor(() => {
         const root = document.querySelector('ring-view')?.shadowRoot;
         const chosen = root?.querySelector('[role=option][aria-selected=true]');
-        const name = /^Peer (\S+?),/.exec(chosen?.getAttribute('aria-label') ?? '')?.[1];
+        const name = /^Peer (.+?),/.exec(chosen?.getAttribute('aria-label') ?? '')?.[1];
         const details = root?.querySelector('[part=details]')?.textContent ?? '';
         return name !== undefined && details.includes(name);
       });
-      // Out of the ring again, to what comes behind it.
+      // The next stop is the disclosure with the selected peer's details.
       await tab.page.keyboard.press('Tab');
       assert.equal(await focusedPeer(tab), null);
+      const table = tab.page.locator('ring-view dl');
+      assert.equal(await table.isVisible(), false);
+      await tab.page.keyboard.press('Enter');
+      await table.waitFor();
     }));
 });
 

@@ -71,7 +71,7 @@ function reachedPeer(tab: Tab): Promise<string | null | undefined> {
 }
 
 describe('the page of the simulation', () => {
-  it('is linked from the door, and links back', () =>
+  it('is linked from the first page, and links back', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       const tab = await browser.openTab('/index.html?network=simulation-link');

@@ -122,7 +122,7 @@ describe('npm start', () => {
       const client = await (await fetch(`${url}@vite/client`)).text();
       expect(client, 'pages must not be told to reload').not.to.include('WebSocket');
       expect(await statusOf(`${url}signaling/`)).to.equal(200);
-      expect(await (await fetch(`${url}demo/address.ts`)).text()).to.include(
+      expect(await (await fetch(`${url}demo/frame/address.ts`)).text()).to.include(
         '"VITE_SIGNALING": "/signaling/"',
       );
     }),

@@ -3,14 +3,16 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, it } from 'node:test';
 import { parseMarkup } from '../../demo/wiki/markup.ts';
 import { mergeTexts } from '../../demo/wiki/merge.ts';
+import { SAMPLE_PAGES } from '../../demo/wiki/sample-pages.ts';
+import { BUSY_LINKS } from './demo-links.ts';
 import { Lab, withLab, type Tab, type TabBrowser } from './harness.ts';
 
 /** The wiki's page as people use it: they read, write, search and press keys. */
 const PATIENCE_MS = 20_000;
 
 async function openWiki(browser: TabBrowser, network: string): Promise<Tab> {
-  const tab = await browser.openTab(`/demo/wiki/?network=${network}`);
-  await tab.page.getByRole('heading', { name: 'One moment' }).waitFor({ state: 'detached' });
+  const tab = await browser.openTab(`/demo/wiki/?network=${network}&empty&${BUSY_LINKS}`);
+  await tab.page.getByRole('heading', { name: 'Opening the wiki' }).waitFor({ state: 'detached' });
   return tab;
 }
 
@@ -125,6 +127,23 @@ describe('the wiki', () => {
     }));
 });
 
+describe('a new wiki', () => {
+  it('gets its sample pages once when several tabs open together, and keeps edits to them', () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch();
+      const path = `/demo/wiki/?network=wiki-samples&${BUSY_LINKS}`;
+      const tabs = await browser.openTabs(3, path);
+      for (const tab of tabs) await untilShown(tab, 'Open this page in a second tab', '.prose');
+      await write(tabs[0]!, 'Home', 'Our own text');
+      const late = await browser.openTab(path);
+      await untilShown(late, 'Our own text', '.prose');
+      await goTo(late, { view: 'recent' });
+      await untilShown(late, 'Sandbox', '.changes');
+      const changeCount = await late.page.locator('.changes > li').count();
+      assert.equal(changeCount, Object.keys(SAMPLE_PAGES).length + 1);
+    }));
+});
+
 describe('the wiki, in two tabs', () => {
   let lab: Lab;
   let browser: TabBrowser;
@@ -144,9 +163,9 @@ describe('the wiki, in two tabs', () => {
     await textOf(ann).fill('White tea is best.\n\nBlack tea is strong.');
     await textOf(bob).fill('Green tea is best.\n\nBlack tea is too strong.');
     assert.equal(await save(ann), 'saved');
-    await untilShown(bob, 'since you began');
+    await untilShown(bob, 'since you started');
     assert.equal(await save(bob), 'saved');
-    await untilShown(bob, 'what others changed meanwhile', '.done');
+    await untilShown(bob, 'merged with changes from other tabs', '.done');
     for (const text of ['White tea is best.', 'Black tea is too strong.']) {
       await untilShown(ann, text, '.prose');
     }
@@ -166,7 +185,7 @@ describe('the wiki, in two tabs', () => {
 
     await goTo(ann, { view: 'revision', title: 'Tea', revision: '4' });
     await untilShown(ann, 'Yellow', '.comparison ins');
-    await ann.page.getByRole('button', { name: 'Go back to revision 4' }).click();
+    await ann.page.getByRole('button', { name: 'Restore revision 4' }).click();
     await untilShown(bob, 'Yellow tea is best.', '.prose');
   });
 
@@ -203,7 +222,7 @@ describe('the wiki, in two tabs', () => {
   it('is used with the keyboard alone, from the first page to its category and the pages that link to it', async () => {
     const tab = await openWiki(browser, 'wiki-keys');
     const { keyboard } = tab.page;
-    await untilShown(tab, 'yours to begin');
+    await untilShown(tab, 'no home page yet');
     await tabTo(tab, 'Write the first page');
     await keyboard.press('Enter');
     await untilShown(tab, 'Write “Home”');
@@ -216,7 +235,7 @@ describe('the wiki, in two tabs', () => {
 
     await tabTo(tab, 'Garden');
     await keyboard.press('Enter');
-    await untilShown(tab, 'Nobody has written this page yet.');
+    await untilShown(tab, 'This page does not exist yet.');
     await tabTo(tab, 'Home', '.related');
     await keyboard.press('Enter');
     await untilShown(tab, 'See the Garden');
@@ -264,15 +283,15 @@ describe('the wiki, in two tabs', () => {
     await untilShown(ann, 'Choose its encoding');
     await page.getByLabel('Encoding').selectOption('windows-1252');
     await submit();
-    await untilShown(ann, 'tick “Leave out other columns”');
-    await page.getByLabel('Leave out other columns').check();
+    await untilShown(ann, 'tick “Ignore other columns”');
+    await page.getByLabel('Ignore other columns').check();
     await submit();
     await untilShown(ann, '1 page imported.');
     const downloading = page.waitForEvent('download');
     await page.getByRole('button', { name: 'CSV for spreadsheets' }).click();
     const path = await (await downloading).path();
     assert.match(await readFile(path, 'utf8'), /Quince,Gelée/);
-    await page.getByLabel('Leave out other columns').uncheck();
+    await page.getByLabel('Ignore other columns').uncheck();
     await page.getByLabel('File').setInputFiles(path);
     await submit();
     await untilShown(ann, 'pages imported.');

@@ -22,7 +22,7 @@ export class WikiAll extends WikiElement {
     const { pages, end, error } = this;
     const isEmpty = end === null && pages.length === 0;
     return html`<h2>All pages</h2>
-      ${isEmpty ? html`<p>There are none yet: <a href=${addressOf('new')}>write the first</a>.</p>` : nothing}
+      ${isEmpty ? html`<p>There are no pages yet: <a href=${addressOf('new')}>write the first one</a>.</p>` : nothing}
       <ul class="titles">
         ${pages.map(({ title }) => html`<li><a href=${addressOf('page', title)}>${title}</a></li>`)}
       </ul>

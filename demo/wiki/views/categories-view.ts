@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
-import { RowsController } from '../../../src/collections/index.ts';
+import { RowsController } from 'tabring/collections';
 import { ALL_CATEGORIES, linksTo, type LinkRow } from '../collections.ts';
 import { addressOf } from '../routes.ts';
 import { idOf } from '../titles.ts';
@@ -32,14 +32,13 @@ export class WikiCategories extends WikiElement {
       <ul class="titles">
         ${isOne ? rows.map(renderPage) : categoriesOf(rows).map(renderCategory)}
       </ul>
-      ${rows.length === LINKS_MAX ? html`<p class="hint">There are more than are shown.</p>` : nothing}`;
+      ${rows.length === LINKS_MAX ? html`<p class="hint">Only the first ${LINKS_MAX} entries are shown.</p>` : nothing}`;
   }
 }
 
 function renderNone(): TemplateResult {
   return html`<p>
-    No page is in it yet. A page is in a category when its text has
-    <code>[[category:Plants]]</code> somewhere.
+    No pages yet. To add a page to a category, write <code>[[category:Plants]]</code> in its text.
   </p>`;
 }
 

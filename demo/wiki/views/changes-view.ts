@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
-import { RowsController } from '../../../src/collections/index.ts';
+import { RowsController } from 'tabring/collections';
 import type { ChangeRow } from '../collections.ts';
 import { addressOf } from '../routes.ts';
 import { idOf } from '../titles.ts';

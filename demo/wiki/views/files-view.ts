@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { state } from 'lit/decorators.js';
-import { exportFile } from '../../../src/collections/index.ts';
+import { exportFile } from 'tabring/collections';
 import { authorName } from '../author.ts';
 import { readPages, saveImports } from '../files.ts';
 import { explain, plural } from '../words.ts';
@@ -9,12 +9,14 @@ import { WikiElement } from './wiki-element.ts';
 
 type Format = 'csv' | 'jsonl';
 
-/** Takes pages out of files and into them. */
+/** Imports pages from a file, and exports them. */
 export class WikiFiles extends WikiElement {
   /** Pages of an import that was interrupted. */
   @state() leftCount = 0;
   @state() isBusy = false;
   @state() said = '';
+  /** Whether `said` is an error. */
+  @state() hasFailed = false;
   /** Set while an import runs. */
   @state() stopper: AbortController | undefined;
 
@@ -25,17 +27,17 @@ export class WikiFiles extends WikiElement {
       .count()
       .then(
         count => (this.leftCount = count),
-        (error: unknown) => (this.said = explain(error)),
+        (error: unknown) => this.#fail(explain(error)),
       );
   }
 
   protected override render(): TemplateResult {
     const disabled = this.isBusy ? 'true' : 'false';
     return html`<h2>Import and export</h2>
-      <h3>Bring pages in</h3>
+      <h3>Import pages</h3>
       <p>
-        A table in CSV with the columns <code>title</code> and <code>text</code>, or JSON Lines:
-        <code>{"title": "Garden", "text": "…"}</code> in each line. Pages that are there get a new
+        Choose a CSV file with the columns <code>title</code> and <code>text</code>, or a JSON Lines
+        file with lines like <code>{"title": "Garden", "text": "…"}</code>. Existing pages get a new
         revision.
       </p>
       <form class="import" @submit=${this.#onImport}>
@@ -50,8 +52,8 @@ export class WikiFiles extends WikiElement {
         </div>
       </form>
       ${this.leftCount > 0 && !this.isBusy ? this.#renderRest() : nothing}
-      <p role="status">${this.said}</p>
-      <h3>Take all pages with you</h3>
+      <p class=${this.hasFailed ? 'failed' : ''} role="status">${this.said}</p>
+      <h3>Export all pages</h3>
       <div class="buttons">
         <button class="action" type="button" @click=${() => this.#export('jsonl')}>
           JSON Lines
@@ -64,13 +66,13 @@ export class WikiFiles extends WikiElement {
 
   #renderRest(): TemplateResult {
     return html`<p class="notice">
-      ${plural(this.leftCount, 'page')} of an import still wait to be saved.
+      ${plural(this.leftCount, 'page')} left from an interrupted import.
       <button
         class="action"
         type="button"
         @click=${() => this.#import(signal => this.#saveAll(signal))}
       >
-        Go on
+        Resume
       </button>
     </p>`;
   }
@@ -106,8 +108,9 @@ export class WikiFiles extends WikiElement {
       try {
         await work(signal);
       } catch (error) {
-        this.said = signal.aborted ? 'The import was stopped.' : explainImport(error);
-        if (signal.aborted) this.leftCount = await this.wiki.imports.where({}).count();
+        if (!signal.aborted) return this.#fail(explainImport(error));
+        this.said = 'The import was stopped.';
+        this.leftCount = await this.wiki.imports.where({}).count();
       } finally {
         this.stopper = undefined;
       }
@@ -135,20 +138,26 @@ export class WikiFiles extends WikiElement {
       link.click();
       // The browser has begun to read it by then.
       setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
-      this.said = 'The file is with your downloads.';
+      this.said = 'The download has started.';
     });
   }
 
-  /** One after the other: a second click while something is under way does nothing. */
+  /** Runs one job at a time, and ignores clicks meanwhile. */
   async #run(work: () => Promise<void>): Promise<void> {
     if (this.isBusy) return;
     this.isBusy = true;
+    this.hasFailed = false;
     try {
       await work();
     } catch (error) {
-      this.said = explain(error);
+      this.#fail(explain(error));
     } finally {
       this.isBusy = false;
     }
+  }
+
+  #fail(text: string): void {
+    this.said = text;
+    this.hasFailed = true;
   }
 }

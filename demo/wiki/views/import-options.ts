@@ -1,5 +1,5 @@
 import { html, type TemplateResult } from 'lit';
-import type { FileError, ImportFileOptions } from '../../../src/collections/index.ts';
+import type { FileError, ImportFileOptions } from 'tabring/collections';
 import { explain, sentenceOf } from '../words.ts';
 
 /** By option: its label, and the labels of its values. The empty value lets the import decide. */
@@ -7,7 +7,7 @@ const CHOICES = {
   encoding: [
     'Encoding',
     {
-      '': 'Unicode (UTF-8, UTF-16)',
+      '': 'Unicode',
       'windows-1252': 'Western (Windows)',
       macintosh: 'Western (Mac)',
       'windows-1250': 'Central European',
@@ -31,11 +31,11 @@ const CHOICES = {
 } as const;
 
 const TICKS = {
-  ignoreUnknown: 'Leave out other columns',
-  allowShortLines: 'Accept lines that end early',
+  ignoreUnknown: 'Ignore other columns',
+  allowShortLines: 'Accept rows with missing cells',
 } as const;
 
-/** What a reader can do about a refusal, by the option that a program would set. */
+/** Advice for the user, by the import option that would fix the error. */
 const ADVICE: Partial<Record<keyof ImportFileOptions, string>> = {
   encoding: 'Choose its encoding above, and import it again.',
   ignoreUnknown: `Rename or remove the column, or tick “${TICKS.ignoreUnknown}”.`,
@@ -43,7 +43,7 @@ const ADVICE: Partial<Record<keyof ImportFileOptions, string>> = {
   columns: 'The file needs one column “title” and one column “text”.',
 };
 
-/** The controls that say how a file is written. Pages have no numbers or dates, so there are none for those. */
+/** The controls that describe the file's format. Pages have no numbers or dates, so there are none for those. */
 export function renderImportOptions(): TemplateResult {
   const choices = Object.entries(CHOICES).map(
     ([name, [label, values]]) =>
@@ -67,7 +67,7 @@ export function optionsOf(form: FormData): ImportFileOptions {
   return Object.fromEntries([...choices, ...ticks].filter(([, value]) => value));
 }
 
-/** A refusal in terms of these controls. */
+/** Explains an import error in terms of these controls. */
 export function explainImport(error: unknown): string {
   if (!(error instanceof Error && 'problem' in error)) return explain(error);
   const { problem, option } = error as FileError;

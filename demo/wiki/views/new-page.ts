@@ -20,7 +20,7 @@ export class WikiNew extends WikiElement {
             aria-describedby="title-problem"
             aria-invalid=${this.problem === '' ? 'false' : 'true'}
         /></label>
-        <button class="action primary">Write it</button>
+        <button class="action primary">Create</button>
       </form>
       <p id="title-problem" role="status">${this.problem}</p>`;
   }

@@ -1,6 +1,6 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
-import { RowsController } from '../../../src/collections/index.ts';
+import { RowsController } from 'tabring/collections';
 import { authorName, readAuthor, writeAuthor } from '../author.ts';
 import type { PageRow } from '../collections.ts';
 import { forgetDraft, keepDraft, readDraft, type Unsaved } from '../drafts.ts';
@@ -26,7 +26,7 @@ export class WikiEditor extends WikiElement {
   @state() conflict: Conflict | null = null;
   @state() isSaving = false;
   @state() isPreviewing = false;
-  /** What became of the last attempt to save. */
+  /** The result of the last attempt to save. */
   @state() said = '';
 
   readonly #page = new RowsController(this, () => this.wiki.pages.where({ id: idOf(this.page) }), {
@@ -35,7 +35,8 @@ export class WikiEditor extends WikiElement {
 
   readonly #others = new CoWriting(this, {
     onText: draft => void this.#takeOver(draft),
-    onEnd: () => (this.said = 'You write alone again: others have begun with a newer text.'),
+    onEnd: () =>
+      (this.said = 'Shared editing has ended: other tabs started again from a newer revision.'),
   });
 
   protected override willUpdate(changed: PropertyValues<this>): void {
@@ -106,10 +107,10 @@ export class WikiEditor extends WikiElement {
   #renderConflict({ theirs, both, mine }: Conflict): TemplateResult {
     const use = (text: string) => () => this.#change(text);
     return html`<section class="conflict" aria-labelledby="conflict-title">
-      <h3 id="conflict-title" tabindex="-1">You both changed the same place</h3>
+      <h3 id="conflict-title" tabindex="-1">Edit conflict</h3>
       <p>
         ${theirs.author} saved revision ${theirs.revision} while you were writing. The text below
-        has both versions: keep what is right, and save again.
+        has both versions: keep the one you want, and save again.
       </p>
       ${renderSides(
         { title: `Saved by ${theirs.author}`, text: theirs.text },
@@ -133,13 +134,13 @@ export class WikiEditor extends WikiElement {
     this.#others.write(this.draft);
   }
 
-  /** All who have pressed this button for the page see at once what the others type. */
+  /** Starts or stops shared editing of this page. */
   async #writeTogether(): Promise<void> {
     if (this.#others.isOn) return this.#others.stop();
     if (this.draft === null) return;
     try {
       await this.#others.start(this.wiki, { ...this.draft, title: this.page });
-      this.said = 'Whoever presses “Write together” on this page sees what you type.';
+      this.said = 'Everyone who selects “Write together” on this page sees what you type.';
     } catch (error) {
       this.said = explain(error);
     }
@@ -197,18 +198,18 @@ export class WikiEditor extends WikiElement {
       await this.updateComplete;
       this.querySelector<HTMLElement>('#conflict-title')?.focus();
     } catch (error) {
-      this.said = `Not saved. ${explain(error)} Your text stays here.`;
+      this.said = `Not saved. ${explain(error)} Your text is kept in this tab.`;
     } finally {
       this.isSaving = false;
     }
   }
 
   #onSaved({ revision, text, isMerged }: Extract<Outcome, { type: 'saved' }>): void {
-    this.#others.write({ text, base: revision }); // They go on from there.
+    this.#others.write({ text, base: revision }); // The other editors continue from this revision.
     void this.#others.stop();
     forgetDraft(this.page);
-    if (!this.isConnected) return; // The reader has gone on to something else.
-    const more = isMerged ? ' It has what others changed meanwhile, too: have a look.' : '';
+    if (!this.isConnected) return; // The user has navigated away.
+    const more = isMerged ? ' It was merged with changes from other tabs: check the result.' : '';
     this.dispatchEvent(new PageSavedEvent(this.page, `Saved as revision ${revision}.${more}`));
   }
 }
@@ -216,8 +217,8 @@ export class WikiEditor extends WikiElement {
 function renderNews({ base }: Unsaved, row: PageRow | undefined): TemplateResult | typeof nothing {
   if (row === undefined || row.revision <= base) return nothing;
   return html`<p class="notice" role="status">
-    ${row.author} has saved revision ${row.revision} since you began. When you save, both changes
-    are merged.
+    ${row.author} has saved revision ${row.revision} since you started editing. When you save, both
+    changes are merged.
   </p>`;
 }
 
@@ -231,7 +232,7 @@ function renderHelp(): TemplateResult {
     <ul class="help">
       <li><code># Heading</code>, <code>## smaller</code>, <code>### smallest</code></li>
       <li><code>**strong**</code>, <code>*emphasis*</code></li>
-      <li><code>- item</code> or <code>1. item</code>, each on its line</li>
+      <li><code>- item</code> or <code>1. item</code>, each on its own line</li>
       <li><code>[[Page]]</code> or <code>[[Page|other words]]</code></li>
       <li><code>[[category:Plants]]</code> puts the page into a category</li>
       <li>An empty line begins a new paragraph</li>

@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
-import { RowsController } from '../../../src/collections/index.ts';
+import { RowsController } from 'tabring/collections';
 import { linksTo, type PageRow, type Wiki } from '../collections.ts';
 import { linksOf } from '../markup.ts';
 import { addressOf, FIRST_PAGE } from '../routes.ts';
@@ -34,7 +34,7 @@ export class WikiPage extends WikiElement {
     this.#checkedText = text;
     findMissing(this.wiki, text).then(
       missing => (this.missing = missing),
-      () => {}, // Links look as if their pages were there: whoever follows one will see.
+      () => {}, // The links are then not marked as missing; following one shows the error.
     );
   }
 
@@ -60,7 +60,7 @@ export class WikiPage extends WikiElement {
       <div class="prose">
         ${
           text.trim() === ''
-            ? html`<p class="hint">This page is empty. What it had is in its history.</p>`
+            ? html`<p class="hint">This page is empty. Its history has the earlier revisions.</p>`
             : renderMarkup(text, this.missing)
         }
       </div>
@@ -71,7 +71,7 @@ export class WikiPage extends WikiElement {
 
   #renderMissing(): TemplateResult {
     return html`<h2>${this.page}</h2>
-      <p>Nobody has written this page yet.</p>
+      <p>This page does not exist yet.</p>
       <p>
         <a class="action primary" href=${addressOf('edit', this.page)}>Write “${this.page}”</a>
       </p>
@@ -89,20 +89,19 @@ export class WikiPage extends WikiElement {
   }
 }
 
-/** What somebody sees who opens a wiki that has nothing in it. */
+/** Shown in place of a missing first page. */
 function renderWelcome(): TemplateResult {
-  return html`<h2>This wiki is yours to begin</h2>
+  return html`<h2>This wiki has no home page yet</h2>
     <p>
-      Its pages are kept by the tabs that have it open, yours among them. No server has them, and
-      there is no account to make: whoever opens this address can read and write.
+      The pages are stored in the tabs that have the wiki open, including this one. Everyone who
+      opens this address can read and write.
     </p>
     <div class="buttons">
       <a class="action primary" href=${addressOf('edit', FIRST_PAGE)}>Write the first page</a>
       <a class="action" href=${addressOf('files')}>Import pages from a file</a>
     </div>
     <p class="hint">
-      Link pages with double brackets: [[Garden]]. A page that is not there yet is written by
-      whoever follows the link.
+      Link pages with double brackets: [[Garden]]. Follow a link to a missing page to write it.
     </p>`;
 }
 

@@ -22,7 +22,7 @@ export function renderChanges(before: string, after: string): TemplateResult {
   let hiddenCount = 0;
   const endGap = (): void => {
     if (hiddenCount === 0) return;
-    shown.push(html`<p class="gap">${plural(hiddenCount, 'line')} as before</p>`);
+    shown.push(html`<p class="gap">${plural(hiddenCount, 'line')} unchanged</p>`);
     hiddenCount = 0;
   };
   lines.forEach((line, at) => {

@@ -51,18 +51,18 @@ export class WikiRevision extends WikiElement {
       <p>
         ${change.author}, ${timeAgo(change.savedAt)}${change.note === '' ? '' : `: ${change.note}`}
       </p>
-      ${isNewest ? html`<p class="hint">This is the page as it is now.</p>` : this.#renderActions()}
+      ${isNewest ? html`<p class="hint">This is the current revision.</p>` : this.#renderActions()}
       ${this.error === null ? nothing : renderWaiting(this)}
       <h3>${this.isWithCurrent ? 'What has changed since then' : 'What was changed'}</h3>
       ${renderChanges(from, to)}
-      <h3>The page as it was then</h3>
+      <h3>Text of this revision</h3>
       <div class="prose then">${renderMarkup(text)}</div>`;
   }
 
   #renderActions(): TemplateResult {
     return html`<div class="buttons">
       <button class="action" type="button" @click=${this.#restore}>
-        Go back to revision ${this.revision}
+        Restore revision ${this.revision}
       </button>
       <button
         class="action"
@@ -80,13 +80,13 @@ export class WikiRevision extends WikiElement {
     if (!this.texts) return;
     const { change, text, current } = this.texts;
     const { title } = change;
-    const note = `Back to revision ${change.number}`;
+    const note = `Restored revision ${change.number}`;
     const author = authorName(this.wiki.ring);
     try {
       const draft = { title, text, base: current.revision, author, note };
       const outcome = await savePage(this.wiki, draft);
       if (outcome.type === 'conflict') {
-        throw new Error('others are changing this page: look at its history, and try again');
+        throw new Error('The page was changed meanwhile. Check its history and try again.');
       }
       const said = `${note}, saved as revision ${outcome.revision}.`;
       this.dispatchEvent(new PageSavedEvent(title, said));

@@ -1,6 +1,6 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
-import type { SearchResult } from '../../../src/collections/index.ts';
+import type { SearchResult } from 'tabring/collections';
 import type { PageRow } from '../collections.ts';
 import { excerptOf } from '../excerpt.ts';
 import { addressOf } from '../routes.ts';
@@ -25,14 +25,14 @@ export class WikiSearch extends WikiElement {
   protected override render(): TemplateResult {
     const { query, result, error } = this;
     const heading = html`<h2>${query === '' ? 'Search' : `Search for “${query}”`}</h2>`;
-    if (query === '') return html`${heading}Type what you look for.`;
+    if (query === '') return html`${heading}Type in the search field.`;
     if (result === null || error !== null) return html`${heading}${renderWaiting({ error })}`;
     return html`${heading}
-      ${result.isComplete ? nothing : html`<p class="hint">Still reading the pages: there may be more.</p>`}
+      ${result.isComplete ? nothing : html`<p class="hint">Still searching: more results may follow.</p>`}
       <ol class="hits">
         ${result.hits.map(({ row }) => renderHit(row, query))}
       </ol>
-      ${result.isComplete && result.hits.length === 0 ? html`<p>No page has these words.</p>` : nothing}
+      ${result.isComplete && result.hits.length === 0 ? html`<p>No page contains these words.</p>` : nothing}
       ${
         isTitle(query)
           ? html`<p><a href=${addressOf('edit', query)}>Write a page called “${query}”</a></p>`
@@ -40,7 +40,7 @@ export class WikiSearch extends WikiElement {
       }`;
   }
 
-  /** Answers of a former query come too late, and are left out. */
+  /** Ignores results of earlier queries. */
   async #search(query: string): Promise<void> {
     const isWanted = (): boolean => query === this.query && this.isConnected;
     if (query === '') return;

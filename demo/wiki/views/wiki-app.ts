@@ -14,12 +14,12 @@ const MENU: readonly (readonly [view: View, label: string])[] = [
   ['new', 'New page'],
 ];
 
-/** The frame around all views: shows what the address says, with the search field and the menu beside it. */
+/** The frame around all views: shows the view that the URL names, with the search field and the menu beside it. */
 export class WikiApp extends LitElement {
   /** Undefined until the ring has been joined. */
   @property({ attribute: false }) wiki: Wiki | undefined;
   @state() route: Route = readRoute(location.hash);
-  /** What was done last, until the reader goes on. */
+  /** The result of the last action, shown until the next navigation. */
   @state() said = '';
   #saidNext = '';
 
@@ -41,7 +41,7 @@ export class WikiApp extends LitElement {
     document.title = `${this.#name} · wiki · tabring`;
   }
 
-  /** What the view is called, in the browser's strip of tabs and for those who hear the page. */
+  /** The view's name, for the tab's title and for screen readers. */
   get #name(): string {
     const { title, view } = this.route;
     return title || (MENU.find(([each]) => each === view)?.[1] ?? 'Search');
@@ -77,7 +77,7 @@ export class WikiApp extends LitElement {
     >`;
   }
 
-  /** Each page has elements of its own: nothing of one is left on the next. */
+  /** Keyed by page, so that no state carries over to the next one. */
   #renderView(wiki: Wiki): unknown {
     const { view, title, revision } = this.route;
     switch (view) {
@@ -116,7 +116,7 @@ export class WikiApp extends LitElement {
     void this.#focusView();
   };
 
-  /** Reading, and the Tab key, go on at the beginning of the new view. */
+  /** Moves the focus to the start of the new view. */
   async #focusView(): Promise<void> {
     await this.updateComplete;
     const view = this.querySelector<HTMLElement>('.view');
@@ -124,7 +124,7 @@ export class WikiApp extends LitElement {
     if (view && view.getBoundingClientRect().top < 0) view.scrollIntoView();
   }
 
-  /** As you type. The address changes without a new entry in the way back, and the field keeps the focus. */
+  /** Searches while the user types. Only the first key adds a history entry, and the field keeps the focus. */
   #onType({ target }: Event): void {
     if (!(target instanceof HTMLInputElement)) return;
     const address = addressOf('search', target.value);
@@ -146,9 +146,6 @@ export class WikiApp extends LitElement {
 }
 
 function renderJoining(): TemplateResult {
-  return html`<h2>One moment</h2>
-    <p class="waiting">
-      This tab is looking for the others that have the wiki open. The pages come with them; if there
-      are none, it begins by itself.
-    </p>`;
+  return html`<h2>Opening the wiki</h2>
+    <p class="waiting">This tab is looking for other tabs that have the wiki open.</p>`;
 }

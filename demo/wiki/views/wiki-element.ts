@@ -3,7 +3,7 @@ import { property } from 'lit/decorators.js';
 import type { Wiki } from '../collections.ts';
 import { explain } from '../words.ts';
 
-/** A part of the page that shows something of the wiki. It has no shadow, so the page's style sheet applies. */
+/** A view of the wiki. It has no shadow root, so the page's style sheet applies. */
 export abstract class WikiElement extends LitElement {
   @property({ attribute: false }) wiki!: Wiki;
 
@@ -16,15 +16,11 @@ export abstract class WikiElement extends LitElement {
 export function renderWaiting({ error }: { readonly error: unknown }): TemplateResult {
   if (error !== null) return html`<p class="trouble" role="alert">${explain(error)}</p>`;
   return html`<p class="waiting">Reading…</p>
-    <p class="waiting long">
-      The tabs that keep this have not answered yet. It may take a moment.
-    </p>`;
+    <p class="waiting long">The tabs that store this have not answered yet.</p>`;
 }
 
-/** Rows of before stay in the page when newer ones cannot be read: that is said above them. */
+/** Warns that the rows shown could not be refreshed. */
 export function renderStale(error: unknown): TemplateResult | null {
   if (error === null) return null;
-  return html`<p class="trouble" role="alert">
-    ${explain(error)} What you see was read before, and may have changed.
-  </p>`;
+  return html`<p class="trouble" role="alert">${explain(error)} This view may be out of date.</p>`;
 }

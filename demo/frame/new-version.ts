@@ -1,14 +1,14 @@
-import type { Tabring } from '../src/index.ts';
+import type { Tabring } from 'tabring';
 
-/** When these pages were built; undefined where the sources are served. */
+/** The time of the build; undefined when the sources are served. */
 export const version = import.meta.env['VITE_BUILT_AT'] as string | undefined;
 
 const RELOADED_FOR = 'reloaded-for';
 
-/** Loads the page again when most tabs run a later one, as soon as nobody looks at it. */
+/** Reloads the page when most tabs run a later build, as soon as it is hidden. */
 export function followVersions(ring: Tabring): void {
   ring.on('outdated', ({ version: later }) => {
-    // Once is enough: what comes then may be an old copy that somebody has kept.
+    // Only once for each version: a cache may serve the old page again.
     if (sessionStorage.getItem(RELOADED_FOR) === later) return;
     sessionStorage.setItem(RELOADED_FOR, later);
     if (document.hidden) return location.reload();

@@ -1,22 +1,22 @@
-import type { PeerId, Tabring } from '../src/index.ts';
-import { shortNames } from '../src/elements/shared/names.ts';
-import { find } from './find.ts';
+import type { PeerId, Tabring } from 'tabring';
+import { peerColour, peerName } from 'tabring/elements';
+import { find } from '../frame/find.ts';
 
 const SUMMARY = { handler: 'demo-summary/1', timeoutMs: 3_000 };
 const WAVE = { handler: 'demo-wave/1', timeoutMs: 5_000 };
 
-/** Each look is a message of every tab. */
+/** Interval between summaries; each costs one message per tab. */
 const LOOK_MS = 2_500;
 const WAVE_MS = 4_000;
-/** Tabs that one can wave at: more would fill the page. */
+/** Maximum number of tabs with a button. */
 const TABS_MAX = 24;
 
-/** What one tab has, or several together. */
+/** The totals of one or several tabs. */
 interface Summary {
   readonly tabs: readonly PeerId[];
   readonly copies: number;
   readonly bytes: number;
-  /** Of the oldest. */
+  /** Age of the oldest tab. */
   readonly ageMs: number;
 }
 
@@ -29,16 +29,15 @@ function mergeSummaries(a: Summary, b: Summary): Summary {
   };
 }
 
-/** The part of the page that is about all tabs: what they hold together, which is which, and how soon one is missed. */
+/** Shows the totals of all tabs, a button to ping each of them, and the setting of the failure detector. */
 export function showTogether(ring: Tabring): void {
   answerSummaries(ring);
   answerWaves(ring);
   const others = find('#others', HTMLElement);
   const said = find('#wave', HTMLElement);
   const summary = find('#summary', HTMLElement);
-  let names: ReadonlyMap<PeerId, string> = new Map();
 
-  // Around all requests of this tab: so whatever it asks is measured.
+  // Measures the round trip of every request that this tab sends.
   let tookMs = 0;
   ring.intercept({
     async request({ direction }, next) {
@@ -51,21 +50,20 @@ export function showTogether(ring: Tabring): void {
   others.addEventListener('click', ({ target }) => {
     const peer = target instanceof HTMLButtonElement ? (target.value as PeerId) : undefined;
     if (peer === undefined) return;
-    const name = names.get(peer) ?? '';
+    const name = peerName(peer);
     ring.request(peer, null, WAVE).then(
       () =>
-        (said.textContent = `${name} answered after ${inWords(tookMs)}: its title says “Here!”`),
-      () => (said.textContent = `${name} does not answer.`),
+        (said.textContent = `${name} answered after ${inWords(tookMs)}: its title now starts with “Here!”`),
+      () => (said.textContent = `${name} did not answer.`),
     );
   });
-  void keepLooking(ring, async () => {
+  void poll(ring, async () => {
     const { answer, unanswered } = await ring.ask<Summary>(null, SUMMARY);
     if (!answer) return;
-    names = shortNames(answer.tabs);
     summary.textContent = describe(answer, unanswered);
     showOthers(
       others,
-      [...names].filter(([peer]) => peer !== ring.id),
+      answer.tabs.filter(peer => peer !== ring.id),
     );
   });
   followNoticing(ring);
@@ -79,13 +77,13 @@ function answerSummaries(ring: Tabring): void {
   ring.handle(SUMMARY.handler, summarize, { merge: mergeSummaries });
 }
 
-/** Whoever looks for this tab among others finds it by its title. */
+/** Marks this tab's title for a moment, so that the user can find it. */
 function answerWaves(ring: Tabring): void {
   const said = find('#wave', HTMLElement);
   const title = document.title;
   let timer: ReturnType<typeof setTimeout> | undefined;
   ring.handle(WAVE.handler, (_payload, from) => {
-    said.textContent = `${shortNames([from]).get(from)} waves at this tab.`;
+    said.textContent = `${peerName(from)} pinged this tab.`;
     document.title = `Here! ${title}`;
     clearTimeout(timer);
     timer = setTimeout(() => (document.title = title), WAVE_MS);
@@ -93,21 +91,22 @@ function answerWaves(ring: Tabring): void {
   });
 }
 
-/** Looks again and again, for as long as somebody looks at the page. */
-async function keepLooking(ring: Tabring, look: () => Promise<void>): Promise<void> {
+/** Calls `look` repeatedly while the page is visible. */
+async function poll(ring: Tabring, look: () => Promise<void>): Promise<void> {
   while (ring.status !== 'left') {
-    // What is shown stays while the ring does not answer: the page says elsewhere how it is.
+    // After a failure the last totals stay; the header reports the ring's problems.
     if (!document.hidden) await look().catch(() => undefined);
     await new Promise(resolve => setTimeout(resolve, LOOK_MS));
   }
 }
 
-function showOthers(list: HTMLElement, others: readonly (readonly [PeerId, string])[]): void {
+function showOthers(list: HTMLElement, others: readonly PeerId[]): void {
   const shown = [...list.querySelectorAll('button')].map(button => button.value);
-  if (shown.join() === others.map(([peer]) => peer).join()) return; // Whoever has the focus keeps it.
-  const buttons = others.map(([peer, name]) => {
+  if (shown.join() === others.join()) return; // Keeps the focus.
+  const buttons = others.map(peer => {
     const button = document.createElement('button');
-    Object.assign(button, { type: 'button', value: peer, textContent: name });
+    Object.assign(button, { type: 'button', value: peer, textContent: peerName(peer) });
+    button.style.setProperty('--colour', peerColour(peer));
     return button;
   });
   list.replaceChildren(...buttons);
@@ -116,12 +115,12 @@ function showOthers(list: HTMLElement, others: readonly (readonly [PeerId, strin
 function describe({ tabs, copies, bytes, ageMs }: Summary, unanswered: number): string {
   const count = tabs.length < TABS_MAX ? `${tabs.length}` : `${TABS_MAX} or more`;
   const who = tabs.length === 1 ? 'This tab holds' : `${count} tabs hold`;
-  const what = copies === 1 ? '1 copy of a value' : `${copies} copies of values`;
+  const what = copies === 1 ? '1 replica' : `${copies} replicas`;
   const missing = unanswered > 0 ? ` ${unanswered} did not answer.` : '';
   return `${who} ${what}, ${(bytes / 1_000).toFixed(1)} kB. The oldest has been open for ${inWords(ageMs)}.${missing}`;
 }
 
-/** In the largest unit that is not nothing. */
+/** Formats a duration in the largest unit that fits. */
 function inWords(ms: number): string {
   if (ms < 1_000) return `${Math.max(1, Math.round(ms))} ms`;
   const minutes = Math.floor(ms / 60_000);
@@ -129,7 +128,7 @@ function inWords(ms: number): string {
   return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} hours`;
 }
 
-/** How soon a tab that vanishes without a word is missed. */
+/** Applies the selected speed of the failure detector. */
 function followNoticing(ring: Tabring): void {
   const choice = find('#noticing', HTMLSelectElement);
   const usual = ring.configuration;

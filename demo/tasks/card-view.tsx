@@ -8,14 +8,14 @@ export interface BoardProps {
   readonly run: (change: Promise<unknown>) => void;
 }
 
-/** With Shift: so many lists and places further. */
+/** With Shift, a key moves a card by this many lists and places. */
 const STEPS: Partial<Record<string, readonly [number, number]>> = {
   ArrowLeft: [-1, 0],
   ArrowRight: [1, 0],
   ArrowUp: [0, -1],
   ArrowDown: [0, 1],
 };
-/** The card that was moved by keys last has the focus in its new list, too. */
+/** The card last moved by a key or a button, which keeps the focus in its new list. */
 let focused = '';
 
 export function CardView({
@@ -38,32 +38,56 @@ export function CardView({
     run(board.moveCard(data, id, target, index + step[1]));
   };
   const onDrop = (event: DragEvent) => {
-    event.preventDefault(); // The list leaves it alone then.
+    event.preventDefault(); // Tells the list that the drop is handled.
     run(board.moveCard(data, event.dataTransfer.getData('text'), list, index));
+  };
+  // Touch screens have no arrow keys, and not all of them can drag.
+  const moveButton = (step: number, arrow: string) => {
+    const target = board.LISTS[board.LISTS.indexOf(list) + step];
+    if (target === undefined) return null;
+    const move = () => {
+      focused = id;
+      run(board.moveCard(data, id, target));
+    };
+    return (
+      <button aria-label={`Move to ${target}`} onClick={move}>
+        {arrow}
+      </button>
+    );
   };
   const onDragStart = (event: DragEvent) => event.dataTransfer.setData('text', id);
   return (
     <li
       ref={item}
+      className="card"
       aria-label={title}
       tabIndex={0}
       draggable
       {...{ onKeyDown, onDragStart, onDrop }}
     >
-      <b>{title}</b>
+      <div className="title">
+        <b>{title}</b>
+        {moveButton(-1, '←')}
+        {moveButton(1, '→')}
+      </div>
       {picture && <Picture bytes={picture.bytes} />}
       {comments.map(comment => (
         <p key={comment.id}>{comment.text}</p>
       ))}
-      <TextForm label="Comment" onText={text => run(board.addComment(data, id, text))} />
-      <input
-        type="file"
-        aria-label="Picture"
-        onChange={({ target: { files } }) =>
-          files?.[0] && run(board.setPicture(data, id, files[0]))
-        }
-      />
-      <button onClick={() => run(board.deleteCard(data, id))}>Delete</button>
+      <div className="tools">
+        <TextForm label="Comment" onText={text => run(board.addComment(data, id, text))} />
+        <label>
+          Picture
+          <input
+            type="file"
+            accept="image/*"
+            onChange={({ target: { files } }) =>
+              files?.[0] && run(board.setPicture(data, id, files[0]))
+            }
+          />
+        </label>
+        <button onClick={() => run(board.deleteCard(data, id))}>Delete</button>
+      </div>
     </li>
   );
 }
@@ -75,7 +99,7 @@ function Picture({ bytes }: { bytes: Uint8Array<ArrayBuffer> }) {
     setUrl(made);
     return () => URL.revokeObjectURL(made);
   }, [bytes]);
-  return <img src={url} alt="" width="200" />;
+  return <img src={url} alt="Attached picture" draggable={false} />;
 }
 
 export function TextForm({ label, onText }: { label: string; onText: (text: string) => void }) {

@@ -24,8 +24,23 @@ const FILES = {
     <title>Tasks</title>
     <link rel="stylesheet" href="/style.css" />
   </head>
-  <body><script type="module" src="/main.tsx"></script></body>
+  <body><main id="board"></main><script type="module" src="/main.tsx"></script></body>
 </html>
+`,
+  // The demo's own entry also starts the header that all demo pages share.
+  'main.tsx': `import { StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
+import { useRing } from 'tabring/react';
+import { Board } from './board.tsx';
+
+function App() {
+  const { ring, error } = useRing({ network: 'tasks', signaling: import.meta.env.VITE_SIGNALING });
+  const name = new URLSearchParams(location.search).get('name') ?? 'Guest';
+  if (error) return <p role="alert">{String(error)}</p>;
+  return ring && <Board ring={ring} name={name} />;
+}
+
+createRoot(document.querySelector('main')!).render(<StrictMode><App /></StrictMode>);
 `,
   'package.json': JSON.stringify({ private: true, type: 'module' }),
   // As Vite's template for React and TypeScript has it.
@@ -47,7 +62,7 @@ const FILES = {
 };
 
 /**
- * The task board of `task-board/` as its developer has it: in a folder of its own, with the packed package in
+ * The task board of `demo/tasks` as an application's developer has it: in a folder of its own, with the packed package in
  * `node_modules`, served by Vite for development, and with the signaling server that comes with the package.
  */
 export class InstalledTaskBoard {
@@ -96,7 +111,7 @@ export class InstalledTaskBoard {
 
 /** What `npm install` would do with a packed package, without a registry. */
 function install(folder: string): void {
-  cpSync(join(ROOT, 'test/application/task-board'), folder, { recursive: true });
+  cpSync(join(ROOT, 'demo/tasks'), folder, { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
   const modules = join(folder, 'node_modules');
   mkdirSync(modules);

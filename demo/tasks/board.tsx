@@ -1,17 +1,13 @@
 import { useMemo, useState, type DragEvent } from 'react';
-import { usePresence, useRing, useRows, useSearch, useUndo } from 'tabring/react';
+import type { Tabring } from 'tabring';
+import { usePresence, useRows, useSearch, useUndo } from 'tabring/react';
 import { CardView, TextForm, type BoardProps } from './card-view.tsx';
 import { addCard, LISTS, moveCard, openBoard, type Card, type Data } from './data.ts';
 
-const address = new URLSearchParams(location.search);
-const network = address.get('board') ?? 'tasks';
-const { VITE_SIGNALING: signaling } = import.meta.env as Readonly<Record<string, string>>;
-
-export function Board() {
-  const { ring, error } = useRing({ network, signaling });
-  const data = useMemo(() => ring && openBoard(ring, address.get('name') ?? 'Guest'), [ring]);
-  if (error) return <p role="alert">{String(error)}</p>;
-  return data ? <Lists data={data} /> : <p>Opening…</p>;
+/** The board of one network. `name` is shown to the other users. */
+export function Board({ ring, name }: { ring: Tabring; name: string }) {
+  const data = useMemo(() => openBoard(ring, name), [ring, name]);
+  return <Lists data={data} />;
 }
 
 function Lists({ data }: { data: Data }) {
@@ -22,44 +18,60 @@ function Lists({ data }: { data: Data }) {
   const [problem, setProblem] = useState('');
   const run = (change: Promise<unknown>) => {
     setProblem('');
-    change.catch((error: unknown) => setProblem(String(error)));
+    change.catch((error: unknown) => setProblem(`Not saved: ${messageOf(error)}`));
   };
   return (
-    <main
+    <div
       onPointerMove={({ pageX, pageY }) => presence.point({ x: pageX, y: pageY })}
       onPointerLeave={() => presence.point(null)}
     >
-      <h1>Tasks</h1>
-      <input type="search" aria-label="Search" onChange={event => setText(event.target.value)} />
-      <button disabled={!canUndo} onClick={() => run(undo.undo())} children="Undo" />
-      <button disabled={!canRedo} onClick={() => run(undo.redo())} children="Redo" />
-      <Others data={data} />
+      <div className="toolbar">
+        <h2>Tasks</h2>
+        <Others data={data} />
+        <input
+          type="search"
+          aria-label="Search"
+          placeholder="Search"
+          onChange={event => setText(event.target.value)}
+        />
+        <button disabled={!canUndo} onClick={() => run(undo.undo())}>
+          Undo
+        </button>
+        <button disabled={!canRedo} onClick={() => run(undo.redo())}>
+          Redo
+        </button>
+      </div>
       {problem && <p role="alert">{problem}</p>}
       <div className="lists">
         {LISTS.map(list => (
           <List key={list} {...{ data, run, list }} found={text ? found : null} />
         ))}
       </div>
-    </main>
+    </div>
   );
 }
 
 interface ListProps extends BoardProps {
   readonly list: string;
-  /** Null: nothing is searched. */
+  /** The search results; null without a search. */
   readonly found: readonly Card[] | null;
 }
 
 function List({ data, run, list, found }: ListProps) {
-  const { rows } = useRows(data.cards.where({ list }).orderBy('place'), { size: 1_000 });
+  const query = data.cards.where({ list }).orderBy('place');
+  const { rows, isLoading, error } = useRows(query, { size: 1_000 });
   const onDrop = (event: DragEvent) => {
-    if (event.defaultPrevented) return; // A card has taken it.
+    if (event.defaultPrevented) return; // A card has handled the drop.
     event.preventDefault();
     run(moveCard(data, event.dataTransfer.getData('text'), list));
   };
   return (
     <section aria-label={list} onDragOver={event => event.preventDefault()} onDrop={onDrop}>
-      <h2>{list}</h2>
+      <h3>{list}</h3>
+      {error !== null && <p role="alert">This list may be out of date: {messageOf(error)}</p>}
+      {rows.length === 0 && error === null && (
+        <p className="hint">{isLoading ? 'Loading…' : 'No cards yet.'}</p>
+      )}
       <ul>
         {rows.map((card, index) =>
           found?.every(({ id }) => id !== card.id) ? null : (
@@ -75,7 +87,7 @@ function List({ data, run, list, found }: ListProps) {
 function Others({ data }: { data: Data }) {
   const others = usePresence(data.presence);
   return (
-    <ul aria-label="Here">
+    <ul className="others" aria-label="Also here">
       {others.map(({ peer, state, pointer }) => (
         <li key={peer}>
           {state.name}
@@ -84,4 +96,8 @@ function Others({ data }: { data: Data }) {
       ))}
     </ul>
   );
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

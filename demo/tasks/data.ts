@@ -26,7 +26,12 @@ export function openBoard(ring: Tabring, name: string) {
   };
 }
 
-/** A place in a list for a card: at the end, or where another card is. */
+/** Not `crypto.randomUUID`, which pages on plain http lack. */
+function newId(): string {
+  return crypto.getRandomValues(new Uint32Array(4)).join('-');
+}
+
+/** The sort key that puts a card at index `to` of a list; by default at its end. */
 async function findPlace({ cards }: Data, list: string, id: string, to = Infinity) {
   const all = await cards.where({ list }).orderBy('place').all();
   const others = all.filter(card => card.id !== id);
@@ -39,7 +44,7 @@ async function findPlace({ cards }: Data, list: string, id: string, to = Infinit
 }
 
 export async function addCard(data: Data, list: string, title: string) {
-  const id = crypto.randomUUID();
+  const id = newId();
   const place = await findPlace(data, list, id);
   await data.undo.transaction(tx => data.cards.in(tx).insert({ id, list, place, title }));
 }
@@ -59,11 +64,11 @@ export async function deleteCard({ cards, comments, pictures, undo }: Data, id: 
 }
 
 export async function addComment({ comments, undo }: Data, card: string, text: string) {
-  const comment = { id: crypto.randomUUID(), card, at: new Date().toISOString(), text };
+  const comment = { id: newId(), card, at: new Date().toISOString(), text };
   await undo.transaction(tx => comments.in(tx).insert(comment));
 }
 
-/** Smaller than it comes from a camera: a row has at most 1 MiB. */
+/** Scales the picture down, because a row is limited to 1 MiB. */
 export async function setPicture({ pictures, undo }: Data, id: string, file: File) {
   const image = await createImageBitmap(file);
   const scale = Math.min(1, PICTURE_PIXELS / Math.max(image.width, image.height));

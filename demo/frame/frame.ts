@@ -1,0 +1,35 @@
+import type { Tabring } from 'tabring';
+import { peerColour, peerName, RingStatusElement, TabRing } from 'tabring/elements';
+import { pageOptions, type PageOptions } from './address.ts';
+import { find } from './find.ts';
+import { openInvitation } from './invitation.ts';
+import { followVersions } from './new-version.ts';
+
+/** Connects the buttons of the header, and names the network in the footer. */
+export function startFrame({ network, signaling }: PageOptions): void {
+  find('#network', HTMLElement).textContent = network;
+  for (const link of document.querySelectorAll<HTMLAnchorElement>('.open-tab')) {
+    link.href = location.href;
+  }
+  find('#invite', HTMLButtonElement).addEventListener('click', () => openInvitation(signaling));
+}
+
+/** Shows the name and the status of this tab's peer in the header. */
+export function showPeer(ring: Tabring): void {
+  const name = find('#own-name', HTMLElement);
+  name.textContent = peerName(ring.id);
+  name.style.color = peerColour(ring.id);
+  const status = find('ring-status', RingStatusElement);
+  // Inside a `<tab-ring>` the element finds the ring by itself.
+  if (status.closest('tab-ring') === null) status.ring = ring;
+  followVersions(ring);
+}
+
+/** Starts the frame, and joins with the page's `<tab-ring>`. Its events fire after this function has returned. */
+export function joinPage(defaultNetwork: string): TabRing {
+  const options = pageOptions(defaultNetwork);
+  const element = find('tab-ring', TabRing);
+  startFrame(options);
+  element.addEventListener('ringready', ({ ring }) => showPeer(ring));
+  return Object.assign(element, options);
+}

@@ -1,0 +1,50 @@
+import type { Tabring } from 'tabring';
+import { explainError, peerName, RingStore, RingView } from 'tabring/elements';
+import { find } from '../frame/find.ts';
+import { joinPage } from '../frame/frame.ts';
+import { showTogether } from './together.ts';
+
+/** A ring cannot list its keys, so the page stores the list as a value. */
+const LIST_KEY = 'demo/keys';
+const FIRST_KEYS = ['greeting'];
+
+const element = joinPage('demo');
+const view = find('ring-view', RingView);
+const store = find('ring-store', RingStore);
+const fallback = find('.fallback', HTMLElement);
+
+find('#signaling', HTMLElement).textContent = element.signaling
+  ? `signaling server ${element.signaling}`
+  : 'no signaling server, so only tabs of this browser can join';
+
+store.keys = FIRST_KEYS;
+store.addEventListener('keyselect', ({ key }) => (view.key = key));
+store.addEventListener('keyschange', ({ keys }) => {
+  element.ring?.put(LIST_KEY, keys).catch((error: unknown) => {
+    find('#keys-hint', HTMLElement).textContent =
+      `The list of keys was not shared with the other tabs. ${explainError(error).advice}`;
+  });
+});
+
+function followKeys(ring: Tabring): void {
+  ring.observe(LIST_KEY, keys => {
+    // The form can store any text under this key, too.
+    if (Array.isArray(keys)) store.keys = keys.filter(key => typeof key === 'string');
+  });
+}
+
+element.addEventListener('ringready', ({ ring }) => {
+  // The name tells which tab of the browser is which dot on the ring.
+  document.title = `${peerName(ring.id)} · tabring`;
+  fallback.hidden = true;
+  followKeys(ring);
+  showTogether(ring);
+});
+element.addEventListener('ringerror', ({ error }) => {
+  document.title = 'tabring';
+  fallback.hidden = !error.code.startsWith('store-');
+});
+
+const inMemory = new URL(location.href);
+inMemory.searchParams.set('store', 'memory');
+find('#in-memory', HTMLAnchorElement).href = inMemory.href;

@@ -1,0 +1,31 @@
+import { StrictMode, useEffect } from 'react';
+import { createRoot } from 'react-dom/client';
+import { explainError, peerName } from 'tabring/elements';
+import { useRing } from 'tabring/react';
+import { pageOptions } from '../frame/address.ts';
+import { find } from '../frame/find.ts';
+import { showPeer, startFrame } from '../frame/frame.ts';
+import { Board } from './board.tsx';
+
+const options = pageOptions('tasks');
+
+function App() {
+  const { ring, error } = useRing(options);
+  useEffect(() => {
+    if (ring === null) return;
+    document.title = `${peerName(ring.id)} · task board · tabring`;
+    showPeer(ring);
+  }, [ring]);
+  if (error) {
+    const { title, advice } = explainError(error);
+    return <p role="alert">{`${title}. ${advice} Reload the page to try again.`}</p>;
+  }
+  return ring ? <Board ring={ring} name={peerName(ring.id)} /> : <p className="hint">Joining…</p>;
+}
+
+startFrame(options);
+createRoot(find('#board', HTMLElement)).render(
+  <StrictMode>
+    <App />
+  </StrictMode>,
+);
