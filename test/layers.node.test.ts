@@ -21,7 +21,7 @@ const SOURCES = [...LAYERS, 'src/collections', 'src/react'];
 const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   signaling: [],
   member: [...SOURCES, 'signaling'],
-  demo: SOURCES,
+  demo: [], // It imports the package by name.
   scripts: [...SOURCES, 'signaling', 'member'],
   bench: [...SOURCES, 'signaling', 'member', 'scripts'],
 };

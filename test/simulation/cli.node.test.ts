@@ -72,6 +72,7 @@ describe('the simulator’s command', () => {
         /--leads must be an integer from 0 to 3/,
       ],
       [['--explore', '--faults', 'all'], /--faults cannot be used with --explore/],
+      [['--people', '--no-shrink'], /--no-shrink cannot be used with --people/],
       [['--schedules', '5'], /--schedules cannot be used with/],
       [['--nodes', '4..8', '--duration', '1'], /--nodes can be a range only together with --seeds/],
     ];

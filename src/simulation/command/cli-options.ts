@@ -203,8 +203,9 @@ export function refuseStrange(values: Values, what: keyof typeof MEANT): void {
   if (strange === undefined) return;
   const isExploring =
     ['load', 'people', 'availability'].includes(what) || what.startsWith('explore');
+  const flag = values[strange as keyof Values] === false ? `no-${strange}` : strange;
   throw new UsageError(
-    `--${strange} cannot be used with --${isExploring ? what : `workload ${what}`}`,
+    `--${flag} cannot be used with --${isExploring ? what : `workload ${what}`}`,
   );
 }
 
