@@ -37,7 +37,7 @@ export function checkPlatform(options: {
   if (options.hasSignaling) {
     throw new TabringError(
       'unsupported',
-      'this browser has no WebRTC, or it is switched off: without `signaling` its tabs can still be a network',
+      'this browser has no WebRTC, or it is switched off: without `signaling` its own tabs can still form a network',
     );
   }
   if (options.localLinks === 'never' || typeof BroadcastChannel === 'undefined') {

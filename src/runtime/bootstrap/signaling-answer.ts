@@ -124,6 +124,6 @@ function wrongStatus(status: number): TabringError {
 export function invalid(why: string): TabringError {
   return new TabringError(
     'signaling-invalid',
-    `There is something at the signaling address, but ${why}. Check the address and its path.`,
+    `A server answers at the signaling address, but ${why}. Check the address and its path.`,
   );
 }

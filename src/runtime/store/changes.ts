@@ -20,7 +20,7 @@ export function copyChanges(changes: readonly Change[]): Change[] {
   return changes.map(({ table, key, value }) => {
     const isRecord = STORE_TABLES.includes(table) && typeof key === 'string';
     if (!isRecord || !(value === undefined || isValue(value))) {
-      throw new TabringError('store-failed', `a change of ${table}/${key} cannot be stored`);
+      throw new TabringError('store-failed', `the record ${table}/${key} is not a storable value`);
     }
     return { table, key, value: value === undefined ? undefined : copyValue(value) };
   });

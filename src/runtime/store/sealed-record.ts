@@ -47,7 +47,7 @@ export function sealChanges(changes: readonly Change[]): Change[] {
     const isPlace = STORE_TABLES.includes(table) && typeof key === 'string';
     const sealed = isPlace && value !== undefined ? seal(table, key, value) : undefined;
     if (!isPlace || sealed === null) {
-      throw new TabringError('store-failed', `a change of ${table}/${key} cannot be stored`);
+      throw new TabringError('store-failed', `the record ${table}/${key} is not a storable value`);
     }
     return { table, key, value: sealed };
   });

@@ -259,7 +259,9 @@ export async function makeStoreOf(options: {
     );
   }
   const lock = await tryLock(locks, storeNameOf(network, peer));
-  if (lock === null) throw new TabringError('store-failed', 'a tab of this browser runs that peer');
+  if (lock === null) {
+    throw new TabringError('store-failed', 'another tab of this browser already runs that peer');
+  }
   try {
     await make(new IndexedDbStore({ network, peer }));
     rememberStore(network, peer);
@@ -271,7 +273,9 @@ export async function makeStoreOf(options: {
 async function createStore(locks: LockManager, network: string): Promise<LockedStoreClaim> {
   const peer = createPeerId();
   const lock = await tryLock(locks, storeNameOf(network, peer));
-  if (lock === null) throw new TabringError('store-failed', 'a lock of a random name was taken');
+  if (lock === null) {
+    throw new TabringError('store-failed', 'the Web Lock for a new peer id is already held');
+  }
   const store = new IndexedDbStore({ network, peer });
   try {
     await store.connect({ mayCreate: true });

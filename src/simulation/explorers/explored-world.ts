@@ -65,7 +65,7 @@ export class ExploredWorld implements World {
     const ids = Array.from({ length: options.nodes }, (_, i) => `peer-${i + 1}` as PeerId);
     for (const id of ids) this.#add(id, random.fork());
     const [first, ...others] = ids;
-    if (first === undefined) throw new RangeError('a world of nobody');
+    if (first === undefined) throw new RangeError('the explored world must have at least one peer');
     this.#command(first, {
       type: 'found',
       terms: { degree: 4, slotCount: 64, foundedAtMs: 0, founder: first },
@@ -161,7 +161,7 @@ export class ExploredWorld implements World {
   #settle(): void {
     for (let i = 0; i < 20_000 && !this.isSettled; i++) this.choices()[0]?.happen();
     const fault = this.unsettled();
-    if (fault) throw new Error(`the ring to explore does not come about: ${fault}`);
+    if (fault) throw new Error(`the ring to explore did not form: ${fault}`);
   }
 
   #befall(ids: readonly PeerId[]): void {

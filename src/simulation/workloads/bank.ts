@@ -67,7 +67,7 @@ export function drawBankPlan(random: Random, options: BankPlanOptions): BankPlan
   if (random.next() < snapshotShare) return { type: 'snapshot' };
   const [from, to] = random.sample(accounts, 2);
   if (from === undefined || to === undefined) {
-    throw new TabringError('invalid-argument', 'a bank has two accounts at least');
+    throw new TabringError('invalid-argument', 'a bank must have at least two accounts');
   }
   return { type: 'transfer', from, to, amount: 1 + random.below(amountMax) };
 }

@@ -193,7 +193,7 @@ class LoadRun {
 
   #host(number: number): SimulatedPeer {
     const host = this.#sim.members[number % this.#sim.memberCount];
-    if (!host) throw new Error('nobody is there');
+    if (!host) throw new Error('no peer is running');
     return host;
   }
 

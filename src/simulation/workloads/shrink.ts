@@ -32,7 +32,7 @@ class Shrinking {
 
   constructor(options: OverlayRunOptions, report: OverlayReport, hasTime: () => boolean) {
     const [first] = report.found;
-    if (!first) throw new RangeError('nothing is wrong with this run');
+    if (!first) throw new RangeError('the run to shrink must have a violation');
     this.#check = first.check;
     this.#hasTime = hasTime;
     const { onProgress: _, ...rest } = options;

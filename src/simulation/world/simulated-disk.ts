@@ -133,7 +133,7 @@ export class SimulatedDisk implements GateStore {
     const outcome = store.commit(changes, incarnation, usesReserve);
     if (outcome === 'written') return null;
     if (outcome === 'full') return new TabringError('store-full', 'the store is full');
-    return new TabringError('superseded', 'another run has the store');
+    return new TabringError('superseded', 'another tab has taken this store over');
   }
 
   #end(error: TabringError | null, count: number, onDone: OnWritten): void {

@@ -915,7 +915,9 @@ export class Simulation {
     const decoded = decodeMessage(bytes);
     const payload = decoded && 'payload' in decoded ? decoded.payload : null;
     const isOurs = decoded && !(payload && isStrange(payload) && !isOfLaterRelease(payload));
-    if (!isOurs) throw new Error(`a message of ours does not decode: ${JSON.stringify(message)}`);
+    if (!isOurs) {
+      throw new Error(`a message that a peer sent cannot be decoded: ${JSON.stringify(message)}`);
+    }
     return decoded;
   }
 
