@@ -13,10 +13,20 @@ export interface Clock {
 
 /**
  * The worker is a plain alarm clock: it receives a number and a delay, and returns the number after that delay. A new
- * order replaces the last one.
+ * order replaces the last one. An order with a name is from `answerWhileBusy`.
  */
 const WORKER_SOURCE = `let timer;
-onmessage = ({ data: [bell, delayMs] }) => {
+const channels = new Map();
+onmessage = ({ data }) => {
+  if (data.name) {
+    channels.get(data.name)?.close();
+    channels.delete(data.name);
+    if (!data.isOn) return;
+    const channel = new BroadcastChannel(data.name);
+    channel.onmessage = event => event.data === 'ping' && channel.postMessage('busy');
+    return void channels.set(data.name, channel);
+  }
+  const [bell, delayMs] = data;
   clearTimeout(timer);
   timer = setTimeout(() => postMessage(bell), delayMs);
 };`;
@@ -79,6 +89,10 @@ class PageClock implements Clock {
     return () => void this.#alarms.delete(alarm);
   }
 
+  answerWhileBusy(name: string, isOn: boolean): void {
+    this.#worker?.postMessage({ name, isOn });
+  }
+
   #order(atMs = this.#nextMs()): void {
     if (atMs >= this.#bellMs) return;
     const bell = ++this.#bell;
@@ -121,12 +135,22 @@ function makeWorker(): Worker | null {
   }
 }
 
-let shared: Clock | null = null;
+let shared: PageClock | null = null;
 
 /** The clock of this page, one for all its peers. */
 export function pageClock(): Clock {
   shared ??= new PageClock();
   return shared;
+}
+
+/**
+ * Has the clock's worker answer `'ping'` with `'busy'` on a broadcast channel, if there is a worker. It keeps running
+ * during a long task of the page, but not while the browser suspends the page. Returns a function that stops this.
+ */
+export function answerWhileBusy(name: string): () => void {
+  const clock = (shared ??= new PageClock());
+  clock.answerWhileBusy(name, true);
+  return () => clock.answerWhileBusy(name, false);
 }
 
 /** A callback with no delay runs after the current task, without a timer. */

@@ -9,6 +9,15 @@ import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
  * two transactions: an open one would block its store. Resolves to a function that wakes it up.
  */
 async function suspend(tab: Tab): Promise<() => Promise<void>> {
+  // The debugger stops the page alone, so its workers are silenced.
+  for (const worker of tab.page.workers()) {
+    await worker.evaluate(() => void (BroadcastChannel.prototype.postMessage = () => {}));
+  }
+  return block(tab);
+}
+
+/** Stops the page's own thread between two transactions, as a long task does. Resolves to a function that ends it. */
+async function block(tab: Tab): Promise<() => Promise<void>> {
   const session = await tab.page.context().newCDPSession(tab.page);
   await session.send('Debugger.enable');
   const paused = new Promise(resolve => session.once('Debugger.paused', resolve));
@@ -47,6 +56,27 @@ function untilServing(tab: Tab, peer: string): Promise<unknown> {
     { arg: peer, timeoutMs: 60_000, what: `${tab.name} has adopted the suspended tab's peer` },
   );
 }
+
+describe('a tab in a long task', () => {
+  it('keeps its peer, although a sibling needs it', () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const [front, busy] = (await openRing(browser, 2)) as [Tab, Tab];
+      await untilPerfect([front, busy]);
+      await put(busy, 'greeting', 'old');
+      const before = await runOf(busy);
+
+      const end = await block(busy);
+      const written = front.evaluate(() =>
+        window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
+      );
+      await new Promise(resolve => setTimeout(resolve, 8_000)); // A suspended tab is adopted by then.
+      await end();
+      await written;
+      assert.equal(await get(busy, 'greeting'), 'new');
+      assert.deepEqual(await runOf(busy), before);
+    }));
+});
 
 describe('a suspended tab that keeps its locks', () => {
   it('is adopted by its sibling, and gets its peer back when it wakes up', () =>

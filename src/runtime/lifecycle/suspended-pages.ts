@@ -1,6 +1,6 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import { newPageId } from '../bootstrap/page-id.ts';
-import type { Clock } from '../clock.ts';
+import { answerWhileBusy, type Clock } from '../clock.ts';
 import { STALL_MS } from '../driver.ts';
 import { openPageChannel } from '../page-channel.ts';
 import { stealStore, type LockedStoreClaim } from '../store/store-claims.ts';
@@ -10,6 +10,8 @@ import { Deferred, pause } from '../wait.ts';
 /** A page counts as suspended when it has not answered for this many rounds. */
 const ROUND_COUNT = 10;
 const ROUND_MS = 250;
+/** The same for a page whose worker answers. It is in a long task or a dialog, and an adoption would fail its calls. */
+const BUSY_ROUND_COUNT = 80;
 
 /** The locks by which a page shows that it takes part, as `tabring/<kind>/<network>/…`, with their further segments. */
 const ROLE_SEGMENTS = { founder: 0, member: 1, joiner: 1, holder: 1, life: 2 } as const;
@@ -51,7 +53,11 @@ export class SuspendedPages {
     const channel = locks && openPageChannel(this.#name);
     if (!channel) return;
     channel.onmessage = ({ data }) => data === 'ping' && channel.postMessage('pong');
-    void this.#closed.reached.then(() => channel.close());
+    const stopAnswering = answerWhileBusy(this.#name);
+    void this.#closed.reached.then(() => {
+      channel.close();
+      stopAnswering();
+    });
     // Refused: this page keeps its stores when it is suspended.
     locks?.request(this.#name, () => this.#closed.reached).catch(() => {});
   }
@@ -68,7 +74,7 @@ export class SuspendedPages {
     const held = await this.#held();
     const holder = held.find(({ name }) => name === storeNameOf(network, peer));
     const pages = this.#pagesIn(held).filter(({ clientId }) => clientId === holder?.clientId);
-    if ((await this.#silent(pages, 1)).length > 0) await this.rescue();
+    if ((await this.#silent(pages, 1, 1)).length > 0) await this.rescue();
   }
 
   /**
@@ -101,7 +107,8 @@ export class SuspendedPages {
 
   async #rescue(): Promise<boolean> {
     const { network, clock, onTrace } = this.#options;
-    const silent = await this.#silent(this.#pagesIn(await this.#held()), ROUND_COUNT);
+    const pages = this.#pagesIn(await this.#held());
+    const silent = await this.#silent(pages, ROUND_COUNT, BUSY_ROUND_COUNT);
     const locks = await this.#locksOf(silent);
     const peers = locks.flatMap(name => peerOfStoreName(name, network) ?? []);
     if (peers.length === 0) return false;
@@ -144,16 +151,25 @@ export class SuspendedPages {
   }
 
   /** The pages that do not answer. Time is counted in rounds, so that a pause of this page costs them only one. */
-  async #silent(pages: readonly Held[], roundCount: number): Promise<Held[]> {
+  async #silent(
+    pages: readonly Held[],
+    roundCount: number,
+    busyRoundCount: number,
+  ): Promise<Held[]> {
     const silent = new Set(pages);
+    const busy = new Set<Held>();
     const channels = pages.map(page => {
       const channel = openPageChannel(page.name);
       if (!channel) silent.delete(page);
-      channel?.addEventListener('message', ({ data }) => data === 'pong' && silent.delete(page));
+      channel?.addEventListener('message', ({ data }) => {
+        if (data === 'pong') silent.delete(page);
+        if (data === 'busy') busy.add(page);
+      });
       channel?.postMessage('ping');
       return channel;
     });
-    for (let round = 0; round < roundCount && silent.size > 0; round++) {
+    const limitOf = (page: Held): number => (busy.has(page) ? busyRoundCount : roundCount);
+    for (let round = 0; [...silent].some(page => round < limitOf(page)); round++) {
       await pause(this.#options.clock, ROUND_MS);
     }
     for (const channel of channels) channel?.close();
