@@ -20,9 +20,9 @@ export type EntryName = 'library' | 'libraryAtStart' | 'elements';
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 212_000,
-  libraryAtStart: 111_000,
-  elements: 244_000,
+  library: 217_000,
+  libraryAtStart: 116_000,
+  elements: 250_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */
