@@ -173,6 +173,8 @@ describe('watchPeer (simulated)', () => {
       sim.pause(peer, 5_000);
       await sim.sleep(10_000);
       expect(states.splice(0)).to.deep.equal(['suspected', 'alive']);
+      sim.close(peer);
+      await sim.sleep(1_000); // Otherwise the new run's link can arrive before the goodbye.
       const reloaded = await sim.reload(peer);
       await sim.sleep(5_000);
       expect(states.splice(0)).to.deep.equal(['gone', 'restarted']);
