@@ -41,7 +41,7 @@ describe('a peer that is configured while it runs', function () {
       [undefined, 'configure expects an object'],
       [{ heartbeat: 300 }, 'unknown setting "heartbeat"; expected one of heartbeatMs, patienceMs'],
       [{ heartbeatMs: 5 }, 'heartbeatMs must be a number from 200 to 2000, got 5'],
-      [{ heartbeatMs: NaN }, 'not NaN'],
+      [{ heartbeatMs: NaN }, 'got NaN'],
       [{ repeatMs: '500' }, 'repeatMs must be a number from 200 to 10000, got string'],
       [{ linkCountMin: 7.5 }, 'linkCountMin must be an integer from 4 to 200, got 7.5'],
       [{ patienceMs: 2_000, stabilizeMs: 60_000 }, 'stabilizeMs must be a number from 200 to 3000'],

@@ -33,7 +33,7 @@ describe('the options of a join', () => {
       expect(others, name).to.deep.equal([]);
       expect(warning).to.include(`"${name}"`);
       expect(warning).to.include(
-        known ? `did you mean "${known}"?` : 'it knows network, signaling',
+        known ? `did you mean "${known}"?` : 'the options are network, signaling',
       );
     }
   });
