@@ -39,7 +39,8 @@ export async function deleteInBatches(
     for await (const some of deletion.found) rows.push(...some);
     const { indexes } = await layout.schema(1);
     // The row and each entry may be in a run of its own, whose bounds count as well.
-    const size = Math.max(1, Math.floor(KEYS_MAX / (2 + 2 * indexes.length)));
+    const keysPerRow = (layout.rows.journal?.isActive ? 3 : 2) + 2 * indexes.length;
+    const size = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
     for (let at = 0; at < rows.length; at += size) {
       const batch = rows.slice(at, at + size);
       const keys = batch.map(({ id }) => rowKey(id));

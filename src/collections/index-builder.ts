@@ -24,7 +24,7 @@ import { blaming, prepareEntries, putEntry, refusedBy, writeRow } from './row-wr
 import { BOUNDS } from './run-upkeep.ts';
 import { isSameValue } from './same-value.ts';
 import { behind, decodeKey, KEY_END, KEY_START } from './sort-key.ts';
-import type { StorePage, StoreTransaction } from './store.ts';
+import { BACKGROUND, type StorePage, type StoreTransaction } from './store.ts';
 import { sizeOf } from './value-size.ts';
 
 /** Sort key of how far the work has come. */
@@ -65,7 +65,7 @@ export async function buildIndexes(
       return buildSome({ context, backlog }, tx, entriesMax);
     };
     try {
-      isDone = await layout.store.transaction(step);
+      isDone = await layout.store.transaction(step, BACKGROUND);
       failureCount = 0;
     } catch (error) {
       const failed = failureOf(error);

@@ -2,7 +2,7 @@ import { asSchema, asValue, SCHEMA, type Layout } from './layout.ts';
 import { BOUNDS } from './run-upkeep.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
 import { readDirectoryEntry } from './run-directory.ts';
-import type { StoreTransaction } from './store.ts';
+import { BACKGROUND, type StoreTransaction } from './store.ts';
 
 const DELETED_MAX = 200;
 
@@ -18,11 +18,11 @@ export async function clearDropped(layout: Layout): Promise<void> {
       const { run, bounds } = await layout.rows.runOf(tx, key);
       if (bounds.schema < number) run.put(BOUNDS, { ...bounds, schema: number });
       return bounds.high;
-    });
+    }, BACKGROUND);
   }
   for (const id of ids) {
     const { name } = layout.entries({ id });
-    while (await layout.store.transaction(tx => clearSome(tx, name)));
+    while (await layout.store.transaction(tx => clearSome(tx, name), BACKGROUND));
   }
   await layout.store.transaction(async tx => {
     const own = tx.partition(layout.name);

@@ -7,22 +7,25 @@ import {
   type RowId,
   type StoredRow,
 } from './index-entry.ts';
+import { mergedRuns, replayJournal } from './journal-replay.ts';
 import type { IndexRecord, Layout } from './layout.ts';
 import { writeRow } from './row-writer.ts';
 import { repairRuns } from './run-repair.ts';
 import { isSameValue } from './same-value.ts';
 import { decodeKey } from './sort-key.ts';
 import { WHOLE } from './sorted-map.ts';
-import type { StoreTransaction } from './store.ts';
+import { BACKGROUND, type StoreTransaction } from './store.ts';
 
 /**
  * Makes the runs and indexes of a collection fit its rows again, after two networks were merged key by key. It works in
  * place, while others read and write: differences are found by plain reads, and each is checked again and repaired in
  * a transaction of its own.
  */
-export async function repairCollection(layout: Layout): Promise<void> {
+export async function repairCollection(layout: Layout, mergedLineage: string): Promise<void> {
   const { indexes } = await layout.readSchema();
-  await repairRuns(layout.store, layout.rows);
+  const journaled = await mergedRuns(layout.store, layout.rows, mergedLineage);
+  await repairRuns(layout.store, layout.rows, journaled);
+  for (const run of journaled) await replayJournal(layout.store, layout.rows, run);
   for (const index of indexes) await repairRuns(layout.store, layout.entries(index));
   for (const index of indexes) {
     // A record without fields lists rows for later work, and is not an index of all rows.
@@ -32,25 +35,27 @@ export async function repairCollection(layout: Layout): Promise<void> {
 
 async function repairIndex(layout: Layout, index: IndexRecord): Promise<void> {
   const wanted: { key: string; id: RowId; row: StoredRow }[] = [];
-  for await (const rows of layout.rows.pages(WHOLE, {})) {
+  for await (const rows of layout.rows.pages(WHOLE, BACKGROUND)) {
     for (const [key, value] of rows) {
       const [id, row] = [decodeKey(key)[0] as RowId, value as StoredRow];
       wanted.push({ key: indexKey(index, row, id), id, row });
     }
   }
   const found = new Map<string, Value>();
-  for await (const entries of layout.entries(index).pages(WHOLE, {})) {
+  for await (const entries of layout.entries(index).pages(WHOLE, BACKGROUND)) {
     for (const [key, entry] of entries) found.set(key, entry);
   }
   const wrong = wanted.filter(({ key, id, row }) => !fits(found.get(key), id, row));
   const keys = new Set(wanted.map(({ key }) => key));
   for (const key of found.keys()) {
-    if (!keys.has(key)) await layout.store.transaction(tx => removeStale(layout, tx, index, key));
+    if (!keys.has(key)) {
+      await layout.store.transaction(tx => removeStale(layout, tx, index, key), BACKGROUND);
+    }
   }
   // The builder of an incomplete index adds missing entries itself, and reports duplicates.
   for (const { id, key } of wrong) {
     if (!index.isReady && !found.has(key)) continue;
-    await layout.store.transaction(tx => restoreEntry(layout, tx, index, id));
+    await layout.store.transaction(tx => restoreEntry(layout, tx, index, id), BACKGROUND);
   }
 }
 

@@ -6,7 +6,7 @@ import { entryOf, hasEntry, rowKey } from './index-entry.ts';
 import type { Layout } from './layout.ts';
 import type { RowValidator } from './row-validator.ts';
 import { makeRoomFor, prepareRows, writeRow, type NewRow } from './row-writer.ts';
-import { callOptions, type StoreCallOptions, type StoreTransaction } from './store.ts';
+import { bulkOptions, type StoreCallOptions, type StoreTransaction } from './store.ts';
 import { sizeOf } from './value-size.ts';
 
 /** A transaction has at most 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
@@ -55,10 +55,11 @@ export async function insertInBatches(
       rows.some(({ row }) => hasEntry(index, withFolded(indexes, row))),
     );
     // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
-    const keysPerRow = 2 + used.length * (options.replace ? 4 : 2);
+    const copies = options.replace && layout.rows.journal?.isActive ? 2 : 1;
+    const keysPerRow = 1 + copies + used.length * (options.replace ? 4 : 2);
     const rowsMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
     await makeRoomFor(layout, rows);
-    for (const batch of inParts(rows, { countMax: rowsMax, bytesMax: BYTES_MAX })) {
+    for (const batch of inParts(rows, { countMax: rowsMax, bytesMax: BYTES_MAX / copies })) {
       const keys = batch.map(({ id }) => rowKey(id));
       await batches.add(keys, () => writeBatch({ layout, validator }, batch, options));
     }
@@ -90,7 +91,7 @@ async function writeBatch(
 ): Promise<void> {
   for (const { id } of rows) options.onWrite(rowKey(id));
   const work = (tx: StoreTransaction): Promise<void> => writeRows(context, tx, rows, options);
-  await context.layout.store.transaction(work, callOptions(options));
+  await context.layout.store.transaction(work, bulkOptions(options));
 }
 
 async function writeRows(

@@ -157,7 +157,10 @@ export class Layout {
   }
 
   #map(name: string): SortedMap {
-    const map = this.#maps.get(name) ?? new SortedMap(this.store, `${this.name}/${name}`);
+    // Indexes need no journal: after a merge they are repaired from the rows.
+    const isJournaled = !name.startsWith('index/');
+    const map =
+      this.#maps.get(name) ?? new SortedMap(this.store, `${this.name}/${name}`, { isJournaled });
     this.#maps.set(name, map);
     return map;
   }

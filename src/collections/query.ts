@@ -25,7 +25,7 @@ import type { NewRow } from './row-writer.ts';
 import { behind, compareKeys, encodeKey, type KeyPart } from './sort-key.ts';
 import { WHOLE, type MapEntry, type OnRun, type SortedMap } from './sorted-map.ts';
 import { isSameValue } from './same-value.ts';
-import { callOptions, type StoreCallOptions } from './store.ts';
+import { bulkOptions, callOptions, type StoreCallOptions } from './store.ts';
 
 const PAGE_SIZE = 50;
 const PAGE_SIZE_MAX = 1_000;
@@ -160,7 +160,7 @@ export class Query<Row> {
    * then is kept. If the call fails, some rows may be deleted.
    */
   async delete(options: StoreCallOptions = {}): Promise<number> {
-    const call = callOptions(options);
+    const call = bulkOptions(options);
     const { equal, ranges } = this.#options;
     const matches = async (stored: StoredRow): Promise<boolean> =>
       equal.size + ranges.size === 0 || meets(await this.#comparable(stored), this.#options);

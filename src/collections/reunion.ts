@@ -85,7 +85,7 @@ export class Reunion {
     const notes = store.partition(REUNIONS);
     const latest = await notes.get(LATEST);
     if (latest === undefined || latest === (await notes.get(name))) return;
-    await repairCollection(this.#layout);
+    await repairCollection(this.#layout, latest as string);
     await store.transaction(async tx => tx.partition(REUNIONS).put(name, latest));
   }
 }

@@ -11,6 +11,7 @@ import {
 } from './index-entry.ts';
 import type { IndexRecord, Layout } from './layout.ts';
 import { RowTurns } from './row-turns.ts';
+import { isSameValue } from './same-value.ts';
 import type { StoreTransaction } from './store.ts';
 import { sizeOf } from './value-size.ts';
 
@@ -97,6 +98,10 @@ export async function writeRow(
     const uniques = indexes.flatMap(index =>
       after && index.isUnique ? `${index.id} ${indexKey(index, after, id)}` : [],
     );
+    const { journal } = layout.rows;
+    if (journal?.isActive && !isSameValue(before, after)) {
+      writes.push(await journal.prepare(tx, place, key, after));
+    }
     if (!takeTurn([`${layout.rows.name} ${key}`, ...uniques])) continue;
     if (after) place.run.put(key, after);
     else if (before) place.run.delete(key);

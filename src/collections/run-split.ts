@@ -1,7 +1,14 @@
 import type { Value } from '../index.ts';
 import { environmentOf, sleep } from './environment.ts';
 import { directoryValue, isWithin, type RunEntry } from './run-directory.ts';
-import { asBounds, BOUNDS, newRunName, UPKEEP_TIMEOUT_MS } from './run-upkeep.ts';
+import type { RunJournal } from './run-journal.ts';
+import {
+  asBounds,
+  BOUNDS,
+  newRunName,
+  UPKEEP_TIMEOUT_MS,
+  type JournaledRun,
+} from './run-upkeep.ts';
 import { compareKeys, KEY_END } from './sort-key.ts';
 import { pagesOf, type PartitionStore, type StoreTransaction } from './store.ts';
 import { sizeOf } from './value-size.ts';
@@ -9,6 +16,10 @@ import { sizeOf } from './value-size.ts';
 /** A run is split when it has more, or is about to. */
 const RUN_ROWS_MAX = 240;
 const RUN_BYTES_MAX = 2 ** 20;
+
+/** The same for a run that a continuing network has inherited: see run-journal.ts. */
+const INHERITED_ROWS_MAX = 2_000;
+const INHERITED_BYTES_MAX = 4 * RUN_BYTES_MAX;
 
 /** What each part has at most after that: room for more. */
 const PART_ROWS_MAX = 160;
@@ -48,6 +59,7 @@ interface Place {
   readonly directory: string;
   /** The run. */
   readonly name: string;
+  readonly journal: RunJournal | null;
 }
 
 /**
@@ -58,7 +70,9 @@ export async function makeRoomIn(
   place: Place,
   writes: readonly PlannedWrite[],
 ): Promise<ReadonlyMap<string, number>> {
-  const { store, name } = place;
+  const { store, name, journal } = place;
+  const bounds = journal?.isActive ? asBounds(await store.partition(name).get(BOUNDS)) : undefined;
+  let isInherited = bounds !== undefined && journal?.isInherited(bounds) === true;
   const room = new Map<string, number>();
   let coming = writes;
   // A partition has at most 10,000 entries: as many splits are enough for any run.
@@ -67,6 +81,10 @@ export async function makeRoomIn(
     const range = { to: KEY_END, limit: PAGE_SIZE, timeoutMs: UPKEEP_TIMEOUT_MS };
     for await (const page of pagesOf(store.partition(name), range)) entries.push(...page);
     const all = withComing(entries, coming);
+    if (isInherited && all.length <= INHERITED_ROWS_MAX && bytesIn(all) <= INHERITED_BYTES_MAX) {
+      return room.set(name, INHERITED_ROWS_MAX - all.length);
+    }
+    isInherited = false; // Once it has to be split, it gets the usual size.
     const cuts = cutsOf(all, entries);
     room.set(name, Math.max(0, RUN_ROWS_MAX - all.length));
     if (cuts.length === 0) break;
@@ -76,10 +94,12 @@ export async function makeRoomIn(
       await sleep(environmentOf(store), CLAIMED_PAUSE_MS);
       continue;
     }
+    const origin = (bounds && (await journal?.beforeSplit({ name, bounds }))) ?? null;
     const split = (tx: StoreTransaction): Promise<RunEntry[]> => {
-      return splitAt(tx, place, feasible(cuts, entries));
+      return splitAt(tx, place, feasible(cuts, entries), origin);
     };
     const runs = await store.transaction(split, { timeoutMs: UPKEEP_TIMEOUT_MS });
+    if (origin) await journal?.afterSplit(origin, runs);
     for (const run of runs) {
       const within = all.filter(({ key }) => isWithin(key, run));
       room.set(run.name, Math.max(0, RUN_ROWS_MAX - within.length));
@@ -190,6 +210,7 @@ async function splitAt(
   tx: StoreTransaction,
   { store, directory, name }: Place,
   cuts: readonly string[],
+  origin: JournaledRun | null,
 ): Promise<RunEntry[]> {
   const run = tx.partition(name);
   const bounds = asBounds(await run.get(BOUNDS));
@@ -208,7 +229,12 @@ async function splitAt(
     return { name: newRunName(store, directory), low, high: lows[at + 1] ?? bounds.high };
   });
   for (const { name: upper, low, high } of runs) {
-    tx.partition(upper).put(BOUNDS, { ...bounds, low, high });
+    tx.partition(upper).put(BOUNDS, {
+      schema: bounds.schema,
+      low,
+      high,
+      ...(origin && { origin }),
+    });
     tx.partition(directory).put(low, directoryValue({ name: upper, low, high }));
   }
   for (const [key, value] of moved) {

@@ -16,7 +16,12 @@ export interface Bounds {
   readonly high: string;
   /** The schema by which rows are written here; 0 where there is none. */
   readonly schema: number;
+  /** Set in a run that a continuing network has split off: the inherited run with its journal. See run-journal.ts. */
+  readonly origin?: JournaledRun;
 }
+
+/** A run that a continuing network has written to. */
+export type JournaledRun = { readonly lineage: string; readonly run: string };
 
 export function asBounds(value: Value | undefined): Bounds | undefined {
   return value as Bounds | undefined;

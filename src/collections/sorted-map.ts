@@ -2,6 +2,7 @@ import type { Value } from '../index.ts';
 import { environmentOf } from './environment.ts';
 import { CollectionError, isBusy } from './errors.ts';
 import { isWithin, RunDirectory, type RunEntry } from './run-directory.ts';
+import { RunJournal } from './run-journal.ts';
 import { RunLooks } from './run-looks.ts';
 import { makeRoomIn, type PlannedWrite } from './run-split.ts';
 import { asBounds, BOUNDS, createFirstRun, dropIfEmpty, type Bounds } from './run-upkeep.ts';
@@ -42,6 +43,8 @@ export interface MapPage {
 
 /** The run that a key belongs to, as a transaction has found it. */
 export interface RunPlace {
+  /** The name of the run's partition. */
+  readonly name: string;
   readonly run: StoreTransactionPartition;
   readonly bounds: Bounds;
 }
@@ -60,13 +63,16 @@ export interface Place extends RunPlace {
  * 3. Every write reads the bounds in its transaction, and so is never past a split.
  */
 export class SortedMap {
+  /** Protects changes in a network that continues another one; null if the map is derived from other data. */
+  readonly journal: RunJournal | null;
   readonly #store: PartitionStore;
   readonly #directory: RunDirectory;
   readonly #looks: RunLooks;
   /** Runs that this tab is splitting, or looking at. */
   readonly #making = new Map<string, Promise<void>>();
 
-  constructor(store: PartitionStore, name: string) {
+  constructor(store: PartitionStore, name: string, { isJournaled = false } = {}) {
+    this.journal = isJournaled ? new RunJournal(store, name) : null;
     this.#store = store;
     this.#looks = new RunLooks(environmentOf(store));
     this.#directory = new RunDirectory(store, name);
@@ -138,7 +144,7 @@ export class SortedMap {
     return this.#untilCurrent(key, false, {}, async entry => {
       const run = tx.partition(entry.name);
       const bounds = asBounds(await run.get(BOUNDS));
-      return bounds && isWithin(key, bounds) ? { result: { run, bounds } } : null;
+      return bounds && isWithin(key, bounds) ? { result: { name: entry.name, run, bounds } } : null;
     });
   }
 
@@ -148,7 +154,9 @@ export class SortedMap {
       const run = tx.partition(entry.name);
       const [found, value] = await Promise.all([run.get(BOUNDS), run.get(key)]);
       const bounds = asBounds(found);
-      return bounds && isWithin(key, bounds) ? { result: { run, bounds, value } } : null;
+      return bounds && isWithin(key, bounds)
+        ? { result: { name: entry.name, run, bounds, value } }
+        : null;
     });
   }
 
@@ -186,7 +194,12 @@ export class SortedMap {
   }
 
   async #makeRoomIn(run: RunEntry, writes: readonly PlannedWrite[]): Promise<void> {
-    const place = { store: this.#store, directory: this.name, name: run.name };
+    const place = {
+      store: this.#store,
+      directory: this.name,
+      name: run.name,
+      journal: this.journal,
+    };
     const room = await makeRoomIn(place, writes);
     for (const [name, count] of room) this.#looks.onRoom(name, count);
     if (room.size > 1) await this.#directory.list(run.low, run.high, {});
@@ -209,7 +222,8 @@ export class SortedMap {
     const { low, high } = bounds;
     const entries = page.entries.filter(([key]) => compareKeys(key, high) < 0);
     const isWhole = page.next === null || entries.length < page.entries.length;
-    const isEmpty = isWhole && entries.length === 0 && low !== KEY_START;
+    const isEmpty =
+      isWhole && entries.length === 0 && low !== KEY_START && !this.journal?.isInherited(bounds);
     if (isEmpty && compareKeys(from, low) <= 0 && compareKeys(high, to) <= 0) {
       await unlessBusy(dropIfEmpty(this.#store, this.name, entry));
     }

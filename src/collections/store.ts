@@ -1,4 +1,4 @@
-import type { Environment, Value } from '../index.ts';
+import type { Environment, Lineage, Priority, Value } from '../index.ts';
 
 /*
  * What collections need of a ring. A `Tabring` has it; so does any store with ordered partitions and
@@ -11,7 +11,12 @@ export interface StoreCallOptions {
   readonly signal?: AbortSignal;
   /** The deadline, in ms. */
   readonly timeoutMs?: number;
+  /** Background calls yield to this tab's other calls. Default `'background'` for calls that write many rows. */
+  readonly priority?: Priority;
 }
+
+/** The options of work that no user is waiting for. */
+export const BACKGROUND: StoreCallOptions = { priority: 'background' };
 
 /** A part of a partition, in the order of the UTF-8 bytes of its sort keys. */
 export interface StoreRange {
@@ -66,6 +71,8 @@ export interface StoreTransaction {
 export interface PartitionStore {
   /** The clock and randomness to use. Default: the global ones. */
   readonly environment?: Environment;
+  /** The history that the data belongs to, if the store can split and merge. */
+  readonly lineage?: Lineage;
   /** Whether the calling code is part of a transaction's function, where the store can tell. */
   readonly isInTransaction?: boolean;
   partition(name: string): StorePartition;
@@ -89,6 +96,15 @@ export async function* pagesOf<Range extends StoreRange>(
 }
 
 /** Picks the call options, so that they can be spread into the options of a range. */
-export function callOptions({ signal, timeoutMs }: StoreCallOptions): StoreCallOptions {
-  return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
+export function callOptions({ signal, timeoutMs, priority }: StoreCallOptions): StoreCallOptions {
+  return {
+    ...(signal && { signal }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(priority !== undefined && { priority }),
+  };
+}
+
+/** The call options of an operation on many rows. */
+export function bulkOptions(options: StoreCallOptions): StoreCallOptions {
+  return { ...BACKGROUND, ...callOptions(options) };
 }

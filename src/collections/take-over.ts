@@ -9,7 +9,7 @@ import { readDirectoryEntry } from './run-directory.ts';
 import { makeRoomFor, prepareRows, writeRow, type NewRow } from './row-writer.ts';
 import { isSameValue } from './same-value.ts';
 import { decodeKey, KEY_END } from './sort-key.ts';
-import { pagesOf, type StoreTransaction } from './store.ts';
+import { BACKGROUND, pagesOf, type StoreTransaction } from './store.ts';
 import { sizeOf } from './value-size.ts';
 
 /** What becomes of a row that another one is in the way of; undefined leaves that to the collection. */
@@ -97,7 +97,7 @@ export class TakeOver {
         count += 1;
       }
       return count;
-    });
+    }, BACKGROUND);
   }
 
   async #insert(tx: StoreTransaction, { id, row: mine }: NewRow): Promise<void> {
@@ -169,7 +169,7 @@ export class TakeOver {
       if (entries.length === 0) continue;
       await this.#layout.store.transaction(async tx => {
         for (const [key] of entries) tx.partition(run).delete(key);
-      });
+      }, BACKGROUND);
     }
   }
 

@@ -135,8 +135,11 @@ function overlap(a: Bulk['keys'], b: Bulk['keys']): boolean {
 }
 
 function canMerge<Step>(a: Call<Step>, b: Call<Step>): boolean {
-  const { signal, timeoutMs } = a.options;
-  const isAlike = signal === b.options.signal && timeoutMs === b.options.timeoutMs;
+  const { signal, timeoutMs, priority } = a.options;
+  const isAlike =
+    signal === b.options.signal &&
+    timeoutMs === b.options.timeoutMs &&
+    priority === b.options.priority;
   return a.isMergeable && b.isMergeable && a.commit === b.commit && isAlike;
 }
 

@@ -1,6 +1,6 @@
 import type { Collection } from '../collection.ts';
 import { CollectionError, invalid } from '../errors.ts';
-import { callOptions } from '../store.ts';
+import { bulkOptions } from '../store.ts';
 import { unlessAborted } from '../within.ts';
 import { contexts } from './contexts.ts';
 import { streamCsv, withoutMark, type CsvRecord } from './csv.ts';
@@ -39,7 +39,7 @@ export async function importRows<Row, Input>(
   checkOptions(options);
   const [pacer, call] = [
     new Pacer(context.layout.environment, options.signal),
-    callOptions(options),
+    bulkOptions(options),
   ];
   const text = await openText(content, options.encoding, pacer);
   await unlessAborted(context.open(), options.signal);
@@ -119,7 +119,7 @@ async function write<Row, Input>(
       await pacer.pause();
       const rows = part.map(({ row }) => row as Input);
       await collection.insertAll(rows, {
-        ...callOptions(options),
+        ...bulkOptions(options),
         replace,
         validate: false,
         onProgress,
