@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { shortName } from '../src/elements/shared/names.ts';
+import { peerName } from '../src/elements/shared/names.ts';
 import { settlesWithin } from './bounded.ts';
 import { BrowserTab } from './browser-tab.ts';
 import { Browser } from './browser.ts';
@@ -186,7 +186,7 @@ const STATUS_TEXTS: Readonly<Record<string, string>> = {
 };
 
 function describe(report: Exclude<Report, { type: 'began' | 'ended' }>): string {
-  if (report.type === 'status') return `${STATUS_TEXTS[report.status]} (${shortName(report.id)})`;
+  if (report.type === 'status') return `${STATUS_TEXTS[report.status]} (${peerName(report.id)})`;
   return report.type === 'failed' ? `could not join, retrying: ${report.text}` : report.text;
 }
 
