@@ -14,6 +14,12 @@ const ISOLATED_ASK_MS = 1_000;
 /** Number of fruitless searches after which it takes the other members for gone. */
 const ISOLATED_ASKS = 2;
 
+/** How long it waits for a listed member to answer before it acts alone. */
+const ISOLATED_ANSWER_MS = 2_000;
+
+/** Number of listed members that a peer without a ring asks for a sign of life. */
+const ANSWER_CONTACTS_MAX = 4;
+
 /** Average interval at which a peer that is alone looks for another ring of its network. */
 const ALONE_ASK_MS = 5_000;
 
@@ -106,7 +112,7 @@ export class ContactFinder {
 
   /** The peer reaches no member of its ring: rejoins through the bootstrap, or finds that no other member is left. */
   async onIsolated(): Promise<void> {
-    const { bootstrap, ended, own, onRestart } = this.#options;
+    const { bootstrap, ended, own } = this.#options;
     const isIsolated = (): boolean => own()?.peer.ring.state.standing === 'isolated';
     bootstrap.setMember(false); // No page should join through a peer that has no ring.
     for (let asked = 0; asked < ISOLATED_ASKS; asked++) {
@@ -118,7 +124,10 @@ export class ContactFinder {
       const isRescued = others.length > 0 && (await this.#options.rescuing());
       if (ended.aborted) return;
       if (isRescued || !isIsolated()) break;
-      if (others.length > 0) return onRestart('no peer of the ring answers');
+      if (others.length === 0) continue;
+      const restarting = this.#restartIfAnswered(others, 'no peer of the ring answers');
+      if (await Promise.race([restarting, this.#pause(ISOLATED_ANSWER_MS)])) return;
+      break;
     }
     if (ended.aborted) return;
     own()?.step({ type: 'command', command: { type: 'actAlone' } });
@@ -158,8 +167,33 @@ export class ContactFinder {
       if (!this.#isAlone() || this.#options.own()?.peer.lineages.isMeeting) continue;
       const others = await this.#findOthers();
       if (!this.#isAlone() || others.length === 0) continue;
-      return this.#options.onRestart('another ring of this network has turned up');
+      if (await this.#restartIfAnswered(others, 'another ring of this network has turned up'))
+        return;
     }
+  }
+
+  /**
+   * Restarts the peer if one of these pages answers, and resolves to whether it did. The signaling server lists a silent
+   * page for half a minute. A restart for its sake would block all calls, and cost a senior its confirmations.
+   */
+  async #restartIfAnswered(others: readonly Contact[], why: string): Promise<boolean> {
+    const { ended, own, onRestart } = this.#options;
+    const answered = new AbortController();
+    const signal = AbortSignal.any([ended, answered.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
+    const connect = async (contact: Contact): Promise<void> =>
+      (await contact.connect({ signal })).close();
+    try {
+      await Promise.any(others.slice(0, ANSWER_CONTACTS_MAX).map(connect));
+    } catch (thrown) {
+      const noRoute = (thrown as AggregateError).errors.find(error => error instanceof NoRoute);
+      if (noRoute) this.#refuse(noRoute, ended);
+      return false;
+    }
+    answered.abort();
+    const isLonely = this.#isAlone() || own()?.peer.ring.state.standing === 'isolated';
+    if (!isLonely || ended.aborted) return false;
+    onRestart(why);
+    return true;
   }
 
   #isAlone(): boolean {

@@ -33,3 +33,29 @@ describe('two browsers, of which the junior is killed', () => {
       assert.deepEqual(await senior.evaluate(() => window.ring!.waitingFor), []);
     }));
 });
+
+describe('two browsers, of which the junior falls silent', () => {
+  it('leaves the senior running, although the signaling server still lists the junior', () =>
+    withLab({ signaling: true }, async lab => {
+      const [here, there] = [await lab.launch(), await lab.launch()];
+      const [senior] = (await openRing(here, 1, withServer(lab))) as [Tab];
+      const [junior] = (await openRing(there, 1, withServer(lab))) as [Tab];
+      for (const tab of [senior, junior]) await owns(tab, 2_048);
+      await put(junior, 'shared', 'before');
+      const incarnation = () => senior.evaluate(() => window.ring!.snapshot().self?.incarnation);
+      const before = await incarnation();
+
+      const pids = await there.rendererPids();
+      for (const pid of pids) process.kill(pid, 'SIGSTOP');
+      try {
+        await owns(senior, 4_096);
+        await put(senior, 'shared', 'after');
+        await new Promise(resolve => setTimeout(resolve, 8_000)); // It has looked for other rings by then.
+        assert.equal(await incarnation(), before);
+      } finally {
+        for (const pid of pids) process.kill(pid, 'SIGCONT');
+      }
+      await untilPerfect([senior, junior]);
+      assert.equal(await get(junior, 'shared'), 'after');
+    }));
+});
