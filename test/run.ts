@@ -15,7 +15,7 @@ Runs the tests that need no page, those that run inside one, then those that run
   --only core   only tests of the protocols, most of them simulated
   --only page   only tests inside a page
   --only node   only tests driven from Node
-  --system      the system tests instead: several browsers, killed tabs, the installed package
+  --system      the system tests instead: several browsers, servers, commands, the package
   --long        all tests, with all seeds of every scenario and real tabs at full size: 1,000 keys,
                 a bank that is busy for two minutes
   --help        this text

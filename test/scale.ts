@@ -8,11 +8,11 @@ export const isLong = process.env['TABRING_LONG'] === '1';
 export const ONLY_LONG = { skip: isLong ? false : 'takes long: npm test -- --long' } as const;
 
 /**
- * The seeds of a scenario: with `--long` all of them, else the first third, at least one. More of
+ * The seeds of a scenario: with `--long` all of them, else the first third, at most two. More of
  * them cost more than they find; `npm run sim` runs thousands.
  */
 export function seeds<T>(all: readonly T[]): readonly T[] {
-  return isLong ? all : all.slice(0, Math.ceil(all.length / 3));
+  return isLong ? all : all.slice(0, Math.min(2, Math.ceil(all.length / 3)));
 }
 
 /** `seeds` of 1 to `count`. */

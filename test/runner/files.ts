@@ -10,12 +10,16 @@ export type RunnerName = 'core' | 'page' | 'node';
 const CORE =
   /^test\/(kernel|messaging|peer|replication|ring|routing|scenario|simulation|transaction)\//;
 
-/** Files that drive whole browsers or installed packages. `.ci/run` runs them after the others. */
-const SYSTEM = /^test\/(tabs|application)\//;
+/** Files that drive whole browsers, servers, commands or packages. `.ci/run` runs them after the others. */
+const SYSTEM = [
+  /^test\/(tabs|application|bench|build|mutation|collections\/simulated)\//,
+  /^test\/signaling\/(bad-servers|cli|.*-bootstrap)\./,
+  /^test\/(simulation\/cli|runtime\/store\/disk|documentation\/commands).*\.node\./,
+];
 
 /** Whether a test file runs with `npm test -- --system` rather than with `npm test`. */
 export function isSystemTest(file: string): boolean {
-  return SYSTEM.test(file);
+  return SYSTEM.some(pattern => pattern.test(file));
 }
 
 /** Which of the runners a test file (path from the root, with `/`) belongs to. */

@@ -3,7 +3,7 @@ import { toId } from '../../src/kernel/identifier.ts';
 import type { PeerId } from '../../src/kernel/machine.ts';
 import { OverlapCounter } from '../../src/simulation/checkers/checks.ts';
 import { Simulation, type SimulatedPeer } from '../../src/simulation/index.ts';
-import { seedsTo } from '../scale.ts';
+import { isLong, seeds, seedsTo } from '../scale.ts';
 import { anyone, bytes, expectAll, fill, grow, put, settle, SLOT_COUNT } from './helpers.ts';
 
 function hostOf(sim: Simulation, peer: PeerId): SimulatedPeer {
@@ -43,7 +43,7 @@ function crashAtEveryStep(kind: 'join' | 'leave', who: 'mover' | 'pred' | 'succ'
   };
   const { mover } = run(0, null); // To learn who the neighbours are.
   const { pred, succ } = mover.peer!.ring.state;
-  const stride = kind === 'join' ? 29 : 11;
+  const stride = (kind === 'join' ? 29 : 11) * (isLong ? 1 : 2);
   let crashCount = 0;
   const victim = { mover: mover.id, pred: pred.peer, succ: succ.peer }[who];
   for (let at = 1; run(at, victim).didCrash; at += stride) crashCount += 1;
@@ -134,7 +134,7 @@ describe('adversity (simulated)', function () {
     });
   }
 
-  for (const degree of [2, 3, 5, 6, 7, 8]) {
+  for (const degree of seeds([2, 7, 3, 5, 6, 8])) {
     it(`keeps every value while peers join and leave, at degree ${degree}`, () => {
       const sim = new Simulation({ seed: degree, degree, slotCount: SLOT_COUNT });
       sim.addPeer();

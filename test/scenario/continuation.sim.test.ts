@@ -9,6 +9,7 @@ import {
 } from '../../src/simulation/index.ts';
 import { goOn } from './go-on.ts';
 import { bytes, fill, get, put, settle } from './helpers.ts';
+import { seeds } from '../scale.ts';
 
 /**
  * Goal: who is left without a majority goes on in a network of its own, and when the others are back
@@ -63,7 +64,7 @@ function expectValues(sim: Simulation, expected: ReadonlyMap<string, string | nu
 }
 
 describe('a network that goes on without its majority (simulated)', () => {
-  for (const seed of [1, 2, 3]) {
+  for (const seed of seeds([1, 2, 3])) {
     it(`has all values, and gives its own back when the others return (seed ${seed})`, () => {
       const { sim, conflicts } = world(seed, 2);
       const expected = new Map<string, string | null>(fill(sim, 30));
@@ -121,7 +122,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expect(new Set(conflicts.map(({ key }) => key))).to.deep.equal(new Set(keys.slice(2, 4)));
   });
 
-  for (const seed of [5, 6, 7, 19]) {
+  for (const seed of seeds([5, 6, 7, 19])) {
     it(`may be what each of those who are left does (seed ${seed})`, () => {
       const { sim, conflicts } = world(seed, 4);
       const expected = new Map<string, string | null>(fill(sim, 30));
@@ -268,7 +269,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expectValues(sim, expected);
   });
 
-  for (const degree of [3, 4, 5]) {
+  for (const degree of seeds([4, 3, 5])) {
     it(`loses nothing that either side has confirmed, whoever goes on, and when (degree ${degree})`, () => {
       const seeds = Array.from({ length: 8 }, (_, i) => i + 1);
       expect(seeds.filter(seed => storm(seed, degree)).length, 'storms').to.be.above(3);

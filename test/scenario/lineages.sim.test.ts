@@ -12,6 +12,7 @@ import {
 } from '../../src/simulation/index.ts';
 import { goOn } from './go-on.ts';
 import { bytes, get, put } from './helpers.ts';
+import { seeds } from '../scale.ts';
 
 /**
  * Goal: networks of one name that were founded apart become one, and no value that was acknowledged
@@ -158,11 +159,11 @@ function writtenKey(payload: Extract<PeerMessage, { type: 'route.forward' }>['pa
   return payload.type === 'transaction.decide' ? (payload.outcome.items[0]?.key ?? null) : null;
 }
 describe('networks of one name that were founded apart (simulated)', () => {
-  for (const [degree, seed] of [
-    [3, 1],
+  for (const [degree, seed] of seeds([
     [4, 2],
+    [3, 1],
     [5, 3],
-  ] as const) {
+  ] as const)) {
     it(`become the older one, with all values of both (degree ${degree}, seed ${seed})`, () => {
       const world = foundApart({ seed, degree, sizes: [4, 4] });
       const expected = new Map([...fillSide(world, 0, 12), ...fillSide(world, 1, 12)]);
@@ -173,14 +174,14 @@ describe('networks of one name that were founded apart (simulated)', () => {
     });
   }
 
-  for (const [degree, seed] of [
+  for (const [degree, seed] of seeds([
     [3, 11],
     [4, 12],
     [5, 13],
     [5, 24],
     [4, 15],
     [4, 38],
-  ] as const) {
+  ] as const)) {
     it(`become one while peers crash and come back (degree ${degree}, seed ${seed})`, () => {
       const world = foundApart({ seed, degree, sizes: [5, 5] });
       const { sim } = world;

@@ -64,14 +64,15 @@ describe('the register workload', function () {
     }
   }
 
+  let calmHash: string | undefined;
   for (const kind of STORE_FAULT_KINDS) {
     it(`lets ${kind} happen, and what happens bites`, () => {
       const faults = [kind] as const;
       const report = runOverlay({ ...RUN, nodes: 12, durationMs: 20_000, faults });
       expect(report.faults[kind]).to.be.above(0);
       expect(report.found).to.deep.equal([]);
-      const same = runOverlay({ ...RUN, nodes: 12, durationMs: 20_000 });
-      expect(report.traceHash).to.not.equal(same.traceHash);
+      calmHash ??= runOverlay({ ...RUN, nodes: 12, durationMs: 20_000 }).traceHash;
+      expect(report.traceHash).to.not.equal(calmHash);
     });
   }
 

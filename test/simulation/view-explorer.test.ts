@@ -5,6 +5,7 @@ import {
   type ViewExploreOptions,
 } from '../../src/simulation/index.ts';
 import * as defects from './view-defects.ts';
+import { seeds } from '../scale.ts';
 
 const VIEWS: ViewExploreOptions = {
   scenario: 'same',
@@ -38,19 +39,19 @@ describe('the explorer of view changes', function () {
       { degree: 2, crashCount: 1, hasLearners: true },
       { epochs: 3, atLeast: 5_000 },
     ],
+    ['a write while a cell moves', DATA, { epochs: 2, atLeast: 30_000 }],
     [
       'two candidates for two cells on top of a change that is not over, and a crash',
       { scenario: 'newcomer', crashCount: 1 },
       { epochs: 4, atLeast: 30_000 },
     ],
-    ['a write while a cell moves', DATA, { epochs: 2, atLeast: 30_000 }],
     [
       'a change that an owner finishes in the place of who began it',
       { scenario: 'one', hasLearners: true, lateCount: 1 },
       { epochs: 2, atLeast: 30_000 },
     ],
   ];
-  for (const [name, options, { epochs, atLeast }] of worlds) {
+  for (const [name, options, { epochs, atLeast }] of seeds(worlds)) {
     it(`finds nothing wrong in ${name}`, () => {
       const report = exploreViews({ ...VIEWS, ...options });
       expect(report.found).to.deep.equal([]);

@@ -6,6 +6,7 @@ import { serveHttp, serveTcp, unusedUrl, type BadServer } from '../signaling/bad
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import { get, openRing, put, ringPath, untilPerfect } from './rings.ts';
 import type {} from './pages/stranger.ts';
+import { isLong } from '../scale.ts';
 
 /**
  * What a ring must bear from outside: addresses that are none, servers that are something else, a
@@ -197,7 +198,7 @@ async function fillDisk(tab: Tab, name = 'value'): Promise<{ keys: string[]; cod
 }
 
 describe('a full disk', () => {
-  for (const tabCount of [1, 2]) {
+  for (const tabCount of isLong ? [1, 2] : [1]) {
     it(`refuses a write with store-full, keeps all before it, and takes more once there is room (${tabCount} tabs)`, () =>
       withLab({}, async lab => {
         const browser = await lab.launch({ profile: true });

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { withLab, type Tab } from './harness.ts';
 import { get, put, untilCells, untilJoined, untilPerfect, untilRing } from './rings.ts';
 import type {} from './pages/cut.ts';
+import { ONLY_LONG } from '../scale.ts';
 
 declare global {
   interface Window {
@@ -142,7 +143,7 @@ describe('two groups of real tabs that are cut off from each other', () => {
       for (const tab of tabs) assert.equal(await get(tab, 'after'), 'the cut');
     }));
 
-  it('stay apart if they are to, until one of them is asked to merge', () =>
+  it('stay apart if they are to, until one of them is asked to merge', ONLY_LONG, () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       const tabs = await browser.openTabs(
@@ -162,5 +163,6 @@ describe('two groups of real tabs that are cut off from each other', () => {
       const ref = await there[0]!.evaluate(() => window.ring!.snapshot().self!);
       await here[0]!.evaluate(to => window.ring!.merge(to), ref);
       await untilPerfect(tabs);
-    }));
+    }),
+  );
 });

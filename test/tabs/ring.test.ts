@@ -41,24 +41,28 @@ describe('a ring of real tabs', () => {
       for (const tab of [...here, ...there]) assert.equal(await get(tab, 'greeting'), 'hello');
     }));
 
-  it('has nine tabs, heals when some are killed without a goodbye, and keeps every value', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
-      const other = await browser.newContext();
-      const tabs = await openRing(browser, 5, withServer(lab));
-      tabs.push(...(await openRing(browser, 4, withServer(lab), other)));
-      await untilPerfect(tabs);
-      for (let i = 0; i < 12; i++) await put(tabs[i % 9]!, `key ${i}`, `value ${i}`);
-      // One at a time, each when the ring has closed behind the one before.
-      for (const victim of [2, 6, 0]) {
-        const [gone] = tabs.splice(victim % tabs.length, 1);
-        await gone!.kill();
+  it(
+    'has nine tabs, heals when some are killed without a goodbye, and keeps every value',
+    ONLY_LONG,
+    () =>
+      withLab({ signaling: true }, async lab => {
+        const browser = await lab.launch();
+        const other = await browser.newContext();
+        const tabs = await openRing(browser, 5, withServer(lab));
+        tabs.push(...(await openRing(browser, 4, withServer(lab), other)));
         await untilPerfect(tabs);
-      }
-      for (let i = 0; i < 12; i++) {
-        assert.equal(await get(tabs[i % tabs.length]!, `key ${i}`), `value ${i}`);
-      }
-    }));
+        for (let i = 0; i < 12; i++) await put(tabs[i % 9]!, `key ${i}`, `value ${i}`);
+        // One at a time, each when the ring has closed behind the one before.
+        for (const victim of [2, 6, 0]) {
+          const [gone] = tabs.splice(victim % tabs.length, 1);
+          await gone!.kill();
+          await untilPerfect(tabs);
+        }
+        for (let i = 0; i < 12; i++) {
+          assert.equal(await get(tabs[i % tabs.length]!, `key ${i}`), `value ${i}`);
+        }
+      }),
+  );
 
   it('closes behind tabs that say goodbye, down to the last one', ONLY_LONG, () =>
     withLab({}, async lab => {
