@@ -10,7 +10,7 @@ import {
   type SimulationOptions,
 } from '../../src/simulation/index.ts';
 import { anyone, grow } from '../scenario/helpers.ts';
-import { seeds, seedsTo } from '../scale.ts';
+import { isLong, seeds, seedsTo } from '../scale.ts';
 import { begin, bytes, countSent, text } from './helpers.ts';
 
 const OP = { type: 'ask', handler: 'who/1', payload: bytes('who is there?') } as const;
@@ -98,7 +98,7 @@ describe('questions to all (simulated)', function () {
   }
 
   let repeatedCount = 0;
-  for (const seed of seedsTo(12)) {
+  for (const seed of isLong ? seedsTo(12) : [1, 2, 3, 4]) {
     it(`has the answers of all that stay, each once, while peers crash under it (seed ${seed})`, () => {
       const sim = grow(32, { seed, config: MERGING });
       sim.run(10_000);
