@@ -117,3 +117,45 @@ describe('what release 9cdab27 has stored', () => {
       }
     }));
 });
+
+/** Uses what release 9cdab27 added to the API, as its documentation shows. Runs in pages of both releases. */
+async function program(): Promise<unknown[]> {
+  const options = { network: `program ${Math.random()}`, store: 'memory' } as const;
+  const [ring, other] = [await window.Tabring.join(options), await window.Tabring.join(options)];
+  const room = ring.partition('room');
+  await Promise.all(['a', 'b', 'c'].map(key => room.put(key, { key })));
+  const { entries, next } = await room.range({ reverse: true, limit: 2 });
+  const older = await other.partition('room').range({ reverse: true, after: next! });
+  const count = await ring.transaction(async tx => {
+    const { length } = (await tx.partition('room').range({ prefix: 'a' })).entries;
+    tx.partition('room').put('d', length);
+    return length;
+  });
+  for (const one of [ring, other]) {
+    one.handle('count/1', () => 1, { merge: (a, b) => Number(a) + Number(b) });
+    one.handle('double/1', payload => 2 * Number(payload));
+  }
+  const { answer, answered } = await ring.ask(null, { handler: 'count/1' });
+  const replies = [
+    await ring.request(other.id, 2, { handler: 'double/1' }),
+    await ring.requestOwner('key', 3, { handler: 'double/1' }),
+  ];
+  const validate = (value: unknown) => ({ value });
+  const row = { '~standard': { version: 1, vendor: 'test', validate } };
+  const tasks = window.collections.collection(ring, 'tasks', { row } as never);
+  await tasks.insert({ id: 'one', title: 'old' } as never);
+  await tasks.update('one', { title: 'new' } as never);
+  const rows = [await tasks.get('one'), await room.get('d')];
+  await other.leave();
+  await ring.leave();
+  return [entries, older.entries, older.next, count, answer, answered, replies, rows];
+}
+
+describe('a program written for release 9cdab27', () => {
+  it('has the same results today', () =>
+    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
+      const browser = await lab.launch();
+      const [old, today] = [await browser.openTab(`${OLD}?wait`), await browser.openTab(TODAY)];
+      assert.deepEqual(await today.evaluate(program), await old.evaluate(program));
+    }));
+});
