@@ -132,7 +132,7 @@ async function program(): Promise<unknown[]> {
     return length;
   });
   for (const one of [ring, other]) {
-    one.handle('count/1', () => 1, { merge: (a, b) => Number(a) + Number(b) });
+    one.handle('count/1', () => 1, { merge: (a, b) => a + b });
     one.handle('double/1', payload => 2 * Number(payload));
   }
   const { answer, answered } = await ring.ask(null, { handler: 'count/1' });
@@ -143,8 +143,8 @@ async function program(): Promise<unknown[]> {
   const validate = (value: unknown) => ({ value });
   const row = { '~standard': { version: 1, vendor: 'test', validate } };
   const tasks = window.collections.collection(ring, 'tasks', { row } as never);
-  await tasks.insert({ id: 'one', title: 'old' } as never);
-  await tasks.update('one', { title: 'new' } as never);
+  await tasks.insert({ id: 'one', title: 'old' });
+  await tasks.update('one', { title: 'new' });
   const rows = [await tasks.get('one'), await room.get('d')];
   await other.leave();
   await ring.leave();
