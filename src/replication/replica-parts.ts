@@ -105,6 +105,23 @@ export class ViewGroups {
   }
 }
 
+/** Collects slots by their views and the views before those, for a `view.chosen` message. */
+export class ChosenGroups {
+  readonly #groups = new SlotGroups<{ view: View; before: View | null }>();
+
+  add(slot: number, view: View, before: View | null): void {
+    this.#groups.add(`${viewKey(view)} ${before ? viewKey(before) : ''}`, slot, { view, before });
+  }
+
+  get isEmpty(): boolean {
+    return this.#groups.isEmpty;
+  }
+
+  toMessage(): Extract<ReplicaRequest, { type: 'view.chosen' }> {
+    return { type: 'view.chosen', groups: this.#groups.map((of, slots) => ({ slots, ...of })) };
+  }
+}
+
 const keys = new WeakMap<View, string>();
 
 /** Equal for equal views, and different for others. */

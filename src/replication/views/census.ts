@@ -2,9 +2,9 @@ import { remember, type PeerId } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRouted, ViewAskOk } from '../replica-message.ts';
-import { viewKey, type ReplicaParts } from '../replica-parts.ts';
+import { ChosenGroups, type ReplicaParts } from '../replica-parts.ts';
 import { patience } from './owner-post.ts';
-import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
+import { slotsOf, toRuns } from './slot-runs.ts';
 import { holdingReplicas } from './slot-table.ts';
 import { isNewer, isSameEpoch, type View } from './view.ts';
 
@@ -194,17 +194,14 @@ export class Census {
   /** An owner that has missed or lost a view would never fill its cell. */
   #teach(peer: PeerId, behind: Iterable<number>): void {
     const { slots, post, config } = this.#parts;
-    const groups = new SlotGroups<{ view: View; before: View | null }>();
+    const groups = new ChosenGroups();
     for (const slot of behind) {
       const known = slots.get(slot);
       if (!known?.view.owners.includes(peer)) continue;
-      const { view, before } = known;
-      groups.add(`${viewKey(view)} ${before ? viewKey(before) : ''}`, slot, { view, before });
+      groups.add(slot, known.view, known.before);
     }
     if (groups.isEmpty) return;
-    const said = groups.map((of, runs) => ({ slots: runs, ...of }));
-    const message = { type: 'view.chosen', groups: said } as const;
-    post.askByName(peer, message, config.requestTimeoutMs, () => {
+    post.askByName(peer, groups.toMessage(), config.requestTimeoutMs, () => {
       // The next answer of the peer shows whether it is still behind.
     });
   }

@@ -6,13 +6,13 @@ import type { Planner, Wish } from './planner.ts';
 import { patience } from './owner-post.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRouted } from '../replica-message.ts';
-import { viewKey, type ReplicaParts } from '../replica-parts.ts';
+import { ChosenGroups, type ReplicaParts } from '../replica-parts.ts';
 import { SharedPauses } from './shared-pauses.ts';
-import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
+import { slotsOf, toRuns } from './slot-runs.ts';
 import type { Slot } from './slot-table.ts';
 import type { ViewChanger } from './view-changer.ts';
 import { BLOCK_SLOTS, type ViewFinder } from './view-finder.ts';
-import { replaceOwner, replicasOf, type Proposal, type View } from './view.ts';
+import { replaceOwner, replicasOf, type Proposal } from './view.ts';
 
 /** The first and the longest interval between requests for unknown views. */
 const FIND_MS = 200;
@@ -285,24 +285,16 @@ export class Steward {
     const near = anyOf(strays, out);
     if (!near) return;
     this.#tellMs = out.now + config.requestTimeoutMs;
-    const groups = new SlotGroups<{ view: View; before: View | null }>();
+    const groups = new ChosenGroups();
     const strayed = [...new Set(strays.map(({ known }) => known))];
-    for (const { slot, view, before } of strayed) {
-      groups.add(`${viewKey(view)} ${before ? viewKey(before) : ''}`, slot, { view, before });
-    }
+    for (const { slot, view, before } of strayed) groups.add(slot, view, before);
     this.#look(
       strayed.map(({ slot }) => slot),
       out,
     );
-    const said = groups.map((of, runs) => ({ slots: runs, ...of }));
-    post.askAnchor(
-      near.cell,
-      { type: 'view.chosen', groups: said },
-      config.requestTimeoutMs,
-      () => {
-        // A lost message is repeated later.
-      },
-    );
+    post.askAnchor(near.cell, groups.toMessage(), config.requestTimeoutMs, () => {
+      // A lost message is repeated later.
+    });
   }
 
   /** This peer's own cells that the ring makes others responsible for. */

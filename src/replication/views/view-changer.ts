@@ -7,7 +7,7 @@ import type {
   ReplicaRouted,
 } from '../replica-message.ts';
 import { patience } from './owner-post.ts';
-import { viewKey, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
+import { ChosenGroups, viewKey, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
 import type { Remaining } from './last-words.ts';
 import { SharedPauses } from './shared-pauses.ts';
 import { SlotGroups, slotsOf } from './slot-runs.ts';
@@ -352,7 +352,7 @@ export class ViewChanger {
   #choose(chosen: readonly Change[], out: ReplicaOut): void {
     const { slots, ring } = this.#parts;
     const self = ring.self.peer;
-    const toTell = new Map<PeerId, SlotGroups<{ view: View; before: View }>>();
+    const toTell = new Map<PeerId, ChosenGroups>();
     const nearBy = new Map<PeerId, { slot: number; replica: number }>();
     for (const { slot, base, proposal } of chosen) {
       this.#changes.delete(slot);
@@ -362,8 +362,8 @@ export class ViewChanger {
       slots.adopt(slot, view, base);
       for (const owner of new Set([...base.owners, ...view.owners])) {
         if (owner === self) continue;
-        const groups = toTell.get(owner) ?? new SlotGroups();
-        groups.add(`${viewKey(view)} ${viewKey(base)}`, slot, { view, before: base });
+        const groups = toTell.get(owner) ?? new ChosenGroups();
+        groups.add(slot, view, base);
         toTell.set(owner, groups);
         const replica = replicasOf(view, owner)[0] ?? replicasOf(base, owner)[0] ?? 0;
         nearBy.set(owner, { slot, replica });
@@ -373,10 +373,7 @@ export class ViewChanger {
     for (const [owner, groups] of toTell) {
       const { slot, replica } = nearBy.get(owner) ?? { slot: 0, replica: 0 };
       const cell = this.#parts.placement.cell(slot, replica);
-      const message = {
-        type: 'view.chosen',
-        groups: groups.map((of, runs) => ({ slots: runs, ...of })),
-      } as const;
+      const message = groups.toMessage();
       this.#parts.post.ask(owner, cell, message, this.#parts.config.requestTimeoutMs, () => {
         // An owner that misses this message learns it from the next peer that it talks to.
       });
