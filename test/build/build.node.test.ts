@@ -112,6 +112,19 @@ describe('the build', () => {
     expect(Object.keys({ ...dependencies, ...peerDependencies })).to.include.members([...names]);
   });
 
+  it('needs no new entry in the import map of a page that loads collections', () => {
+    const files = new Set(['collections.js']);
+    const names = new Set<string>();
+    for (const file of files) {
+      const code = readFileSync(join(dist, file), 'utf8');
+      for (const [, from = ''] of code.matchAll(/^import\b.*["']([^"']+)["'];$/gm)) {
+        if (from.startsWith('.')) files.add(posix.join(posix.dirname(file), from));
+        else names.add(from);
+      }
+    }
+    expect([...names]).to.deep.equal(['valibot']);
+  });
+
   describe('the package', () => {
     let files: string[];
     const read = (file: string): string => readFileSync(join(clone, file), 'utf8');
