@@ -13,11 +13,10 @@ import { WHOLE_PARTS } from './whole-parts.ts';
 const USAGE = `npm run build -- [--out FOLDER] [--any-size]
 
 Builds into dist/ (or FOLDER):
-  index.js, elements.js, simulation.js,  entry points for bundlers; dependencies stay imports
-  elements-simulation.js,
-  collections.js, react.js
+  index.js, collections.js, …            entry points for bundlers; dependencies stay imports
   types/                                 their type declarations
   tabring-elements.js                    library and elements in one file, for a page without a bundler
+  tabring-streams.js                     the same with the elements for live video
   tabring-signaling.js                   the signaling server, a command that needs only Node
   tabring-member.js, member/             the always-on peer and its page; it also needs Chromium
   *.licenses.md                          the licenses of the dependencies in these bundles
@@ -33,6 +32,12 @@ const ENTRIES = {
   simulation: 'src/simulation/index.ts',
   collections: 'src/collections/index.ts',
   react: 'src/react/index.ts',
+  objects: 'src/objects/index.ts',
+  queues: 'src/queues/index.ts',
+  streams: 'src/streams/index.ts',
+  'streams-elements': 'src/streams/elements/index.ts',
+  management: 'src/management/index.ts',
+  'management-elements': 'src/management/elements/index.ts',
 };
 
 /** The parts that are loaded before `join` resolves: see `src/runtime/load-to-join.ts`. */
@@ -180,6 +185,7 @@ async function main({ out, isAnySizeFine }: Options): Promise<void> {
   buildDeclarations(Object.values(ENTRIES), join(out, 'types'));
   await buildForBundlers(out);
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
+  await bundleAsOne('tabring-streams', 'src/streams/elements/standalone.ts', out);
   await buildCommand('tabring-signaling', 'signaling/cli.ts', out);
   await buildCommand('tabring-member', 'member/bin.ts', out);
   await buildMemberPage(join(out, 'member'));

@@ -99,9 +99,7 @@ describe('the build', () => {
       Record<string, string>
     >;
     const files = readdirSync(dist, { recursive: true, encoding: 'utf8' });
-    const code = files.filter(name =>
-      /^(index|elements|elements-simulation|simulation|collections|react|chunks.*)\.js$/.test(name),
-    );
+    const code = files.filter(name => /^(?!tabring-)([\w-]+|chunks.*)\.js$/.test(name));
     expect(code).to.have.length.above(3);
     const imports = code.flatMap(name =>
       [

@@ -8,7 +8,7 @@ export type RunnerName = 'core' | 'page' | 'node';
 
 /** What is tested without any browser: protocols, and the simulator that runs them. */
 const CORE =
-  /^test\/(kernel|messaging|peer|replication|ring|routing|scenario|simulation|transaction)\//;
+  /^test\/(claims|kernel|management|messaging|objects|peer|pipes|queues|replication|ring|routing|scenario|simulation|streams|transaction)\//;
 
 /** Files that drive whole browsers, servers, commands or packages. `.ci/run` runs them after the others. */
 const SYSTEM = [
@@ -26,7 +26,7 @@ export function isSystemTest(file: string): boolean {
 export function runnerOf(file: string): RunnerName {
   const fromNode = /^test\/(tabs|signaling)\//.test(file) || file.endsWith('.node.test.ts');
   if (fromNode) return 'node';
-  return CORE.test(file) ? 'core' : 'page';
+  return CORE.test(file) && !file.endsWith('.page.test.ts') ? 'core' : 'page';
 }
 
 /** Test files of one runner whose path has any of the filters in it (all of them without filters). */
