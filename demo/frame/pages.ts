@@ -13,5 +13,10 @@ export const PAGES: readonly DemoPage[] = [
   { path: 'demo/bank/', name: 'Bank', isLive: true },
   { path: 'demo/wiki/', name: 'Wiki', isLive: true },
   { path: 'demo/tasks/', name: 'Task board', isLive: true },
+  { path: 'demo/vouchers/', name: 'Vouchers', isLive: true },
+  { path: 'demo/shop/', name: 'Shop', isLive: true },
+  { path: 'demo/meters/', name: 'Meters', isLive: true },
+  { path: 'demo/live/', name: 'Live', isLive: true },
+  { path: 'demo/control/', name: 'Control room', isLive: true },
   { path: 'demo/simulation/', name: 'Simulation', isLive: false },
 ];
