@@ -1,6 +1,7 @@
-import { peerName, TabRing } from 'tabring/elements';
+import { peerName } from 'tabring/elements';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
+import { showEndIfKilled } from '../frame/sudden-end.ts';
 import { ACCOUNTS } from './bank.ts';
 import { BankPage } from './page.ts';
 
@@ -11,23 +12,10 @@ function option(account: string): HTMLOptionElement {
 /** Tabs that are opened from this one start with automatic transfers on. */
 function linkToOthers(): void {
   const other = new URL(location.href);
-  other.searchParams.delete('ended');
-  other.hash = '';
-  find('#again', HTMLAnchorElement).href = other.href;
   other.searchParams.set('automatic', '');
   for (const link of document.querySelectorAll<HTMLAnchorElement>('.open-tab')) {
     link.href = other.href;
   }
-}
-
-/** Shows the page of a killed tab, which has no peer. */
-function showEnd(peer: TabRing): void {
-  document.title = 'Killed · tabring';
-  const page = document.createElement('div');
-  page.className = 'page';
-  page.append(...peer.childNodes);
-  for (const live of page.querySelectorAll('ring-status, #invite')) live.remove();
-  peer.replaceWith(page);
 }
 
 /** The buttons need a ring. */
@@ -39,10 +27,6 @@ function setUsable(isUsable: boolean): void {
 
 function start(): void {
   const query = new URLSearchParams(location.search);
-  if (query.has('ended')) {
-    linkToOthers();
-    return showEnd(find('tab-ring', TabRing));
-  }
   const peer = joinPage('bank');
   linkToOthers();
   find('#automatic', HTMLInputElement).checked = query.has('automatic');
@@ -64,4 +48,4 @@ function start(): void {
   });
 }
 
-start();
+if (!showEndIfKilled()) start();

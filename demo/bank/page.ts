@@ -1,7 +1,7 @@
 import type { Tabring } from 'tabring';
 import { explainError } from 'tabring/elements';
+import { endSuddenly } from '../frame/sudden-end.ts';
 import { ACCOUNTS, Bank, TOTAL, type Account, type Transfer } from './bank.ts';
-import { endSuddenly } from './sudden-end.ts';
 
 /** Pauses between reads of all accounts, and between automatic transfers. */
 const READ_MS = 1_000;
@@ -168,14 +168,11 @@ export class BankPage {
 
   /** Starts some transfers, and kills the tab while their messages are being sent. */
   #end(): void {
-    const address = new URL(location.href);
-    address.searchParams.set('ended', '');
-    address.hash = 'ended';
     const messageCount = 1 + Math.floor(Math.random() * LAST_MESSAGE_COUNT_MAX);
     let isArmed = false;
     const transfers = Array.from({ length: LAST_TRANSFER_COUNT }, () => {
       const arm = (): void => {
-        if (!isArmed) endSuddenly(messageCount, address.href);
+        endSuddenly(messageCount);
         isArmed = true;
       };
       return this.#bank.transfer(anyTransfer(), arm);
