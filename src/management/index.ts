@@ -1,1 +1,21 @@
-export {};
+export type { Attribute, Attributes, Coverage, QueryResult } from './aggregation/query-result.ts';
+export { ManagementError, type ManagementErrorCode } from './errors.ts';
+export type {
+  ActionContext,
+  Change,
+  CommandActuator,
+  CommandLoop,
+  Cost,
+  DetectContext,
+  Goal,
+  GoalActuatorOptions,
+  Mode,
+  Order,
+  Rank,
+  Reports,
+  Sample,
+  SettingActuator,
+  SettingLoop,
+  Situation,
+} from './loop/definition.ts';
+export type { JournalEntry, LoopState, LoopStatus } from './loop/status.ts';
