@@ -14,6 +14,7 @@ export {
 export { MembersChangeEvent } from './api/member-watch.ts';
 export { LineageChangeEvent, type Lineage } from './api/lineage.ts';
 export type { LinkMetrics, Metrics, SlotMetrics, TrafficMetrics } from './api/metrics.ts';
+export type { Budget, SenderMetrics } from './messaging/budgets.ts';
 export type { PeerChange, PeerListener, PeerState, WatchPeerOptions } from './api/peer-watch.ts';
 export type { ForgetOptions } from './api/forget.ts';
 export type { MissingTabs } from './api/continuer.ts';

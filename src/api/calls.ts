@@ -49,12 +49,19 @@ export class Calls {
   /** Reject the writes under way, for when only this peer could have confirmed them. */
   readonly #failWrites = new Map<(error: TabringError) => void, PeerOp>();
   readonly #line: WaitingLine;
+  /** The writes and messages that the peer has been given, and has not answered. */
+  readonly #unrepeatable = new Set<RankedOp>();
   #storeProblem: { readonly error: TabringError; readonly atMs: number } | null = null;
 
   constructor(ports: CallPorts) {
     this.environment = ports.environment;
     this.#ports = ports;
     this.#line = new WaitingLine(ports.environment);
+  }
+
+  /** The number of operations whose outcome a restart of the peer could leave unknown. */
+  get unrepeatableCount(): number {
+    return this.#unrepeatable.size;
   }
 
   /** Resolves to the peer's result, which may be a refusal. */
@@ -102,6 +109,7 @@ export class Calls {
           return { type: 'conflict', id: null, isMixed: false };
         }
         let leave = (): void => undefined;
+        if (kind !== 'repeatable') this.#unrepeatable.add(op);
         hasBegun = true; // Until the peer reports that the call waits in line.
         const asked = session.driver?.call(op, Math.max(1, patience.leftMs), {
           onPlaced: takeBack => (withdraw = takeBack),
@@ -136,6 +144,7 @@ export class Calls {
       throw new TabringError('outcome-unknown', text, { cause: error });
     } finally {
       this.#failWrites.delete(reject);
+      this.#unrepeatable.delete(op);
     }
   }
 

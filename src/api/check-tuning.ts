@@ -11,6 +11,7 @@ const RANGES: Readonly<Record<keyof Tuning, readonly [min: number, max: number]>
   stabilizeMs: [200, 3_000],
   linkCountMin: [4, 200],
   repeatMs: [200, 10_000],
+  backgroundShare: [0, 1],
 };
 
 /** Throws `invalid-argument` unless every setting is known, and each within its range. */

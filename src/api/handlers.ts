@@ -82,6 +82,7 @@ export class Handlers {
       payload: decoded.value,
     };
     const missing = new Error();
+    let didRun = false;
     const run = new HandlerRun(asked.withinMs, this.#environment);
     this.#running.add(run);
     try {
@@ -91,6 +92,7 @@ export class Handlers {
         ({ handler: name, payload, peer }) => {
           const entry = this.#entries.get(name);
           if (!entry) throw missing;
+          didRun = true;
           return entry.handler(payload, peer, run.context);
         },
       );
@@ -98,7 +100,8 @@ export class Handlers {
     } catch (error) {
       if (error === missing) return { type: 'noHandler' };
       // An error thrown by the application is sent to the requester as the reply.
-      return { type: 'threw', text: reasonOf(error) };
+      const isBusy = !didRun && error instanceof TabringError && error.code === 'busy';
+      return { type: 'threw', text: reasonOf(error), isBusy };
     } finally {
       this.#running.delete(run);
       run.end();

@@ -43,6 +43,7 @@ export class Meter {
       },
       traffic: trafficOf(driver?.traffic),
       links: driver ? this.#links(driver) : [],
+      senders: peer?.messaging.budgets.senders ?? [],
       slots: peer ? slotsOf(peer) : [],
     };
   }

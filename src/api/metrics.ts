@@ -1,5 +1,6 @@
 import type { Id } from '../kernel/identifier.ts';
 import type { PeerId } from '../kernel/machine.ts';
+import type { SenderMetrics } from '../messaging/budgets.ts';
 import type { Priority, QueueLoad } from '../peer/call-lanes.ts';
 
 /** Messages and their encoded size, in both directions. */
@@ -53,6 +54,8 @@ export interface Metrics {
   /** The traffic of all links, including those that have closed. */
   readonly traffic: TrafficMetrics;
   readonly links: readonly LinkMetrics[];
+  /** The last 256 peers whose applications have sent messages to this tab. */
+  readonly senders: readonly SenderMetrics[];
   /** The slots of this peer that have items or have had requests, in ring order of their first replicas. */
   readonly slots: readonly SlotMetrics[];
 }

@@ -1,6 +1,8 @@
 import { TabringError } from '../kernel/errors.ts';
+import type { Id } from '../kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
 import type { MergeAnswers } from '../messaging/answer-sum.ts';
+import type { Budget } from '../messaging/budgets.ts';
 import type { PeerConfig, PeerEvent } from '../peer/contract.ts';
 import { Tunable, type Tuning } from '../peer/tuning.ts';
 import type { Absence } from '../replication/replica-contract.ts';
@@ -83,7 +85,10 @@ export class Supervisor {
   #turn = 0;
   #failure: TabringError | null = null;
   #isChangeDue = false;
-  #tuning: Tuning;
+  #tuning: Required<Tuning>;
+  #budgets: ReadonlyMap<PeerId, Budget> = new Map();
+  /** The place that the peer asks for during `restartAt`. */
+  #relocation: PeerConfig['relocation'] | null = null;
   #ending: Promise<void> = Promise.resolve();
 
   constructor(options: CheckedOptions, ports: SupervisorPorts) {
@@ -148,7 +153,7 @@ export class Supervisor {
     return this.#session?.driver?.peer.keeper?.awaited() ?? null;
   }
 
-  get tuning(): Tuning {
+  get tuning(): Required<Tuning> {
     return this.#tuning;
   }
 
@@ -157,6 +162,35 @@ export class Supervisor {
     this.#tuning = { ...this.#tuning, ...changes };
     const command = { type: 'tune', tuning: this.#tuning } as const;
     this.#session?.driver?.step({ type: 'command', command });
+  }
+
+  get budgets(): ReadonlyMap<PeerId, Budget> {
+    return this.#budgets;
+  }
+
+  /** Sets the budgets of other peers for this session and all later ones. */
+  limit(budgets: ReadonlyMap<PeerId, Budget>): void {
+    this.#budgets = budgets;
+    this.#session?.driver?.step({ type: 'command', command: { type: 'limit', budgets } });
+  }
+
+  /** Holds new calls back until `quiet` resolves, and then restarts the peer, which asks for this position. */
+  async restartAt(position: Id, quiet: () => Promise<void>): Promise<void> {
+    const [session, turn] = [this.#session, this.#turn];
+    const restarting = (): TabringError =>
+      this.#endError() ?? new TabringError('busy', 'the tab is already moving or rejoining');
+    if (!session || this.#isReadyAwaited || this.#isOver()) throw restarting();
+    this.#awaitReady();
+    try {
+      await quiet();
+    } catch (error) {
+      if (turn === this.#turn) this.#admitCalls(session);
+      throw error;
+    }
+    if (turn !== this.#turn) throw restarting();
+    this.#relocation = { peer: this.self.peer, position };
+    await this.#restart('it moves to another position').finally(() => (this.#relocation = null));
+    await this.ready;
   }
 
   /** Throws `left`, or the error that ended the peer, once it has left. */
@@ -229,9 +263,9 @@ export class Supervisor {
     this.#setStatus('joining');
     await session.start(signal);
     this.tune();
-    this.#isReadyAwaited = false;
+    if (this.#budgets.size > 0) this.limit(this.#budgets);
     this.#hasJoined = true;
-    this.#ready.reach(session);
+    this.#admitCalls(session);
     this.#ports.onReady();
     this.#updateStatus();
     this.changed();
@@ -267,6 +301,7 @@ export class Supervisor {
     return {
       onLineageConflict: settleConflicts(onLineageConflict, dispatch),
       ...config,
+      ...(this.#relocation && { relocation: this.#relocation }),
       messaging: { ...config?.messaging, broadcast: { merge, ...config?.messaging?.broadcast } },
     };
   }
@@ -305,6 +340,11 @@ export class Supervisor {
   #awaitReady(): void {
     if (!this.#isReadyAwaited) this.#ready = new Deferred();
     this.#isReadyAwaited = true;
+  }
+
+  #admitCalls(session: Session): void {
+    this.#isReadyAwaited = false;
+    this.#ready.reach(session);
   }
 
   #endError(): TabringError | null {

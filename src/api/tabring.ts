@@ -2,6 +2,7 @@ import { TabringError } from '../kernel/errors.ts';
 import { idOf, SPACE, type Id } from '../kernel/identifier.ts';
 import { assert, remember, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Storable, Value } from '../kernel/value.ts';
+import type { Budget } from '../messaging/budgets.ts';
 import type { SurveyMember } from '../messaging/messaging-message.ts';
 import type { PeerEvent, PeerOp } from '../peer/contract.ts';
 import type { Tuning } from '../peer/tuning.ts';
@@ -727,8 +728,8 @@ export class Tabring extends EventTarget {
    * elsewhere, or refuse it by throwing. Returns a function that removes the interceptor.
    *
    * The first interceptor added is the outermost: it sees a call first, and its result last. An error that it throws
-   * rejects an outgoing call unchanged; an incoming request is answered with it (`handler-failed`), and an incoming
-   * message is dropped and a `problem` event fires. A message that is not passed to `next` is dropped: if outgoing,
+   * rejects an outgoing call unchanged; an incoming request is answered with it (`handler-failed`, or `busy` for a
+   * `TabringError` with that code), and an incoming message is dropped and a `problem` event fires. A message that is not passed to `next` is dropped: if outgoing,
    * its call rejects with `aborted`. All interceptors share the timeout of the call. Throws TabringError
    * `invalid-argument`.
    */
@@ -791,7 +792,7 @@ export class Tabring extends EventTarget {
   }
 
   /** The current values of the settings that `configure` changes. */
-  get configuration(): Tuning {
+  get configuration(): Required<Tuning> {
     return this.#supervisor.tuning;
   }
 
@@ -807,6 +808,27 @@ export class Tabring extends EventTarget {
   configure(changes: Partial<Tuning>): void {
     this.#supervisor.checkNotLeft();
     this.#supervisor.tune(joinedPart.use().checkTuning(changes));
+  }
+
+  /**
+   * Limits the rate at which this tab accepts another peer's messages, requests, broadcasts and questions; `null`
+   * removes the limit. Messages over the budget are dropped. Heartbeats, votes and replication are never limited.
+   * Throws TabringError `invalid-argument`; `busy` when 256 peers have a budget; `left`.
+   */
+  limit(peer: PeerId, budget: Budget | null): void {
+    this.#supervisor.checkNotLeft();
+    this.#supervisor.limit(joinedPart.use().withBudget(this.#supervisor.budgets, peer, budget));
+  }
+
+  /**
+   * Moves this peer to another position on the ring, with the same id and store. Its calls wait meanwhile, and its
+   * observers continue. To other peers it looks like a reload. Replicas move in the background.
+   *
+   * @throws TabringError `invalid-argument`; `busy` when this tab's writes or requests do not end within two seconds
+   *   (it has not moved); `conflict` when the position is taken; `timeout` (30 s by default), `aborted`, `left`.
+   */
+  relocate(position: number, options: CallOptions = {}): Promise<void> {
+    return joinedPart.use().relocate(this.#supervisor, position as Id, options);
   }
 
   /** The peer's state at this moment, as plain data. */

@@ -16,6 +16,10 @@ export { RingTransaction } from './ring-transaction/ring-transaction.ts';
 export type { TransactionSource } from './ring-transaction/transaction-source.ts';
 export { RingStatusElement } from './ring-status/ring-status.ts';
 export { ringContext } from './shared/context.ts';
+// For elements of layers and applications that look and behave like these.
+export { customElement } from './shared/custom-element.ts';
+export { RingController } from './shared/ring-controller.ts';
+export { controls, theme } from './shared/theme.ts';
 export { explainError, type ErrorText } from './shared/error-text.ts';
 export { peerColour, peerName } from './shared/names.ts';
 export type { ReactElements } from './react.ts';

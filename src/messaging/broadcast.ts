@@ -6,6 +6,7 @@ import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { AnswerSum, MergeAnswers } from './answer-sum.ts';
 import type { BroadcastDelegate, BroadcastDone, Interval, Question } from './broadcast-message.ts';
+import type { Budgets } from './budgets.ts';
 import { joinIntervals } from './join-intervals.ts';
 import type {
   HandlerOutcome,
@@ -129,6 +130,7 @@ export class Broadcast {
   readonly #shortcuts: () => Iterable<PeerRef>;
   readonly #config: BroadcastConfig;
   readonly #delivered: Repeats;
+  readonly #budgets: Budgets;
   readonly #questions: () => QuestionParts;
   /** Null before the first question. */
   #own: OwnAnswers | null = null;
@@ -145,6 +147,7 @@ export class Broadcast {
       router: MessagingRouter;
       shortcuts: () => Iterable<PeerRef>;
       questions: () => QuestionParts;
+      budgets: Budgets;
     },
     config: BroadcastConfig,
     repeats: RepeatsConfig,
@@ -155,6 +158,7 @@ export class Broadcast {
     this.#router = parts.router;
     this.#shortcuts = parts.shortcuts;
     this.#questions = parts.questions;
+    this.#budgets = parts.budgets;
     this.#config = config;
     this.#delivered = new Repeats(repeats);
   }
@@ -251,6 +255,10 @@ export class Broadcast {
     }
     if (!this.#hasRoom()) return out.count('broadcast.refused');
     const { origin, number, payload, hops, isAgain, task, question } = message;
+    const isOwn = origin.peer === this.#ring.self.peer;
+    const isAdmitted = isOwn || this.#budgets.admit(origin.peer, payload.length, out.now);
+    // The origin waits for its timeout. A relay must not: its table of jobs would fill up.
+    if (!isAdmitted && giver === origin.peer) return out.count('broadcast.overBudget');
     const job = this.#newJob(out, {
       name,
       content: { origin, number, payload },
@@ -267,10 +275,16 @@ export class Broadcast {
       },
     });
     job.delivery = delivery;
-    this.#begin(job, message, giver, out);
+    this.#begin(job, message, { giver, isAdmitted }, out);
   }
 
-  #begin(job: Job, message: BroadcastDelegate, giver: PeerId, out: MessagingOut): void {
+  /** A broadcast that is not admitted is only passed on. */
+  #begin(
+    job: Job,
+    message: BroadcastDelegate,
+    { giver, isAdmitted }: { giver: PeerId; isAdmitted: boolean },
+    out: MessagingOut,
+  ): void {
     const { self } = this.#ring;
     const { origin, number, payload } = job.content;
     const { at, lo, hi } = message;
@@ -292,7 +306,8 @@ export class Broadcast {
     const isFirst = standing === 'new';
     if (!isFirst) out.count('broadcast.repeat');
     let isCounted = isFirst || isAgain;
-    if (job.answers) isCounted = this.#answer(job, isFirst, out) || isFirst;
+    if (!isAdmitted) isCounted = false;
+    else if (job.answers) isCounted = this.#answer(job, isFirst, out) || isFirst;
     else if (isFirst) {
       out.emit({ type: 'message.broadcast', from: origin, payload, hops: job.hops });
     }

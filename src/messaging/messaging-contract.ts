@@ -30,7 +30,8 @@ export type MessagingOp =
 
 export type HandlerOutcome =
   | { readonly type: 'reply'; readonly payload: Uint8Array }
-  | { readonly type: 'threw'; readonly text: string }
+  /** `isBusy`: an interceptor refused the request for load, and the handler has not run. */
+  | { readonly type: 'threw'; readonly text: string; readonly isBusy?: boolean }
   | { readonly type: 'noHandler' };
 
 /**

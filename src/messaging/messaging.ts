@@ -9,6 +9,7 @@ import {
   type BroadcastConfig,
   type QuestionParts,
 } from './broadcast.ts';
+import { Budgets } from './budgets.ts';
 import { Courier, COURIER_CONFIG, type CourierConfig } from './courier.ts';
 import type { Directory } from './directory.ts';
 import { GroupKeeper, GROUP_KEEPER_CONFIG, type GroupKeeperConfig } from './group-keeper.ts';
@@ -16,6 +17,7 @@ import { Groups, GROUPS_CONFIG, type GroupsConfig } from './groups.ts';
 import { Mailbox } from './mailbox.ts';
 import type { MessagingOp, MessagingOut, MessagingRouter, OnResult } from './messaging-contract.ts';
 import type { MessagingMessage, MessagingRouted } from './messaging-message.ts';
+import { originOf } from './origin.ts';
 import { REPEATS_CONFIG, type RepeatsConfig } from './repeats.ts';
 import { RequestClient } from './request-client.ts';
 import {
@@ -43,6 +45,7 @@ const EXPIRE_MS = 15_000;
  * message waits for the disk.
  */
 export class Messaging {
+  readonly budgets = new Budgets();
   readonly courier: Courier;
   readonly requestServer: RequestServer;
   readonly broadcast: Broadcast;
@@ -83,7 +86,7 @@ export class Messaging {
     const serverConfig = { ...REQUEST_SERVER_CONFIG, ...config.requests };
     this.requestServer = new RequestServer(ring, router, serverConfig, repeats);
     const broadcastConfig = { ...BROADCAST_CONFIG, ...config.broadcast, isAttended };
-    this.broadcast = new Broadcast(parts, broadcastConfig, repeats);
+    this.broadcast = new Broadcast({ ...parts, budgets: this.budgets }, broadcastConfig, repeats);
     this.#groups = new Groups(ring, router, { ...GROUPS_CONFIG, ...config.groups }, repeats);
     const keeperConfig = { ...GROUP_KEEPER_CONFIG, ...config.groupKeeper };
     this.groupKeeper = new GroupKeeper(ring, router, this.courier, keeperConfig);
@@ -135,6 +138,7 @@ export class Messaging {
     if ('to' in payload && payload.to !== this.#ring.self.peer) {
       return this.#passOn(payload.to, delivery);
     }
+    if (!this.#isWithinBudget(delivery, out)) return out.count('mail.overBudget');
     switch (payload.type) {
       case 'mail.send':
         if (!this.isAttended) return this.#notHere(delivery);
@@ -207,6 +211,18 @@ export class Messaging {
   onLost(peer: PeerId, out: MessagingOut): void {
     this.courier.onLost(peer, out);
     this.broadcast.onLost(peer, out);
+  }
+
+  /** A message over its budget is dropped like a lost one: a refusal of a repetition could deny that the first ran. */
+  #isWithinBudget(delivery: Delivery<MessagingRouted>, out: MessagingOut): boolean {
+    const { payload } = delivery;
+    const origin = originOf(delivery, this.#ring);
+    const isCharged =
+      payload.type === 'mail.send' ||
+      payload.type === 'mail.request' ||
+      payload.type === 'group.publish';
+    if (!isCharged || origin === this.#ring.self.peer) return true;
+    return this.budgets.admit(origin, payload.payload.length, out.now);
   }
 
   /** The message is for another peer, which was expected at our position: we may still have a link to it. */

@@ -185,7 +185,7 @@ function answerOf(outcome: HandlerOutcome): MailAnswer {
       return { type: 'mail.reply', payload: outcome.payload };
     case 'threw': {
       const text = outcome.text.slice(0, FAILURE_CHARS_MAX).toWellFormed();
-      return { type: 'mail.failed', reason: 'handler', text };
+      return { type: 'mail.failed', reason: outcome.isBusy ? 'busy' : 'handler', text };
     }
     case 'noHandler':
       return { type: 'mail.failed', reason: 'noHandler', text: '' };

@@ -35,11 +35,12 @@ export class CallLanes {
   readonly #keys = new Map<string, { readonly lane: Lane; count: number }>();
   readonly #keyOfCall = new Map<number, string>();
 
-  constructor(config: PaceConfig | undefined, options: CallQueueOptions) {
+  /** `share` applies to the background queue only. */
+  constructor(config: PaceConfig | undefined, { share, ...options }: CallQueueOptions) {
     const pace = new Pace(config);
     const normal = new CallQueue({ ...options, pace });
     const mustYield = (): boolean => normal.waitingCount > 0;
-    const background = new CallQueue({ ...options, pace, mustYield });
+    const background = new CallQueue({ ...options, pace, mustYield, share });
     const laneOf = (queue: CallQueue): Lane => ({ queue, started: 0, totalWaitMs: 0 });
     this.#pace = pace;
     this.#queues = [normal, background];

@@ -42,6 +42,8 @@ export type CallQueueOptions = {
   readonly pace?: Pace | PaceConfig | undefined;
   /** Whether more urgent calls are waiting elsewhere: then a group begins only every `YIELD_MS`. */
   readonly mustYield?: () => boolean;
+  /** From 0 to 1: scales the size of groups, and is the share of time in which a group is under way. */
+  readonly share?: (() => number) | undefined;
   /** The number of earlier calls whose effects have not arrived everywhere. */
   readonly owedCount?: () => number;
   /** Called when all calls of a group have begun. */
@@ -77,6 +79,9 @@ const REST_SHARE = 4;
 /** Far below the time that a call may wait without progress. */
 const REST_MS_MAX = 1_000;
 
+/** A share of 0 rests as long as this one. */
+const SHARE_MIN = 1 / 1_024;
+
 /** A queue that yields to another still begins a group this often, so that its calls do not starve. */
 const YIELD_MS = 500;
 
@@ -107,6 +112,7 @@ type Turn = {
 export class CallQueue {
   readonly #pace: Pace;
   readonly #mustYield: () => boolean;
+  readonly #share: () => number;
   readonly #owedCount: () => number;
   readonly #onBegun: () => void;
   readonly #wake: (inMs: number) => void;
@@ -142,6 +148,7 @@ export class CallQueue {
   constructor({
     pace,
     mustYield = () => false,
+    share = () => 1,
     owedCount = () => 0,
     onBegun = () => undefined,
     wake = () => undefined,
@@ -154,6 +161,7 @@ export class CallQueue {
     this.#isGathering = isGathering;
     this.#pace = pace instanceof Pace ? pace : new Pace(pace);
     this.#mustYield = mustYield;
+    this.#share = share;
     this.#owedCount = owedCount;
     this.#onBegun = onBegun;
     this.#wake = wake;
@@ -252,7 +260,7 @@ export class CallQueue {
     const owedCountMax = Math.max(OWED_COUNT_MIN, OWED_SHARE * this.#pace.count);
     const group: Group = { sinceMs: nowMs, openCount: 0, overCount: -1, weight: 0 };
     this.#groups.add(group);
-    while (this.#begunWeight < this.#pace.count && this.#owedCount() < owedCountMax) {
+    while (this.#hasRoom() && this.#owedCount() < owedCountMax) {
       const next = this.#next(group);
       if (!next) break;
       const waitedMs = nowMs - (this.#waiting.get(next.call)?.sinceMs ?? nowMs);
@@ -272,6 +280,10 @@ export class CallQueue {
     this.#isBeginning = false;
     if (this.#waiting.size > 0) this.#wake(this.#passHeldUp(nowMs));
     this.#onBegun();
+  }
+
+  #hasRoom(): boolean {
+    return this.#begunWeight === 0 || this.#begunWeight < this.#pace.count * this.#share();
   }
 
   /** Stops waiting for groups that are held up. Returns the time until the next one counts as held up. */
@@ -297,8 +309,10 @@ export class CallQueue {
     if (group.openCount === 0 && group.overCount >= 0) this.#groups.delete(group);
     if (!isOver) return;
     this.#groupCount -= 1;
-    if (group.overCount < BULK_COUNT / 2) return;
-    this.#restMs = nowMs + Math.min(this.#restShare * (nowMs - group.sinceMs), REST_MS_MAX);
+    const bulkShare = group.overCount < BULK_COUNT / 2 ? 0 : this.#restShare;
+    const restShare = Math.max(bulkShare, 1 / Math.max(this.#share(), SHARE_MIN) - 1);
+    if (restShare === 0) return;
+    this.#restMs = nowMs + Math.min(restShare * (nowMs - group.sinceMs), REST_MS_MAX);
   }
 
   /** Takes the oldest call whose turn it is; calls that it skips wait behind those with the same key. */

@@ -1,5 +1,6 @@
 import type { Id } from '../kernel/identifier.ts';
 import type { Change, Durability, Hold, PeerId, PeerRef, SessionId } from '../kernel/machine.ts';
+import type { Budget } from '../messaging/budgets.ts';
 import type { MessagingConfig } from '../messaging/messaging.ts';
 import type {
   MessagingEvent,
@@ -69,6 +70,8 @@ export type PeerCommand =
   | { readonly type: 'withdraw'; readonly call: number }
   /** The role of the tab or the tenure of its browser has changed. */
   | { readonly type: 'profile'; readonly profile: Profile }
+  /** Replaces all budgets of other peers. */
+  | { readonly type: 'limit'; readonly budgets: ReadonlyMap<PeerId, Budget> }
   /** Each value takes effect when it is next used. */
   | { readonly type: 'tune'; readonly tuning: Tuning };
 
@@ -224,6 +227,8 @@ export type PeerConfig = {
   readonly pace?: PaceConfig;
   readonly replicas?: Partial<ReplicaConfig>;
   readonly transactions?: Partial<TransactionConfig>;
+  /** This peer asks for this position instead of the one in its store. Other peers of the page ignore it. */
+  readonly relocation?: { readonly peer: PeerId; readonly position: Id };
   /** How long a browser that is new to the network is on probation. */
   readonly probationMs?: number;
   /** The age from which a larger network may displace an older one. */

@@ -61,7 +61,11 @@ export class PeerModules {
     const { peer, incarnation, config = {} } = environment;
     const isPlace = ({ table, key }: { table: string; key: string }): boolean =>
       table === 'meta' && key === PLACE_KEY;
-    const place = parsePlace(environment.records.find(isPlace)?.value);
+    const stored = parsePlace(environment.records.find(isPlace)?.value);
+    const place =
+      stored && config.relocation?.peer === peer
+        ? { ...stored, position: config.relocation.position }
+        : stored;
     this.formerPlace = place;
     this.hasReplicas = config.hasReplicas !== false;
     const self: PeerRef = { peer, incarnation, position: place?.position ?? (0 as Id) };
@@ -135,6 +139,7 @@ export class PeerModules {
         messaging: this.messaging,
         survey: this.survey,
         lookup,
+        backgroundShare: () => tunable.backgroundShare,
       },
       out,
       config.pace,

@@ -31,6 +31,7 @@ export type CallParts = {
   readonly directory: Directory;
   readonly messaging: Messaging;
   readonly survey: Survey;
+  readonly backgroundShare: () => number;
   lookup(
     key: Id,
     timeoutMs: number,
@@ -64,10 +65,12 @@ export class PeerCalls {
     this.#parts = parts;
     this.#out = out;
     const wake = (inMs: number): void => this.#tick(inMs);
+    const share = parts.backgroundShare;
     // A rest after many reads would make a transaction that begins with them wait for nothing.
-    this.#reads = new CallLanes(pace, { wake, isGathering: true, restShare: 0 });
+    this.#reads = new CallLanes(pace, { wake, share, isGathering: true, restShare: 0 });
     this.#writes = new CallLanes(pace, {
       wake,
+      share,
       isGathering: true,
       groupCountMax: 1,
       owedCount: () => parts.replicas()?.transactions.manager.owedCount(out.now) ?? 0,

@@ -195,6 +195,8 @@ export class Peer {
         return this.calls.withdraw(command.call);
       case 'profile':
         return this.roster.setProfile(command.profile);
+      case 'limit':
+        return this.messaging.budgets.set(command.budgets);
       case 'tune':
         this.#modules.tunable.tuning = command.tuning;
         return;

@@ -25,6 +25,8 @@ export interface Tuning {
   readonly linkCountMin: number;
   /** A message or request is repeated after this long without an answer. Default 1,000; 200 to 10,000. */
   readonly repeatMs: number;
+  /** The share of this tab's capacity for calls with `priority: 'background'`. Default 1; 0 to 1. */
+  readonly backgroundShare?: number;
 }
 
 /** The part of a peer's configuration that gives the settings their first values. */
@@ -42,6 +44,7 @@ export class Tunable {
   readonly ring: Changeable<RingConfig>;
   readonly linkKeeper: Changeable<LinkKeeperConfig>;
   readonly courier: Changeable<CourierConfig>;
+  backgroundShare = 1;
 
   constructor({ detector, ring, merge, linkKeeper, messaging }: InitialConfig) {
     this.detector = { ...DETECTOR_CONFIG, ...detector };
@@ -51,7 +54,7 @@ export class Tunable {
     this.courier = { ...COURIER_CONFIG, ...messaging?.courier };
   }
 
-  get tuning(): Tuning {
+  get tuning(): Required<Tuning> {
     const { detector, ring, linkKeeper, courier } = this;
     return {
       heartbeatMs: detector.nearPingMs,
@@ -59,6 +62,7 @@ export class Tunable {
       stabilizeMs: ring.ownStabilizeMs ?? ring.stabilizeMs,
       linkCountMin: linkKeeper.linkCountMin,
       repeatMs: courier.tryMs,
+      backgroundShare: this.backgroundShare,
     };
   }
 
@@ -68,5 +72,6 @@ export class Tunable {
     this.ring.ownStabilizeMs = tuning.stabilizeMs;
     this.linkKeeper.linkCountMin = tuning.linkCountMin;
     this.courier.tryMs = tuning.repeatMs;
+    this.backgroundShare = tuning.backgroundShare ?? 1;
   }
 }

@@ -8,6 +8,7 @@ const DEFAULTS: Tuning = {
   stabilizeMs: 1_000,
   linkCountMin: 16,
   repeatMs: 1_000,
+  backgroundShare: 1,
 };
 
 /** The page goes into the browser's cache, and comes back. */

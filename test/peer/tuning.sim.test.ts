@@ -18,6 +18,7 @@ const QUICK: Tuning = {
   stabilizeMs: 200,
   linkCountMin: 200,
   repeatMs: 200,
+  backgroundShare: 0.5,
 };
 
 function tune(host: SimulatedPeer, tuning: Tuning): void {
@@ -52,6 +53,7 @@ describe('peers that are tuned while they run (simulated)', function () {
       stabilizeMs: 700,
       linkCountMin: 16,
       repeatMs: 1_000,
+      backgroundShare: 1,
     });
     tune(sim.members[0]!, QUICK);
     expect(peer!.tuning).to.deep.equal(QUICK);
