@@ -177,9 +177,10 @@ class ExpressionParser {
     const [{ at }, name] = [tokens.next, tokens.textAt(0)];
     const aggregate = AGGREGATES.find(each => each === name);
     if (aggregate !== undefined) return this.#aggregate(aggregate, at);
-    const [least, most] = FUNCTIONS.get(name) ?? [];
+    const functions = new Map([...FUNCTIONS, ...(tokens.dialect?.functions ?? [])]);
+    const [least, most] = functions.get(name) ?? [];
     if (least === undefined || most === undefined) {
-      const known = [...AGGREGATES, ...FUNCTIONS.keys()].join(', ');
+      const known = [...AGGREGATES, ...functions.keys()].join(', ');
       throw tokens.unexpected(`one of ${known}; the function ${name} is not supported`);
     }
     tokens.skip(2);

@@ -1,13 +1,13 @@
 import { parseExpression, takeDistinct } from './parse-expression.ts';
 import type { Order, Output, Select, Source } from './syntax.ts';
-import { TokenReader } from './token-reader.ts';
+import { TokenReader, type Dialect } from './token-reader.ts';
 import type { QueryText } from './tokens.ts';
 
 const SOURCES_MAX = 16;
 
 /** Parses a query. Throws `syntax` for anything outside the supported subset. */
-export function parse(text: QueryText): Select {
-  const tokens = new TokenReader(text);
+export function parse(text: QueryText, dialect: Dialect | null = null): Select {
+  const tokens = new TokenReader(text, dialect);
   tokens.expect('SELECT');
   const isDistinct = takeDistinct(tokens);
   const outputs = tokens.list(() => parseOutput(tokens));
@@ -56,7 +56,11 @@ function parseSources(tokens: TokenReader): Source[] {
 }
 
 function parseSource(tokens: TokenReader): Pick<Source, 'value' | 'alias' | 'at'> {
-  const { next } = tokens;
+  const { next, dialect } = tokens;
+  if (dialect) {
+    if (!tokens.take(dialect.table)) throw tokens.unexpected(`the table ${dialect.table}`);
+    return { value: dialect.table, alias: null, at: next.at };
+  }
   if (tokens.take('(') || next.type !== 'parameter') {
     throw tokens.unexpected('a collection as a value of the template: FROM ${tasks}');
   }

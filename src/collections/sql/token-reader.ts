@@ -19,13 +19,23 @@ const UNSUPPORTED = setOf(
 /** Supported keywords that are not reserved, but are never an alias without `AS`. */
 const CONTEXTUAL = setOf('distinct escape having ilike left outer');
 
+/** What another layer adds to the syntax. */
+export interface Dialect {
+  /** The one table that `FROM` names. It replaces the collections of the template. */
+  readonly table: string;
+  /** The least and the greatest number of arguments of each further function. Calls are parsed as operations. */
+  readonly functions: ReadonlyMap<string, readonly [number, number]>;
+}
+
 /** A cursor over the tokens of a query. */
 export class TokenReader {
+  readonly dialect: Dialect | null;
   readonly #text: QueryText;
   readonly #tokens: readonly Token[];
   #next = 0;
 
-  constructor(text: QueryText) {
+  constructor(text: QueryText, dialect: Dialect | null) {
+    this.dialect = dialect;
     this.#text = text;
     this.#tokens = text.tokens();
   }
