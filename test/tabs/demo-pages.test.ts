@@ -1,37 +1,11 @@
 import assert from 'node:assert/strict';
-import { createRequire } from 'node:module';
 import { after, before, describe, it } from 'node:test';
-import type * as Axe from 'axe-core';
 import type { Locator, Page } from 'playwright-core';
 import { encode } from 'uqr';
 import { adviceFor, invitationLink } from '../../demo/frame/invitation-advice.ts';
 import { PAGES } from '../../demo/frame/pages.ts';
+import { assertAccessible, LAPTOP } from './accessible.ts';
 import { Lab, type Tab, type TabBrowser } from './harness.ts';
-
-const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
-const LAPTOP = { width: 1280, height: 720 };
-const PHONE = { width: 360, height: 740 };
-
-/** Runs axe-core with all its default rules: light on a laptop, dark on a phone, where nothing may scroll sideways. */
-async function assertAccessible(page: Page, state: string): Promise<void> {
-  if (!(await page.evaluate(() => 'axe' in window))) await page.addScriptTag({ path: AXE });
-  for (const [colorScheme, size] of [
-    ['dark', PHONE],
-    ['light', LAPTOP],
-  ] as const) {
-    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-    await page.setViewportSize(size);
-    await page.waitForFunction(() => document.documentElement.scrollWidth <= innerWidth);
-    const violations = await page.evaluate(async () => {
-      const { axe } = window as unknown as { axe: typeof Axe };
-      const found = await axe.run({ resultTypes: ['violations'] });
-      return found.violations.flatMap(({ id, nodes }) =>
-        nodes.map(({ target, failureSummary }) => `${id} at ${String(target)}: ${failureSummary}`),
-      );
-    });
-    assert.deepEqual(violations, [], `${state}, ${colorScheme}`);
-  }
-}
 
 async function assertOnFirstScreen(part: Locator): Promise<void> {
   await part.waitFor();
@@ -96,6 +70,9 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
   },
 };
 
+/** The tests of these pages call `assertAccessible` themselves, in states that take long to reach. */
+const CHECKED_ELSEWHERE = new Set(['Vouchers', 'Shop', 'Meters', 'Live', 'Control room']);
+
 /** Runs the code on the first screen, on the network of the page. */
 async function runSnippet(page: Page): Promise<void> {
   const lines = ((await page.locator('pre').textContent()) ?? '').split('\n');
@@ -142,7 +119,7 @@ describe('every page of the demo', () => {
   });
   after(() => lab.close());
 
-  for (const { path, name } of PAGES) {
+  for (const { path, name } of PAGES.filter(page => !CHECKED_ELSEWHERE.has(page.name))) {
     it(`works, fits the screen and has no axe-core violation: ${name}`, async () => {
       const visit = VISITS[name];
       assert.ok(visit, `VISITS needs an entry for "${name}"`);
