@@ -1,1 +1,37 @@
-export {};
+export { ObjectsError, type ErrorData, type ObjectsErrorCode, type Settlement } from './errors.ts';
+export { refOf, refTo } from './refs.ts';
+export { RingObject, type Activation, type PostOptions } from './ring-object.ts';
+export type {
+  CreateOptions,
+  DeadLetter,
+  DeadLetters,
+  Fault,
+  HostedObject,
+  Inspection,
+  ListOptions,
+  ObjectCallOptions,
+  ObjectView,
+  Offer,
+  Reconfiguration,
+  Space,
+  SpaceOptions,
+  Variable,
+  WaitOptions,
+  Watcher,
+} from './space-types.ts';
+export type {
+  AnyObject,
+  Attributes,
+  Handle,
+  InTransaction,
+  MethodName,
+  ObjectClass,
+  Placement,
+  Posts,
+  Ref,
+  Remote,
+  Sendable,
+  StateOf,
+  Target,
+  Where,
+} from './types.ts';

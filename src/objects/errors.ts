@@ -1,0 +1,125 @@
+/**
+ * The code of an `ObjectsError`. Except for `outcome-unknown`, the call has changed nothing.
+ * - `invalid-argument`: an argument, an option, a class or a ticket is not valid, or a method has
+ *   produced something that cannot be stored.
+ * - `unknown-method`: the class has no such method.
+ * - `too-large`: the state, the arguments, the reply or the number of objects exceeds its limit.
+ * - `read-only`: a method that is listed in `reads` tried to change something.
+ * - `cycle`: `in` reached an object whose method is running, or a composite would contain itself.
+ * - `timeout`: the method ran for more than five seconds, or a variable was not bound in time.
+ * - `busy`: too many calls or posts wait for the object, or a partition is full.
+ * - `unreachable`: the ring or the host did not answer before the deadline.
+ * - `no-host`: no open tab can run the object.
+ * - `no-majority`: the network continues without a majority, so objects are read-only.
+ * - `frozen`: the object was frozen until the deadline.
+ * - `pinned`: the object cannot be moved while it is pinned.
+ * - `deleted`: the object was deleted. A call that was retried across the deletion gets this too.
+ * - `outcome-unknown`: the call may or may not have taken effect; see `settled`.
+ * - `not-run`: an earlier call to the object ended with `outcome-unknown`.
+ * - `aborted`: the caller's `AbortSignal` fired.
+ * - `closed`: the space was closed, or the tab has left the ring.
+ * - `unbound`: the port is not bound.
+ * - `already-bound`: the variable has another value.
+ * - `outdated`: this tab's class is too old for the object.
+ * - `migration-failed`: a function of `migrate` threw, or is missing.
+ * - `host-lost`: the host failed each time that it ran a post or an alarm.
+ * - `corrupt`: a stored row or a message does not have the expected form.
+ */
+export type ObjectsErrorCode =
+  | 'invalid-argument'
+  | 'unknown-method'
+  | 'too-large'
+  | 'read-only'
+  | 'cycle'
+  | 'timeout'
+  | 'busy'
+  | 'unreachable'
+  | 'no-host'
+  | 'no-majority'
+  | 'frozen'
+  | 'pinned'
+  | 'deleted'
+  | 'outcome-unknown'
+  | 'not-run'
+  | 'aborted'
+  | 'closed'
+  | 'unbound'
+  | 'already-bound'
+  | 'outdated'
+  | 'migration-failed'
+  | 'host-lost'
+  | 'corrupt';
+
+/** What became of a call that ended with `outcome-unknown`. */
+export type Settlement =
+  /** It took effect. */
+  | { readonly status: 'fulfilled'; readonly value: unknown }
+  /** Its method threw. */
+  | { readonly status: 'rejected'; readonly reason: Error }
+  /** It did not run, and never will. */
+  | { readonly status: 'cancelled' }
+  /** The ring no longer has a record of it, or the space was closed. */
+  | { readonly status: 'unknown' };
+
+interface Details {
+  readonly cause?: unknown;
+  readonly settled?: Promise<Settlement>;
+}
+
+/** The error class of objects. Branch on `code`; `message` is for people and may change. */
+export class ObjectsError extends Error {
+  /** The kind of error. */
+  readonly code: ObjectsErrorCode;
+  /** For `outcome-unknown`: resolves once a commit has found or cancelled the call. Otherwise null. */
+  readonly settled: Promise<Settlement> | null;
+
+  constructor(code: ObjectsErrorCode, message: string, details: Details = {}) {
+    super(message, 'cause' in details ? { cause: details.cause } : {});
+    this.name = 'ObjectsError';
+    this.code = code;
+    this.settled = details.settled ?? null;
+  }
+}
+
+/** Shorthand for the most frequent error. */
+export function invalid(message: string): ObjectsError {
+  return new ObjectsError('invalid-argument', message);
+}
+
+/** Whether the error is an `ObjectsError` with this code. */
+export function hasCode(error: unknown, code: ObjectsErrorCode): error is ObjectsError {
+  return error instanceof ObjectsError && error.code === code;
+}
+
+/** A wrong argument, for messages. */
+export function describe(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value.slice(0, 40));
+  if (typeof value === 'number' || value === null) return String(value);
+  return Array.isArray(value) ? 'array' : typeof value;
+}
+
+/** An error as it is stored and sent. */
+export type ErrorData = {
+  readonly name: string;
+  readonly message: string;
+  readonly code: string | number | null;
+};
+
+/** Keeps the name, the message and the code of anything that was thrown. */
+export function toErrorData(error: unknown): ErrorData {
+  const thrown = Object(error) === error ? error : { message: String(error) };
+  const { name, message, code } = thrown as ErrorData;
+  const cut = (text: unknown, length: number): string | null =>
+    typeof text === 'string' ? text.slice(0, length).toWellFormed() : null;
+  return {
+    name: cut(name, 100) ?? 'Error',
+    message: cut(message, 2_000) ?? 'the method threw an object without a message',
+    code: Number.isFinite(code) ? code : cut(code, 100),
+  };
+}
+
+/** The inverse of `toErrorData`. */
+export function fromErrorData({ name, message, code }: ErrorData): Error {
+  if (name === 'ObjectsError') return new ObjectsError(code as ObjectsErrorCode, message);
+  return Object.assign(new Error(message), { name }, code === null ? {} : { code });
+}

@@ -1,0 +1,66 @@
+import { describe, invalid } from './errors.ts';
+import type { AnyObject, ObjectClass, Ref, Target } from './types.ts';
+
+const NAME_BYTES_MAX = 256;
+const TYPE = /^[\w.-]{1,64}$/;
+const BIRTH = /^[\da-f]{24}$/;
+
+const proxies = new WeakMap<object, Ref>();
+const encoder = new TextEncoder();
+
+/** Records which object a proxy stands for. */
+export function markProxy(proxy: object, ref: Ref): void {
+  proxies.set(proxy, ref);
+}
+
+/** The ref of a proxy; undefined for any other object. */
+export function refOfProxy(value: object): Ref | undefined {
+  return proxies.get(value);
+}
+
+/** Throws `invalid-argument` unless it is a `static type`. */
+export function checkType(type: unknown): string {
+  if (typeof type === 'string' && TYPE.test(type)) return type;
+  throw invalid(`static type must be 1 to 64 letters, digits, _, . or -, got ${describe(type)}`);
+}
+
+/** Throws `invalid-argument` unless it can be part of a sort key. `what` names it in the error. */
+export function checkName(name: unknown, what = 'name'): string {
+  if (typeof name !== 'string' || name === '') {
+    throw invalid(`${what} must be a non-empty string, got ${describe(name)}`);
+  }
+  if (/[\p{Cc}\p{Cs}]/u.test(name)) {
+    throw invalid(`${what} must not contain a control character or a lone surrogate`);
+  }
+  if (name.length * 3 > NAME_BYTES_MAX && encoder.encode(name).length > NAME_BYTES_MAX) {
+    throw invalid(`${what} must be at most ${NAME_BYTES_MAX} bytes of UTF-8`);
+  }
+  return name;
+}
+
+/** The ref of the object with this class and name. The object need not exist. */
+export function refTo<T extends AnyObject>(Class: ObjectClass<T>, name: string): Ref<T> {
+  if (typeof Class !== 'function') throw invalid(`expected a class, got ${describe(Class)}`);
+  return { type: checkType(Class.type), name: checkName(name) };
+}
+
+/** The ref of a proxy, or a validated copy of a ref. */
+export function refOf<T>(target: Target<T>): Ref<T> {
+  const given = typeof target === 'object' && target !== null ? target : null;
+  const { type, name, birth } = ((given && (proxies.get(given) ?? given)) as Ref) ?? {};
+  if (typeof type !== 'string') throw invalid(`expected a ref or a proxy, got ${describe(target)}`);
+  const ref = { type: checkType(type), name: checkName(name) };
+  if (birth === undefined) return ref;
+  if (typeof birth === 'string' && BIRTH.test(birth)) return { ...ref, birth };
+  throw invalid(`the birth of a ref must not be changed, got ${describe(birth)}`);
+}
+
+/** Identifies the name of an object in maps and messages. */
+export function keyOf({ type, name }: Ref): string {
+  return `${type}/${name}`;
+}
+
+/** The ref without its birth. */
+export function byName({ type, name }: Ref): Ref {
+  return { type, name };
+}
