@@ -26,7 +26,7 @@ export class Meter {
     this.#environment = environment;
   }
 
-  take(driver: SessionDriver | null): Metrics {
+  take(driver: SessionDriver | null, hasSlots: boolean): Metrics {
     const atMs = this.#environment.now();
     this.#sampleUntilMs = atMs + SAMPLING_MS;
     if (!this.#cancelSample && !this.#hasLeft) this.#sampleLater();
@@ -44,7 +44,7 @@ export class Meter {
       traffic: trafficOf(driver?.traffic),
       links: driver ? this.#links(driver) : [],
       senders: peer?.messaging.budgets.senders ?? [],
-      slots: peer ? slotsOf(peer) : [],
+      slots: peer && hasSlots ? slotsOf(peer) : [],
     };
   }
 

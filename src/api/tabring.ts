@@ -844,11 +844,14 @@ export class Tabring extends EventTarget {
     });
   }
 
-  /** Measurements of this tab's load and links, as plain data. Takes time in proportion to the stored items. */
-  metrics(): Metrics {
+  /**
+   * Measurements of this tab's load and links, as plain data. Takes time in proportion to the stored items, unless
+   * `slots` is false: then that list is empty.
+   */
+  metrics({ slots = true }: { readonly slots?: boolean } = {}): Metrics {
     this.#meter ??= new (joinedPart.use().Meter)(this.environment, this.#wrongSuspicions);
     if (this.status === 'left') this.#meter.stop();
-    return this.#meter.take(this.#supervisor.session?.driver ?? null);
+    return this.#meter.take(this.#supervisor.session?.driver ?? null, slots);
   }
 
   /**
