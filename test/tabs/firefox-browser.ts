@@ -33,6 +33,7 @@ const OFF = [
 ];
 
 const PREFERENCES = {
+  'media.autoplay.default': 0, // Sound may start without a click.
   ...Object.fromEntries(OFF.map(name => [name, false])),
   // Whatever else Firefox looks for, it finds only this machine.
   'network.dns.forceResolve': '127.0.0.1',
