@@ -12,6 +12,7 @@ const RANGES: Readonly<Record<keyof Tuning, readonly [min: number, max: number]>
   linkCountMin: [4, 200],
   repeatMs: [200, 10_000],
   backgroundShare: [0, 1],
+  uploadKbps: [16, 10_000_000],
 };
 
 /** Throws `invalid-argument` unless every setting is known, and each within its range. */
@@ -28,6 +29,7 @@ export function checkTuning(changes: unknown): Partial<Tuning> {
       const text = `unknown setting ${JSON.stringify(name.slice(0, 40))}; expected one of ${known}`;
       throw new TabringError('invalid-argument', text);
     }
+    if (name === 'uploadKbps' && value === null) continue;
     const [min, max] = RANGES[name as keyof Tuning];
     const isWhole = name !== 'linkCountMin' || Number.isInteger(value);
     if (typeof value !== 'number' || !isWhole || !(value >= min && value <= max)) {

@@ -5,5 +5,6 @@ export { describeEvent } from './describe-event.ts';
 export { withBudget } from './limits.ts';
 export { Meter } from './meter.ts';
 export { PeerWatches } from './peer-watch.ts';
+export { PipeGate } from './pipe-gate.ts';
 export { relocate } from './relocation.ts';
 export { takeSnapshot } from './take-snapshot.ts';

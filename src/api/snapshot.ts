@@ -1,5 +1,6 @@
 import type { Id } from '../kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
+import type { PipeSnapshot } from './pipe.ts';
 
 /**
  * `joining`: the peer is joining or restarting. `joined`: on a ring with other peers. `alone`: on a ring of one, which reads and
@@ -95,6 +96,8 @@ export interface RingSnapshot {
   /** Routing shortcuts: for each ideal identifier the peer responsible for it. */
   readonly fingers: readonly { readonly ideal: Id; readonly ref: PeerRef }[];
   readonly links: readonly LinkSnapshot[];
+  /** The pipes that have not ended. Missing for a bare simulated peer. */
+  readonly pipes?: readonly PipeSnapshot[];
   /** Peers of other tabs that this one has adopted. Always empty where there are no Web Locks. */
   readonly hosted: readonly HostedSnapshot[];
   /** All peers of the ring in clockwise order, as the last survey found them; empty before one. */

@@ -6,6 +6,7 @@ import type { Budget } from '../messaging/budgets.ts';
 import type { PeerConfig, PeerEvent } from '../peer/contract.ts';
 import { Tunable, type Tuning } from '../peer/tuning.ts';
 import type { Absence } from '../replication/replica-contract.ts';
+import type { PipeLink } from '../runtime/link/pipe-link.ts';
 import type { Session } from '../runtime/session-contract.ts';
 import { Deferred, pause, unlessAborted } from '../runtime/wait.ts';
 import { checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
@@ -25,6 +26,7 @@ import { joinedPart } from './joined-part.ts';
 import { settleConflicts } from './lineage-conflicts.ts';
 import { MajorityWatch } from './majority-watch.ts';
 import type { CallOptions, CheckedOptions } from './options.ts';
+import type { PipePorts } from './pipes/ports.ts';
 import type { Tab } from './platform.ts';
 import type { RingStatus } from './snapshot.ts';
 
@@ -43,6 +45,7 @@ export interface SupervisorPorts {
   /** An event of the current session's peer. Returns true if it changes neither the status nor the snapshot. */
   onEvent(event: PeerEvent): boolean;
   onMedia(from: PeerId, bytes: Uint8Array): void;
+  onPipeFrame(link: PipeLink, frame: Uint8Array): void;
   /** A session is on the ring: the first one, or one after a restart. */
   onReady(): void;
   /** The session ends, and another will follow: after a pause, or at once. */
@@ -199,6 +202,21 @@ export class Supervisor {
     if (error) throw error;
   }
 
+  /** What pipes need of the current session, whichever it is. */
+  pipePorts(): PipePorts {
+    return {
+      environment: this.#ports.environment,
+      driver: () => this.#session?.driver ?? null,
+      ready: () => {
+        this.checkNotLeft();
+        return this.ready;
+      },
+      call: (op, patience) => this.calls.callWithin(op, patience, 'repeatable'),
+      uploadKbps: () => this.#tuning.uploadKbps ?? null,
+      onProblem: error => this.#report(error),
+    };
+  }
+
   /** Starts the first session. Rejects as `Tabring.join` does; the peer has left then. */
   async join({ loaded, signal, deadline, timeoutMs }: FirstJoin): Promise<void> {
     try {
@@ -272,7 +290,7 @@ export class Supervisor {
   }
 
   #openSession(): Session {
-    const { tab, dispatch, onMedia } = this.#ports;
+    const { tab, dispatch, onMedia, onPipeFrame } = this.#ports;
     const isCurrent = (): boolean => this.#session === session;
     const session: Session = tab.openSession({
       config: this.#config(),
@@ -280,6 +298,7 @@ export class Supervisor {
       isReturning: this.#hasJoined,
       onEvent: event => isCurrent() && this.#onEvent(event),
       onMedia: (from, bytes) => isCurrent() && onMedia(from, bytes),
+      onPipeFrame: (link, frame) => isCurrent() && onPipeFrame(link, frame),
       onAdoption: (peer, phase) => dispatch(new AdoptionEvent(peer, phase)),
       onHostedChanged: () => this.changed(),
       onStoreProblem: error => isCurrent() && this.#onStoreProblem(error),

@@ -7,6 +7,7 @@ import type { SurveyMember } from '../messaging/messaging-message.ts';
 import type { PeerEvent, PeerOp } from '../peer/contract.ts';
 import type { Tuning } from '../peer/tuning.ts';
 import type { Role } from '../ring/traits.ts';
+import { refusePipe } from '../runtime/link/pipe-link.ts';
 import { Part } from '../runtime/part.ts';
 import type { Session } from '../runtime/session-contract.ts';
 import { forgetNetwork } from '../runtime/store/forget-network.ts';
@@ -74,6 +75,8 @@ import {
   type ObserveOptions,
 } from './observation.ts';
 import { closedNetworkOf, PAGE_PLATFORM } from './page-platform.ts';
+import type { ConnectOptions, Pipe, PipeHandler } from './pipe.ts';
+import type { PipeGate } from './pipe-gate.ts';
 import type { Platform, Tab } from './platform.ts';
 import { checkRole } from './roles.ts';
 import { Services } from './services.ts';
@@ -152,6 +155,7 @@ export class Tabring extends EventTarget {
   readonly #lineage: LineageWatch;
   /** Created on first use. */
   #peerWatches: PeerWatches | null = null;
+  #pipes: PipeGate | null = null;
   readonly #wrongSuspicions = new Map<PeerId, number>();
   #meter: Meter | null = null;
   #members: readonly SurveyMember[] = [];
@@ -258,6 +262,8 @@ export class Tabring extends EventTarget {
       mergeAnswers: this.#services.mergeAnswers,
       onEvent: event => this.#onEvent(event),
       onMedia: (from, bytes) => this.#services.onMedia(from, bytes),
+      onPipeFrame: (link, frame) =>
+        this.#pipes ? this.#pipes.onFrame(link, frame) : refusePipe(link, frame),
       onReady: () => {
         this.#services.onReady();
         this.#observations.onReady();
@@ -267,12 +273,14 @@ export class Tabring extends EventTarget {
       },
       onInterrupted: () => {
         this.#services.onInterrupted();
+        this.#pipes?.hub?.interrupt();
         this.#wrongSuspicions.clear();
       },
       onLeft: () => {
         this.#services.onLeft();
         this.#observations.onLeft();
         this.#peerWatches?.onLeft();
+        this.#pipes?.onLeft();
         this.#meter?.stop();
       },
     });
@@ -752,6 +760,25 @@ export class Tabring extends EventTarget {
     return this.#services.broadcast(payload, options);
   }
 
+  /**
+   * Calls `handler` with each pipe of this name that a peer opens with `connect`. Returns a function that stops
+   * accepting; open pipes stay. Throws TabringError `invalid-argument`, also if the name is already in use; `left`.
+   */
+  accept(name: string, handler: PipeHandler): () => void {
+    return this.#pipeGate().accept(name, handler);
+  }
+
+  /**
+   * Opens a pipe to a peer that accepts this name: a direct stream of binary messages with back-pressure. Makes a
+   * link to the peer if there is none.
+   *
+   * @throws TabringError `invalid-argument`; `unreachable` when no direct link opens before the timeout;
+   *   `no-handler`, also from a release without pipes; `busy` when either tab has 64 pipes; `aborted`, `left`.
+   */
+  async connect(peer: PeerId, name: string, options: ConnectOptions = {}): Promise<Pipe> {
+    return this.#pipeGate().connect(peer, name, options);
+  }
+
   /** The group with this name, of 1 to 1,024 bytes. Throws TabringError `invalid-argument`. */
   group(name: string): Group {
     return this.#services.group(name);
@@ -798,7 +825,7 @@ export class Tabring extends EventTarget {
 
   /**
    * Changes settings of the running peer: how soon it suspects silent peers, how many links it keeps, when it repeats
-   * unanswered requests. Settings that are not given keep their values. Changes take effect within seconds, and last
+   * unanswered requests, how much its pipes may upload. Settings that are not given keep their values. Changes take effect within seconds, and last
    * as long as this object. No setting affects the guarantees for data, and peers of one ring may differ in all of
    * them.
    *
@@ -838,6 +865,7 @@ export class Tabring extends EventTarget {
       status: this.#supervisor.status,
       session: this.#supervisor.session,
       members: this.#members,
+      pipes: this.#pipes?.hub?.snapshot() ?? [],
       storage: () => this.#tab.storage,
       hasWebLocks: this.#tab.hasWebLocks,
       isStoreFull: this.#calls.isStoreFull,
@@ -883,6 +911,12 @@ export class Tabring extends EventTarget {
     return this.#supervisor.leave(options);
   }
 
+  #pipeGate(): PipeGate {
+    this.#supervisor.checkNotLeft();
+    this.#pipes ??= new (joinedPart.use().PipeGate)(this.#supervisor.pipePorts());
+    return this.#pipes;
+  }
+
   /** Returns true if the event changes neither the status nor the snapshot. */
   #onEvent(event: PeerEvent): boolean {
     if (this.#services.onEvent(event) || this.#observations.onEvent(event)) return true;
@@ -897,6 +931,7 @@ export class Tabring extends EventTarget {
       remember(this.#wrongSuspicions, event.peer, count, SUSPECT_COUNT_MAX);
     }
     this.#peerWatches?.onEvent(event);
+    this.#pipes?.hub?.onEvent(event);
     return false;
   }
 }

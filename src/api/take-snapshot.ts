@@ -2,6 +2,7 @@ import type { SurveyMember } from '../messaging/messaging-message.ts';
 import type { Peer } from '../peer/peer.ts';
 import type { Session, SessionDriver } from '../runtime/session-contract.ts';
 import type { StorageState } from '../runtime/store/storage-meter.ts';
+import type { PipeSnapshot } from './pipe.ts';
 import type { LinkSnapshot, RingSnapshot, RingStatus, StoreSnapshot } from './snapshot.ts';
 
 export type SnapshotParts = {
@@ -9,6 +10,7 @@ export type SnapshotParts = {
   readonly status: RingStatus;
   readonly session: Session | null;
   readonly members: readonly SurveyMember[];
+  readonly pipes: readonly PipeSnapshot[];
   /** The state of the browser's storage; called only if the peer's store is open. */
   readonly storage: () => StorageState;
   readonly isStoreFull: boolean;
@@ -23,6 +25,7 @@ export function takeSnapshot(parts: SnapshotParts): RingSnapshot {
     network,
     status,
     members,
+    pipes: parts.pipes,
     hosted: session?.hosted ?? [],
     platform: {
       storage: session?.storage ?? 'memory',
@@ -47,7 +50,7 @@ function storeSnapshot(
 /** The parts of a snapshot that the peer itself does not know. */
 export type SnapshotSurroundings = Pick<
   RingSnapshot,
-  'network' | 'status' | 'platform' | 'store' | 'counters' | 'members' | 'hosted'
+  'network' | 'status' | 'platform' | 'store' | 'counters' | 'members' | 'pipes' | 'hosted'
 >;
 
 /** Takes a snapshot of a peer, whatever runs it. Null: there is no peer yet. */

@@ -72,6 +72,8 @@ export type PeerCommand =
   | { readonly type: 'profile'; readonly profile: Profile }
   /** Replaces all budgets of other peers. */
   | { readonly type: 'limit'; readonly budgets: ReadonlyMap<PeerId, Budget> }
+  /** Pipes use the link to this peer, or no longer do: it is kept open, and watched like that of a neighbour. */
+  | { readonly type: 'pin'; readonly peer: PeerId; readonly isPinned: boolean }
   /** Each value takes effect when it is next used. */
   | { readonly type: 'tune'; readonly tuning: Tuning };
 
@@ -102,6 +104,8 @@ export type PeerOp =
   | ObserveOp
   | { readonly type: 'lookup'; readonly key: Id; readonly needsHandlers?: boolean }
   | { readonly type: 'resolve'; readonly peer: PeerId }
+  /** Like `resolve`, and begins a link to the peer. `isFresh`: ignores the cached position. */
+  | { readonly type: 'dial'; readonly peer: PeerId; readonly isFresh: boolean }
   | { readonly type: 'survey' };
 
 export type PeerResult =

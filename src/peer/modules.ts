@@ -95,6 +95,7 @@ export class PeerModules {
     this.fingers = new FingerTable({ ring: state, links, lookup }, config.fingers);
     const isNeeded = (peer: PeerId) =>
       this.fingers.needs(peer) ||
+      this.detector.isPinned(peer) ||
       this.lineages.needs(peer) ||
       this.keeper?.needsLink(peer) === true;
     this.linkKeeper = new LinkKeeper({ ring: state, links, isNeeded }, tunable.linkKeeper);
@@ -136,6 +137,7 @@ export class PeerModules {
           return keeper && transactions ? { keeper, transactions } : null;
         },
         directory: this.directory,
+        links,
         messaging: this.messaging,
         survey: this.survey,
         lookup,

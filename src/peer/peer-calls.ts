@@ -1,10 +1,11 @@
 import type { Id } from '../kernel/identifier.ts';
-import { unreachable } from '../kernel/machine.ts';
+import { unreachable, type PeerRef } from '../kernel/machine.ts';
 import type { Directory } from '../messaging/directory.ts';
 import type { Messaging } from '../messaging/messaging.ts';
 import type { MessagingOp } from '../messaging/messaging-contract.ts';
 import type { Survey } from '../messaging/survey.ts';
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
+import type { LinkTable } from '../ring/link-table.ts';
 import type { RoutingLookupOk } from '../routing/routing-message.ts';
 import type { CommitTrace } from '../transaction/transaction-contract.ts';
 import type { Transactions } from '../transaction/transactions.ts';
@@ -29,6 +30,7 @@ export type CallParts = {
     readonly transactions: Transactions;
   } | null;
   readonly directory: Directory;
+  readonly links: LinkTable;
   readonly messaging: Messaging;
   readonly survey: Survey;
   readonly backgroundShare: () => number;
@@ -40,7 +42,7 @@ export type CallParts = {
   ): void;
 };
 
-type ReplicaOp = Exclude<PeerOp, MessagingOp | { readonly type: 'lookup' | 'resolve' | 'survey' }>;
+type ReplicaOp = Exclude<PeerOp, MessagingOp | { readonly type: 'lookup' | 'resolve' | 'dial' | 'survey' }>;
 
 /** An operation with the priority of its call. Only reads and writes wait, so all others ignore it. */
 export type RankedOp = PeerOp & { readonly priority?: Priority };
@@ -185,6 +187,8 @@ export class PeerCalls {
         );
       case 'resolve':
         return directory.resolve(op.peer, ref => done({ type: 'resolved', ref }), out);
+      case 'dial':
+        return this.#dial(op, done);
       case 'survey':
         return survey.start(
           timeoutMs,
@@ -194,6 +198,20 @@ export class PeerCalls {
       default:
         return messaging.call(op, timeoutMs, done, out);
     }
+  }
+
+  #dial({ peer, isFresh }: Extract<PeerOp, { type: 'dial' }>, done: Done): void {
+    const out = this.#out;
+    const { directory, links } = this.#parts;
+    const onFound = (ref: PeerRef | null): void => {
+      if (ref) {
+        links.onNewRun(peer, ref.incarnation, [], out);
+        links.connect(peer, { path: [], position: ref.position, incarnation: ref.incarnation }, out);
+      }
+      done({ type: 'resolved', ref });
+    };
+    if (isFresh) directory.resolveAnew(peer, onFound, out);
+    else directory.locate(peer, onFound, out);
   }
 
   #carryOutOnReplicas(op: ReplicaOp, timeoutMs: number, onDone: Done): void {

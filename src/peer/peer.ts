@@ -197,6 +197,8 @@ export class Peer {
         return this.roster.setProfile(command.profile);
       case 'limit':
         return this.messaging.budgets.set(command.budgets);
+      case 'pin':
+        return this.detector.setPinned(command.peer, command.isPinned, out);
       case 'tune':
         this.#modules.tunable.tuning = command.tuning;
         return;

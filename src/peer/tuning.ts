@@ -27,6 +27,11 @@ export interface Tuning {
   readonly repeatMs: number;
   /** The share of this tab's capacity for calls with `priority: 'background'`. Default 1; 0 to 1. */
   readonly backgroundShare?: number;
+  /**
+   * The tab's upload budget in kbit/s. Pipes get what the ring's own messages leave of it. Default null, which is no
+   * limit; 16 to 10,000,000.
+   */
+  readonly uploadKbps?: number | null;
 }
 
 /** The part of a peer's configuration that gives the settings their first values. */
@@ -45,6 +50,8 @@ export class Tunable {
   readonly linkKeeper: Changeable<LinkKeeperConfig>;
   readonly courier: Changeable<CourierConfig>;
   backgroundShare = 1;
+  /** No module reads it: pipes bypass the peer. */
+  #uploadKbps: number | null = null;
 
   constructor({ detector, ring, merge, linkKeeper, messaging }: InitialConfig) {
     this.detector = { ...DETECTOR_CONFIG, ...detector };
@@ -63,6 +70,7 @@ export class Tunable {
       linkCountMin: linkKeeper.linkCountMin,
       repeatMs: courier.tryMs,
       backgroundShare: this.backgroundShare,
+      uploadKbps: this.#uploadKbps,
     };
   }
 
@@ -73,5 +81,6 @@ export class Tunable {
     this.linkKeeper.linkCountMin = tuning.linkCountMin;
     this.courier.tryMs = tuning.repeatMs;
     this.backgroundShare = tuning.backgroundShare ?? 1;
+    this.#uploadKbps = tuning.uploadKbps ?? null;
   }
 }

@@ -74,6 +74,8 @@ const GROWTH_FADE_MS = 600_000;
 
 type Watch = {
   isNear: boolean;
+  /** Pipes use its link. */
+  isPinned: boolean;
   lastHeardMs: number;
   lastPingMs: number;
   /** The end of the last outage: answers to earlier pings measure the outage, not a round trip. */
@@ -143,6 +145,7 @@ export class FailureDetector {
     }
     this.#watched.set(peer, {
       isNear: false,
+      isPinned: false,
       lastHeardMs: out.now,
       lastPingMs: 0,
       backMs: 0,
@@ -170,9 +173,21 @@ export class FailureDetector {
     for (const [peer, watch] of this.#watched) {
       const isNear = peers.has(peer);
       // The silence so far was allowed by the long period: measure it from now.
-      if (isNear && !watch.isNear && !watch.isSuspected) watch.lastHeardMs = out.now;
+      if (isNear && !isClose(watch) && !watch.isSuspected) watch.lastHeardMs = out.now;
       watch.isNear = isNear;
     }
+  }
+
+  /** A pinned peer is pinged as often as a ring neighbour, until it is unpinned or forgotten. */
+  setPinned(peer: PeerId, isPinned: boolean, out: Out): void {
+    const watch = this.#watched.get(peer);
+    if (!watch) return;
+    if (isPinned && !isClose(watch) && !watch.isSuspected) watch.lastHeardMs = out.now;
+    watch.isPinned = isPinned;
+  }
+
+  isPinned(peer: PeerId): boolean {
+    return this.#watched.get(peer)?.isPinned ?? false;
   }
 
   isSuspected(peer: PeerId): boolean {
@@ -325,10 +340,10 @@ export class FailureDetector {
     return watch.askedMs === null ? null : nowMs - Math.max(watch.askedMs, watch.lastHeardMs);
   }
 
-  #pingMs({ isNear, isSuspected }: Watch): number {
+  #pingMs(watch: Watch): number {
     const { nearPingMs, farPingMs } = this.#config;
     // A suspected peer is pinged more rarely, but still pinged: it may come back.
-    return isNear && !isSuspected ? nearPingMs : farPingMs;
+    return isClose(watch) && !watch.isSuspected ? nearPingMs : farPingMs;
   }
 
   #ping(peer: PeerId, watch: Watch, out: Out): void {
@@ -386,6 +401,10 @@ export class FailureDetector {
     watch.backMs = out.now;
     out.emit({ type: 'detector.alive', peer });
   }
+}
+
+function isClose({ isNear, isPinned }: Watch): boolean {
+  return isNear || isPinned;
 }
 
 function fadedGrowth({ growth, lastMistakeMs }: Watch, nowMs: number): number {

@@ -19,8 +19,8 @@ export type LinkEvent =
       readonly incarnation: number;
       readonly isCertain: boolean;
     }
-  /** A negotiation that this peer asked for has failed. */
-  | { readonly type: 'link.failed'; readonly peer: PeerId };
+  /** A negotiation that this peer asked for has failed. `answeredBy`: this run of the peer took part in it. */
+  | { readonly type: 'link.failed'; readonly peer: PeerId; readonly answeredBy?: number };
 
 export type LinkConfig = {
   /** Time from the answer to the open link: 20–80 ms on one machine, some seconds through TURN. */
@@ -208,10 +208,11 @@ export class LinkTable {
 
   /** The driver gave up a negotiation. Ignored when another one has begun since. */
   onFailed(peer: PeerId, session: SessionId, out: Out): void {
-    if (this.#dialing.get(peer)?.session !== session) return;
+    const state = this.#dialing.get(peer);
+    if (state?.session !== session) return;
     const isWaitedFor = this.isDialing(peer);
     this.#dialing.delete(peer);
-    if (isWaitedFor) this.#fail(peer, out);
+    if (isWaitedFor) this.#fail(peer, state, out);
   }
 
   /** The driver has a signal for the other side of a negotiation. */
@@ -248,7 +249,7 @@ export class LinkTable {
       const isLate = state.patienceMs !== null && (isOver || state.patienceMs <= out.now);
       if (isOver) this.#cancelDialing(peer, out);
       else if (isLate) state.patienceMs = null;
-      if (isLate) this.#fail(peer, out);
+      if (isLate) this.#fail(peer, state, out);
     }
     if (this.#dialing.size > 0) out.setTimer('link.dial', DIAL_TICK_MS);
   }
@@ -387,7 +388,7 @@ export class LinkTable {
       return out.count('link.unreachableLate'); // The dialer had given up, or another copy has got through.
     }
     this.#cancelDialing(message.from, out);
-    if (state.patienceMs !== null) this.#fail(message.from, out);
+    if (state.patienceMs !== null) this.#fail(message.from, state, out);
   }
 
   #sendBack(message: LinkUnreachable, out: Out): void {
@@ -468,8 +469,9 @@ export class LinkTable {
     return least !== undefined;
   }
 
-  #fail(peer: PeerId, out: Out): void {
-    if (!this.#open.has(peer)) out.emit({ type: 'link.failed', peer });
+  #fail(peer: PeerId, { isAnswered, incarnation }: Dialing, out: Out): void {
+    const answer = isAnswered && incarnation !== null && { answeredBy: incarnation };
+    if (!this.#open.has(peer)) out.emit({ type: 'link.failed', peer, ...answer });
   }
 
   #cancelDialing(peer: PeerId, out: Out): void {

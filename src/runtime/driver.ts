@@ -6,6 +6,7 @@ import type { PeerConfig, PeerEffect, PeerEvent, PeerInput, PeerOp } from '../pe
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
 import type { IceServers, Link } from './link/link.ts';
+import type { PipeLink } from './link/pipe-link.ts';
 import { OpenCalls, type CallResult, type Line } from './open-calls.ts';
 import type { PageProfile } from './page-profile.ts';
 import { Part } from './part.ts';
@@ -52,6 +53,8 @@ export type DriverOptions = PagePeerOptions & {
   onEvent(event: PeerEvent): void;
   /** Called with the application's messages on the media channel, which may be lost or reordered. */
   onMedia?(from: PeerId, bytes: Uint8Array): void;
+  /** Called with each frame of a pipe. Without it, pipes are refused. */
+  onPipeFrame?(link: PipeLink, frame: Uint8Array): void;
   /** The store is full: the peer promises nothing new until the store accepts writes again. */
   onStoreFull(error: TabringError): void;
   /** The store has room again, and everything that was refused is in it. */
@@ -114,6 +117,7 @@ export class PeerDriver {
       life: options.life,
       step: input => this.step(input),
       ...(options.onMedia && { onMedia: options.onMedia }),
+      ...(options.onPipeFrame && { onPipeFrame: options.onPipeFrame }),
       count: name => this.#count(name),
     });
     this.#gate = new WriteGate({
@@ -186,6 +190,11 @@ export class PeerDriver {
   /** Sends once over the open link to this peer; false if it was not sent. */
   sendMedia(to: PeerId, bytes: Uint8Array): boolean {
     return !this.#isStopped && this.#links.sendMedia(to, bytes);
+  }
+
+  /** Null without an open link to the peer. */
+  pipeLink(peer: PeerId): PipeLink | null {
+    return this.#links.pipeLink(peer);
   }
 
   /** Whether there is a live link to the peer to which that page's newcomers are sent. */

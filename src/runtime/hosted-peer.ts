@@ -8,6 +8,7 @@ import { pageLocks } from './page-locks.ts';
 import { PeerDriver, type PagePeerOptions } from './driver.ts';
 import { LifeLocks } from './lifecycle/life-locks.ts';
 import { LocalLinks } from './link/local-links.ts';
+import type { PipeLink } from './link/pipe-link.ts';
 import type { PagePeers } from './page-peers.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
 
@@ -21,6 +22,7 @@ export type HostedPeerOptions = PagePeerOptions & {
   readonly image: StoreImage;
   onEvent(event: PeerEvent): void;
   onMedia?(from: PeerId, bytes: Uint8Array): void;
+  onPipeFrame?(link: PipeLink, frame: Uint8Array): void;
   onStoreFull(error: TabringError): void;
   onStoreRoom(): void;
   /** The run must end, and another one of the same peer may begin. `why`: the reason, as text. */

@@ -14,6 +14,7 @@ import type {
   LinkNegotiation,
   LinkNegotiationOptions,
 } from './link/link.ts';
+import { refusePipe, type PipeLink } from './link/pipe-link.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { Outgoing } from './outgoing.ts';
 import { noTraffic, type LinkTraffic, type Traffic } from './traffic.ts';
@@ -36,6 +37,9 @@ const CHANNELS = 'channels';
 /** The feature that shows support for a data channel for bulk, with receipts. */
 const BULK_CHANNEL = 'bulk';
 
+/** The feature that shows support for pipes. */
+const PIPES = 'pipes';
+
 /** Minimum interval between the steps that fragments cause. */
 const HEARD_MS = 100;
 
@@ -54,6 +58,8 @@ export type PeerLinksOptions = {
   step(input: PeerInput): void;
   /** Called with the application's messages on the media channel of a link. */
   onMedia?(from: PeerId, bytes: Uint8Array): void;
+  /** Called with each frame of a pipe. Without it, pipes are refused. */
+  onPipeFrame?(link: PipeLink, frame: Uint8Array): void;
   count(name: string): void;
 };
 
@@ -68,6 +74,7 @@ type LinkEntry = {
   readonly hasChannels: boolean;
   readonly bulk: BulkQueue;
   readonly traffic: Traffic;
+  readonly pipes: { -readonly [K in keyof PipeLink]: PipeLink[K] };
 } & Pick<Greeting, 'incarnation' | 'page'>;
 type Negotiation = { readonly peer: PeerId; readonly negotiation: LinkNegotiation };
 
@@ -112,6 +119,11 @@ export class PeerLinks {
   trafficOf(peer: PeerId): LinkTraffic | null {
     const entry = this.#links.get(peer);
     return entry ? { ...entry.traffic, malformedCount: entry.link.malformedCount } : null;
+  }
+
+  /** Null without an open link to the peer. */
+  pipeLink(peer: PeerId): PipeLink | null {
+    return this.#links.get(peer)?.pipes ?? null;
   }
 
   /** The linked peer in the page with this bootstrap id; null if there is none. */
@@ -226,7 +238,7 @@ export class PeerLinks {
     const number = ++this.#linkCount;
     let other: Greeting;
     try {
-      const own = { ...self, features: [CHANNELS, BULK_CHANNEL], link: number };
+      const own = { ...self, features: [CHANNELS, BULK_CHANNEL, PIPES], link: number };
       other = await greet(link, own, { clock, secret });
     } catch (error) {
       count('link.stranger');
@@ -255,17 +267,20 @@ export class PeerLinks {
     const bulk = new BulkQueue(report => step({ type: 'bulk', ...report }));
     if (features.includes(BULK_CHANNEL)) link.separateBulk();
     link.onBulkProgress = count => bulk.onProgress(count, clock.now());
-    const entry = { link, incarnation, page, rank, hasChannels, bulk, traffic: noTraffic() };
+    const pipes = pipeLinkOf(link, other);
+    const entry = { link, incarnation, page, rank, hasChannels, bulk, traffic: noTraffic(), pipes };
     if (!isLess) this.#links.set(peer, entry);
-    const former = isLess ? link : known?.link;
+    const former = isLess ? entry : known;
     if (former) {
-      this.#malformedOnEnded += former.malformedCount;
+      this.#malformedOnEnded += former.link.malformedCount;
       this.#retire(former);
     }
     const tell = (evidence: Evidence): void =>
       step({ type: 'evidence', peer, incarnation, evidence });
     let isOver = false;
     link.onEnd = () => {
+      pipes.isOpen = false;
+      pipes.onEnd?.();
       this.#retired.delete(link);
       if (this.#links.get(peer)?.link !== link) return;
       if (isOver) tell('lockReleased'); // No further messages are on their way.
@@ -306,6 +321,7 @@ export class PeerLinks {
       if ((this.#links.get(peer)?.incarnation ?? 0) > incarnation) {
         return this.#options.count('link.formerRun');
       }
+      if (channel === 'pipe') return (this.#options.onPipeFrame ?? refusePipe)(pipes, bytes);
       const parts = unbundle(bytes) ?? [bytes]; // The peer counts what it cannot read.
       for (const traffic of [this.traffic, entry.traffic]) {
         traffic.framesIn += 1;
@@ -316,11 +332,29 @@ export class PeerLinks {
     };
   }
 
-  #retire(link: Link): void {
+  /** Closes a replaced link once it has had no pipes for a while. */
+  #retire(entry: LinkEntry): void {
+    const { link, pipes } = entry;
+    const wasPinned = pipes.isPinned;
     this.#retired.add(link);
     this.#options.clock.after(RETIRED_LINK_MS, () => {
+      if (pipes.isOpen && (wasPinned || pipes.isPinned)) return this.#retire(entry);
       this.#retired.delete(link);
       link.close();
     });
   }
+}
+
+function pipeLinkOf(link: Link, { peer, incarnation, features = [] }: Greeting): LinkEntry['pipes'] {
+  return {
+    peer,
+    incarnation,
+    hasPipes: features.includes(PIPES),
+    isLocal: link.kind === 'local' || link.kind === 'memory',
+    connection: link.connection,
+    isOpen: true,
+    isPinned: false,
+    onEnd: null,
+    send: frame => void link.send(frame, 'pipe'),
+  };
 }

@@ -3,12 +3,13 @@ import type { PeerId } from '../kernel/machine.ts';
 import type { PeerEvent } from '../peer/contract.ts';
 import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
 import type { PeerDriver } from './driver.ts';
+import type { PipeLink } from './link/pipe-link.ts';
 import type { PeerStore } from './store/peer-store.ts';
 
 /** What the API uses of the code that runs a peer. */
 export type SessionDriver = Pick<
   PeerDriver,
-  'peer' | 'traffic' | 'trafficOf' | 'malformedCount' | 'step' | 'call' | 'sendMedia' | 'flush'
+  'peer' | 'traffic' | 'trafficOf' | 'malformedCount' | 'step' | 'call' | 'sendMedia' | 'pipeLink' | 'flush'
 >;
 
 /** One period of a tab on a ring: opens the store, links to other members, and runs the peer until it ends. */
@@ -37,6 +38,8 @@ export type SessionListener = {
   onEvent(event: PeerEvent): void;
   /** Called with messages to the page's own peer on the media channel of a link. */
   onMedia?(from: PeerId, bytes: Uint8Array): void;
+  /** Called with each frame of a pipe to the page's own peer. */
+  onPipeFrame?(link: PipeLink, frame: Uint8Array): void;
   /** Reports what happened to the peer of a closed page. */
   onAdoption(peer: PeerId, phase: AdoptionPhase): void;
   /** Called when `hosted` has changed. */

@@ -6,6 +6,7 @@ export type {
   SimulationOptions,
   TabRef,
 } from './world/simulation.ts';
+export type { BandwidthOptions } from './world/bandwidth.ts';
 export { LAN, LINK_FAILURE_MS, type SimulatedNetwork } from './world/network.ts';
 export { drawLatency, parseLatency, type Latency } from './world/latency.ts';
 export {

@@ -9,6 +9,7 @@ const DEFAULTS: Tuning = {
   linkCountMin: 16,
   repeatMs: 1_000,
   backgroundShare: 1,
+  uploadKbps: null,
 };
 
 /** The page goes into the browser's cache, and comes back. */

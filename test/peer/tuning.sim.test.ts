@@ -11,6 +11,7 @@ const SLOW: Tuning = {
   stabilizeMs: 3_000,
   linkCountMin: 4,
   repeatMs: 10_000,
+  uploadKbps: 16,
 };
 const QUICK: Tuning = {
   heartbeatMs: 200,
@@ -19,6 +20,7 @@ const QUICK: Tuning = {
   linkCountMin: 200,
   repeatMs: 200,
   backgroundShare: 0.5,
+  uploadKbps: null,
 };
 
 function tune(host: SimulatedPeer, tuning: Tuning): void {
@@ -54,6 +56,7 @@ describe('peers that are tuned while they run (simulated)', function () {
       linkCountMin: 16,
       repeatMs: 1_000,
       backgroundShare: 1,
+      uploadKbps: null,
     });
     tune(sim.members[0]!, QUICK);
     expect(peer!.tuning).to.deep.equal(QUICK);

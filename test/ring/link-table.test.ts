@@ -369,7 +369,7 @@ describe('LinkTable', () => {
     expect(table.isDialing(b)).to.equal(true);
     out.now = beganMs + openMs;
     table.onTimer(out);
-    expect(out.take().events).to.deep.equal([{ type: 'link.failed', peer: b }]);
+    expect(out.take().events).to.deep.equal([{ type: 'link.failed', peer: b, answeredBy: 1 }]);
 
     makeOffer(peer, c);
     out.now += answerMs;

@@ -6,6 +6,7 @@ import { isSameNetwork } from '../../ring/ring-message.ts';
 import { pause } from '../wait.ts';
 import type { PagePeerOptions } from '../driver.ts';
 import { HostedPeer } from '../hosted-peer.ts';
+import { refusePipe } from '../link/pipe-link.ts';
 import type { PagePeers } from '../page-peers.ts';
 import type { LockedStoreClaim } from '../store/store-claims.ts';
 
@@ -216,6 +217,7 @@ export class AdoptedPeer {
         onEvent(event);
       },
       onMedia: () => {}, // Its page, which would receive it, is gone.
+      onPipeFrame: refusePipe,
       // No caller waits for its writes here, and the peer promises nothing while its store is full.
       onStoreFull: () => {},
       onStoreRoom: () => {},

@@ -25,9 +25,9 @@ export class ChannelPort implements FramePort {
   onDrain: (() => void) | null = null;
   onClose: ((end: LinkEnd) => void) | null = null;
 
+  readonly connection: RTCPeerConnection | null;
   readonly #channel: RTCDataChannel;
   readonly #lossy: RTCDataChannel | null;
-  readonly #connection: RTCPeerConnection | null;
   readonly #closeConnection: () => void;
   readonly #listening = new AbortController();
 
@@ -41,7 +41,7 @@ export class ChannelPort implements FramePort {
     lossy: RTCDataChannel | null = null,
     connection: RTCPeerConnection | null = null,
   ) {
-    this.#connection = connection;
+    this.connection = connection;
     this.#channel = channel;
     this.#lossy = lossy;
     this.#closeConnection = closeConnection;
@@ -79,8 +79,8 @@ export class ChannelPort implements FramePort {
 
   openBulk(): BulkPort | null {
     // A closed connection makes no channels; its end is reported by the first one.
-    if (!this.#connection || this.#channel.readyState !== 'open') return null;
-    const channel = this.#connection.createDataChannel('bulk', BULK_CONFIG);
+    if (!this.connection || this.#channel.readyState !== 'open') return null;
+    const channel = this.connection.createDataChannel('bulk', BULK_CONFIG);
     const { signal } = this.#listening;
     const port: BulkPort = {
       onFrame: null,

@@ -24,6 +24,9 @@ export interface FramePort {
   /** Bytes given to `send` that have not left this page yet. */
   readonly bufferedAmount: number;
 
+  /** The WebRTC connection of the channel, if there is one. */
+  readonly connection?: RTCPeerConnection | null;
+
   /** Called with all data that arrives; only an `ArrayBuffer` can be a frame. */
   onFrame: ((data: unknown) => void) | null;
 
@@ -81,13 +84,14 @@ const INBOX_MESSAGES_MAX = 16 * 1024;
  * Invariants:
  * 1. Frames of one channel go to the port in the order of their messages, each message in whole.
  * 2. Waiting frames and the port's buffer together stay within `QUEUE_BYTES_MAX` (but for the last
- *    message's headers); so do messages that wait for `onMessage`.
+ *    message's headers, and for pipes, which credit limits); so do messages that wait for `onMessage`.
  * 3. `onEnd` is called once, never from within a call of this class, and after every message that
  *    came before the end; after `close` no message comes at all.
  */
 export class FramedLink implements Link {
   readonly kind: Link['kind'];
   readonly fingerprints: Link['fingerprints'];
+  readonly connection: Link['connection'];
   onDisconnected: (() => void) | null = null;
   onHeard: (() => void) | null = null;
   onBulkProgress: Link['onBulkProgress'] = null;
@@ -99,11 +103,12 @@ export class FramedLink implements Link {
     usual: new Reassembler(),
     bulk: new Reassembler('bulk'),
     media: new Reassembler('media'),
+    pipe: new Reassembler('pipe'),
   };
   #state: 'open' | 'ending' | 'ended' = 'open';
   #end: LinkEnd = 'closed';
 
-  readonly #queues = { usual: new FrameQueue(), bulk: new FrameQueue() };
+  readonly #queues = { usual: new FrameQueue(), bulk: new FrameQueue(), pipe: new FrameQueue() };
   #messageNumber = 0;
   #sentBytes = 0;
   #bufferBytes = FRESH_BUFFER_BYTES;
@@ -119,6 +124,7 @@ export class FramedLink implements Link {
   constructor(kind: Link['kind'], port: FramePort, fingerprints: Link['fingerprints'] = null) {
     this.kind = kind;
     this.fingerprints = fingerprints;
+    this.connection = port.connection ?? null;
     this.#port = port;
     port.onFrame = data => this.#onFrame(data);
     port.onDrain = () => this.#pump();
@@ -151,18 +157,18 @@ export class FramedLink implements Link {
   }
 
   get malformedCount(): number {
-    const { usual, bulk, media } = this.#reassemblers;
-    const counts = [usual, bulk, media].map(({ malformedCount }) => malformedCount);
+    const counts = Object.values(this.#reassemblers).map(({ malformedCount }) => malformedCount);
     return counts.reduce((sum, count) => sum + count, this.#droppedCount);
   }
 
   send(message: Uint8Array, channel: Channel = 'usual'): boolean {
     if (this.#state !== 'open') return false;
     if (message.length === 0 || message.length > MESSAGE_BYTES_MAX) return false;
-    if (this.queuedBytes + message.length > QUEUE_BYTES_MAX) return false;
+    const isBounded = channel !== 'pipe';
+    if (isBounded && this.queuedBytes + message.length > QUEUE_BYTES_MAX) return false;
     if (channel === 'media') return this.#sendLossy(message);
     const queue = this.#queues[channel];
-    if (queue.length > QUEUE_FRAMES_MAX) return false;
+    if (isBounded && queue.length > QUEUE_FRAMES_MAX) return false;
     // Copied at once: the caller may reuse its buffer as soon as this returns.
     for (const frame of cutIntoFrames(message, this.#messageNumber++, channel)) queue.push(frame);
     this.#pump();
@@ -228,9 +234,14 @@ export class FramedLink implements Link {
   /** The next frame to send, if the port's buffer has room for it. */
   #next(): Frame | null {
     const hasRoom = (port: BulkPort): boolean => port.bufferedAmount < this.#bufferBytes;
-    const usual = hasRoom(this.#port) ? this.#queues.usual.shift() : null;
-    if (usual || (this.#bulkPort && !this.#hasReceipt)) return usual;
-    return hasRoom(this.#bulkPort ?? this.#port) ? this.#queues.bulk.shift() : null;
+    const { usual, bulk, pipe } = this.#queues;
+    const isFree = hasRoom(this.#port);
+    const isBulkFree = this.#bulkPort ? this.#hasReceipt && hasRoom(this.#bulkPort) : isFree;
+    return (
+      (isFree ? usual.shift() : null) ??
+      (isBulkFree ? bulk.shift() : null) ??
+      (isFree ? pipe.shift() : null)
+    );
   }
 
   /** Called while the buffer is being filled: `onDrain` fires only for a buffer that was above its new mark. */
@@ -280,8 +291,7 @@ export class FramedLink implements Link {
     if (this.#state !== 'open') return;
     this.#state = 'ending';
     this.#end = end;
-    this.#queues.usual.clear();
-    this.#queues.bulk.clear();
+    for (const queue of Object.values(this.#queues)) queue.clear();
     this.#deliverSoon();
   }
 

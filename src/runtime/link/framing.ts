@@ -14,6 +14,7 @@ export const FRAME_MARKS: Readonly<Record<Channel, number>> = {
   usual: 0x71,
   bulk: 0x72,
   media: 0x73,
+  pipe: 0x75,
 };
 
 /**
@@ -31,6 +32,7 @@ export function isLastFrame(frame: Uint8Array): boolean {
 /** The channel of a frame by its mark; the channel's reassembler validates the frame. */
 export function channelOf(frame: Uint8Array): Channel {
   if (frame[0] === FRAME_MARKS.media) return 'media';
+  if (frame[0] === FRAME_MARKS.pipe) return 'pipe';
   return frame[0] === FRAME_MARKS.bulk ? 'bulk' : 'usual';
 }
 

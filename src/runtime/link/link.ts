@@ -1,9 +1,10 @@
 /**
  * The channel of a message. Messages of one channel keep their order. Frames of `usual` messages are sent before all
  * waiting `bulk` ones, so that no large transfer delays a vote or a heartbeat. A `media` message is one frame that is
- * sent once: it may get lost, or overtake others, and never waits.
+ * sent once: it may get lost, or overtake others, and never waits. A `pipe` message is a frame of a pipe: it waits
+ * behind all others, and its sender limits the amount.
  */
-export type Channel = 'usual' | 'bulk' | 'media';
+export type Channel = 'usual' | 'bulk' | 'media' | 'pipe';
 
 /** Why a link ended: the other side closed it, this side closed it, or it broke. */
 export type LinkEnd = 'closed-by-peer' | 'closed' | 'failed';
@@ -20,6 +21,9 @@ export interface Link {
    * them. An attacker who relays offers could replace the certificates by its own, and sit in the middle.
    */
   readonly fingerprints: { readonly own: string; readonly other: string } | null;
+
+  /** The WebRTC connection that carries the link, if there is one. */
+  readonly connection: RTCPeerConnection | null;
 
   /** Called once for each whole message, in order for each channel. Messages that come before it is set wait. */
   onMessage: ((message: Uint8Array, channel: Channel) => void) | null;

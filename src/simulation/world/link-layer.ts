@@ -2,6 +2,7 @@ import type { PeerId } from '../../kernel/machine.ts';
 import { BulkQueue } from '../../peer/bulk-queue.ts';
 import type { PeerInput } from '../../peer/contract.ts';
 import { encodeMessage, type PeerMessage } from '../../peer/protocol.ts';
+import type { Bandwidth } from './bandwidth.ts';
 import type { Network, Node } from './network.ts';
 
 /** One run of one peer, as its links see it. */
@@ -18,6 +19,14 @@ type Transfer = { readonly queue: BulkQueue; readonly left: { input: PeerInput; 
 /** The size of the fragments of a bulk message, as on real links. */
 const FRAME_BYTES = 16 * 1024;
 
+/** The frames of pipes in one direction of a link. */
+export interface PipeLane {
+  /** Sends the frames that were held during a cut. */
+  flush(): void;
+  /** The link has ended at the sending end. */
+  end(): void;
+}
+
 /** One direction of a link. */
 type Lane = {
   readonly to: LinkEnd;
@@ -31,6 +40,8 @@ type Lane = {
   held: Held[];
   /** Only with a limited rate: the unconfirmed bulk, and the messages whose frames are still to be sent. */
   transfer?: Transfer;
+  /** Missing until pipes use the link. */
+  pipes?: PipeLane;
 };
 
 export type Link = {
@@ -45,9 +56,15 @@ export type Link = {
   cutCount: number;
 };
 
+/** The direction of the link in which this end sends. */
+export function laneFrom(link: Link, from: LinkEnd): Lane {
+  return link.a === from ? link.toB : link.toA;
+}
+
 /** What the links need of their environment. */
 export interface LinkWorld {
   readonly nowMs: number;
+  readonly bandwidth: Bandwidth;
   at(atMs: number, happening: () => void): void;
   step(end: LinkEnd, input: PeerInput): void;
   /** A link has failed: neither end has hung up. */
@@ -87,7 +104,11 @@ export class LinkLayer {
       isOver: false,
       cutCount: 0,
     };
-    for (const old of [known, b.links.get(a.id)]) if (old) old.isOver = true;
+    for (const [end, old] of [[a, known], [b, b.links.get(a.id)]] as const) {
+      if (!old) continue;
+      old.isOver = true;
+      laneFrom(old, end).pipes?.end();
+    }
     a.links.set(b.id, link);
     b.links.set(a.id, link);
     this.#refresh(link);
@@ -100,7 +121,7 @@ export class LinkLayer {
   send(from: LinkEnd, to: PeerId, input: PeerInput, isBulk = false): boolean {
     const link = from.links.get(to);
     if (!link) return false;
-    const lane = link.a === from ? link.toB : link.toA;
+    const lane = laneFrom(link, from);
     if (lane.isCut || lane.isStalled) lane.held.push({ input, isBulk });
     else this.#launch(link, from, lane, { input, isBulk });
     return true;
@@ -110,7 +131,7 @@ export class LinkLayer {
   sendLossy(from: LinkEnd, to: PeerId, onArrival: (end: LinkEnd) => void): boolean {
     const link = from.links.get(to);
     if (!link) return false;
-    const lane = link.a === from ? link.toB : link.toA;
+    const lane = laneFrom(link, from);
     if (link.isOver || lane.isCut || lane.isStalled) return true;
     this.#world.at(this.#world.nowMs + this.#network.delayMs(from, lane.to), () => {
       if (!lane.to.isOver && lane.to.links.get(from.id) === link) onArrival(lane.to);
@@ -123,7 +144,7 @@ export class LinkLayer {
     const link = from.links.get(to);
     const rate = this.#network.bulkBytesPerSecond;
     if (!link || rate === null) return false;
-    const lane = link.a === from ? link.toB : link.toA;
+    const lane = laneFrom(link, from);
     const world = this.#world;
     const step = (end: LinkEnd, input: PeerInput): void => {
       if (!end.isOver) world.step(end, input);
@@ -164,10 +185,11 @@ export class LinkLayer {
     const link = from.links.get(to);
     if (!link) return;
     from.links.delete(to);
-    const lane = link.a === from ? link.toB : link.toA;
+    const lane = laneFrom(link, from);
+    lane.pipes?.end();
     if (lane.isCut) return; // The other end finds out when the link fails.
     lane.lastArrivalMs = Math.max(lane.lastArrivalMs, lane.lastBulkMs);
-    this.#whenArrived(link, from, lane, () => this.#down(link, lane.to, from.id));
+    this.#whenArrived(link, from, null, () => this.#down(link, lane.to, from.id));
   }
 
   /** Closes the channel; both ends notice at once. */
@@ -194,7 +216,7 @@ export class LinkLayer {
   stall(from: LinkEnd, to: PeerId, isStalled: boolean): boolean {
     const link = from.links.get(to);
     if (!link || link.isOver) return false;
-    const lane = link.a === from ? link.toB : link.toA;
+    const lane = laneFrom(link, from);
     lane.isStalled = isStalled;
     this.#flush(link, lane);
     return true;
@@ -219,7 +241,9 @@ export class LinkLayer {
   }
 
   #flush(link: Link, lane: Lane): void {
-    if (lane.isCut || lane.isStalled || lane.held.length === 0) return;
+    if (lane.isCut || lane.isStalled) return;
+    if (!link.isOver) lane.pipes?.flush();
+    if (lane.held.length === 0) return;
     const held = lane.held;
     lane.held = [];
     const from = lane === link.toA ? link.b : link.a;
@@ -248,23 +272,33 @@ export class LinkLayer {
       if (lane.to.isOver || lane.to.links.get(from.id) !== link) return;
       this.#world.step(lane.to, input);
     };
-    if (!isBulk) return this.#whenArrived(link, from, lane, arrive);
+    if (!isBulk) return this.#whenArrived(link, from, input, arrive);
     if (link.isOver) return;
     const delayMs = BULK_DELAYS * this.#network.delayMs(from, lane.to);
     lane.lastBulkMs = Math.max(this.#world.nowMs + delayMs, lane.lastBulkMs);
     this.#world.at(lane.lastBulkMs, arrive);
   }
 
-  #whenArrived(link: Link, from: LinkEnd, lane: Lane, happening: () => void): void {
+  #whenArrived(link: Link, from: LinkEnd, input: PeerInput | null, happening: () => void): void {
     if (link.isOver) return;
-    const arrivalMs = this.#world.nowMs + this.#network.delayMs(from, lane.to);
+    const lane = laneFrom(link, from);
+    const { bandwidth } = this.#world;
+    const transit = { from: from.id, to: lane.to.id, bytes: () => sizeOf(input) };
+    const arrivalMs = bandwidth.leave(transit) + this.#network.delayMs(from, lane.to);
     lane.lastArrivalMs = Math.max(arrivalMs, lane.lastArrivalMs);
-    this.#world.at(lane.lastArrivalMs, happening);
+    bandwidth.arrive(lane.lastArrivalMs, transit, happening);
   }
 
   #down(link: Link, end: LinkEnd, other: PeerId): void {
     if (end.isOver || end.links.get(other) !== link) return;
     end.links.delete(other);
+    laneFrom(link, end).pipes?.end();
     this.#world.step(end, { type: 'linkDown', peer: other });
   }
+}
+
+function sizeOf(input: PeerInput | null): number {
+  if (input?.type === 'plainMessage') return encodeMessage(input.message).length;
+  if (input?.type !== 'plainMessages') return 0;
+  return input.messages.reduce((sum, message) => sum + encodeMessage(message).length, 0);
 }

@@ -1,6 +1,7 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { PeerInput } from '../../peer/contract.ts';
 import type { Profile } from '../../ring/traits.ts';
+import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import type { PageClockWorld } from './page.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import type { SimulatedStore } from './simulated-store.ts';
@@ -17,6 +18,7 @@ export interface SessionWorld extends PageClockWorld {
   /** A number that no other call has. */
   nextCall(): number;
   sendMedia(run: PeerRun, to: PeerId, bytes: Uint8Array): boolean;
+  pipeLink(run: PeerRun, peer: PeerId): PipeLink | null;
   setProfile(host: SimulatedPeer, profile: Profile): void;
   /** Marks a peer whose store is removed. */
   discard(host: SimulatedPeer): void;

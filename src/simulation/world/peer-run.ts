@@ -4,6 +4,7 @@ import type { PeerConfig, PeerEvent, PeerInput, PeerResult } from '../../peer/co
 import type { Peer } from '../../peer/peer.ts';
 import type { PeerMessage } from '../../peer/protocol.ts';
 import type { Profile } from '../../ring/traits.ts';
+import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import type { Link } from './link-layer.ts';
 import type { Process } from './processors.ts';
 import type { SimulatedDisk } from './simulated-disk.ts';
@@ -39,6 +40,9 @@ export type RunOwner = {
   isLeaving: boolean;
   onEvent(event: PeerEvent): void;
   onMedia(from: PeerId, bytes: Uint8Array): void;
+  onPipeFrame(link: PipeLink, frame: Uint8Array): void;
+  /** Runs a task in the owner's page, unless the session has ended by then. */
+  post(task: () => void): void;
   onStoreFull(error: TabringError): void;
   onStoreRoom(): void;
   /** The run must end, and another one begin. */

@@ -1,5 +1,6 @@
 import { joinedPart } from '../../api/joined-part.ts';
 import { checkOptions, type CheckedOptions, type JoinOptions } from '../../api/options.ts';
+import { pipesPart } from '../../api/pipe-gate.ts';
 import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform.ts';
 import { joinOn, type Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../kernel/errors.ts';
@@ -16,9 +17,9 @@ import type { SimulatedPeer } from './peer-run.ts';
 import { SimulatedSession } from './simulated-session.ts';
 import { SimulatedStore } from './simulated-store.ts';
 
-/** Loads the parts of the library that a page loads while it joins. */
+/** Loads the parts of the library that a page loads while it joins, and that of pipes. */
 export async function loadParts(): Promise<void> {
-  await Promise.all([joinedPart.load(), keepingPart.load()]);
+  await Promise.all([joinedPart.load(), keepingPart.load(), pipesPart.load()]);
 }
 
 /** Checks the options of `Simulation.join`. Throws `TabringError` `invalid-argument`. */

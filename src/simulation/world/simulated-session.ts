@@ -113,6 +113,8 @@ export class SimulatedSession implements Session {
       isLeaving: false,
       onEvent: event => this.#post(() => this.#onEvent(event)),
       onMedia: (from, bytes) => this.#post(() => listener.onMedia?.(from, bytes)),
+      onPipeFrame: (link, frame) => this.#post(() => listener.onPipeFrame?.(link, frame)),
+      post: task => this.#post(task),
       onStoreFull: error => this.#post(() => listener.onStoreProblem(error)),
       onStoreRoom: () => this.#post(() => listener.onStoreRoom()),
       onRestart: why => this.#post(() => listener.onRestart(why)),
@@ -135,6 +137,7 @@ export class SimulatedSession implements Session {
         return this.#ended.signal.aborted ? 'notBegun' : this.#calls.begin(op, timeoutMs, line);
       },
       sendMedia: (to, bytes) => world.sendMedia(run, to, bytes),
+      pipeLink: peer => world.pipeLink(run, peer),
       flush: () => new Promise(resolve => run.disk.whenDurable(() => this.#post(resolve))),
     };
   }

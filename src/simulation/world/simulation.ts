@@ -21,6 +21,7 @@ import type {
   PeerResult,
 } from '../../peer/contract.ts';
 import { memberProfile, type Profile, type Role, type Tenure } from '../../ring/traits.ts';
+import { Bandwidth, type BandwidthOptions } from './bandwidth.ts';
 import { BusyPages } from './busy-pages.ts';
 import { Dialings } from './dialing.ts';
 import { EventLoop } from './event-loop.ts';
@@ -34,6 +35,7 @@ import { never, type Page } from './page.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import { Random } from './random.ts';
 import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
+import { pipeLinkOf } from './simulated-pipe-link.ts';
 import { SimulatedStore, type SimulatedImage } from './simulated-store.ts';
 import type {
   DriveOptions,
@@ -112,6 +114,11 @@ export class Simulation {
     after: (delayMs, happening) => this.after(delayMs, happening),
     happen: () => this.#happen(),
   });
+  readonly #bandwidth = new Bandwidth({
+    now: () => this.#nowMs,
+    at: (atMs, happening) => this.#queue.push(atMs, happening),
+    isLocal: (a, b) => this.hosts.get(a)?.profile.browser === this.hosts.get(b)?.profile.browser,
+  });
   readonly #pages: OpenPages;
   readonly #abandoned = new Set<SimulatedPeer>();
   /** Peers whose store was removed with their page: their tab starts a new peer. */
@@ -148,6 +155,7 @@ export class Simulation {
         return now();
       },
       at: (atMs, happening) => this.#queue.push(atMs, happening),
+      bandwidth: this.#bandwidth,
       // All link ends are `PeerRun`s, because this simulation has created them.
       step: (end, input) => this.#stepRun(end as PeerRun, input),
       onLinkFailed: () => this.onLinkFailed.forEach(listener => listener()),
@@ -204,6 +212,7 @@ export class Simulation {
       nextCall: () => this.#nextCall++,
       sendMedia: (run, to, bytes) =>
         this.#links.sendLossy(run, to, end => (end as PeerRun).owner?.onMedia(run.id, bytes)),
+      pipeLink: (run, peer) => pipeLinkOf({ network, bandwidth: this.#bandwidth }, run, peer),
       setProfile: (host, profile) => this.#setProfile(host, profile),
       discard: host => {
         this.#discarded.add(host);
@@ -585,6 +594,14 @@ export class Simulation {
   /** Sets the factor for the delay of every message from now on; 1 is normal. */
   setSlowness(factor: number): void {
     this.#network.slowness = factor;
+  }
+
+  /**
+   * Limits the tab's uplink and downlink from now on, for its pipes and the small messages of the ring. The rates
+   * outlast a reload. Throws `RangeError` unless each is above zero or null.
+   */
+  setBandwidth(tab: TabRef, rates: BandwidthOptions): void {
+    this.#bandwidth.set(this.tabOf(tab).id, rates);
   }
 
   /**

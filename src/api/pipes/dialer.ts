@@ -1,0 +1,85 @@
+import { TabringError } from '../../kernel/errors.ts';
+import { remember, type PeerId } from '../../kernel/machine.ts';
+import type { PeerEvent } from '../../peer/contract.ts';
+import type { PipeLink } from '../../runtime/link/pipe-link.ts';
+import type { GivingUp } from '../give-up.ts';
+import type { PipePorts } from './ports.ts';
+
+/** A peer that has just joined or moved may not be found at the first attempt. */
+const DIAL_COUNT_MAX = 3;
+
+/** The pause between attempts, and the interval at which a negotiation is checked. */
+const CHECK_MS = 250;
+
+/** How long a pair without a route is not dialed again: each attempt holds a connection for seconds. */
+const NO_ROUTE_MS = 60_000;
+const NO_ROUTE_COUNT_MAX = 1_024;
+
+type Waiter = { readonly peer: PeerId; wake(): void };
+
+/** Makes direct links for pipes. */
+export class Dialer {
+  readonly #ports: PipePorts;
+  readonly #waiters = new Set<Waiter>();
+  /** Runs of peers that answered an offer, but could not be linked. */
+  readonly #noRoutes = new Map<PeerId, { readonly incarnation: number; readonly untilMs: number }>();
+
+  constructor(ports: PipePorts) {
+    this.#ports = ports;
+  }
+
+  /** Resolves to an open link to a peer that is not suspected. Rejects with `unreachable`, or as `patience` does. */
+  async link(peer: PeerId, patience: GivingUp): Promise<PipeLink> {
+    let dialCount = 0;
+    for (let isFresh = false; ; isFresh = true) {
+      const { driver } = await Promise.race([this.#ports.ready(), patience.givenUp]);
+      const link = driver?.pipeLink(peer);
+      if (link?.isOpen && !driver?.peer.detector.isSuspected(peer)) return link;
+      const links = driver?.peer.links;
+      if (!links?.isDialing(peer)) {
+        await this.#checkRoute(peer, patience);
+        // Dialing while a slow negotiation goes on only repeats its signals.
+        if (!links?.dialingPeers.includes(peer) && dialCount++ === DIAL_COUNT_MAX) {
+          throw new TabringError('unreachable', 'the peer is not on the ring, or does not answer');
+        }
+        await this.#ports.call({ type: 'dial', peer, isFresh }, patience);
+      }
+      await Promise.race([this.#nextCheck(peer), patience.givenUp]);
+    }
+  }
+
+  onEvent(event: PeerEvent): void {
+    if (event.type === 'link.failed' && event.answeredBy !== undefined) {
+      const untilMs = this.#ports.environment.now() + NO_ROUTE_MS;
+      const noRoute = { incarnation: event.answeredBy, untilMs };
+      remember(this.#noRoutes, event.peer, noRoute, NO_ROUTE_COUNT_MAX);
+    } else if (event.type === 'link.up' || event.type === 'detector.alive') {
+      this.#noRoutes.delete(event.peer);
+      for (const waiter of this.#waiters) if (waiter.peer === event.peer) waiter.wake();
+    }
+  }
+
+  /** Throws `unreachable` if a link to the peer's current run has failed recently. */
+  async #checkRoute(peer: PeerId, patience: GivingUp): Promise<void> {
+    const noRoute = this.#noRoutes.get(peer);
+    if (!noRoute || noRoute.untilMs <= this.#ports.environment.now()) return;
+    const result = await this.#ports.call({ type: 'resolve', peer }, patience);
+    const ref = result.type === 'resolved' ? result.ref : null;
+    if (ref && ref.incarnation > noRoute.incarnation) return;
+    const text = 'no direct link to the peer could be opened; the network may need a TURN server';
+    throw new TabringError('unreachable', text);
+  }
+
+  #nextCheck(peer: PeerId): Promise<void> {
+    return new Promise(resolve => {
+      const wake = (): void => {
+        cancel();
+        this.#waiters.delete(waiter);
+        resolve();
+      };
+      const waiter = { peer, wake };
+      const cancel = this.#ports.environment.after(CHECK_MS, wake);
+      this.#waiters.add(waiter);
+    });
+  }
+}

@@ -1,0 +1,170 @@
+import type { PipePriority } from '../pipe.ts';
+import { CREDIT_BYTES } from './frames.ts';
+
+type WindowConfig = {
+  /** The window shrinks when frames wait longer than this on their way. */
+  readonly targetMs: number;
+  readonly firstBytes: number;
+  readonly bytesMin: number;
+};
+
+/** Live pipes tolerate longer queues, so bulk pipes yield to them on a shared line. */
+const CONFIGS: Readonly<Record<PipePriority, WindowConfig>> = {
+  live: { targetMs: 200, firstBytes: 32 * 1024, bytesMin: 16 * 1024 },
+  bulk: { targetMs: 100, firstBytes: 16 * 1024, bytesMin: 2 * 1024 },
+};
+
+/** A data channel gets no faster with a deeper buffer, and loses the first burst of a much deeper one. */
+const BUFFER_BYTES_MAX = 256 * 1024;
+
+/** Added to every new window: pipes that share a line converge to equal rates (as in FAST TCP). */
+const FAIRNESS_BYTES = 512;
+
+/** Acknowledgements are requested this often in each window, and each moves the window by its share. */
+const ACKS_PER_WINDOW = 4;
+
+/** A pipe that sends little requests an acknowledgement this often. */
+const ACK_MS = 100;
+
+export const FRAME_BYTES_MIN = 1024;
+const FRAME_BYTES_MAX = 64 * 1024;
+
+/** The least delay is remembered for one to two periods, because routes change and clocks drift. */
+const PERIOD_MS = 15_000;
+
+/** At the start of each period all bulk pipes of a tab let their queues drain, to measure the least delay again. */
+const DRAIN_MS = 250;
+
+/** Clocks are coarse, so a round trip on one machine may measure as zero. */
+const ROUND_TRIP_MS_MIN = 0.1;
+
+/** A frame whose acknowledgement is due. */
+type Mark = {
+  readonly sentMs: number;
+  /** When its message was given to `send`. */
+  readonly queuedAtMs: number;
+  /** All bytes sent up to and including this frame. */
+  readonly sentBytes: number;
+  readonly flightBytes: number;
+};
+
+/**
+ * Limits the bytes that are in a channel's buffer and in the network together, so that they wait there no longer than
+ * the target. The rest waits in the pipe.
+ *
+ * The waiting time is the one-way delay minus its recent minimum, as in LEDBAT (RFC 6817). Round trips would also
+ * count the queues of the way back, and slow this pipe down whenever the receiver uploads.
+ */
+export class SendWindow {
+  /** Smoothed. 0 until it is set or measured. */
+  roundTripMs = 0;
+  readonly #config: WindowConfig;
+  readonly #isBulk: boolean;
+  readonly #marks: Mark[] = [];
+  readonly #leastOneWay = new RecentMinimum();
+  readonly #leastRoundTrip = new RecentMinimum();
+  #bytes: number;
+  #sentBytes = 0;
+  #ackedBytes = 0;
+  #markedBytes = 0;
+  #markedMs = -Infinity;
+  /** The last round trip without its waiting time; null before the first. */
+  #pathMs: number | null = null;
+  #waitMs = 0;
+
+  constructor(priority: PipePriority) {
+    this.#config = CONFIGS[priority];
+    this.#isBulk = priority === 'bulk';
+    this.#bytes = this.#config.firstBytes;
+  }
+
+  /** When an acknowledgement was last requested. */
+  get markedMs(): number {
+    return this.#markedMs;
+  }
+
+  /** The largest payload that may be sent now; 0 until the next acknowledgement if the window is full. */
+  room(nowMs: number): number {
+    const limit = this.#limit(nowMs);
+    if (this.#marks.length > 0 && this.#sentBytes - this.#ackedBytes >= limit) return 0;
+    return Math.min(Math.max(Math.ceil(limit / ACKS_PER_WINDOW), FRAME_BYTES_MIN), FRAME_BYTES_MAX);
+  }
+
+  /** Records a frame. Returns whether it must request an acknowledgement. */
+  onSend(bytes: number, times: { readonly nowMs: number; readonly queuedAtMs: number }): boolean {
+    const { nowMs, queuedAtMs } = times;
+    const limit = this.#limit(nowMs);
+    const sentBytes = (this.#sentBytes += bytes);
+    const flightBytes = sentBytes - this.#ackedBytes;
+    const isDue =
+      sentBytes - this.#markedBytes >= limit / ACKS_PER_WINDOW ||
+      flightBytes >= limit ||
+      nowMs - this.#markedMs >= ACK_MS;
+    if (!isDue) return false;
+    this.#marks.push({ sentMs: nowMs, queuedAtMs, sentBytes, flightBytes });
+    this.#markedBytes = sentBytes;
+    this.#markedMs = nowMs;
+    return true;
+  }
+
+  /** `arrivedMs` is on the receiver's clock. Returns false if no acknowledgement was due. */
+  onAck(arrivedMs: number, nowMs: number): boolean {
+    const mark = this.#marks.shift();
+    if (!mark) return false;
+    this.#ackedBytes = mark.sentBytes;
+    const sampleMs = Math.max(nowMs - mark.sentMs, ROUND_TRIP_MS_MIN);
+    this.roundTripMs += (sampleMs - this.roundTripMs) / (this.#pathMs === null ? 1 : 8);
+    // The round trip bounds the error of a drifting clock.
+    this.#waitMs = Math.min(
+      this.#leastOneWay.excess(arrivedMs - mark.sentMs, nowMs),
+      this.#leastRoundTrip.excess(sampleMs, nowMs),
+    );
+    this.#pathMs = sampleMs - this.#waitMs;
+    this.#resize(mark.flightBytes, sampleMs);
+    return true;
+  }
+
+  /** How long the oldest unacknowledged message has waited, beyond the time that its way takes anyway. */
+  lateMs(nowMs: number): number {
+    const [oldest] = this.#marks;
+    if (!oldest || this.#pathMs === null) return 0;
+    return Math.max(0, nowMs - oldest.queuedAtMs - this.#pathMs);
+  }
+
+  #resize(flightBytes: number, sampleMs: number): void {
+    const { targetMs, bytesMin } = this.#config;
+    const bytesPerMs = flightBytes / sampleMs;
+    const fitting =
+      bytesPerMs * (sampleMs - this.#waitMs) + Math.min(bytesPerMs * targetMs, BUFFER_BYTES_MAX);
+    const wanted = Math.min(fitting + FAIRNESS_BYTES, 2 * flightBytes, CREDIT_BYTES);
+    // A window that was not used says nothing against its size, unless frames waited.
+    const wasUnused = flightBytes < this.#bytes && this.#waitMs <= targetMs;
+    if (wasUnused && wanted < this.#bytes) return;
+    this.#bytes = Math.max(bytesMin, this.#bytes + (wanted - this.#bytes) / ACKS_PER_WINDOW);
+  }
+
+  #limit(nowMs: number): number {
+    const { targetMs, bytesMin } = this.#config;
+    const isDraining = this.#isBulk && nowMs % PERIOD_MS < DRAIN_MS && this.#waitMs > targetMs / 8;
+    return isDraining ? bytesMin : this.#bytes;
+  }
+}
+
+/** The least sample of this period and the one before. */
+class RecentMinimum {
+  #period = -Infinity;
+  #current = Infinity;
+  #former = Infinity;
+
+  /** Adds a sample, and returns by how much it exceeds the minimum. */
+  excess(sample: number, nowMs: number): number {
+    const period = Math.floor(nowMs / PERIOD_MS);
+    if (period !== this.#period) {
+      this.#former = period === this.#period + 1 ? this.#current : Infinity;
+      this.#current = Infinity;
+      this.#period = period;
+    }
+    this.#current = Math.min(this.#current, sample);
+    return sample - Math.min(this.#current, this.#former);
+  }
+}
