@@ -57,7 +57,14 @@ export {
 } from './api/events.ts';
 export type { KeyVersion, Versioned } from './api/key-version.ts';
 export type { Partition, PartitionSize } from './api/partition.ts';
-export type { ConnectOptions, Pipe, PipeEnd, PipeHandler, PipePriority, PipeSnapshot } from './api/pipe.ts';
+export type {
+  ConnectOptions,
+  Pipe,
+  PipeEnd,
+  PipeHandler,
+  PipePriority,
+  PipeSnapshot,
+} from './api/pipe.ts';
 export type { RangePage } from './api/range-page.ts';
 export type { Priority, QueueLoad } from './peer/call-lanes.ts';
 export type { RangeOptions } from './replication/content/partition-page.ts';

@@ -50,8 +50,8 @@ export interface Pipe extends AsyncIterable<Uint8Array<ArrayBuffer>> {
   /** Bytes that `send` has accepted and that still wait in the pipe. */
   readonly queuedBytes: number;
   /**
-   * How far the pipe is behind: the time that its oldest undelivered message has spent in queues, including those of
-   * the network. Near 0 while the pipe keeps up.
+   * How far the pipe is behind: the time that messages wait in this tab, in the network and for the reader at the
+   * other end. Near 0 while the pipe keeps up.
    */
   readonly queuedMs: number;
   /** The smoothed round trip time, measured while data flows. In a handler it is 0 for the first round trip. */

@@ -212,7 +212,7 @@ export class Supervisor {
         return this.ready;
       },
       call: (op, patience) => this.calls.callWithin(op, patience, 'repeatable'),
-      uploadKbps: () => this.#tuning.uploadKbps ?? null,
+      uploadKbps: () => this.#tuning.uploadKbps,
       onProblem: error => this.#report(error),
     };
   }

@@ -42,7 +42,10 @@ export type CallParts = {
   ): void;
 };
 
-type ReplicaOp = Exclude<PeerOp, MessagingOp | { readonly type: 'lookup' | 'resolve' | 'dial' | 'survey' }>;
+type ReplicaOp = Exclude<
+  PeerOp,
+  MessagingOp | { readonly type: 'lookup' | 'resolve' | 'dial' | 'survey' }
+>;
 
 /** An operation with the priority of its call. Only reads and writes wait, so all others ignore it. */
 export type RankedOp = PeerOp & { readonly priority?: Priority };
@@ -206,7 +209,11 @@ export class PeerCalls {
     const onFound = (ref: PeerRef | null): void => {
       if (ref) {
         links.onNewRun(peer, ref.incarnation, [], out);
-        links.connect(peer, { path: [], position: ref.position, incarnation: ref.incarnation }, out);
+        links.connect(
+          peer,
+          { path: [], position: ref.position, incarnation: ref.incarnation },
+          out,
+        );
       }
       done({ type: 'resolved', ref });
     };

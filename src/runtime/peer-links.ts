@@ -345,7 +345,10 @@ export class PeerLinks {
   }
 }
 
-function pipeLinkOf(link: Link, { peer, incarnation, features = [] }: Greeting): LinkEntry['pipes'] {
+function pipeLinkOf(
+  link: Link,
+  { peer, incarnation, features = [] }: Greeting,
+): LinkEntry['pipes'] {
   return {
     peer,
     incarnation,

@@ -9,7 +9,15 @@ import type { PeerStore } from './store/peer-store.ts';
 /** What the API uses of the code that runs a peer. */
 export type SessionDriver = Pick<
   PeerDriver,
-  'peer' | 'traffic' | 'trafficOf' | 'malformedCount' | 'step' | 'call' | 'sendMedia' | 'pipeLink' | 'flush'
+  | 'peer'
+  | 'traffic'
+  | 'trafficOf'
+  | 'malformedCount'
+  | 'step'
+  | 'call'
+  | 'sendMedia'
+  | 'pipeLink'
+  | 'flush'
 >;
 
 /** One period of a tab on a ring: opens the store, links to other members, and runs the peer until it ends. */

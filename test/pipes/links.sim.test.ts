@@ -1,7 +1,16 @@
 import { expect } from 'chai';
 import type { PeerId, Pipe, Tabring } from '../../src/index.ts';
 import { isLong, seedsTo } from '../scale.ts';
-import { codeOf, drain, flood, isLinked, openPipe, readAll, simulate, type World } from './world.ts';
+import {
+  codeOf,
+  drain,
+  flood,
+  isLinked,
+  openPipe,
+  readAll,
+  simulate,
+  type World,
+} from './world.ts';
 
 type Pair = readonly [Tabring, Tabring];
 
@@ -24,16 +33,21 @@ async function endOf({ simulation }: World, pipe: Pipe): Promise<{ end: string; 
 
 describe('the links of pipes (simulated)', function () {
   this.timeout(120_000);
-  const tabCount = isLong ? 40 : 16;
+  const tabCount = isLong ? 40 : 14;
 
   it(`connect any two of ${tabCount} peers, and stay open for idle pipes alone`, async () => {
-    const config = { linkKeeper: { idleMs: 10_000, tickMs: 2_000, linkCountMin: 4, questionCountMax: 4 } };
+    const config = {
+      linkKeeper: { idleMs: 4_000, tickMs: 1_000, linkCountMin: 4, questionCountMax: 4 },
+    };
     const scenario = async ({ simulation, rings }: World): Promise<void> => {
       const unlinked = pairsOf(rings).filter(([a, b]) => !isLinked(a, b));
       expect(unlinked.length).to.be.above(4);
-      for (const ring of rings) ring.accept('echo', async pipe => {
-        for await (const message of pipe) pipe.send(message);
-      });
+      if (!isLong) for (const ring of rings) ring.configure({ linkCountMin: 4 });
+      for (const ring of rings) {
+        ring.accept('echo', async pipe => {
+          for await (const message of pipe) pipe.send(message);
+        });
+      }
       const echo = async (pipe: Pipe): Promise<void> => {
         pipe.send(Uint8Array.of(1, 2));
         expect((await pipe[Symbol.asyncIterator]().next()).value).to.eql(Uint8Array.of(1, 2));
@@ -44,8 +58,11 @@ describe('the links of pipes (simulated)', function () {
       for (const pipe of pipes) pipe.close();
       await simulation.sleep(1_000);
       const idle = await Promise.all(kept!.map(([a, b]) => a.connect(b.id, 'echo')));
-      await simulation.sleep(isLong ? 330_000 : 40_000);
-      expect(others!.some(([a, b]) => !isLinked(a, b)), 'idle links are closed').to.equal(true);
+      await simulation.sleep(isLong ? 330_000 : 12_000);
+      expect(
+        others!.some(([a, b]) => !isLinked(a, b)),
+        'idle links are closed',
+      ).to.equal(true);
       await Promise.all(idle.map(echo));
     };
     await simulate(tabCount, scenario, isLong ? {} : { config, hasCodec: false });

@@ -70,7 +70,8 @@ describe('the rates of pipes (simulated)', function () {
         await simulation.sleep(3_000);
       }
       await simulation.sleep(25_000);
-      for (const kbps of await kbpsOf(simulation, counts, 10_000)) expect(kbps).to.be.within(400, 600);
+      const rates = await kbpsOf(simulation, counts, 10_000);
+      for (const kbps of rates) expect(kbps, String(rates)).to.be.within(400, 600);
       expect(roundTripOf(a!)).to.be.below(250);
     });
   });
@@ -126,6 +127,18 @@ describe('the rates of pipes (simulated)', function () {
     });
   });
 
+  it('show in queuedMs when the reader falls behind', async () => {
+    await simulate(2, async ({ simulation, rings: [a, b] }) => {
+      const [near, far] = await openPipe(a!, b!, 'live');
+      stream(simulation, near, 100);
+      await simulation.sleep(1_000);
+      expect(near.queuedMs).to.be.within(700, 1_000);
+      drain(far);
+      await simulation.sleep(300);
+      expect(near.queuedMs).to.be.below(10);
+    });
+  });
+
   it('repeat with the seed', async () => {
     const run = (): Promise<string> =>
       simulate(3, async ({ simulation, rings: [a, b] }) => {
@@ -139,7 +152,10 @@ describe('the rates of pipes (simulated)', function () {
   it('must be positive', async () => {
     await simulate(1, async ({ simulation, rings: [a] }) => {
       for (const uplinkKbps of [0, -1, NaN]) {
-        expect(() => simulation.setBandwidth(a!, { uplinkKbps })).to.throw(RangeError, 'uplinkKbps');
+        expect(() => simulation.setBandwidth(a!, { uplinkKbps })).to.throw(
+          RangeError,
+          'uplinkKbps',
+        );
       }
     });
   });

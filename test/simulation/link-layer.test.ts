@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../src/kernel/machine.ts';
 import type { PeerInput } from '../../src/peer/contract.ts';
+import { Bandwidth } from '../../src/simulation/world/bandwidth.ts';
 import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 import { LinkLayer, type LinkEnd } from '../../src/simulation/world/link-layer.ts';
 import { Network, type SimulatedNetwork } from '../../src/simulation/world/network.ts';
@@ -16,6 +17,11 @@ function world(options: SimulatedNetwork = {}) {
       return nowMs;
     },
     at: (atMs, happening) => queue.push(atMs, happening),
+    bandwidth: new Bandwidth({
+      now: () => nowMs,
+      at: (atMs, happening) => queue.push(atMs, happening),
+      isLocal: () => false,
+    }),
     step: (end, input) => heard.push(`${end.id}: ${nameOf(input)}`),
     onLinkFailed: () => heard.push('failed'),
   });

@@ -57,7 +57,7 @@ export class ChannelPipe implements Pipe {
       send: frame => channel.send(frame),
       onEmpty: () => this.#state === 'closing' && channel.end('close'),
     });
-    this.#receiver = new Receiver(bytes => channel.send({ type: 'credit', bytes }));
+    this.#receiver = new Receiver(clock, bytes => channel.send({ type: 'credit', bytes }));
     channel.onFrame = frame => {
       if (this.#state !== 'ended' && !(frame && this.#handle(frame))) this.end('malformed');
     };
@@ -180,7 +180,7 @@ export class ChannelPipe implements Pipe {
         this.#acknowledge();
         return true;
       case 'ack':
-        return this.#sender.onAck(frame.atMs);
+        return this.#sender.onAck(frame);
       case 'credit':
         return this.#sender.onCredit(frame.bytes);
       case 'end':
@@ -204,6 +204,7 @@ export class ChannelPipe implements Pipe {
   }
 
   #acknowledge(): void {
-    this.#options.channel.send({ type: 'ack', atMs: this.#options.clock.now() });
+    const { channel, clock } = this.#options;
+    channel.send({ type: 'ack', atMs: clock.now(), unreadMs: this.#receiver.unreadMs });
   }
 }

@@ -56,7 +56,9 @@ export class DataChannels {
     channel.onclose = () => this.#listener.onBroken();
     channel.onmessage = ({ data }: MessageEvent<unknown>) => {
       entry.isShared = true;
-      this.#listener.onFrame(data instanceof ArrayBuffer ? new Uint8Array(data) : Uint8Array.of(id));
+      this.#listener.onFrame(
+        data instanceof ArrayBuffer ? new Uint8Array(data) : Uint8Array.of(id),
+      );
     };
     return entry;
   }

@@ -22,7 +22,10 @@ export class Dialer {
   readonly #ports: PipePorts;
   readonly #waiters = new Set<Waiter>();
   /** Runs of peers that answered an offer, but could not be linked. */
-  readonly #noRoutes = new Map<PeerId, { readonly incarnation: number; readonly untilMs: number }>();
+  readonly #noRoutes = new Map<
+    PeerId,
+    { readonly incarnation: number; readonly untilMs: number }
+  >();
 
   constructor(ports: PipePorts) {
     this.#ports = ports;

@@ -27,8 +27,11 @@ export type Frame =
     }
   /** Asks for an `ack`. */
   | { readonly type: 'probe' }
-  /** Answers the oldest unanswered request. `atMs`: its time of arrival on the receiver's clock. */
-  | { readonly type: 'ack'; readonly atMs: number }
+  /**
+   * Answers the oldest unanswered request. `atMs`: its time of arrival on the receiver's clock. `unreadMs`: how long
+   * the receiver's oldest unread message has waited.
+   */
+  | { readonly type: 'ack'; readonly atMs: number; readonly unreadMs: number }
   | { readonly type: 'credit'; readonly bytes: number }
   | { readonly type: 'end'; readonly reason: EndReason };
 
@@ -84,9 +87,9 @@ function partsOf(frame: Frame): [code: number, body: ArrayLike<number>] {
       return [DATA_CODE | flags, frame.payload];
     }
     case 'ack':
-      return [ACK_CODE, encodeNumber(frame.atMs)];
+      return [ACK_CODE, encodeNumbers(frame.atMs, frame.unreadMs)];
     case 'credit':
-      return [CREDIT_CODE, encodeNumber(frame.bytes)];
+      return [CREDIT_CODE, encodeNumbers(frame.bytes)];
     default:
       return [BARE_CODES.get(nameOf(frame)) ?? 0, []];
   }
@@ -107,14 +110,21 @@ export function decodeFrame(bytes: Uint8Array): Frame | 'unknown' | null {
     return { type: 'open', name, priority: body[0] === 1 ? 'live' : 'bulk' };
   }
   if (code !== ACK_CODE && code !== CREDIT_CODE) return BARE_FRAMES.get(code) ?? 'unknown';
-  if (body.length !== 8) return null;
-  const value = new DataView(body.buffer, body.byteOffset).getFloat64(0);
-  if (!(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) return null;
-  return code === ACK_CODE ? { type: 'ack', atMs: value } : { type: 'credit', bytes: value };
+  const [first, second] = [decodeNumber(body, 0), decodeNumber(body, 1)];
+  if (first === null) return null;
+  if (code === CREDIT_CODE) return { type: 'credit', bytes: first };
+  return second === null ? null : { type: 'ack', atMs: first, unreadMs: second };
 }
 
-function encodeNumber(value: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setFloat64(0, value);
-  return bytes;
+function encodeNumbers(...values: readonly number[]): Uint8Array {
+  const view = new DataView(new ArrayBuffer(8 * values.length));
+  values.forEach((value, i) => view.setFloat64(8 * i, value));
+  return new Uint8Array(view.buffer);
+}
+
+/** Null if the number is missing, negative or not finite. */
+function decodeNumber(body: Uint8Array, index: number): number | null {
+  if (body.length < 8 * (index + 1)) return null;
+  const value = new DataView(body.buffer, body.byteOffset).getFloat64(8 * index);
+  return value >= 0 && value <= Number.MAX_SAFE_INTEGER ? value : null;
 }

@@ -1,4 +1,5 @@
 import type { TabringError } from '../../kernel/errors.ts';
+import type { Clock } from '../../runtime/clock.ts';
 import { Deferred } from '../../runtime/wait.ts';
 import { CREDIT_BYTES, FRAME_COST_BYTES, MESSAGE_BYTES_MAX } from './frames.ts';
 
@@ -16,8 +17,10 @@ type Result = IteratorResult<Message, undefined>;
 export class Receiver {
   receivedBytes = 0;
   unreadBytes = 0;
+  readonly #clock: Clock;
   readonly #grant: (bytes: number) => void;
-  readonly #unread: { readonly message: Message; readonly cost: number }[] = [];
+  readonly #unread: { readonly message: Message; readonly cost: number; readonly atMs: number }[] =
+    [];
   readonly #readers: Deferred<Result>[] = [];
   #parts: Uint8Array[] = [];
   #partBytes = 0;
@@ -27,8 +30,15 @@ export class Receiver {
   #freedBytes = 0;
   #end: { readonly error: TabringError | null } | null = null;
 
-  constructor(grant: (bytes: number) => void) {
+  constructor(clock: Clock, grant: (bytes: number) => void) {
+    this.#clock = clock;
     this.#grant = grant;
+  }
+
+  /** How long the oldest unread message has waited. */
+  get unreadMs(): number {
+    const [oldest] = this.#unread;
+    return oldest ? this.#clock.now() - oldest.atMs : 0;
   }
 
   /** Returns false if the frame exceeds the sender's credit, or the size of a message. */
@@ -46,7 +56,7 @@ export class Receiver {
       reader?.reach({ done: false, value: message });
       this.#free(cost);
     } else {
-      this.#unread.push({ message, cost });
+      this.#unread.push({ message, cost, atMs: this.#clock.now() });
       this.unreadBytes += message.length;
     }
     return true;

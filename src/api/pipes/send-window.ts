@@ -2,7 +2,7 @@ import type { PipePriority } from '../pipe.ts';
 import { CREDIT_BYTES } from './frames.ts';
 
 type WindowConfig = {
-  /** The window shrinks when frames wait longer than this on their way. */
+  /** How long frames may wait on their way. `FAIRNESS` adds up to about 50 ms on slow lines. */
   readonly targetMs: number;
   readonly firstBytes: number;
   readonly bytesMin: number;
@@ -11,14 +11,17 @@ type WindowConfig = {
 /** Live pipes tolerate longer queues, so bulk pipes yield to them on a shared line. */
 const CONFIGS: Readonly<Record<PipePriority, WindowConfig>> = {
   live: { targetMs: 200, firstBytes: 32 * 1024, bytesMin: 16 * 1024 },
-  bulk: { targetMs: 100, firstBytes: 16 * 1024, bytesMin: 2 * 1024 },
+  bulk: { targetMs: 50, firstBytes: 16 * 1024, bytesMin: 2 * 1024 },
 };
 
 /** A data channel gets no faster with a deeper buffer, and loses the first burst of a much deeper one. */
 const BUFFER_BYTES_MAX = 256 * 1024;
 
-/** Added to every new window: pipes that share a line converge to equal rates (as in FAST TCP). */
-const FAIRNESS_BYTES = 512;
+/**
+ * Each window gets this many times its square root in addition. Small windows gain relatively more, so pipes that
+ * share a line converge to similar rates even if their measurements differ by some milliseconds.
+ */
+const FAIRNESS = 24;
 
 /** Acknowledgements are requested this often in each window, and each moves the window by its share. */
 const ACKS_PER_WINDOW = 4;
@@ -136,7 +139,8 @@ export class SendWindow {
     const bytesPerMs = flightBytes / sampleMs;
     const fitting =
       bytesPerMs * (sampleMs - this.#waitMs) + Math.min(bytesPerMs * targetMs, BUFFER_BYTES_MAX);
-    const wanted = Math.min(fitting + FAIRNESS_BYTES, 2 * flightBytes, CREDIT_BYTES);
+    const bonus = FAIRNESS * Math.sqrt(flightBytes);
+    const wanted = Math.min(fitting + bonus, 2 * flightBytes, CREDIT_BYTES);
     // A window that was not used says nothing against its size, unless frames waited.
     const wasUnused = flightBytes < this.#bytes && this.#waitMs <= targetMs;
     if (wasUnused && wanted < this.#bytes) return;
@@ -145,7 +149,7 @@ export class SendWindow {
 
   #limit(nowMs: number): number {
     const { targetMs, bytesMin } = this.#config;
-    const isDraining = this.#isBulk && nowMs % PERIOD_MS < DRAIN_MS && this.#waitMs > targetMs / 8;
+    const isDraining = this.#isBulk && nowMs % PERIOD_MS < DRAIN_MS && this.#waitMs > targetMs / 4;
     return isDraining ? bytesMin : this.#bytes;
   }
 }

@@ -10,7 +10,7 @@ import type { UploadBudget, Uploader } from './upload-budget.ts';
 const READY_BYTES = 64 * 1024;
 const QUEUE_BYTES_MAX = 2 * 2 ** 20;
 
-/** A side that only receives measures its round trip this often. */
+/** A side that only receives measures its round trip this often. What an acknowledgement says holds as long. */
 const PROBE_MS = 1_000;
 
 export interface SenderPorts extends Pick<Uploader, 'priority' | 'isLocal'> {
@@ -33,6 +33,8 @@ export class Sender implements Uploader {
   readonly #ports: SenderPorts;
   #queue: Queued[] = [];
   #creditBytes = CREDIT_BYTES;
+  /** What the last acknowledgement said of the reader, and when it came. */
+  #reader = { unreadMs: 0, atMs: 0 };
   #ready: Deferred<void> | null = null;
 
   constructor(ports: SenderPorts) {
@@ -48,7 +50,9 @@ export class Sender implements Uploader {
 
   get queuedMs(): number {
     const nowMs = this.#ports.clock.now();
-    return Math.max(nowMs - (this.#queue[0]?.atMs ?? nowMs), this.window.lateMs(nowMs));
+    const { unreadMs, atMs } = this.#reader;
+    const unsentMs = nowMs - (this.#queue[0]?.atMs ?? nowMs);
+    return Math.max(unsentMs, this.window.lateMs(nowMs)) + (nowMs - atMs < PROBE_MS ? unreadMs : 0);
   }
 
   get ready(): Promise<void> {
@@ -107,8 +111,10 @@ export class Sender implements Uploader {
   }
 
   /** Returns false if no acknowledgement was due. */
-  onAck(arrivedMs: number): boolean {
-    if (!this.window.onAck(arrivedMs, this.#ports.clock.now())) return false;
+  onAck({ atMs, unreadMs }: Extract<Frame, { type: 'ack' }>): boolean {
+    const nowMs = this.#ports.clock.now();
+    if (!this.window.onAck(atMs, nowMs)) return false;
+    this.#reader = { unreadMs, atMs: nowMs };
     if (!this.isEmpty) this.#ports.budget.serve(this);
     return true;
   }

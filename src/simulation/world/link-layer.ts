@@ -104,7 +104,10 @@ export class LinkLayer {
       isOver: false,
       cutCount: 0,
     };
-    for (const [end, old] of [[a, known], [b, b.links.get(a.id)]] as const) {
+    for (const [end, old] of [
+      [a, known],
+      [b, b.links.get(a.id)],
+    ] as const) {
       if (!old) continue;
       old.isOver = true;
       laneFrom(old, end).pipes?.end();

@@ -1,0 +1,175 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { untilTrue } from '../../scripts/lab/processes.ts';
+import type { PeerId, Pipe } from '../../src/index.ts';
+import { findFirefox } from '../firefox.ts';
+import { releasedPage } from '../releases/page.ts';
+import { ONLY_LONG } from '../scale.ts';
+import { Firefox } from './firefox-browser.ts';
+import { withLab, type Tab } from './harness.ts';
+import type {} from './pages/ring.ts';
+import { openRing, ringPath, untilJoined, untilPerfect, withServer } from './rings.ts';
+
+declare global {
+  interface Window {
+    pipe: Pipe;
+  }
+}
+
+const OLD = '/released.html';
+
+/** In a page: sends every message of the pipes named `echo` back. Returns the peer's id. */
+function acceptEcho(): PeerId {
+  window.ring!.accept('echo', async pipe => {
+    for await (const message of pipe) {
+      pipe.send(message);
+      await pipe.ready;
+    }
+  });
+  return window.ring!.id;
+}
+
+/** In a page: has three pipes at a time echo 3 MB, in two rounds, and compares every byte. Returns their ends. */
+async function echo(peer: PeerId): Promise<string[]> {
+  const sizes = [0, 1, 16_384, 70_000, ...Array<number>(4).fill(256 * 1024)];
+  const one = async (salt: number): Promise<string> => {
+    const pipe = await window.ring!.connect(peer, 'echo', { priority: salt ? 'bulk' : 'live' });
+    const messages = sizes.map(size => new Uint8Array(size).map((_, i) => (i % 251) + salt));
+    for (const message of messages) pipe.send(message);
+    for await (const message of pipe) {
+      const sent = messages.shift()!;
+      const isSame = message.length === sent.length && message.every((b, i) => b === sent[i]);
+      if (!isSame) return 'differs';
+      if (messages.length === 0) pipe.close();
+    }
+    return `${pipe.isLocal ? 'local' : 'remote'} ${await pipe.closed}`;
+  };
+  const round = (): Promise<string[]> => Promise.all([0, 1, 2].map(one));
+  return [...new Set([...(await round()), ...(await round())])];
+}
+
+/** In a page: the code with which connecting fails. */
+function refusal(peer: PeerId): Promise<string> {
+  return window.ring!.connect(peer, 'echo').then(
+    () => 'connected',
+    (error: { code: string; message: string }) => `${error.code}: ${error.message}`,
+  );
+}
+
+function idOf(tab: Tab): Promise<PeerId> {
+  return tab.evaluate(() => window.ring!.id);
+}
+
+function linkKindOf(tab: Tab, peer: PeerId): Promise<string | undefined> {
+  return tab.evaluate(id => window.ring!.snapshot().links.find(l => l.peer === id)?.kind, peer);
+}
+
+/** Kills a tab to which the other has an idle pipe, and returns how the pipe ends. */
+async function endByKill(tab: Tab, victim: Tab): Promise<string> {
+  await tab.evaluate(
+    async peer => void (window.pipe = await window.ring!.connect(peer, 'echo')),
+    await idOf(victim),
+  );
+  await victim.kill();
+  return tab.evaluate(() => window.pipe.closed);
+}
+
+describe('pipes between real tabs', () => {
+  it('have data channels on first-contact and later links, and end with a killed tab', () =>
+    withLab({ signaling: true }, async lab => {
+      const browser = await lab.launch();
+      const tabs: Tab[] = [];
+      while (tabs.length < 3) {
+        const context = await browser.newContext();
+        // Counts the bytes that the data channels of pipes carry.
+        await context.addInitScript(`{
+          const { send } = RTCDataChannel.prototype;
+          RTCDataChannel.prototype.send = function (data) {
+            if (this.label === 'pipe' && data.length > 1_000) lines.push(String(this.id));
+            return send.call(this, data);
+          };
+        }`);
+        tabs.push(...(await openRing(browser, 1, withServer(lab), context)));
+      }
+      await untilPerfect(tabs);
+      const ids = await Promise.all(tabs.map(tab => tab.evaluate(acceptEcho)));
+      const kinds = new Set<string | undefined>();
+      for (const [i, tab] of tabs.entries()) {
+        const next = ids[(i + 1) % tabs.length]!;
+        await Promise.all(tabs.map(each => each.evaluate(() => (window.lines = []))));
+        assert.deepEqual(await tab.evaluate(echo, next), ['remote closed']);
+        const channelCount = await tab.evaluate(() => new Set(window.lines).size);
+        assert.equal(channelCount, 3, 'one for each open pipe, reused in the second round');
+        kinds.add(await linkKindOf(tab, next));
+      }
+      assert.ok(kinds.has('peerjs'), [...kinds].join());
+      assert.equal(await endByKill(tabs[0]!, tabs[1]!), 'unreachable');
+    }));
+
+  it('work within a browser, are loaded on demand, and are refused by release 0.2.0', () =>
+    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
+      const browser = await lab.launch();
+      const [a, b] = (await openRing(browser, 2, { localLinks: 'always' })) as [Tab, Tab];
+      const old = await browser.openTab(OLD);
+      await untilJoined(old);
+      await untilPerfect([a, b, old]);
+      const hasCode = (): boolean =>
+        performance.getEntriesByType('resource').some(({ name }) => name.includes('/hub-'));
+
+      assert.match(await a.evaluate(refusal, await idOf(old)), /^no-handler: .* without pipes/);
+      assert.match(await a.evaluate(refusal, await idOf(b)), /^no-handler: .* no pipe "echo"/);
+      assert.deepEqual([await a.evaluate(hasCode), await b.evaluate(hasCode)], [true, false]);
+
+      assert.deepEqual(await a.evaluate(echo, await b.evaluate(acceptEcho)), ['local closed']);
+      assert.deepEqual(await b.evaluate(echo, await idOf(b)), ['local closed']);
+      assert.equal(await endByKill(a, b), 'unreachable');
+    }));
+
+  it('stay on their link when the ring replaces it', () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch();
+      const [a] = (await openRing(browser, 1, { localLinks: 'fallback' })) as [Tab];
+      const [b] = (await openRing(browser, 1, { localLinks: 'fallback' })) as [Tab];
+      await untilPerfect([a, b]);
+      const peer = await b.evaluate(acceptEcho);
+      const found = await a.evaluate(async id => {
+        const ring = window.ring!;
+        const pipe = await ring.connect(id, 'echo');
+        const kindOf = () => ring.snapshot().links[0]?.kind;
+        const before = kindOf();
+        dispatchEvent(new Event('offline')); // The tab replaces its links with local ones.
+        await new Promise<void>(resolve => ring.after(4_000, resolve)); // Longer than a replaced link stays.
+        pipe.send(Uint8Array.of(7));
+        const reply = await pipe[Symbol.asyncIterator]().next();
+        return [before, kindOf(), pipe.isLocal, [...reply.value]];
+      }, peer);
+      assert.deepEqual(found, ['simple-peer', 'local', false, [7]]);
+    }));
+
+  const executable = findFirefox();
+  const skip = ONLY_LONG.skip || (!executable && 'Firefox is not installed (see FIREFOX_PATH)');
+  it('connect Firefox and Chromium, and two tabs of Firefox', { skip }, () =>
+    withLab({ signaling: true }, async lab => {
+      const [chromium] = (await openRing(await lab.launch(), 1, withServer(lab))) as [Tab];
+      const firefox = await Firefox.launch(executable!);
+      try {
+        const inFirefox = async () => {
+          const tab = await firefox.openTab(new URL(ringPath(withServer(lab)), lab.url).href);
+          await untilTrue(() => tab.evaluate(`window.ring?.status === 'joined'`), Boolean, 30_000);
+          await tab.evaluate('void (globalThis.__name ??= value => value)');
+          const id = (await tab.evaluate(`(${String(acceptEcho)})()`)) as PeerId;
+          return { id, echo: (peer: PeerId) => tab.evaluate(`(${String(echo)})('${peer}')`) };
+        };
+        const id = await chromium.evaluate(acceptEcho);
+        const [first, second] = [await inFirefox(), await inFirefox()];
+        for (const tab of [first, second]) {
+          assert.deepEqual(await tab.echo(id), ['remote closed']);
+          assert.deepEqual(await chromium.evaluate(echo, tab.id), ['remote closed']);
+        }
+        assert.match(String(await first.echo(second.id)), /^(local|remote) closed$/);
+      } finally {
+        await firefox.close();
+      }
+    }),
+  );
+});
