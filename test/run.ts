@@ -111,8 +111,7 @@ async function runRunner(
 
 /** Runs one of our scripts to its end; tells how it ended. */
 function runProcess(args: readonly string[], timeoutMs: number): Promise<string> {
-  // With tsx's CommonJS hook Mocha would load the sources as CommonJS, and `import()` a second copy of them.
-  const loader = args[0] === 'test/runner/core.ts' ? 'tsx/esm' : 'tsx';
+  const loader = args[0] === 'test/runner/core.ts' ? './test/runner/strip-types.mjs' : 'tsx';
   const guard = ['--import', loader, '--import', './scripts/node-guard.ts'];
   // Nothing may wait for a keyboard, and a log file wants no colours.
   const colours = process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: undefined };
