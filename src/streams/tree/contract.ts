@@ -90,7 +90,7 @@ export interface StreamSource {
  * - `waiting`: there is no source yet, or no free place; see `waitingFor`.
  * - `joining`: the viewer is connecting to a parent.
  * - `playing`: frames arrive.
- * - `stalled`: no frame has arrived for a second.
+ * - `stalled`: nothing has arrived from the source for a second.
  * - `unreachable`: neither the source nor a relay can be reached. The viewer keeps trying.
  * - `ended`: the source or this viewer has stopped. Unless it was stopped, the viewer joins the next broadcast.
  */
@@ -99,6 +99,8 @@ export type ViewerState = 'waiting' | 'joining' | 'playing' | 'stalled' | 'unrea
 export interface ViewerOptions {
   /** The upload budget for relaying, in kbit/s. Default 2,000. With 0 the viewer does not relay. */
   readonly uploadKbps?: number;
+  /** Acts as a viewer in a browser of its own, to show a tree among the tabs of one. Default false. */
+  readonly isSeparate?: boolean;
   /**
    * Receives the frames of each track in order, and a picture only after the one it depends on. After a
    * join or a change of parent, frames of the last seconds come in a burst. Epochs only grow.
@@ -143,6 +145,8 @@ export interface StreamViewer {
   sourceNow(): number | null;
   /** Changes the upload budget. Children that no longer fit move to other parents. */
   setUpload(uploadKbps: number): void;
+  /** Reads no faster than this, to show what a slow line does. Null removes the limit. */
+  limitDownload(kbps: number | null): void;
   /** Leaves the tree, and tells the children first. Call it on `pagehide` too. */
   stop(): void;
 }

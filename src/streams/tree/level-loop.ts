@@ -1,0 +1,79 @@
+import type { EncodedVideo } from '../frame.ts';
+import { LEVELS } from './contract.ts';
+
+const KEY_FRAMES = LEVELS.indexOf('key-frames');
+const LOWEST = LEVELS.length - 1;
+
+/** A longer queue is congestion, unless it is short-lived. */
+const QUEUE_MS_MAX = 200;
+/** A key frame or a retransmission makes a queue that drains within this time. */
+const BURST_MS = 600;
+/** The same on a line that is so slow that it carries only key frames. */
+const SLOW_BURST_MS = 1_500;
+/** Behind a longer queue no picture is sent, so that audio gets through. */
+export const VIDEO_QUEUE_MS_MAX = 800;
+
+const CALM_MS = 5_000;
+const RETRY_MS_MAX = 15_000;
+
+/** Whether a level includes the picture. */
+export function includes(level: number, { layer, config }: EncodedVideo): boolean {
+  return level < KEY_FRAMES ? layer + level <= 2 : level === KEY_FRAMES && config !== null;
+}
+
+/**
+ * The edge loop: chooses the level of one child from the queue of its pipe. It steps down when the
+ * queue stays long, and up after a calm time. A step up that fails is tried again later each time.
+ */
+export class LevelLoop {
+  /** An index of `LEVELS`. */
+  level: number;
+  #calmSinceMs: number;
+  #congestedSinceMs: number | null = null;
+  #isOverflowing = false;
+  #raisedAtMs = -Infinity;
+  /** The level whose last try has failed, and when it may be tried again. */
+  #failed = { level: -1, waitMs: CALM_MS, untilMs: 0 };
+
+  constructor(level: number, nowMs: number) {
+    this.level = level;
+    this.#calmSinceMs = nowMs;
+  }
+
+  update(queuedMs: number, nowMs: number): void {
+    if (queuedMs <= QUEUE_MS_MAX) {
+      this.#congestedSinceMs = null;
+      this.#isOverflowing = false;
+      if (this.level > 0 && this.#hasWaited(nowMs)) this.#stepUp(nowMs);
+      return;
+    }
+    this.#congestedSinceMs ??= nowMs;
+    const isSlow = this.level >= KEY_FRAMES;
+    const isStanding = nowMs - this.#congestedSinceMs >= (isSlow ? SLOW_BURST_MS : BURST_MS);
+    // An overflow stops the video and so empties the queue, which must not look like calm.
+    const overflows = !isSlow && !this.#isOverflowing && queuedMs > VIDEO_QUEUE_MS_MAX;
+    if (overflows) this.#isOverflowing = true;
+    if (isStanding || overflows) this.#stepDown(nowMs);
+  }
+
+  #hasWaited(nowMs: number): boolean {
+    if (this.level - 1 === this.#failed.level && nowMs < this.#failed.untilMs) return false;
+    return nowMs - this.#calmSinceMs >= CALM_MS;
+  }
+
+  #stepUp(nowMs: number): void {
+    this.level--;
+    this.#calmSinceMs = this.#raisedAtMs = nowMs;
+  }
+
+  #stepDown(nowMs: number): void {
+    if (nowMs - this.#raisedAtMs < 2 * CALM_MS) {
+      const lastMs = this.#failed.level === this.level ? this.#failed.waitMs : CALM_MS;
+      const waitMs = Math.min(lastMs + CALM_MS, RETRY_MS_MAX);
+      this.#failed = { level: this.level, waitMs, untilMs: nowMs + waitMs };
+    }
+    this.level = Math.min(this.level + 1, LOWEST);
+    this.#raisedAtMs = -Infinity;
+    this.#calmSinceMs = this.#congestedSinceMs = nowMs;
+  }
+}

@@ -1,0 +1,42 @@
+import { STARVED_MS } from './limits.ts';
+import type { Address } from './messages.ts';
+
+/** Whether the node is an ancestor of the path's owner, or that owner. Attaching it there would make a cycle. */
+export function isOnPath(path: readonly Address[], address: Address): boolean {
+  return path.includes(address);
+}
+
+/** Where a node is in the tree, and what reaches it. The source or viewer writes it; its relay reads it. */
+export class Position {
+  /** From the source to this node. Replaced, never changed, so that readers can compare it. */
+  path: readonly Address[];
+  /** Relays outside the parent's subtree. */
+  uncles: readonly Address[] = [];
+  siblings: readonly Address[] = [];
+  parent: Address | null = null;
+  /** The level that reaches this node. */
+  level = 0;
+  /** The level that the pipe from the parent allows. */
+  edgeLevel = 0;
+  /** Whether the parent is in this browser. */
+  isLocal = false;
+  /** The video bitrate of the stream. */
+  kbps = 0;
+  delayMs = 0;
+  /** The source's clock minus this node's. */
+  clockOffsetMs = 0;
+  /** When the latest new packet came. */
+  fedAtMs = -Infinity;
+
+  constructor(address: Address) {
+    this.path = [address];
+  }
+
+  get depth(): number {
+    return this.path.length - 1;
+  }
+
+  isFed(nowMs: number): boolean {
+    return nowMs - this.fedAtMs < STARVED_MS;
+  }
+}

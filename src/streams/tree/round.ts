@@ -1,0 +1,33 @@
+import type { Address, Offer } from './messages.ts';
+
+/** A round gives up after this many nodes, and asks the source again. */
+const ROUND_PROBES_MAX = 9;
+
+/** The candidates of one round of a search. */
+export class Round {
+  source: 'unasked' | 'asked' | 'answered';
+  /** Whether the tree has answered, so that a failure means a lack of places. */
+  hasReached = false;
+  retryMs = 1_000;
+  /** When the next round starts; null while this one runs. */
+  retryAtMs: number | null = null;
+  readonly tried = new Set<Address>();
+  #candidates: Pick<Offer, 'address' | 'depth'>[];
+
+  constructor(hints: readonly Address[], isComplete: boolean) {
+    this.source = isComplete ? 'answered' : 'unasked';
+    this.#candidates = hints.map(address => ({ address, depth: 0 }));
+  }
+
+  add(offers: readonly Offer[]): void {
+    this.#candidates = [...this.#candidates, ...offers].sort((a, b) => a.depth - b.depth);
+  }
+
+  /** The highest node that this round has not tried. */
+  next(): Address | null {
+    if (this.tried.size >= ROUND_PROBES_MAX) return null;
+    const address = this.#candidates.find(other => !this.tried.has(other.address))?.address;
+    if (address !== undefined) this.tried.add(address);
+    return address ?? null;
+  }
+}

@@ -1,0 +1,252 @@
+import type { Packet } from '../frame.ts';
+import { PATH_LENGTH_MAX } from './limits.ts';
+import type { Address, Message, MessageOf } from './messages.ts';
+import type { Network } from './network.ts';
+import { isOnPath, type Position } from './position.ts';
+import type { Probe, ProbeListener } from './probe.ts';
+import { Search, type Goal, type SearchHost } from './search.ts';
+import { Silence } from './silence.ts';
+import { Spare } from './spare.ts';
+import { suits } from './subtree.ts';
+
+/** A starved parent has this long, and up to as much again, to find a parent for its whole subtree. */
+const ESCAPE_MS = 1_500;
+/** A viewer that is behind for this long tries another parent. Each further try waits four times as long. */
+const BEHIND_MS = 3_000;
+const BEHIND_MS_MAX = 600_000;
+/** The pause between two moves up. */
+const CLIMB_PAUSE_MS = 10_000;
+const CLOCK_SAMPLES = 8;
+
+/** What the upstream half needs of its viewer. */
+export interface UpstreamHost {
+  readonly epoch: number;
+  readonly source: Address;
+  readonly position: Position;
+  readonly strength: number;
+  attachment(failed: Address | null): MessageOf<'attach'>;
+  onPacket(packet: Packet, nowMs: number): void;
+  /** The position has changed. */
+  onPosition(isNewParent: boolean): void;
+  /** An invitation for a viewer further down. */
+  onInvite(invite: MessageOf<'invite'>): void;
+  onEnd(): void;
+}
+
+/**
+ * The upstream half of a viewer: it keeps a parent and a spare, and decides when to look for another
+ * parent. The old parent is closed only after the new one has admitted the viewer.
+ */
+export class Upstream implements ProbeListener, SearchHost {
+  /** How often the parent has changed. */
+  moves = -1;
+  readonly #network: Network;
+  readonly #host: UpstreamHost;
+  readonly #position: Position;
+  readonly #spare: Spare;
+  readonly #silence = new Silence();
+  readonly #escapeMs: number;
+  #parent: Probe | null = null;
+  #search: Search | null = null;
+  #isParentSilent = false;
+  #attachedAtMs = 0;
+  #climbedAtMs = -Infinity;
+  #behindSinceMs: number | null = null;
+  #behindMsMax = BEHIND_MS;
+  #clockSamples: number[] = [];
+
+  constructor(network: Network, host: UpstreamHost) {
+    this.#network = network;
+    this.#host = host;
+    this.#position = host.position;
+    this.#spare = new Spare(network, host.position, host.epoch);
+    this.#escapeMs = ESCAPE_MS * (1 + network.random());
+  }
+
+  get epoch(): number {
+    return this.#host.epoch;
+  }
+
+  get source(): Address {
+    return this.#host.source;
+  }
+
+  get strength(): number {
+    return this.#host.strength;
+  }
+
+  get parent(): Address | null {
+    return this.#position.parent;
+  }
+
+  get spare(): Address | null {
+    return this.#spare.address;
+  }
+
+  get needsParent(): boolean {
+    return !this.#parent || !this.#position.isFed(this.#network.now());
+  }
+
+  get obstacle(): Search['obstacle'] {
+    return this.#search?.obstacle ?? null;
+  }
+
+  /** Whether the viewer would follow an invitation. */
+  get canClimb(): boolean {
+    const { isLocal, edgeLevel } = this.#position;
+    const hasRested = this.#network.now() - this.#climbedAtMs >= CLIMB_PAUSE_MS;
+    return hasRested && !this.#search && !isLocal && edgeLevel === 0;
+  }
+
+  start(): void {
+    this.#look({});
+  }
+
+  report(report: MessageOf<'report'>): void {
+    this.#parent?.send(report);
+  }
+
+  tick(nowMs: number): void {
+    if (this.#parent) this.#judgeParent(nowMs);
+    if (this.#search) this.#search.advance();
+    else if (this.#parent) this.#spare.tick(nowMs);
+  }
+
+  close(): void {
+    this.#search?.cancel();
+    this.#spare.close();
+    this.#parent?.close();
+    this.#search = this.#parent = this.#position.parent = null;
+  }
+
+  attachment(failed: Address | null): MessageOf<'attach'> {
+    return this.#host.attachment(failed);
+  }
+
+  onAdmitted(probe: Probe, status: MessageOf<'status'>): void {
+    const wasLocal = this.#position.isLocal;
+    if (this.#isParentSilent && this.#parent) this.#silence.onAlarm();
+    this.#parent?.close();
+    this.#parent = probe;
+    probe.listener = this;
+    this.#search = null;
+    this.moves++;
+    this.#isParentSilent = false;
+    this.#attachedAtMs = this.#network.now();
+    this.#silence.reset(this.#attachedAtMs);
+    this.#clockSamples = [];
+    this.#onStatus(probe, status);
+    if (this.#parent !== probe) return;
+    this.#spare.onParentChange();
+    // Another tab of this browser may have been orphaned too, and one place is enough for both.
+    if (wasLocal && !status.isLocal) this.#look({ only: 'local' });
+  }
+
+  onGivenUp(): void {
+    this.#search = null;
+  }
+
+  onMessage(parent: Probe, message: Message): void {
+    const nowMs = this.#network.now();
+    this.#silence.hear(nowMs);
+    this.#isParentSilent = false;
+    switch (message.type) {
+      case 'packet':
+        return this.#host.onPacket(message, nowMs);
+      case 'status':
+        return this.#onStatus(parent, message);
+      case 'relays':
+        this.#position.siblings = message.siblings;
+        this.#position.uncles = message.uncles;
+        return;
+      case 'move':
+        return this.#onMove(message);
+      case 'invite':
+        return this.#onInvite(message, nowMs);
+      case 'end':
+        return this.#host.onEnd();
+      case 'beat':
+        return;
+      default:
+        return this.onClose(parent); // Not a message of a parent.
+    }
+  }
+
+  onClose(parent: Probe): void {
+    parent.close();
+    this.#parent = this.#position.parent = null;
+    this.#rescue(parent.address);
+  }
+
+  #onStatus(parent: Probe, status: MessageOf<'status'>): void {
+    const position = this.#position;
+    const { address } = this.#network;
+    const { path, level, edgeLevel, isLocal, kbps, sourceMs } = status;
+    if (isOnPath(path, address) || path.length >= PATH_LENGTH_MAX) return this.onClose(parent);
+    // The sample that was delayed least is the highest.
+    const sample = sourceMs + parent.roundTripMs / 2 - this.#network.now();
+    this.#clockSamples = [...this.#clockSamples.slice(1 - CLOCK_SAMPLES), sample];
+    position.clockOffsetMs = Math.max(...this.#clockSamples);
+    const isSamePath =
+      path.length === position.depth && path.every((node, i) => node === position.path[i]);
+    if (!isSamePath) position.path = [...path, address];
+    const isNewParent = position.parent !== parent.address;
+    position.parent = parent.address;
+    position.level = level;
+    position.edgeLevel = edgeLevel;
+    position.isLocal = isLocal;
+    position.kbps = kbps;
+    this.#host.onPosition(isNewParent);
+  }
+
+  #onMove({ offers }: MessageOf<'move'>): void {
+    if (this.#search) return;
+    // The source may know better places than those that are more than one hop lower.
+    const near = offers.filter(
+      offer => offer.depth <= this.#position.depth && suits(offer, this.strength),
+    );
+    const hints = near.map(({ address }) => address);
+    // A relay that has no places left has fallen behind, and its children are about to lose frames.
+    const isParentSlow = this.#position.level > this.#position.edgeLevel;
+    if (isParentSlow && this.parent !== null && this.spare !== null) this.#rescue(this.parent);
+    else this.#look({ hints });
+  }
+
+  #onInvite(invite: MessageOf<'invite'>, nowMs: number): void {
+    if (invite.to !== this.#network.address) return this.#host.onInvite(invite);
+    if (!this.canClimb || invite.offer.depth + 1 >= this.#position.depth) return;
+    this.#climbedAtMs = nowMs;
+    this.#look({ hints: [invite.offer.address], only: 'hints' });
+  }
+
+  #judgeParent(nowMs: number): void {
+    const { parent, edgeLevel, fedAtMs } = this.#position;
+    if (this.#silence.isTooLong(nowMs, edgeLevel > 0) && parent !== null) {
+      if (!this.#isParentSilent) this.#rescue(parent);
+      this.#isParentSilent = true;
+    }
+    this.#behindSinceMs = edgeLevel > 0 ? (this.#behindSinceMs ?? nowMs) : null;
+    if (edgeLevel === 0 && nowMs - this.#attachedAtMs > 60_000) this.#behindMsMax = BEHIND_MS;
+    if (this.#search) return;
+    if (nowMs - Math.max(fedAtMs, this.#attachedAtMs) > this.#escapeMs) {
+      this.#look({ spare: this.#spare.take() });
+    } else if (nowMs - (this.#behindSinceMs ?? nowMs) > this.#behindMsMax) {
+      this.#behindSinceMs = nowMs;
+      this.#behindMsMax = Math.min(4 * this.#behindMsMax, BEHIND_MS_MAX);
+      this.#look({ spare: this.#spare.take() });
+    }
+  }
+
+  #rescue(failed: Address): void {
+    // A silent parent is closed later, which is no news.
+    if (this.#search?.isRescue) return;
+    const hints = this.#position.uncles.slice(0, 3);
+    this.#look({ failed, spare: this.#spare.take(), hints });
+  }
+
+  #look(goal: Goal): void {
+    this.#search?.cancel();
+    this.#search = new Search(this.#network, this, goal);
+    this.#search.advance();
+  }
+}
