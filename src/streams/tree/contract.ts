@@ -99,8 +99,6 @@ export type ViewerState = 'waiting' | 'joining' | 'playing' | 'stalled' | 'unrea
 export interface ViewerOptions {
   /** The upload budget for relaying, in kbit/s. Default 2,000. With 0 the viewer does not relay. */
   readonly uploadKbps?: number;
-  /** Acts as a viewer in a browser of its own, to show a tree among the tabs of one. Default false. */
-  readonly isSeparate?: boolean;
   /**
    * Receives the frames of each track in order, and a picture only after the one it depends on. After a
    * join or a change of parent, frames of the last seconds come in a burst. Epochs only grow.

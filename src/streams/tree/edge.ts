@@ -106,16 +106,20 @@ export class Edge implements Caller {
   }
 
   /** Sends a status if it has changed, or is due. */
-  tellStatus({ path, level: own, kbps, clockOffsetMs }: Position, nowMs: number): void {
-    const [last, edgeLevel, level] = [this.#status, this.level, Math.max(own, this.level)];
+  tellStatus(position: Position, nowMs: number): void {
+    const { path, kbps, clockOffsetMs, depthGoal } = position;
+    const last = this.#status;
+    const edgeLevel = this.level;
+    const level = Math.max(position.level, edgeLevel);
     const isSame =
       last?.path === path &&
       last.level === level &&
       last.edgeLevel === edgeLevel &&
       last.kbps === kbps;
     if (isSame && nowMs - this.#statusAtMs < 1_000) return;
-    const [sourceMs, isLocal] = [nowMs + clockOffsetMs, this.isLocal];
-    this.#status = { type: 'status', path, level, edgeLevel, isLocal, kbps, sourceMs };
+    const { isLocal } = this;
+    const sourceMs = nowMs + clockOffsetMs;
+    this.#status = { type: 'status', path, level, edgeLevel, isLocal, kbps, sourceMs, depthGoal };
     this.#statusAtMs = nowMs;
     this.link.send(this.#status);
   }

@@ -68,8 +68,7 @@ export class Lobby {
   #onMessage(link: Link, visitor: Visitor, message: Message): void {
     const { caller } = visitor;
     if (message.type === 'probe' && message.epoch === this.#host.epoch) {
-      const isLocal = message.browser === this.#network.browser;
-      visitor.caller = { link, address: message.address, isLocal };
+      visitor.caller = { link, address: message.address, isLocal: link.isLocal };
       link.send(this.#host.info(visitor.caller));
     } else if (message.type === 'standby' && caller) {
       this.#onStandby(caller, visitor, message.parent);

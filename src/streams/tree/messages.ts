@@ -61,7 +61,7 @@ export type Profile = v.InferOutput<typeof profile>;
 /** The messages of a pipe other than packets. The viewer that opened the pipe sends the first four. */
 export const control = v.variant('type', [
   /** Opens every pipe. The answer is `info`. */
-  v.object({ type: v.literal('probe'), epoch: count, address, browser }),
+  v.object({ type: v.literal('probe'), epoch: count, address }),
   /** Asks the node to be a spare for a child of `parent`. It answers `standing`, or closes. */
   v.object({ type: v.literal('standby'), parent: address }),
   /** Asks to become a child. The answer is `status` or `refused`. */
@@ -108,6 +108,7 @@ export const control = v.variant('type', [
     isLocal: v.boolean(),
     kbps: v.pipe(amount, v.minValue(0)),
     sourceMs: amount,
+    depthGoal: count,
   }),
   /** Possible spares: the child's siblings with places, and relays outside the sender's subtree. */
   v.object({ type: v.literal('relays'), siblings: addresses, uncles: addresses }),

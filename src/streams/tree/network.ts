@@ -11,6 +11,8 @@ export interface LinkListener {
 export interface Link {
   /** Set by the link's current owner. It is not called after `close`, nor from inside a call. */
   listener: LinkListener | null;
+  /** Whether the link stays inside one browser, and so uses no uplink. */
+  readonly isLocal: boolean;
   /** How long the oldest undelivered message has been in queues. */
   readonly queuedMs: number;
   /** Does nothing once the link has ended. The message must not be changed afterwards. */
@@ -22,7 +24,7 @@ export interface Link {
 /** All that the tree's logic needs from outside, besides a call of `tick` every `TICK_MS`. */
 export interface Network {
   readonly address: Address;
-  /** Nodes with the same value share an uplink. */
+  /** The same for all tabs of one browser. */
   readonly browser: string;
   now(): number;
   random(): number;

@@ -13,7 +13,7 @@ const DEFAULT_UPLOAD_KBPS = 2_000;
 export function openViewer(ring: Tabring, name: string, options: ViewerOptions): StreamViewer {
   const key = keyOf(name);
   const uploadKbps = checkUpload(options.uploadKbps ?? DEFAULT_UPLOAD_KBPS);
-  const network = new RingNetwork(ring, options.isSeparate);
+  const network = new RingNetwork(ring);
   const onFrame = guarded(ring.environment, options.onFrame);
   const onChange = guarded(ring.environment, options.onChange);
   const node = new ViewerNode(network, { uploadKbps, onFrame, onChange });

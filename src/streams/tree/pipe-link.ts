@@ -24,6 +24,10 @@ export class PipeLink implements Link {
     );
   }
 
+  get isLocal(): boolean {
+    return this.#pipe.isLocal;
+  }
+
   get queuedMs(): number {
     return this.#pipe.queuedMs;
   }

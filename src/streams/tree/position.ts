@@ -1,4 +1,4 @@
-import { STARVED_MS } from './limits.ts';
+import { PATH_LENGTH_MAX, STARVED_MS } from './limits.ts';
 import type { Address } from './messages.ts';
 
 /** Whether the node is an ancestor of the path's owner, or that owner. Attaching it there would make a cycle. */
@@ -22,6 +22,8 @@ export class Position {
   isLocal = false;
   /** The video bitrate of the stream. */
   kbps = 0;
+  /** The source knows free places well above this depth, so deeper viewers should move up. */
+  depthGoal = PATH_LENGTH_MAX;
   delayMs = 0;
   /** The source's clock minus this node's. */
   clockOffsetMs = 0;

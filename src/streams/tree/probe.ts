@@ -54,8 +54,7 @@ export class Probe {
       onMessage: message => this.#onMessage(message),
       onClose: () => this.listener.onClose(this),
     };
-    const { address, browser } = this.#network;
-    this.ask({ type: 'probe', epoch, address, browser });
+    this.ask({ type: 'probe', epoch, address: this.#network.address });
   }
 
   #onMessage(message: Message): void {

@@ -40,11 +40,10 @@ export class RingNetwork implements Network {
   #cancelTick = (): void => {};
   #lineFreeAtMs = 0;
 
-  /** With `isSeparate` the node acts as if no other node were in its browser. */
-  constructor(ring: Tabring, isSeparate = false) {
+  constructor(ring: Tabring) {
     this.#ring = ring;
     this.address = newAddress(ring.id, ring.environment);
-    this.browser = (isSeparate ? null : ring.metrics().browser) ?? this.address;
+    this.browser = ring.metrics().browser ?? this.address;
   }
 
   /** Serves the node until `stop`. Calls `onLeft` if the ring is left before. */

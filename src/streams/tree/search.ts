@@ -1,4 +1,4 @@
-import type { Address, Message, MessageOf, PlacesReply } from './messages.ts';
+import type { Address, Message, MessageOf, Offer, PlacesReply } from './messages.ts';
 import type { Network } from './network.ts';
 import { isOnPath } from './position.ts';
 import { Probe, type ProbeListener } from './probe.ts';
@@ -32,6 +32,8 @@ export interface Goal {
   readonly hints?: readonly Address[];
   /** Accepts only the hints, or only nodes of this browser. */
   readonly only?: 'hints' | 'local';
+  /** Accepts only nodes at this depth or higher up. */
+  readonly depthMax?: number;
 }
 
 /** What a search needs of its viewer. */
@@ -95,7 +97,7 @@ export class Search implements ProbeListener {
     const round = this.#round;
     if (round.retryAtMs !== null && nowMs >= round.retryAtMs) this.#round = new Round([], false);
     const isBusy = this.#probeMore(nowMs);
-    if (this.#round.source === 'unasked' && (!isBusy || this.isRescue)) this.#askSource();
+    if (this.#round.source === 'unasked') this.#askSource();
     const isExhausted = !isBusy && !this.#attaching && this.#round.source === 'answered';
     if (isExhausted && this.#round.retryAtMs === null) this.#endRound(nowMs);
   }
@@ -131,12 +133,16 @@ export class Search implements ProbeListener {
 
   #onInfo(probe: Probe, { path, offer, isFed, isLocal, below }: MessageOf<'info'>): void {
     const { only } = this.#goal;
-    const { strength, parent } = this.#host;
+    const { parent } = this.#host;
     if (isOnPath(path, this.#network.address)) return this.#discard(probe);
     if (isLocal && !isFed && parent === null && !this.isRescue) this.#isWaitingForLocal = true;
-    if (!only) this.#round.add(below.filter(other => suits(other, strength)));
-    const hasPlace = only !== 'local' && (suits(offer, strength) || this.#failed !== null);
+    if (!only) this.#round.add(below.filter(other => this.#suits(other)));
+    const hasPlace = only !== 'local' && (this.#suits(offer) || this.#failed !== null);
     if (!isFed || !(isLocal || hasPlace)) this.#discard(probe);
+  }
+
+  #suits(offer: Offer): boolean {
+    return suits(offer, this.#host.strength) && offer.depth <= (this.#goal.depthMax ?? Infinity);
   }
 
   /** The best node that has answered, once it is not worth waiting for others. */
@@ -211,7 +217,7 @@ export class Search implements ProbeListener {
     round.retryMs = retryMs;
     round.hasReached ||= offers.length === 0;
     for (const address of local) this.#probe(address);
-    if (this.#goal.only !== 'local') round.add(offers);
+    if (this.#goal.only !== 'local') round.add(offers.filter(offer => this.#suits(offer)));
   }
 
   #endRound(nowMs: number): void {

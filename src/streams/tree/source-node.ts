@@ -10,6 +10,7 @@ import { PlaceLoop } from './place-loop.ts';
 import { Position } from './position.ts';
 import { References } from './references.ts';
 import { Relay } from './relay.ts';
+import { depthGoal } from './subtree.ts';
 
 /** Each message costs processor time, so audio waits this long for a picture to travel with. */
 const AUDIO_WAIT_MS = 40;
@@ -120,6 +121,7 @@ export class SourceNode {
     const nowMs = this.#network.now();
     // Empty packets let every viewer tell a quiet source from a broken path.
     if (nowMs - this.#sentAtMs >= TICK_MS * 0.75) this.#send(null);
+    this.#position.depthGoal = depthGoal(this.#relay.offers());
     this.#relay.tick(nowMs);
     this.#directory.tick(nowMs);
     if (!this.#bitrateLoop.isDue(nowMs)) return;

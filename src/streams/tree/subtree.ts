@@ -1,6 +1,6 @@
 import { LEVELS } from './contract.ts';
 import type { Edge } from './edge.ts';
-import { PLACES_MAX } from './limits.ts';
+import { PATH_LENGTH_MAX, PLACES_MAX } from './limits.ts';
 import type { Climber, Offer, Totals } from './messages.ts';
 
 /** A report names this many nodes with free places, and at most as many with weak children. */
@@ -25,6 +25,13 @@ export function bestOffers(offers: readonly Offer[]): Offer[] {
     if (asGood < (offer.weakest === 0 ? OFFERS_KEPT : 2)) full.push(offer);
   }
   return [...free, ...full];
+}
+
+/** The depth below which a viewer gains two hops or more by moving to a typical free place. */
+export function depthGoal(offers: readonly Offer[]): number {
+  const depths = offers.flatMap(({ free, depth }) => (free > 0 ? depth : []));
+  const median = depths.sort((a, b) => a - b)[Math.floor(depths.length / 2)];
+  return median === undefined ? PATH_LENGTH_MAX : median + 2;
 }
 
 /** The strongest climber, and of equally strong ones the one whose subtree ends deepest. */

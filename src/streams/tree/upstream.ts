@@ -16,6 +16,8 @@ const BEHIND_MS = 3_000;
 const BEHIND_MS_MAX = 600_000;
 /** The pause between two moves up. */
 const CLIMB_PAUSE_MS = 10_000;
+/** How much longer a viewer that is too deep waits than its parent. */
+const DEEP_MS = 1_500;
 const CLOCK_SAMPLES = 8;
 
 /** What the upstream half needs of its viewer. */
@@ -51,6 +53,7 @@ export class Upstream implements ProbeListener, SearchHost {
   #isParentSilent = false;
   #attachedAtMs = 0;
   #climbedAtMs = -Infinity;
+  #deepSinceMs = 0;
   #behindSinceMs: number | null = null;
   #behindMsMax = BEHIND_MS;
   #clockSamples: number[] = [];
@@ -196,6 +199,7 @@ export class Upstream implements ProbeListener, SearchHost {
     position.edgeLevel = edgeLevel;
     position.isLocal = isLocal;
     position.kbps = kbps;
+    position.depthGoal = status.depthGoal;
     this.#host.onPosition(isNewParent);
   }
 
@@ -205,7 +209,7 @@ export class Upstream implements ProbeListener, SearchHost {
     const near = offers.filter(
       offer => offer.depth <= this.#position.depth && suits(offer, this.strength),
     );
-    const hints = near.map(({ address }) => address);
+    const hints = near.slice(0, 2).map(({ address }) => address);
     // A relay that has no places left has fallen behind, and its children are about to lose frames.
     const isParentSlow = this.#position.level > this.#position.edgeLevel;
     if (isParentSlow && this.parent !== null && this.spare !== null) this.#rescue(this.parent);
@@ -234,6 +238,18 @@ export class Upstream implements ProbeListener, SearchHost {
       this.#behindSinceMs = nowMs;
       this.#behindMsMax = Math.min(4 * this.#behindMsMax, BEHIND_MS_MAX);
       this.#look({ spare: this.#spare.take() });
+    } else {
+      this.#judgeDepth(nowMs);
+    }
+  }
+
+  /** The highest viewer below the goal moves first, because it takes its subtree along. */
+  #judgeDepth(nowMs: number): void {
+    const { depth, depthGoal } = this.#position;
+    if (depth <= depthGoal || !this.canClimb) this.#deepSinceMs = nowMs;
+    else if (nowMs - this.#deepSinceMs > (depth - depthGoal - 1) * DEEP_MS) {
+      this.#climbedAtMs = nowMs;
+      this.#look({ depthMax: depth - 2 });
     }
   }
 
