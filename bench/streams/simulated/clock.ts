@@ -33,7 +33,7 @@ export class Clock {
   }
 
   run(durationMs: number): void {
-    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs;) {
       const index = ++this.nowMs % HORIZON_MS;
       const bucket = this.#buckets[index];
       if (!bucket) continue;

@@ -48,7 +48,13 @@ export function runCrowd(seed: number, count: number, churnMs = 30_000): CrowdRe
   for (const [i, viewer] of half.entries()) audience.remove(viewer, i % 2 ? 'close' : 'crash');
   audience.run(5_000);
   const [{ uploadRatioMax }, { queuedMsMax }] = [audience, audience.internet];
-  return { missingAfterJoin, ...churned, missingAfterExodus: missing(), uploadRatioMax, queuedMsMax };
+  return {
+    missingAfterJoin,
+    ...churned,
+    missingAfterExodus: missing(),
+    uploadRatioMax,
+    queuedMsMax,
+  };
 }
 
 type ChurnResult = Pick<CrowdResult, 'baseInTime' | 'viewersInTime' | 'depthRatio' | 'departures'>;
@@ -98,7 +104,9 @@ export function runSteady(seed: number, count: number, periodsMs: readonly numbe
   // One viewer in twenty states a budget that its line does not have.
   for (let i = 0; i < count / 20; i++) {
     const setup = { uploadKbps: 2_000, uplinkKbps: audience.random.between(900, 1_800) };
-    audience.internet.clock.after(audience.random.between(0, GATHER_MS), () => audience.join(setup));
+    audience.internet.clock.after(audience.random.between(0, GATHER_MS), () =>
+      audience.join(setup),
+    );
   }
   audience.gather(count - count / 20, GATHER_MS);
   return periodsMs.map(periodMs => {

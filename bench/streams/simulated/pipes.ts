@@ -24,7 +24,11 @@ const LOSS_RATIO = 0.002;
 const UNLINKABLE_RATIO = 0.02;
 /** The headers of SCTP, DTLS, UDP and IP. */
 const WIRE_FACTOR = 1.08;
-const CONTROL_BYTES: Partial<Record<Message['type'], number>> = { beat: 20, report: 900, info: 900 };
+const CONTROL_BYTES: Partial<Record<Message['type'], number>> = {
+  beat: 20,
+  report: 900,
+  info: 900,
+};
 
 export interface Line {
   uplinkKbps: number;

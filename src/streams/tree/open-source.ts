@@ -135,7 +135,8 @@ class RingSource implements StreamSource {
     const isOlder = (other: Claim | null): boolean => (other?.epoch ?? 0) < this.epoch;
     this.#stopObserving = this.#ring.observe(keyOf(this.#name), value => {
       const current = parseClaim(value);
-      if (isOlder(current)) void this.#store(this.claim, other => !this.#isClosed && isOlder(other));
+      if (isOlder(current))
+        void this.#store(this.claim, other => !this.#isClosed && isOlder(other));
       else if (current?.source !== this.claim.source) this.#end(taken(this.#name));
     });
   }

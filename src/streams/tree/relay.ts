@@ -141,7 +141,9 @@ export class Relay implements LobbyHost {
     const { address } = this.#network;
     const { isLocal } = this.position;
     const children = this.#children.flatMap(({ address, isLocal, report }) =>
-      report ? { address, isLocal, profile: report.profile, viewers: report.totals.viewers - 1 } : [],
+      report
+        ? { address, isLocal, profile: report.profile, viewers: report.totals.viewers - 1 }
+        : [],
     );
     return { self: { address, isLocal, profile, viewers: this.totals().viewers }, children };
   }

@@ -250,4 +250,3 @@ function costOf({ info, roundTripMs }: Probe): number {
   const costMs = info.delayMs + roundTripMs / 2 + HOP_PENALTY_MS * info.path.length;
   return info.isLocal ? costMs - Number.MAX_SAFE_INTEGER / 2 : costMs;
 }
-
