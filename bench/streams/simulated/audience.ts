@@ -180,8 +180,7 @@ export class Audience {
     // Two viewers can pick each other's subtrees at the same time, but must notice it at once.
     for (const [{ tab }, seen] of this.#seen) {
       seen.cycleCount = isOnCycle(tab.peer, parents) ? seen.cycleCount + 1 : 0;
-      if (seen.cycleCount > 1)
-        throw new Error(`${tab.peer} has been its own ancestor for a second`);
+      if (seen.cycleCount > 1) throw new Error(`${tab.peer} stays its own ancestor`);
     }
     return true;
   }

@@ -1,8 +1,12 @@
 import { packetBytes } from '../../../src/streams/frame.ts';
 import { newAddress } from '../../../src/streams/tree/address.ts';
 import { TICK_MS } from '../../../src/streams/tree/limits.ts';
-import type { Address, Message } from '../../../src/streams/tree/messages.ts';
-import type { PlacesReply, PlacesRequest } from '../../../src/streams/tree/messages.ts';
+import type {
+  Address,
+  Message,
+  PlacesReply,
+  PlacesRequest,
+} from '../../../src/streams/tree/messages.ts';
 import type { Link, LinkListener, Network } from '../../../src/streams/tree/network.ts';
 import type { Node } from '../../../src/streams/tree/ring-network.ts';
 import type { PeerId } from '../../../src/index.ts';

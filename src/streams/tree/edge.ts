@@ -1,5 +1,5 @@
 import { packetBytes, type EncodedVideo, type Packet } from '../frame.ts';
-import { includes, LevelLoop, VIDEO_QUEUE_MS_MAX } from './level-loop.ts';
+import { includes, LevelLoop } from './level-loop.ts';
 import { TICK_MS } from './limits.ts';
 import type { Address, Message, MessageOf } from './messages.ts';
 import type { Link } from './network.ts';
@@ -79,13 +79,12 @@ export class Edge implements Caller {
 
   /** Sends what the child can take of the packet, which has `bytes`. Returns the bytes sent. */
   forward(packet: Packet, bytes: number, nowMs: number): number {
-    const { queuedMs } = this.link;
-    if (packet.sequence <= this.#sequence || queuedMs > QUEUE_MS_MAX) return 0;
+    if (packet.sequence <= this.#sequence || this.link.queuedMs > QUEUE_MS_MAX) return 0;
     this.#savedMs = Math.min(SAVED_MS_MAX, this.#savedMs + nowMs - this.#savedAtMs);
     this.#savedAtMs = nowMs;
     const { video } = packet;
     if (!video) return this.#send(packet, bytes, nowMs);
-    if (queuedMs <= VIDEO_QUEUE_MS_MAX && this.#takes(video)) {
+    if (this.#takes(video)) {
       this.#references.add(video);
       return this.#send(packet, bytes, nowMs);
     }
@@ -130,7 +129,7 @@ export class Edge implements Caller {
   }
 
   #takes(video: EncodedVideo): boolean {
-    if (this.#savedMs < -OVERDRAFT_MS[video.layer]) return false;
+    if (this.#loop.isOverflowing || this.#savedMs < -OVERDRAFT_MS[video.layer]) return false;
     return includes(this.level, video) && this.#references.allows(video);
   }
 

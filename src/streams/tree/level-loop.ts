@@ -10,8 +10,11 @@ const QUEUE_MS_MAX = 200;
 const BURST_MS = 600;
 /** The same on a line that is so slow that it carries only key frames. */
 const SLOW_BURST_MS = 1_500;
-/** Behind a longer queue no picture is sent, so that audio gets through. */
-export const VIDEO_QUEUE_MS_MAX = 800;
+/**
+ * A queue of this length, after this time of congestion, stops the video until it has drained, so
+ * that audio gets through. The queue is measured at its head: a new message would wait much longer.
+ */
+const OVERFLOW = { queuedMs: 450, congestedMs: 400 };
 
 const CALM_MS = 5_000;
 const RETRY_MS_MAX = 15_000;
@@ -28,9 +31,10 @@ export function includes(level: number, { layer, config }: EncodedVideo): boolea
 export class LevelLoop {
   /** An index of `LEVELS`. */
   level: number;
+  /** Whether no picture should be sent now. */
+  isOverflowing = false;
   #calmSinceMs: number;
   #congestedSinceMs: number | null = null;
-  #isOverflowing = false;
   #raisedAtMs = -Infinity;
   /** The level whose last try has failed, and when it may be tried again. */
   #failed = { level: -1, waitMs: CALM_MS, untilMs: 0 };
@@ -43,17 +47,19 @@ export class LevelLoop {
   update(queuedMs: number, nowMs: number): void {
     if (queuedMs <= QUEUE_MS_MAX) {
       this.#congestedSinceMs = null;
-      this.#isOverflowing = false;
+      this.isOverflowing = false;
       if (this.level > 0 && this.#hasWaited(nowMs)) this.#stepUp(nowMs);
       return;
     }
     this.#congestedSinceMs ??= nowMs;
     const isSlow = this.level >= KEY_FRAMES;
-    const isStanding = nowMs - this.#congestedSinceMs >= (isSlow ? SLOW_BURST_MS : BURST_MS);
-    // An overflow stops the video and so empties the queue, which must not look like calm.
-    const overflows = !isSlow && !this.#isOverflowing && queuedMs > VIDEO_QUEUE_MS_MAX;
-    if (overflows) this.#isOverflowing = true;
-    if (isStanding || overflows) this.#stepDown(nowMs);
+    const congestedMs = nowMs - this.#congestedSinceMs;
+    const isStanding = congestedMs >= (isSlow ? SLOW_BURST_MS : BURST_MS);
+    const overflows =
+      !this.isOverflowing && queuedMs > OVERFLOW.queuedMs && congestedMs >= OVERFLOW.congestedMs;
+    if (overflows) this.isOverflowing = true;
+    // An overflow empties the queue by itself, which must not pass for a level that fits.
+    if (isStanding || (overflows && !isSlow)) this.#stepDown(nowMs);
   }
 
   #hasWaited(nowMs: number): boolean {

@@ -2,8 +2,14 @@ import { TabringError, type Tabring } from '../../index.ts';
 import { StreamError } from '../errors.ts';
 import { checkAudio, checkKbps, checkUpload, checkVideo } from './check-input.ts';
 import { keyOf, nextEpoch, parseClaim, replaceClaim, taken } from './claim.ts';
-import type { AudioInput, SourceOptions, SourceRates, SourceStats } from './contract.ts';
-import type { StreamSource, VideoInput } from './contract.ts';
+import type {
+  AudioInput,
+  SourceOptions,
+  SourceRates,
+  SourceStats,
+  StreamSource,
+  VideoInput,
+} from './contract.ts';
 import { guarded } from './guarded.ts';
 import { OVERHEAD_KBPS } from './limits.ts';
 import { RingNetwork } from './ring-network.ts';
@@ -132,11 +138,11 @@ class RingSource implements StreamSource {
 
   /** Yields to a higher epoch, and restores the claim if a merge of networks has put an older one back. */
   watchClaim(): void {
-    const isOlder = (other: Claim | null): boolean => (other?.epoch ?? 0) < this.epoch;
+    const isOlder = (other: Claim | null): boolean =>
+      !this.#isClosed && (other?.epoch ?? 0) < this.epoch;
     this.#stopObserving = this.#ring.observe(keyOf(this.#name), value => {
       const current = parseClaim(value);
-      if (isOlder(current))
-        void this.#store(this.claim, other => !this.#isClosed && isOlder(other));
+      if (isOlder(current)) void this.#store(this.claim, isOlder);
       else if (current?.source !== this.claim.source) this.#end(taken(this.#name));
     });
   }

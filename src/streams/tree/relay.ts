@@ -10,8 +10,15 @@ import {
   RAISE_FACTOR,
 } from './limits.ts';
 import { Lobby, type LobbyHost } from './lobby.ts';
-import type { Address, Description, Message, MessageOf, Offer } from './messages.ts';
-import type { Profile, Totals } from './messages.ts';
+import type {
+  Address,
+  Description,
+  Message,
+  MessageOf,
+  Offer,
+  Profile,
+  Totals,
+} from './messages.ts';
 import type { Link, Network } from './network.ts';
 import type { PlaceLoop } from './place-loop.ts';
 import { isOnPath, type Position } from './position.ts';
@@ -268,9 +275,9 @@ export class Relay implements LobbyHost {
     this.#overBudgetSinceMs = isOverBudget ? (this.#overBudgetSinceMs ?? nowMs) : null;
     if (excess <= 0) return [];
     const worth = (child: Edge): number => (child.isSilent(nowMs) ? -1 : child.places);
-    const size = ({ report }: Edge): number => report?.totals.viewers ?? Infinity;
+    const size = ({ report }: Edge): number => report?.totals.viewers ?? Number.MAX_SAFE_INTEGER;
     const surplus = [...this.#remote]
-      .sort((a, b) => worth(a) - worth(b) || size(a) - size(b) || 0)
+      .sort((a, b) => worth(a) - worth(b) || size(a) - size(b))
       .slice(0, excess);
     const offers = this.places > 0 ? bestOffers(this.offers()) : [];
     for (const child of surplus) child.tell({ type: 'move', offers });
