@@ -1,6 +1,7 @@
 export { ObjectsError, type ErrorData, type ObjectsErrorCode, type Settlement } from './errors.ts';
 export { refOf, refTo } from './refs.ts';
 export { RingObject, type Activation, type PostOptions } from './ring-object.ts';
+export { objects } from './space.ts';
 export type {
   CreateOptions,
   DeadLetter,

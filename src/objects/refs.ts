@@ -1,9 +1,11 @@
-import { describe, invalid } from './errors.ts';
+import { describe, invalid, ObjectsError } from './errors.ts';
 import type { AnyObject, ObjectClass, Ref, Target } from './types.ts';
 
 const NAME_BYTES_MAX = 256;
 const TYPE = /^[\w.-]{1,64}$/;
-const BIRTH = /^[\da-f]{24}$/;
+/** A random name, and the id of the lineage in which the object was created. */
+export const BIRTH: RegExp = /^[\da-f]{24}@\d[\d.e+-]{0,24}\/.{1,128}$/s;
+const TICKET = /^tabring:1:([^:]+):([^:]+):([^:]+)$/;
 
 const proxies = new WeakMap<object, Ref>();
 const encoder = new TextEncoder();
@@ -63,4 +65,26 @@ export function keyOf({ type, name }: Ref): string {
 /** The ref without its birth. */
 export function byName({ type, name }: Ref): Ref {
   return { type, name };
+}
+
+/** The id of the lineage in which this birth took place. */
+export function lineageOf(birth: string): string {
+  return birth.slice(birth.indexOf('@') + 1);
+}
+
+/** The ticket for a ref with a birth. */
+export function toTicket({ type, name }: Ref, birth: string): string {
+  return ['tabring', 1, type, encodeURIComponent(birth), encodeURIComponent(name)].join(':');
+}
+
+/** The inverse of `toTicket`. Throws `invalid-argument` for any other text. */
+export function fromTicket(ticket: unknown): Ref {
+  const parts = (typeof ticket === 'string' && TICKET.exec(ticket)) || [];
+  try {
+    const [type, birth, name] = parts.slice(1).map(decodeURIComponent);
+    return refOf({ type, name, birth } as Ref);
+  } catch (cause) {
+    const text = `expected a ticket from space.ticket, got ${describe(ticket)}`;
+    throw new ObjectsError('invalid-argument', text, { cause });
+  }
 }

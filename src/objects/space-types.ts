@@ -194,6 +194,8 @@ export interface Space {
   readonly ring: Tabring;
   /** Whether this tab accepts further objects. */
   readonly isOffering: boolean;
+  /** The attributes of this tab's offer. */
+  readonly offer: Attributes;
 
   /** A proxy of the object with this name, of at most 256 bytes. The first changing call creates it. */
   get<T extends AnyObject>(Class: ObjectClass<T>, name: string): Remote<T>;
@@ -245,7 +247,12 @@ export interface Space {
   /** The objects that this tab hosts, as far as it knows. */
   hosted(): HostedObject[];
 
-  /** Adds a class, or replaces one by another version. `host` defaults to that of the space. */
+  /** The registered class with this `static type`. */
+  classOf(type: string): ObjectClass | undefined;
+  /**
+   * Adds a class, or replaces one by another version. `host` defaults to that of the space. The tab
+   * gives up the objects that it can no longer host.
+   */
   register(Class: ObjectClass, options?: { readonly host?: boolean }): void;
   /** Replaces the attributes of this tab's offer. */
   setOffer(attributes: Attributes): void;

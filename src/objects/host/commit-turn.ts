@@ -1,0 +1,165 @@
+import { backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from '../../claims/index.ts';
+import { TabringError } from '../../index.ts';
+import { ObjectsError, toErrorData } from '../errors.ts';
+import { SlowReadError } from '../store/execution.ts';
+import { transact, type Workspace } from '../store/workspace.ts';
+import { checkWritable, isHost, type Tab } from '../tab.ts';
+import { CallerRows } from './caller-rows.ts';
+import { take, takesWithCall } from './claim.ts';
+import type { Hosted } from './hosted.ts';
+import { Abandoned, Turn, Visit, type Job } from './turn.ts';
+
+/** An object whose methods took longer delays no other object's next turn. */
+const SLOW_MS = 100;
+/** After so many failures the callers are told, so that they can look for another host. */
+const FAILURES_MAX = 3;
+
+/**
+ * Runs the waiting jobs of some objects in one transaction, and answers after its commit.
+ *
+ * After an unknown outcome the jobs simply run again. Both commits check the same head, so at
+ * most one succeeds, and the callers' rows show what the first one has done.
+ */
+export class TurnCommit {
+  readonly #tab: Tab;
+  readonly #group: readonly Hosted[];
+  /** The latest run of the transaction. */
+  #turn: Turn | null = null;
+  #hasAssumed = false;
+
+  constructor(tab: Tab, group: readonly Hosted[]) {
+    this.#tab = tab;
+    this.#group = group;
+  }
+
+  /** Never rejects. */
+  async run(): Promise<void> {
+    const startMs = this.#tab.environment.now();
+    try {
+      const { result: turn } = await transact(this.#tab, workspace => this.#work(workspace), {});
+      for (const { job } of turn.items) job.mayHaveRun = true;
+      for (const effect of turn.effects) effect();
+      for (const hosted of this.#group) hosted.lastTurnMs = this.#tab.environment.now() - startMs;
+    } catch (error) {
+      this.#onFailure(error);
+    }
+  }
+
+  async #work(workspace: Workspace): Promise<Turn> {
+    const tab = this.#tab;
+    const turn = new Turn(
+      workspace,
+      this.#group.some(({ singleTurns }) => singleTurns > 0) ? 1 : Infinity,
+    );
+    this.#turn = turn;
+    checkWritable(tab);
+    for (const { ref } of this.#group) {
+      const known = tab.copies.head(ref);
+      if (
+        !known?.version ||
+        !isHost(tab, known.head) ||
+        known.head.lineage !== tab.ring.lineage.id
+      ) {
+        continue;
+      }
+      workspace.assume(ref, known);
+      this.#hasAssumed = true;
+    }
+    const visits = await Promise.all(this.#group.map(hosted => this.#prepare(turn, hosted)));
+    for (const { hosted, visit, jobs } of visits) await this.#serve(hosted, visit, jobs);
+    return turn;
+  }
+
+  /** Reads what the object's jobs need. Refuses them if this tab is not its host. */
+  async #prepare(
+    turn: Turn,
+    hosted: Hosted,
+  ): Promise<{ hosted: Hosted; visit: Visit; jobs: readonly Job[] }> {
+    const [tab, { workspace }, { ref, memory }] = [this.#tab, turn, hosted];
+    const visit = new Visit(turn, ref, new CallerRows(workspace, ref, memory));
+    const head = await workspace.open(ref, true);
+    const jobs = hosted.jobs.filter(job => !job.isDone);
+    const isCalledHere = jobs.some(job => job.from === tab.ring.id && job.callCount > 0);
+    const taker = head && !isHost(tab, head) && isCalledHere && takesWithCall(tab, ref, head);
+    if (taker) await take(workspace, ref, taker, false);
+    const isOwn = isHost(tab, workspace.head(ref));
+    if (!head || !isOwn || !tab.classes.runnable(ref.type, head.oldestVersion)) {
+      for (const job of jobs) visit.refuse(job, head?.holder === tab.ring.id ? 'vacant' : 'moved');
+      turn.effects.push(() => (hosted.head = null));
+      return { hosted, visit, jobs: [] };
+    }
+    memory.check(head);
+    await Promise.all([workspace.state(ref), ...jobs.map(job => job.prefetch(visit))]);
+    turn.effects.push(() => this.#onCommitted(hosted, visit));
+    return { hosted, visit, jobs };
+  }
+
+  async #serve(hosted: Hosted, visit: Visit, jobs: readonly Job[]): Promise<void> {
+    const { environment } = this.#tab;
+    const startMs = environment.now();
+    let isServed = false;
+    for (const job of jobs) {
+      if (!visit.turn.hasRoom) break;
+      isServed = true;
+      await job.step(visit);
+    }
+    if (isServed) hosted.isAlone = visit.needsTransaction || environment.now() - startMs > SLOW_MS;
+  }
+
+  #onCommitted(hosted: Hosted, visit: Visit): void {
+    const served = new Set(visit.turn.items.map(({ job }) => job));
+    // Jobs that had their share go last, so that one which needs `tx` becomes the first.
+    hosted.jobs.sort((a, b) => Number(served.has(a)) - Number(served.has(b)));
+    hosted.head = visit.head;
+    hosted.failures = 0;
+    hosted.singleTurns = Math.max(0, hosted.singleTurns - 1);
+    visit.callers.remember(visit.head);
+    for (const peer of visit.calls) hosted.calls.set(peer, (hosted.calls.get(peer) ?? 0) + 1);
+  }
+
+  #onFailure(error: unknown): void {
+    if (error instanceof Abandoned) return error.settle();
+    const items = this.#turn?.items ?? [];
+    if (mayTakeEffect(error)) for (const { job } of items) job.mayHaveRun = true;
+    for (const hosted of this.#group) {
+      this.#tab.copies.doubt(hosted.ref);
+      hosted.isAlone = true;
+    }
+    const [hosted, other] = this.#group;
+    // A cached head was stale: the next turn reads it.
+    const isStale = this.#hasAssumed && error instanceof TabringError && error.code === 'conflict';
+    if (!hosted || other || isStale) return;
+    hosted.failures += 1;
+    if (hasLeft(error)) return hosted.jobs.forEach(job => job.refuse('vacant'));
+    // A full partition and a method with too many reads fail like the ring does, but every time.
+    const isSuspect =
+      error instanceof SlowReadError || (isTransient(error) && error.code === 'busy');
+    if (!isTransient(error) || (isSuspect && hosted.failures >= FAILURES_MAX)) {
+      return this.#blame(hosted, error);
+    }
+    if (hosted.failures >= FAILURES_MAX) hosted.jobs.forEach(job => job.refuse('failing'));
+    const { environment, signal } = this.#tab;
+    hosted.pauses.push(() =>
+      sleep(environment, backoffMs(environment, hosted.failures - 1), signal),
+    );
+  }
+
+  /** The turn cannot commit. Finds the call that is the cause, and makes the error its reply. */
+  #blame(hosted: Hosted, cause: unknown): void {
+    const items = this.#turn?.items ?? [];
+    const isOfCore = cause instanceof TabringError;
+    const code =
+      isOfCore && (cause.code === 'busy' || cause.code === 'timeout') ? cause.code : 'too-large';
+    const error = toErrorData(isOfCore ? new ObjectsError(code, cause.message) : cause);
+    const [only] = items;
+    if (items.length > 1 && hosted.singleTurns === 0) {
+      hosted.singleTurns = items.length;
+    } else if (only && only.job.verdict?.key !== only.key) {
+      only.job.verdict = { key: only.key, reply: { error } };
+    } else {
+      for (const job of only ? [only.job] : hosted.jobs) {
+        job.finish({ kind: 'failed', error, mayHaveRun: job.mayHaveRun });
+      }
+    }
+  }
+}
