@@ -17,8 +17,10 @@ export interface Kit extends LoopRegistry {
   modeOf(loop: string): Mode;
   /** Calls back after each change of the policy, until the manager is closed. */
   onPolicy(listener: () => void): void;
+  /** Adds a failure to this tab's journal of a loop, for work that goes on after `apply` has returned. */
+  fail(loop: string, error: unknown): void;
   /** Adds columns to this tab's row of `tabs`. The function is called at most once a period. */
   attributes(read: () => Attributes): void;
-  /** `ring.metrics()`, at most 100 ms old. Loops share a reading, because it takes time for each stored item. */
+  /** `ring.metrics()`, at most 100 ms old. Its `slots`, which take time for each stored item, are read on demand. */
   metrics(): Metrics;
 }

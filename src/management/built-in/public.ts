@@ -1,0 +1,15 @@
+export type { BalanceSettings } from './balance/balance.ts';
+export type { Cache, CacheGetOptions, CachingSettings } from './caching/caching.ts';
+export type { ChooserSettings } from './caching/chooser.ts';
+export type { Weights } from './caching/prices.ts';
+export type { Strategy } from './caching/replay.ts';
+export type { BuiltInApi, BuiltInOptions, BuiltInPolicy } from './index.ts';
+export type { OverloadSettings } from './overload/overload.ts';
+export type { PlacementSettings } from './placement/placement.ts';
+export type { ProtectionSettings } from './protection/protection.ts';
+export type { RejuvenationSettings } from './rejuvenation.ts';
+export type { ReliabilitySettings } from './reliability/reliability.ts';
+export type { Deployment } from './repair/deployments.ts';
+export type { DeploymentDescription, PartDescription, Remedy } from './repair/description.ts';
+export type { RepairSettings } from './repair/repair.ts';
+export type { UpkeepSettings } from './upkeep.ts';
