@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { basename, dirname, extname, join, sep } from 'node:path';
+import { LIBRARIES } from './libraries.ts';
 import { REPORT_NAME, SETTINGS_NAME, type Settings } from './page/report.ts';
 
 /**
@@ -13,7 +14,7 @@ const OWN_PATH = '/.tabring/';
 
 const IMPORTS = {
   tabring: `${OWN_PATH}tabring.js`,
-  'tabring/collections': `${OWN_PATH}collections.js`,
+  ...Object.fromEntries(LIBRARIES.map(name => [`tabring/${name}`, `${OWN_PATH}${name}.js`])),
 };
 
 const OWN_PAGE = `<!doctype html>

@@ -1,14 +1,15 @@
 import { join } from 'node:path';
 import { build } from 'vite';
+import { LIBRARIES } from '../../member/libraries.ts';
 import { ROOT } from '../root.ts';
 import { cachedBuild } from './cached-build.ts';
 import { inBuild } from './config.ts';
 
-/** `tabring` and `collections` are what an application's module imports; they share their code with `main`. */
+/** `tabring` and the libraries are what an application's module imports; they share their code with `main`. */
 const ENTRIES = {
   main: join(ROOT, 'member/page/main.ts'),
   tabring: join(ROOT, 'src/index.ts'),
-  collections: join(ROOT, 'src/collections/index.ts'),
+  ...Object.fromEntries(LIBRARIES.map(name => [name, join(ROOT, `src/${name}/index.ts`)])),
 };
 
 /** Builds the files that the tabs of `tabring-member` load. */
@@ -34,5 +35,5 @@ export async function buildMemberPage(outDir: string): Promise<void> {
 
 /** The folder with these files for the sources as they are. */
 export function cachedMemberPage(): Promise<string> {
-  return cachedBuild({ name: 'member', sources: ['member/page'], build: buildMemberPage });
+  return cachedBuild({ name: 'member', sources: ['member/page', 'member/libraries.ts'], build: buildMemberPage });
 }
