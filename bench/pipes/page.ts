@@ -90,7 +90,7 @@ async function flood(peer: PeerId, name: 'sink' | 'unread'): Promise<void> {
 /** Reads a key ten times a second, whether or not earlier reads have finished. Resolves to their durations. */
 async function timeReads(durationMs: number): Promise<number[]> {
   const reads: Promise<number>[] = [];
-  for (const endMs = performance.now() + durationMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
     const beganMs = performance.now();
     reads.push(ring.get('key').then(() => performance.now() - beganMs));
     await new Promise<void>(resolve => ring.after(100, resolve));

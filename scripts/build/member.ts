@@ -35,5 +35,9 @@ export async function buildMemberPage(outDir: string): Promise<void> {
 
 /** The folder with these files for the sources as they are. */
 export function cachedMemberPage(): Promise<string> {
-  return cachedBuild({ name: 'member', sources: ['member/page', 'member/libraries.ts'], build: buildMemberPage });
+  return cachedBuild({
+    name: 'member',
+    sources: ['member/page', 'member/libraries.ts'],
+    build: buildMemberPage,
+  });
 }

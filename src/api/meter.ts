@@ -62,6 +62,7 @@ export class Meter {
         peer,
         roundTripMs: detector.roundTripMs(peer),
         ...trafficOf(traffic),
+        queuedBytes: traffic?.queuedBytes ?? 0,
         malformedFrames: traffic?.malformedCount ?? 0,
         lateVotes: transactions?.manager.lateVotesOf(peer) ?? 0,
         wrongSuspicions: this.#wrongSuspicions.get(peer) ?? 0,

@@ -16,6 +16,8 @@ export interface LinkMetrics extends TrafficMetrics {
   readonly peer: PeerId;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */
   readonly roundTripMs: number | null;
+  /** Bytes that the link has accepted and not sent yet. Pipes have their own queues. Always 0 in the simulator. */
+  readonly queuedBytes: number;
   /** Frames that this link dropped as malformed. */
   readonly malformedFrames: number;
   /** Votes of that peer on this tab's commits that took much longer than votes usually do. */

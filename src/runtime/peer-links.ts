@@ -118,7 +118,9 @@ export class PeerLinks {
   /** Null without an open link to the peer. */
   trafficOf(peer: PeerId): LinkTraffic | null {
     const entry = this.#links.get(peer);
-    return entry ? { ...entry.traffic, malformedCount: entry.link.malformedCount } : null;
+    if (!entry) return null;
+    const { malformedCount, queuedBytes } = entry.link;
+    return { ...entry.traffic, malformedCount, queuedBytes };
   }
 
   /** Null without an open link to the peer. */

@@ -8,8 +8,11 @@ export type Traffic = {
   bytesOut: number;
 };
 
-/** The traffic of one link, and the frames that it dropped as malformed. */
-export type LinkTraffic = Traffic & { readonly malformedCount: number };
+/** The traffic of one link, the frames that it dropped as malformed, and the bytes that it has not sent yet. */
+export type LinkTraffic = Traffic & {
+  readonly malformedCount: number;
+  readonly queuedBytes: number;
+};
 
 export function noTraffic(): Traffic {
   return { framesIn: 0, framesOut: 0, messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0 };

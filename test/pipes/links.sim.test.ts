@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { PeerId, Pipe, Tabring } from '../../src/index.ts';
-import { isLong, seedsTo } from '../scale.ts';
+import { isLong } from '../scale.ts';
 import {
   codeOf,
   drain,
@@ -68,7 +68,7 @@ describe('the links of pipes (simulated)', function () {
     await simulate(tabCount, scenario, isLong ? {} : { config, hasCodec: false });
   });
 
-  for (const seed of seedsTo(20)) {
+  for (let seed = 1; seed <= (isLong ? 20 : 1); seed++) {
     for (const isBusy of [false, true]) {
       it(`end ${isBusy ? 'a full' : 'an idle'} pipe within 2 s of a crash (seed ${seed})`, async () => {
         const scenario = async (world: World): Promise<void> => {

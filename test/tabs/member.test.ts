@@ -22,13 +22,19 @@ const SECRET = 'for members';
 const SIGNALING = { signaling: ['--grace-ms', '0'] };
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
-/** An application's module: it uses both entries that the command provides, and a file of its own. */
+/** An application's module: it uses the entries that the command provides, and a file of its own. */
 const MODULE = `import { Tabring } from 'tabring';
 import * as collections from 'tabring/collections';
+import 'tabring/objects';
+import 'tabring/queues';
+import 'tabring/streams';
+import 'tabring/management';
 import { greeting } from './lib/greeting.js';
 export const options = { version: '7' };
-export default ring => ring.handle(() =>
-  [greeting, ring.role, ring instanceof Tabring, Object.keys(collections).length > 0]);`;
+export default ring => {
+  ring.accept('bye', pipe => pipe.close());
+  ring.handle(() => [greeting, ring.role, ring instanceof Tabring, Object.keys(collections).length > 0]);
+};`;
 
 /** The output of a running member. */
 type Run = {
@@ -148,9 +154,10 @@ describe('tabring-member', () => {
         const guest = await visit(lab, /http:\S+/.exec(line!)![0], 'guest');
         const answer = await guest.evaluate(async () => {
           const other = (await window.ring!.survey()).find(({ version }) => version === '7');
-          return window.ring!.request(other!.ref.peer, null);
+          const pipe = await window.ring!.connect(other!.ref.peer, 'bye');
+          return [await window.ring!.request(other!.ref.peer, null), await pipe.closed];
         });
-        assert.deepEqual(answer, ['hello', 'always-on', true, true]);
+        assert.deepEqual(answer, [['hello', 'always-on', true, true], 'closed-by-peer']);
       });
     }));
 

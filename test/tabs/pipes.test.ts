@@ -29,10 +29,10 @@ function acceptEcho(): PeerId {
   return window.ring!.id;
 }
 
-/** In a page: has three pipes at a time echo 3 MB, in two rounds, and compares every byte. Returns their ends. */
+/** In a page: has three pipes at a time echo messages, one of them beyond its credit, in two rounds, and compares every byte. Returns their ends. */
 async function echo(peer: PeerId): Promise<string[]> {
-  const sizes = [0, 1, 16_384, 70_000, ...Array<number>(4).fill(256 * 1024)];
   const one = async (salt: number): Promise<string> => {
+    const sizes = [0, 1, 16_384, 70_000, ...Array<number>(salt === 1 ? 4 : 0).fill(256 * 1024)];
     const pipe = await window.ring!.connect(peer, 'echo', { priority: salt ? 'bulk' : 'live' });
     const messages = sizes.map(size => new Uint8Array(size).map((_, i) => (i % 251) + salt));
     for (const message of messages) pipe.send(message);
@@ -44,8 +44,8 @@ async function echo(peer: PeerId): Promise<string[]> {
     }
     return `${pipe.isLocal ? 'local' : 'remote'} ${await pipe.closed}`;
   };
-  const round = (): Promise<string[]> => Promise.all([0, 1, 2].map(one));
-  return [...new Set([...(await round()), ...(await round())])];
+  const round = (...salts: number[]): Promise<string[]> => Promise.all(salts.map(one));
+  return [...new Set([...(await round(0, 1, 2)), ...(await round(3, 4, 5))])];
 }
 
 /** In a page: the code with which connecting fails. */
@@ -75,11 +75,11 @@ async function endByKill(tab: Tab, victim: Tab): Promise<string> {
 }
 
 describe('pipes between real tabs', () => {
-  it('have data channels on first-contact and later links, and end with a killed tab', () =>
+  it('have data channels on a first-contact link, and end with a killed tab', () =>
     withLab({ signaling: true }, async lab => {
       const browser = await lab.launch();
       const tabs: Tab[] = [];
-      while (tabs.length < 3) {
+      while (tabs.length < 2) {
         const context = await browser.newContext();
         // Counts the bytes that the data channels of pipes carry.
         await context.addInitScript(`{
@@ -93,16 +93,14 @@ describe('pipes between real tabs', () => {
       }
       await untilPerfect(tabs);
       const ids = await Promise.all(tabs.map(tab => tab.evaluate(acceptEcho)));
-      const kinds = new Set<string | undefined>();
       for (const [i, tab] of tabs.entries()) {
         const next = ids[(i + 1) % tabs.length]!;
         await Promise.all(tabs.map(each => each.evaluate(() => (window.lines = []))));
         assert.deepEqual(await tab.evaluate(echo, next), ['remote closed']);
         const channelCount = await tab.evaluate(() => new Set(window.lines).size);
         assert.equal(channelCount, 3, 'one for each open pipe, reused in the second round');
-        kinds.add(await linkKindOf(tab, next));
+        assert.equal(await linkKindOf(tab, next), 'peerjs');
       }
-      assert.ok(kinds.has('peerjs'), [...kinds].join());
       assert.equal(await endByKill(tabs[0]!, tabs[1]!), 'unreachable');
     }));
 
@@ -128,6 +126,14 @@ describe('pipes between real tabs', () => {
   it('stay on their link when the ring replaces it', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
+      // No local link opens before the tab goes offline, however slow WebRTC is.
+      await browser.context.addInitScript(`{
+        const { postMessage } = BroadcastChannel.prototype;
+        BroadcastChannel.prototype.postMessage = function (data) {
+          if (data?.type !== 'local.call') postMessage.call(this, data);
+        };
+        addEventListener('offline', () => (BroadcastChannel.prototype.postMessage = postMessage));
+      }`);
       const [a] = (await openRing(browser, 1, { localLinks: 'fallback' })) as [Tab];
       const [b] = (await openRing(browser, 1, { localLinks: 'fallback' })) as [Tab];
       await untilPerfect([a, b]);
@@ -145,6 +151,27 @@ describe('pipes between real tabs', () => {
       }, peer);
       assert.deepEqual(found, ['simple-peer', 'local', false, [7]]);
     }));
+
+  it('get a new WebRTC link between two of 14 tabs that have none', ONLY_LONG, () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch();
+      const tabs: Tab[] = [];
+      const options = { localLinks: 'never', store: 'memory' };
+      tabs.push(...(await openRing(browser, 1, options)));
+      while (tabs.length < 14) {
+        tabs.push(...(await openRing(browser, 1, { ...options, role: 'guest' })));
+      }
+      const ids = await Promise.all(tabs.map(tab => tab.evaluate(acceptEcho)));
+      for (const [i, tab] of tabs.entries()) {
+        for (const id of ids.slice(i + 1)) {
+          if (await linkKindOf(tab, id)) continue;
+          assert.deepEqual(await tab.evaluate(echo, id), ['remote closed']);
+          return assert.equal(await linkKindOf(tab, id), 'simple-peer');
+        }
+      }
+      assert.fail('all tabs are linked already');
+    }),
+  );
 
   const executable = findFirefox();
   const skip = ONLY_LONG.skip || (!executable && 'Firefox is not installed (see FIREFOX_PATH)');

@@ -128,7 +128,7 @@ export class SimulatedSession implements Session {
       traffic: owner.meter.total,
       trafficOf: peer => {
         const traffic = run.links.has(peer) ? owner.meter.links.get(peer) : undefined;
-        return traffic ? { ...traffic, malformedCount: 0 } : null;
+        return traffic ? { ...traffic, malformedCount: 0, queuedBytes: 0 } : null;
       },
       malformedCount: 0,
       step: input => this.#step(input),
