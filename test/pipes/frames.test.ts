@@ -98,7 +98,7 @@ describe('the frames of a pipe', () => {
     'exceed the size of a message': Array<Frame>(5).fill(data(64 * KIB, false)),
     'never finish a message': Array<Frame>(5_000).fill(data(0, false)),
     'grant credit that was not used': [{ type: 'credit', bytes: 1 }],
-    'acknowledge too often': Array<Frame>(2).fill({ type: 'ack', atMs: 0, unreadMs: 0 }),
+    'acknowledge too often': [1, 2].map(atMs => ({ type: 'ack', atMs, unreadMs: 0 })),
     'confirm a close that was not sent': [{ type: 'end', reason: 'closed' }],
     'are cut short': [encodeFrame(CHANNEL, { type: 'credit', bytes: 0 }).subarray(0, 5)],
   };

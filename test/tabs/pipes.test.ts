@@ -13,10 +13,25 @@ import { openRing, ringPath, untilJoined, untilPerfect, withServer } from './rin
 declare global {
   interface Window {
     pipe: Pipe;
+    pipeConnection: RTCPeerConnection;
   }
 }
 
 const OLD = '/released.html';
+
+/** Notes the connection of the last data channel of a pipe, and the ids of those that carry data. */
+const WATCH_CHANNELS = `{
+  const { createDataChannel } = RTCPeerConnection.prototype;
+  RTCPeerConnection.prototype.createDataChannel = function (label, options) {
+    if (label === 'pipe') window.pipeConnection = this;
+    return createDataChannel.call(this, label, options);
+  };
+  const { send } = RTCDataChannel.prototype;
+  RTCDataChannel.prototype.send = function (data) {
+    if (this.label === 'pipe' && data.length > 1_000) lines.push(String(this.id));
+    return send.call(this, data);
+  };
+}`;
 
 /** In a page: sends every message of the pipes named `echo` back. Returns the peer's id. */
 function acceptEcho(): PeerId {
@@ -75,33 +90,36 @@ async function endByKill(tab: Tab, victim: Tab): Promise<string> {
 }
 
 describe('pipes between real tabs', () => {
-  it('have data channels on a first-contact link, and end with a killed tab', () =>
+  it('have data channels on a first-contact link and on a new one, and end with a killed tab', () =>
     withLab({ signaling: true }, async lab => {
       const browser = await lab.launch();
-      const tabs: Tab[] = [];
-      while (tabs.length < 2) {
+      const open = async (): Promise<Tab> => {
         const context = await browser.newContext();
-        // Counts the bytes that the data channels of pipes carry.
-        await context.addInitScript(`{
-          const { send } = RTCDataChannel.prototype;
-          RTCDataChannel.prototype.send = function (data) {
-            if (this.label === 'pipe' && data.length > 1_000) lines.push(String(this.id));
-            return send.call(this, data);
-          };
-        }`);
-        tabs.push(...(await openRing(browser, 1, withServer(lab), context)));
-      }
-      await untilPerfect(tabs);
-      const ids = await Promise.all(tabs.map(tab => tab.evaluate(acceptEcho)));
-      for (const [i, tab] of tabs.entries()) {
-        const next = ids[(i + 1) % tabs.length]!;
-        await Promise.all(tabs.map(each => each.evaluate(() => (window.lines = []))));
-        assert.deepEqual(await tab.evaluate(echo, next), ['remote closed']);
+        await context.addInitScript(WATCH_CHANNELS);
+        return (await openRing(browser, 1, withServer(lab), context))[0]!;
+      };
+      const [a, b] = [await open(), await open()];
+      const peer = await b.evaluate(acceptEcho);
+      assert.equal(await linkKindOf(a, peer), 'peerjs');
+      assert.deepEqual(await a.evaluate(echo, peer), ['remote closed']);
+      for (const tab of [a, b]) {
         const channelCount = await tab.evaluate(() => new Set(window.lines).size);
         assert.equal(channelCount, 3, 'one for each open pipe, reused in the second round');
-        assert.equal(await linkKindOf(tab, next), 'peerjs');
       }
-      assert.equal(await endByKill(tabs[0]!, tabs[1]!), 'unreachable');
+
+      await untilPerfect([a, b, await open()]); // The third tab passes the signals of the next link.
+      const ends = await a.evaluate(async id => {
+        const broken = await window.ring!.connect(id, 'echo');
+        window.pipeConnection.close();
+        const end = await broken.closed;
+        const next = await window.ring!.connect(id, 'echo');
+        next.close();
+        return [end, await next.closed];
+      }, peer);
+      assert.deepEqual(ends, ['unreachable', 'closed']);
+      assert.equal(await linkKindOf(a, peer), 'simple-peer');
+      assert.deepEqual(await b.evaluate(echo, await a.evaluate(acceptEcho)), ['remote closed']);
+      assert.equal(await endByKill(a, b), 'unreachable');
     }));
 
   it('work within a browser, are loaded on demand, and are refused by release 0.2.0', () =>
@@ -151,27 +169,6 @@ describe('pipes between real tabs', () => {
       }, peer);
       assert.deepEqual(found, ['simple-peer', 'local', false, [7]]);
     }));
-
-  it('get a new WebRTC link between two of 14 tabs that have none', ONLY_LONG, () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs: Tab[] = [];
-      const options = { localLinks: 'never', store: 'memory' };
-      tabs.push(...(await openRing(browser, 1, options)));
-      while (tabs.length < 14) {
-        tabs.push(...(await openRing(browser, 1, { ...options, role: 'guest' })));
-      }
-      const ids = await Promise.all(tabs.map(tab => tab.evaluate(acceptEcho)));
-      for (const [i, tab] of tabs.entries()) {
-        for (const id of ids.slice(i + 1)) {
-          if (await linkKindOf(tab, id)) continue;
-          assert.deepEqual(await tab.evaluate(echo, id), ['remote closed']);
-          return assert.equal(await linkKindOf(tab, id), 'simple-peer');
-        }
-      }
-      assert.fail('all tabs are linked already');
-    }),
-  );
 
   const executable = findFirefox();
   const skip = ONLY_LONG.skip || (!executable && 'Firefox is not installed (see FIREFOX_PATH)');
