@@ -1,0 +1,109 @@
+/* Reads the test picture and its tone back from what a page shows and plays. Tests use this too. */
+import { loadWorklet } from '../../../src/streams/audio-context.ts';
+import { CELL_ROW, HEIGHT, readFrameNumber, TestPattern, WIDTH } from '../../../src/streams/test-pattern.ts';
+import type { Picture, Sound } from '../records.ts';
+
+/** The time of day, which all browsers of this machine share. */
+export const wallMs = (): number => Date.now();
+
+/** Rows of the two moving bands, as shares of the picture's height. */
+const TEXTURE_ROWS = [0.25, 0.75];
+
+let pattern: TestPattern | undefined;
+
+/** Reads the number of a decoded picture. `isCompared`: also compares its texture with the original. */
+export async function readPicture(given: VideoFrame, isCompared: boolean): Promise<Picture> {
+  const [atMs, picture] = [wallMs(), given.clone()];
+  try {
+    const cells = await brightnessOf(picture, CELL_ROW);
+    const number = readFrameNumber(share => cells[Math.floor(share * cells.length)]!);
+    const found = { atMs, number, width: picture.displayWidth };
+    if (!isCompared || number === null) return found;
+    const rows = await Promise.all(TEXTURE_ROWS.map(row => brightnessOf(picture, row)));
+    (pattern ??= new TestPattern()).draw(number);
+    const likeness = Math.min(...rows.map((row, i) => correlation(row, originalRow(TEXTURE_ROWS[i]!, row.length))));
+    return { ...found, likeness };
+  } finally {
+    picture.close();
+  }
+}
+
+/** Reads the number of each picture that a `<video>` presents. */
+export function followVideo(video: HTMLVideoElement, onPicture: (picture: Picture) => void): void {
+  const context = new OffscreenCanvas(WIDTH, 1).getContext('2d', { willReadFrequently: true })!;
+  video.requestVideoFrameCallback(function read() {
+    video.requestVideoFrameCallback(read);
+    const [atMs, width] = [wallMs(), video.videoWidth];
+    context.drawImage(video, 0, Math.floor(CELL_ROW * video.videoHeight), width, 1, 0, 0, WIDTH, 1);
+    const { data } = context.getImageData(0, 0, WIDTH, 1);
+    onPicture({ atMs, width, number: readFrameNumber(share => data[4 * Math.floor(share * WIDTH) + 1]!) });
+  });
+}
+
+/** One row of the luma plane, or of the green channel where a browser decodes to RGB. */
+async function brightnessOf(picture: VideoFrame, row: number): Promise<number[]> {
+  const { width, height } = picture.visibleRect!;
+  const options = { rect: { x: 0, y: 2 * Math.floor((row * height) / 2), width, height: 2 } };
+  const bytes = new Uint8Array(picture.allocationSize(options));
+  await picture.copyTo(bytes, options);
+  const isRgb = /^(RGB|BGR)/.test(picture.format ?? '');
+  return Array.from({ length: width }, (_, x) => bytes[isRgb ? 4 * x + 1 : x]!);
+}
+
+function originalRow(row: number, length: number): number[] {
+  const { data } = pattern!.canvas.getContext('2d')!.getImageData(0, Math.round(row * HEIGHT), WIDTH, 1);
+  return Array.from({ length }, (_, x) => {
+    const at = 4 * Math.floor((x * WIDTH) / length);
+    return 0.3 * data[at]! + 0.59 * data[at + 1]! + 0.11 * data[at + 2]!;
+  });
+}
+
+function correlation(a: readonly number[], b: readonly number[]): number {
+  const centred = (values: readonly number[]): number[] => {
+    const mean = values.reduce((sum, value) => sum + value) / values.length;
+    return values.map(value => value - mean);
+  };
+  const dot = (x: number[], y: number[]): number => x.reduce((sum, value, i) => sum + value * y[i]!, 0);
+  const [x, y] = [centred(a), centred(b)];
+  return dot(x, y) / Math.sqrt(dot(x, x) * dot(y, y));
+}
+
+/** Reports the frequency of each 20 ms, from the rising zero crossings; 0 for silence. */
+const TAP = `registerProcessor('tap', class extends AudioWorkletProcessor {
+  count = 0; last = 0; peak = 0; crossings = [];
+  process([[input = []]]) {
+    for (const sample of input) {
+      if (this.last < 0 && sample >= 0) this.crossings.push(this.count - sample / (sample - this.last));
+      this.last = sample;
+      this.peak = Math.max(this.peak, sample);
+      if (++this.count < 960) continue;
+      const { crossings, peak } = this;
+      const hz = ((crossings.length - 1) * sampleRate) / (crossings.at(-1) - crossings[0]);
+      this.port.postMessage([currentTime - 0.01, peak > 0.02 ? hz || 0 : 0]);
+      Object.assign(this, { count: 0, peak: 0, crossings: [] });
+    }
+    return true;
+  }
+});`;
+
+/** Listens to everything that this page connects to a loudspeaker from now on. Returns what undoes that. */
+export function tapSpeakers(onSound: (sound: Sound) => void): () => void {
+  const { connect } = AudioNode.prototype;
+  const link = connect as (this: AudioNode, target: AudioNode) => AudioNode;
+  const tap = async (source: AudioNode, context: AudioContext): Promise<void> => {
+    await loadWorklet(context, TAP);
+    if (context.state === 'closed') return;
+    const node = new AudioWorkletNode(context, 'tap', { numberOfOutputs: 0 });
+    node.port.onmessage = ({ data: [seconds, hz] }: MessageEvent<[number, number]>) => {
+      const { contextTime = 0, performanceTime = 0 } = context.getOutputTimestamp();
+      const inMs = performanceTime + 1_000 * (seconds - contextTime) - performance.now();
+      onSound({ atMs: wallMs() + inMs, hz });
+    };
+    link.call(source, node);
+  };
+  AudioNode.prototype.connect = function (this: AudioNode, target: AudioNode) {
+    if (target instanceof AudioDestinationNode) void tap(this, this.context as AudioContext);
+    return link.call(this, target);
+  } as typeof connect;
+  return () => void (AudioNode.prototype.connect = connect);
+}

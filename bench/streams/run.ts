@@ -1,0 +1,49 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'vite';
+import { withLab } from '../../scripts/lab/lab.ts';
+import { ROOT } from '../../scripts/root.ts';
+import viteConfig from '../../vite.config.ts';
+import { measureAudience } from './audience.ts';
+import { measureFaults } from './faults.ts';
+import { measureLongRun } from './long-run.ts';
+import { PAGE, Studio, type Row } from './studio.ts';
+
+const PARTS = { audience: measureAudience, faults: measureFaults, 'ten-minutes': measureLongRun };
+
+type Part = keyof typeof PARTS;
+
+/** Measures live streams in real browsers. Linux only. Returns a Markdown table. */
+export async function measure(parts: readonly Part[] = ['audience', 'faults']): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
+  const rows: Row[] = [['Figure', 'Measured', 'Target'], ['---', '---', '---']];
+  try {
+    await build({
+      ...viteConfig,
+      configFile: false,
+      logLevel: 'warn',
+      build: { outDir: folder, emptyOutDir: true, target: 'es2022', rolldownOptions: { input: join(ROOT, PAGE) } },
+    });
+    for (const part of parts) {
+      await withLab({ folder, signaling: ['--grace-ms', '0'] }, async lab => {
+        for await (const row of PARTS[part](await Studio.open(lab))) {
+          console.error(row.join(' | '));
+          rows.push(row);
+        }
+      });
+    }
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+  return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
+}
+
+// As a program it takes the names of parts.
+if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
+  const names = process.argv.slice(2);
+  const unknown = names.find(name => !Object.hasOwn(PARTS, name));
+  if (unknown) throw new Error(`a part must be one of ${Object.keys(PARTS).join(', ')}, got ${unknown}`);
+  console.log(await measure(names.length > 0 ? (names as Part[]) : undefined));
+}

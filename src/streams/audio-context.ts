@@ -1,0 +1,33 @@
+import { SAMPLE_RATE } from './codecs.ts';
+import { StreamError } from './errors.ts';
+
+/** The events after which a browser lets a page play sound. */
+const GESTURES = ['click', 'keydown'];
+
+/** Opens a context that runs as soon as the browser allows it, and closes when `signal` fires. */
+export function openAudioContext(signal: AbortSignal): AudioContext {
+  const context = new AudioContext({ sampleRate: SAMPLE_RATE, latencyHint: 'balanced' });
+  const resume = (): void => {
+    // `resume` rejects only if the context closes meanwhile.
+    if (context.state !== 'running') context.resume().catch(() => {});
+  };
+  for (const type of GESTURES) addEventListener(type, resume, { capture: true, signal });
+  signal.addEventListener('abort', () => void context.close());
+  return context;
+}
+
+/**
+ * Loads a worklet from its source text. A separate file would need support from the application's
+ * bundler; a `blob:` URL works with any bundler, and without one.
+ */
+export async function loadWorklet(context: AudioContext, source: string): Promise<void> {
+  const url = URL.createObjectURL(new Blob([source], { type: 'text/javascript' }));
+  try {
+    await context.audioWorklet.addModule(url);
+  } catch (cause) {
+    const message = 'sound needs an audio worklet: the page must allow blob: in script-src';
+    throw new StreamError('unsupported', message, { cause });
+  } finally {
+    URL.revokeObjectURL(url);
+  }
+}
