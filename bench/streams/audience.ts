@@ -14,7 +14,10 @@ const PLACES = { source: 4, viewer: 3 };
 
 /** All viewers decode. The last two draw, and the last one plays sound. */
 function recordingOf(index: number): Recording {
-  return { mode: index < VIEWER_COUNT - 2 ? 'decode' : 'draw', hasSound: index === VIEWER_COUNT - 1 };
+  return {
+    mode: index < VIEWER_COUNT - 2 ? 'decode' : 'draw',
+    hasSound: index === VIEWER_COUNT - 1,
+  };
 }
 
 const framesPerSecond = (count: number): string => ((1_000 * count) / SPAN_MS).toFixed(1);
@@ -23,8 +26,10 @@ export async function* measureAudience(studio: Studio): AsyncGenerator<Row> {
   const { source } = studio;
   const viewers: StreamTab[] = [];
   for (let i = 0; i < VIEWER_COUNT; i++) viewers.push(await studio.addTab());
-  const stop = (): Promise<unknown> => Promise.all([source, ...viewers].map(tab => tab.call('stop')));
-  const settled = (tabs: readonly StreamTab[]): Promise<Span> => sleep(SETTLE_MS).then(() => studio.record(tabs, SPAN_MS));
+  const stop = (): Promise<unknown> =>
+    Promise.all([source, ...viewers].map(tab => tab.call('stop')));
+  const settled = (tabs: readonly StreamTab[]): Promise<Span> =>
+    sleep(SETTLE_MS).then(() => studio.record(tabs, SPAN_MS));
 
   await source.call('publish', {});
   const firstMs = [await timeToPicture(viewers[0]!, 0)];
@@ -33,7 +38,11 @@ export async function* measureAudience(studio: Studio): AsyncGenerator<Row> {
   const all = await settled(viewers);
   const { depth, kbps } = await source.call('source');
   yield ['Depth of the tree, and video bitrate', `${depth}, ${kbps} kbit/s`, ''];
-  yield ['First picture: median, slowest', `${ms(median(firstMs))}, ${ms(Math.max(...firstMs))}`, '≤ 1 s'];
+  yield [
+    'First picture: median, slowest',
+    `${ms(median(firstMs))}, ${ms(Math.max(...firstMs))}`,
+    '≤ 1 s',
+  ];
   yield* pictureRows(all);
   await stop();
 
@@ -70,13 +79,24 @@ function* pictureRows({ source, viewers }: Span): Generator<Row> {
   const inTime = delays.filter(delayMs => delayMs <= 500).length;
   const offered = Math.max(arrivedCount, viewers.length * source.encoded.length);
   yield ['Encoded frames shown within 500 ms', percent(inTime / offered), '≥ 95 %'];
-  yield ['Drawing to showing: median, 95th percentile', `${ms(median(delays))}, ${ms(quantile(delays, 0.95))}`, ''];
+  yield [
+    'Drawing to showing: median, 95th percentile',
+    `${ms(median(delays))}, ${ms(quantile(delays, 0.95))}`,
+    '',
+  ];
   yield ['Wrong pictures', String(pictures.filter(isWrong).length), '0'];
   const skews = skewsMs(viewers.at(-1)!.pictures, viewers.at(-1)!.sounds).map(Math.abs);
-  yield [`Sound against picture, ${skews.length} beeps: median, worst`, `${ms(median(skews))}, ${ms(quantile(skews, 1))}`, '≤ 80 ms'];
+  yield [
+    `Sound against picture, ${skews.length} beeps: median, worst`,
+    `${ms(median(skews))}, ${ms(quantile(skews, 1))}`,
+    '≤ 80 ms',
+  ];
 }
 
-function* loadRows({ one, all, mesh }: Record<'one' | 'all' | 'mesh', Span>, meshCount: number): Generator<Row> {
+function* loadRows(
+  { one, all, mesh }: Record<'one' | 'all' | 'mesh', Span>,
+  meshCount: number,
+): Generator<Row> {
   const load = ({ sourceLoad, source }: Span, count = source.encoded.length): string =>
     `${percent(sourceLoad)} of a core at ${framesPerSecond(count)} frames/s`;
   const ratio = (other: Span): string => `${(all.sourceLoad / other.sourceLoad).toFixed(2)} ×`;
@@ -90,7 +110,11 @@ function* loadRows({ one, all, mesh }: Record<'one' | 'all' | 'mesh', Span>, mes
 /** A tree with as many places in each tab as the stream has by default. */
 async function startBareTree(source: StreamTab, viewers: readonly StreamTab[]): Promise<void> {
   for (const [i, viewer] of viewers.entries()) {
-    await connect(viewers[Math.floor((i - PLACES.source) / PLACES.viewer)] ?? source, viewer, 'bare');
+    await connect(
+      viewers[Math.floor((i - PLACES.source) / PLACES.viewer)] ?? source,
+      viewer,
+      'bare',
+    );
     await viewer.call('watchBare', recordingOf(i));
   }
   await source.call('startMedia');

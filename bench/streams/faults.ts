@@ -32,8 +32,13 @@ export async function* measureFaults(studio: Studio): AsyncGenerator<Row> {
 
     for (const [name, fail, target] of FAULTS) {
       await sleep(SETTLE_MS);
-      const { parent } = await leaf.untilViewer(viewer => relays.some(({ id }) => id === viewer.parent));
-      const [relay] = relays.splice(relays.findIndex(({ id }) => id === parent), 1);
+      const { parent } = await leaf.untilViewer(viewer =>
+        relays.some(({ id }) => id === viewer.parent),
+      );
+      const [relay] = relays.splice(
+        relays.findIndex(({ id }) => id === parent),
+        1,
+      );
       const span = await studio.record([leaf], FAULT_MS, () => fail(relay!));
       yield [`Longest pause between pictures: the relay is ${name}`, pauseOf(span), target];
       await relay!.tab.page.close();
@@ -81,7 +86,8 @@ async function* lineRows(
   studio: Studio,
   { line, far, others }: { line: Line; far: StreamTab; others: readonly StreamTab[] },
 ): AsyncGenerator<Row> {
-  const heard = ({ sounds }: Records): string => percent(sounds.filter(({ hz }) => hz > 0).length / sounds.length);
+  const heard = ({ sounds }: Records): string =>
+    percent(sounds.filter(({ hz }) => hz > 0).length / sounds.length);
   await far.untilViewer(({ state }) => state === 'playing');
   await sleep(SETTLE_MS);
 
@@ -89,7 +95,11 @@ async function* lineRows(
   const lossy = await studio.record([far], LINE_MS);
   const [records] = lossy.viewers as [Records];
   const figure = `50 ms round trip, 3 % loss (${line.droppedCount} packets)`;
-  yield [`${figure}: frames shown`, percent(records.pictures.length / lossy.source.encoded.length), '≥ 95 %'];
+  yield [
+    `${figure}: frames shown`,
+    percent(records.pictures.length / lossy.source.encoded.length),
+    '≥ 95 %',
+  ];
   yield [`${figure}: wrong pictures`, String(records.pictures.filter(isWrong).length), '0'];
   yield [`${figure}: time with sound`, heard(records), ''];
   Object.assign(line, { delayMs: 0, lossRatio: 0 });
@@ -100,12 +110,20 @@ async function* lineRows(
   const { level } = await far.call('viewer');
   const [own, ...rest] = slow.viewers as [Records, ...Records[]];
   const lost = Math.max(...rest.map(viewer => 1 - arrivedShare(slow.source, viewer)));
-  yield ['One viewer at 300 kbit/s: its time with sound, its level', `${heard(own)}, ${level}`, 'sound goes on'];
+  yield [
+    'One viewer at 300 kbit/s: its time with sound, its level',
+    `${heard(own)}, ${level}`,
+    'sound goes on',
+  ];
   yield ['One viewer at 300 kbit/s: frames that others lose', percent(lost), '< 1 %'];
   line.downKbps = Infinity;
   const startMs = performance.now();
   await far.untilViewer(viewer => viewer.level === 'full');
-  yield ['One viewer at 300 kbit/s: back at the top level after', ms(performance.now() - startMs), '≤ 30 s'];
+  yield [
+    'One viewer at 300 kbit/s: back at the top level after',
+    ms(performance.now() - startMs),
+    '≤ 30 s',
+  ];
 }
 
 async function* sourceRows(studio: Studio, viewers: readonly StreamTab[]): AsyncGenerator<Row> {
@@ -120,9 +138,15 @@ async function* sourceRows(studio: Studio, viewers: readonly StreamTab[]): Async
   const startMs = await source.call('publish', SETTINGS);
   const firstMs = await Promise.all(
     viewers.map(async viewer => {
-      const { pictures } = await viewer.record(all => all.pictures.some(({ atMs }) => atMs > startMs));
+      const { pictures } = await viewer.record(all =>
+        all.pictures.some(({ atMs }) => atMs > startMs),
+      );
       return pictures.find(({ atMs }) => atMs > startMs)!.atMs - startMs;
     }),
   );
-  yield ['The source reloads: `publish` to the last viewer’s picture', ms(Math.max(...firstMs)), '≤ 3 s'];
+  yield [
+    'The source reloads: `publish` to the last viewer’s picture',
+    ms(Math.max(...firstMs)),
+    '≤ 3 s',
+  ];
 }

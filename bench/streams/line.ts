@@ -19,7 +19,9 @@ export class Line {
 
   /** Serves the page's `useRelay`. */
   async serve(page: Page): Promise<void> {
-    await page.exposeFunction('relayPortFor', (address: string, port: number) => this.#open(address, port));
+    await page.exposeFunction('relayPortFor', (address: string, port: number) =>
+      this.#open(address, port),
+    );
   }
 
   close(): void {
@@ -40,7 +42,11 @@ export class Line {
       const queuedMs = Math.max(0, this.#freeAtMs - nowMs);
       if (queuedMs > QUEUE_MS_MAX) return void this.droppedCount++;
       this.#freeAtMs = nowMs + queuedMs + (8 * (packet.length + HEADER_BYTES)) / this.downKbps;
-      this.#pass(this.#freeAtMs - nowMs, near, () => viewer && near.send(packet, viewer.port, viewer.address));
+      this.#pass(
+        this.#freeAtMs - nowMs,
+        near,
+        () => viewer && near.send(packet, viewer.port, viewer.address),
+      );
     });
     return near.address().port;
   }

@@ -33,7 +33,10 @@ export function delayMsOf({ atMs, number }: Picture): number {
 }
 
 export function longestGapMs(pictures: readonly Pick<Picture, 'atMs'>[]): number {
-  return pictures.reduce((most, { atMs }, i) => Math.max(most, atMs - (pictures[i - 1]?.atMs ?? atMs)), 0);
+  return pictures.reduce(
+    (most, { atMs }, i) => Math.max(most, atMs - (pictures[i - 1]?.atMs ?? atMs)),
+    0,
+  );
 }
 
 /** The player changes its speed by up to 1.5 %. */
@@ -48,8 +51,10 @@ export function skewsMs(pictures: readonly Picture[], sounds: readonly Sound[]):
   return sounds.flatMap((sound, i) => {
     // The piece between the two tones has the start of the beep in it.
     const [before, between] = [sounds[i - 2], sounds[i - 1]];
-    if (!before || !between || !isBeepTone(sound) || !isTone(before) || isBeepTone(between)) return [];
-    const heardMs = between.atMs + 10 - (20 * Math.max(0, between.hz - TONE_HZ)) / (BEEP_HZ - TONE_HZ);
+    if (!before || !between || !isBeepTone(sound) || !isTone(before) || isBeepTone(between))
+      return [];
+    const heardMs =
+      between.atMs + 10 - (20 * Math.max(0, between.hz - TONE_HZ)) / (BEEP_HZ - TONE_HZ);
     const picture = lit.find(({ atMs }) => Math.abs(atMs - heardMs) < 500);
     return picture ? [heardMs - picture.atMs + (picture.number! % 30) * FRAME_MS] : [];
   });

@@ -18,13 +18,21 @@ type Part = keyof typeof PARTS;
 /** Measures live streams in real browsers. Linux only. Returns a Markdown table. */
 export async function measure(parts: readonly Part[] = ['audience', 'faults']): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  const rows: Row[] = [['Figure', 'Measured', 'Target'], ['---', '---', '---']];
+  const rows: Row[] = [
+    ['Figure', 'Measured', 'Target'],
+    ['---', '---', '---'],
+  ];
   try {
     await build({
       ...viteConfig,
       configFile: false,
       logLevel: 'warn',
-      build: { outDir: folder, emptyOutDir: true, target: 'es2022', rolldownOptions: { input: join(ROOT, PAGE) } },
+      build: {
+        outDir: folder,
+        emptyOutDir: true,
+        target: 'es2022',
+        rolldownOptions: { input: join(ROOT, PAGE) },
+      },
     });
     for (const part of parts) {
       await withLab({ folder, signaling: ['--grace-ms', '0'] }, async lab => {
@@ -44,6 +52,7 @@ export async function measure(parts: readonly Part[] = ['audience', 'faults']): 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   const names = process.argv.slice(2);
   const unknown = names.find(name => !Object.hasOwn(PARTS, name));
-  if (unknown) throw new Error(`a part must be one of ${Object.keys(PARTS).join(', ')}, got ${unknown}`);
+  if (unknown)
+    throw new Error(`a part must be one of ${Object.keys(PARTS).join(', ')}, got ${unknown}`);
   console.log(await measure(names.length > 0 ? (names as Part[]) : undefined));
 }

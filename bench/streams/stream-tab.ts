@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { untilTrue } from '../../scripts/lab/processes.ts';
 import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
 import type { JoinOptions } from '../../src/index.ts';
@@ -5,6 +6,8 @@ import type { Calls } from './page/main.ts';
 import type { Records } from './records.ts';
 
 const WAIT_MS = 30_000;
+/** Faster polling would take processor time from the stream. */
+const POLL_MS = 150;
 
 type Result<Name extends keyof Calls> = Awaited<ReturnType<Calls[Name]>>;
 
@@ -18,7 +21,10 @@ export class StreamPage {
     this.#evaluate = evaluate;
   }
 
-  call<Name extends keyof Calls>(name: Name, ...args: Parameters<Calls[Name]>): Promise<Result<Name>> {
+  call<Name extends keyof Calls>(
+    name: Name,
+    ...args: Parameters<Calls[Name]>
+  ): Promise<Result<Name>> {
     return this.#evaluate(`calls.${name}(...${JSON.stringify(args)})`) as Promise<Result<Name>>;
   }
 
@@ -31,15 +37,23 @@ export class StreamPage {
 
   /** Waits until the viewer's state and figures meet a condition, and returns them. */
   async untilViewer(isMet: (viewer: Result<'viewer'>) => boolean): Promise<Result<'viewer'>> {
-    const viewer = await untilTrue(() => this.call('viewer'), isMet, WAIT_MS);
-    if (!isMet(viewer)) throw new Error(`${isMet.toString()} is false for ${JSON.stringify(viewer)}`);
+    const viewer = await untilTrue(
+      () => sleep(POLL_MS).then(() => this.call('viewer')),
+      isMet,
+      WAIT_MS,
+    );
+    if (!isMet(viewer))
+      throw new Error(`${isMet.toString()} is false for ${JSON.stringify(viewer)}`);
     return viewer;
   }
 
   /** Collects new pictures and sound until they meet a condition. */
-  async record(isMet: (records: Pick<Records, 'pictures' | 'sounds'>) => boolean): Promise<Pick<Records, 'pictures' | 'sounds'>> {
+  async record(
+    isMet: (records: Pick<Records, 'pictures' | 'sounds'>) => boolean,
+  ): Promise<Pick<Records, 'pictures' | 'sounds'>> {
     const all: Pick<Records, 'pictures' | 'sounds'> = { pictures: [], sounds: [] };
     const more = async (): Promise<typeof all> => {
+      await sleep(POLL_MS);
       const { pictures, sounds } = await this.call('take');
       all.pictures.push(...pictures);
       all.sounds.push(...sounds);
@@ -61,7 +75,11 @@ export class StreamTab extends StreamPage {
     this.tab = tab;
   }
 
-  static async open(browser: TabBrowser, path: string, context?: TabBrowser['context']): Promise<StreamTab> {
+  static async open(
+    browser: TabBrowser,
+    path: string,
+    context?: TabBrowser['context'],
+  ): Promise<StreamTab> {
     return new StreamTab(await browser.openTab(path, context ?? (await browser.newContext())));
   }
 }

@@ -51,13 +51,20 @@ export class Studio {
   }
 
   /** Records for a time. `event` runs half a second after the start. */
-  async record(viewers: readonly StreamTab[], spanMs: number, event?: () => Promise<unknown>): Promise<Span> {
+  async record(
+    viewers: readonly StreamTab[],
+    spanMs: number,
+    event?: () => Promise<unknown>,
+  ): Promise<Span> {
     const take = (): Promise<Records[]> => Promise.all(viewers.map(viewer => viewer.call('take')));
-    const used = (): number[] => [this.#sourceBrowser, this.#viewerBrowser].map(({ pid }) => processorMs(pid));
+    const used = (): number[] =>
+      [this.#sourceBrowser, this.#viewerBrowser].map(({ pid }) => processorMs(pid));
     await Promise.all([take(), this.source.call('take')]);
     const [before, startMs] = [used(), performance.now()];
     await Promise.all([sleep(spanMs), sleep(500).then(event)]);
-    const [sourceLoad = NaN, viewersLoad = NaN] = used().map((ms, i) => (ms - before[i]!) / (performance.now() - startMs));
+    const [sourceLoad = NaN, viewersLoad = NaN] = used().map(
+      (ms, i) => (ms - before[i]!) / (performance.now() - startMs),
+    );
     const source = await this.source.call('take');
     return { sourceLoad, viewersLoad, source, viewers: await take() };
   }
@@ -67,6 +74,8 @@ export class Studio {
 export function travelsMs({ source, viewers }: Span): number[] {
   const encoded = new Map(source.encoded.map(({ timestamp, atMs }) => [timestamp, atMs]));
   return viewers.flatMap(({ arrived }) =>
-    arrived.flatMap(({ timestamp, atMs }) => (encoded.has(timestamp) ? [atMs - encoded.get(timestamp)!] : [])),
+    arrived.flatMap(({ timestamp, atMs }) =>
+      encoded.has(timestamp) ? [atMs - encoded.get(timestamp)!] : [],
+    ),
   );
 }

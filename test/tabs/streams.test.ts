@@ -19,13 +19,18 @@ async function assertPlays(viewer: StreamPage, width: number): Promise<void> {
   const isNew = ({ atMs }: { atMs: number }): boolean => atMs > sinceMs;
   const { pictures } = await viewer.record(
     all =>
-      new Set(all.pictures.filter(each => isNew(each) && each.width === width).map(each => each.number)).size >= 10 &&
+      new Set(
+        all.pictures.filter(each => isNew(each) && each.width === width).map(each => each.number),
+      ).size >= 10 &&
       all.sounds.filter(isNew).filter(isTone).length >= 20 &&
       all.sounds.filter(isNew).filter(isBeepTone).length >= 3,
   );
   assert.deepEqual(pictures.filter(isWrong), []);
   const numbers = pictures.map(({ number }) => number!);
-  assert.deepEqual(numbers, numbers.toSorted((a, b) => a - b));
+  assert.deepEqual(
+    numbers,
+    numbers.toSorted((a, b) => a - b),
+  );
 }
 
 describe('a live stream', () => {
@@ -33,7 +38,8 @@ describe('a live stream', () => {
     withLab(LAB, async lab => {
       const browser = await lab.launch();
       const source = await (await StreamTab.open(browser, PAGE)).join(lab, 'member');
-      const open = async (): Promise<StreamTab> => (await StreamTab.open(browser, PAGE)).join(lab, 'guest');
+      const open = async (): Promise<StreamTab> =>
+        (await StreamTab.open(browser, PAGE)).join(lab, 'guest');
       const [relay, leaf] = await Promise.all([open(), open()]);
       await relay.call('watch', { mode: 'decode' });
       await source.call('publish', SMALL);
@@ -51,7 +57,8 @@ describe('a live stream', () => {
     }));
 
   const firefox = findFirefox();
-  const skip = ONLY_LONG.skip || (firefox && hasPulseAudio() ? false : 'needs Firefox and pulseaudio');
+  const skip =
+    ONLY_LONG.skip || (firefox && hasPulseAudio() ? false : 'needs Firefox and pulseaudio');
 
   it('goes from Firefox to Chromium, also from a hidden tab, and the other way', { skip }, () =>
     withLab(LAB, async lab => {
@@ -76,5 +83,6 @@ describe('a live stream', () => {
           await browser.close();
         }
       });
-    }));
+    }),
+  );
 });

@@ -1,6 +1,12 @@
 /* Reads the test picture and its tone back from what a page shows and plays. Tests use this too. */
 import { loadWorklet } from '../../../src/streams/audio-context.ts';
-import { CELL_ROW, HEIGHT, readFrameNumber, TestPattern, WIDTH } from '../../../src/streams/test-pattern.ts';
+import {
+  CELL_ROW,
+  HEIGHT,
+  readFrameNumber,
+  TestPattern,
+  WIDTH,
+} from '../../../src/streams/test-pattern.ts';
 import type { Picture, Sound } from '../records.ts';
 
 /** The time of day, which all browsers of this machine share. */
@@ -21,7 +27,9 @@ export async function readPicture(given: VideoFrame, isCompared: boolean): Promi
     if (!isCompared || number === null) return found;
     const rows = await Promise.all(TEXTURE_ROWS.map(row => brightnessOf(picture, row)));
     (pattern ??= new TestPattern()).draw(number);
-    const likeness = Math.min(...rows.map((row, i) => correlation(row, originalRow(TEXTURE_ROWS[i]!, row.length))));
+    const likeness = Math.min(
+      ...rows.map((row, i) => correlation(row, originalRow(TEXTURE_ROWS[i]!, row.length))),
+    );
     return { ...found, likeness };
   } finally {
     picture.close();
@@ -36,7 +44,11 @@ export function followVideo(video: HTMLVideoElement, onPicture: (picture: Pictur
     const [atMs, width] = [wallMs(), video.videoWidth];
     context.drawImage(video, 0, Math.floor(CELL_ROW * video.videoHeight), width, 1, 0, 0, WIDTH, 1);
     const { data } = context.getImageData(0, 0, WIDTH, 1);
-    onPicture({ atMs, width, number: readFrameNumber(share => data[4 * Math.floor(share * WIDTH) + 1]!) });
+    onPicture({
+      atMs,
+      width,
+      number: readFrameNumber(share => data[4 * Math.floor(share * WIDTH) + 1]!),
+    });
   });
 }
 
@@ -51,7 +63,9 @@ async function brightnessOf(picture: VideoFrame, row: number): Promise<number[]>
 }
 
 function originalRow(row: number, length: number): number[] {
-  const { data } = pattern!.canvas.getContext('2d')!.getImageData(0, Math.round(row * HEIGHT), WIDTH, 1);
+  const { data } = pattern!.canvas
+    .getContext('2d')!
+    .getImageData(0, Math.round(row * HEIGHT), WIDTH, 1);
   return Array.from({ length }, (_, x) => {
     const at = 4 * Math.floor((x * WIDTH) / length);
     return 0.3 * data[at]! + 0.59 * data[at + 1]! + 0.11 * data[at + 2]!;
@@ -63,7 +77,8 @@ function correlation(a: readonly number[], b: readonly number[]): number {
     const mean = values.reduce((sum, value) => sum + value) / values.length;
     return values.map(value => value - mean);
   };
-  const dot = (x: number[], y: number[]): number => x.reduce((sum, value, i) => sum + value * y[i]!, 0);
+  const dot = (x: number[], y: number[]): number =>
+    x.reduce((sum, value, i) => sum + value * y[i]!, 0);
   const [x, y] = [centred(a), centred(b)];
   return dot(x, y) / Math.sqrt(dot(x, x) * dot(y, y));
 }

@@ -38,7 +38,8 @@ export class Rivals {
   async answer(sdp: string): Promise<string> {
     const connection = this.#connect();
     connection.ondatachannel = ({ channel }) => {
-      channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => this.#onMessage(new Uint8Array(data));
+      channel.onmessage = ({ data }: MessageEvent<ArrayBuffer>) =>
+        this.#onMessage(new Uint8Array(data));
     };
     await connection.setRemoteDescription({ type: 'offer', sdp });
     return describe(connection);
@@ -70,7 +71,9 @@ export class Rivals {
         const dependsOn = frame.config ? null : Math.max(...lastOfLayer.slice(0, frame.layer || 1));
         lastOfLayer[frame.layer] = ++number;
         const video = { ...frame, kind: 'video', epoch: 1, number, dependsOn } as const;
-        this.#send(encodePacket({ type: 'packet', epoch: 1, sequence: number, sentMs: 0, video, audio }));
+        this.#send(
+          encodePacket({ type: 'packet', epoch: 1, sequence: number, sentMs: 0, video, audio }),
+        );
         audio = [];
       },
     };

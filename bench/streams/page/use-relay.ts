@@ -21,7 +21,10 @@ export function useRelay(): void {
       return own && new RTCSessionDescription({ type: own.type, sdp: withoutCandidates(own.sdp) });
     }
 
-    override async setRemoteDescription({ type, sdp = '' }: RTCSessionDescriptionInit): Promise<void> {
+    override async setRemoteDescription({
+      type,
+      sdp = '',
+    }: RTCSessionDescriptionInit): Promise<void> {
       await super.setRemoteDescription({ type, sdp: withoutCandidates(sdp) });
       for (const [candidate] of sdp.matchAll(/(?<=^a=)candidate:.*/gm)) {
         await this.addIceCandidate({ candidate, sdpMLineIndex: 0 });
@@ -33,7 +36,8 @@ export function useRelay(): void {
       const [, , protocol, , address = '', port] = fields;
       if (protocol !== 'udp' || address.includes(':')) return;
       const candidate = fields.with(5, String(await relayPortFor(address, Number(port)))).join(' ');
-      if (this.signalingState !== 'closed') await super.addIceCandidate({ candidate, sdpMLineIndex: 0 });
+      if (this.signalingState !== 'closed')
+        await super.addIceCandidate({ candidate, sdpMLineIndex: 0 });
     }
   };
 }

@@ -1,5 +1,13 @@
 import { loadWorklet, openAudioContext } from '../audio-context.ts';
-import { bytesOf, closeCodec, codecError, OPUS, PACKET_MS, requireClass, SAMPLE_RATE } from '../codecs.ts';
+import {
+  bytesOf,
+  closeCodec,
+  codecError,
+  OPUS,
+  PACKET_MS,
+  requireClass,
+  SAMPLE_RATE,
+} from '../codecs.ts';
 import { StreamError } from '../errors.ts';
 import { WindowMinimum } from '../window-minimum.ts';
 import type { SenderOptions } from './video-sender.ts';

@@ -9,8 +9,7 @@ const AGE_MS_MAX = 100;
 
 /** Only Chromium has this class in pages. */
 declare const MediaStreamTrackProcessor:
-  | (new (init: { track: MediaStreamTrack }) => { readable: ReadableStream<VideoFrame> })
-  | undefined;
+  (new (init: { track: MediaStreamTrack }) => { readable: ReadableStream<VideoFrame> }) | undefined;
 
 export interface CaptureOptions {
   readonly environment: Environment;
@@ -22,7 +21,10 @@ export interface CaptureOptions {
 }
 
 /** Delivers the pictures of a track until it ends or `signal` fires, in hidden tabs too. */
-export async function captureVideo(track: MediaStreamTrack, options: CaptureOptions): Promise<void> {
+export async function captureVideo(
+  track: MediaStreamTrack,
+  options: CaptureOptions,
+): Promise<void> {
   if (typeof MediaStreamTrackProcessor === 'undefined') return captureByElement(track, options);
   return captureByReader(new MediaStreamTrackProcessor({ track }).readable.getReader(), options);
 }

@@ -40,7 +40,11 @@ export function encodedSize({ width, height }: Size, settings: VideoSettings): S
   return { width: even(width), height: even(height) };
 }
 
-export function encoderConfig(settings: VideoSettings, size: Size, kbps: number): VideoEncoderConfig {
+export function encoderConfig(
+  settings: VideoSettings,
+  size: Size,
+  kbps: number,
+): VideoEncoderConfig {
   return {
     ...size,
     codec: CODEC_STRINGS[settings.codec],

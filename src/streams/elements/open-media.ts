@@ -5,7 +5,11 @@ import { StreamError, testPicture } from '../index.ts';
 export type MediaSourceName = 'camera' | 'screen' | 'test';
 
 /** Asks for a source. Rejects with `denied`, `no-device` or `unsupported`. */
-export async function openMedia(name: MediaSourceName, ring: Tabring, height: number): Promise<MediaStream> {
+export async function openMedia(
+  name: MediaSourceName,
+  ring: Tabring,
+  height: number,
+): Promise<MediaStream> {
   if (name === 'test') return testPicture(ring);
   const call = name === 'camera' ? 'getUserMedia' : 'getDisplayMedia';
   // Pages on plain HTTP have no `mediaDevices`, and phones cannot share a screen.
@@ -18,7 +22,11 @@ export async function openMedia(name: MediaSourceName, ring: Tabring, height: nu
   } catch (cause) {
     const reason = cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
     const isDenied = /^(NotAllowed|Security|InvalidState)Error/.test(reason);
-    const code = reason.startsWith('NotSupported') ? 'unsupported' : isDenied ? 'denied' : 'no-device';
+    const code = reason.startsWith('NotSupported')
+      ? 'unsupported'
+      : isDenied
+        ? 'denied'
+        : 'no-device';
     throw new StreamError(code, `cannot capture the ${name} (${reason})`, { cause });
   }
 }

@@ -106,7 +106,13 @@ export class RingBroadcast extends StreamElement {
     const status = this.#status();
     const names = this.sources.split(/\s+/).filter(name => Object.hasOwn(LABELS, name));
     return html`<div class="stage" part="stage">
-        <video aria-label="Preview" autoplay playsinline .muted=${true} .srcObject=${this.#live?.media ?? null}></video>
+        <video
+          aria-label="Preview"
+          autoplay
+          playsinline
+          .muted=${true}
+          .srcObject=${this.#live?.media ?? null}
+        ></video>
         <p class="status ${status ? '' : 'empty'}" part="status" role="status">${status}</p>
       </div>
       <div class="bar" part="bar">
@@ -131,7 +137,10 @@ export class RingBroadcast extends StreamElement {
       this.#live = { broadcast: old.broadcast, media, shared };
     } else {
       await this.#stopped;
-      const broadcast = await publish(ring, this.name, media, { ...this.#settings(shared), signal });
+      const broadcast = await publish(ring, this.name, media, {
+        ...this.#settings(shared),
+        signal,
+      });
       if (signal.aborted) this.#stopped = broadcast.stop();
       signal.throwIfAborted();
       broadcast.on('change', () => this.#onChange(broadcast));

@@ -92,7 +92,13 @@ export class RingStreamTree extends StreamElement {
         <small>${details.filter(Boolean).join(' · ')}</small>
         ${node.level === 'full' ? nothing : level}
       </div>
-      ${children.length > 0 ? html`<ul>${children}</ul>` : nothing}
+      ${
+        children.length > 0
+          ? html`<ul>
+              ${children}
+            </ul>`
+          : nothing
+      }
     </li>`;
   }
 }

@@ -83,11 +83,20 @@ export class RingWatch extends StreamElement {
         <button type="button" ?disabled=${!player} @click=${() => (this.muted = !isSilent)}>
           ${isSilent ? 'Unmute' : 'Mute'}
         </button>
-        <button type="button" ?hidden=${!document.fullscreenEnabled} ?disabled=${!player} @click=${this.#enterFullScreen}>
+        <button
+          type="button"
+          ?hidden=${!document.fullscreenEnabled}
+          ?disabled=${!player}
+          @click=${this.#enterFullScreen}
+        >
           Full screen
         </button>
         <label ?hidden=${this.uploadKbps === 0}>
-          <input type="checkbox" .checked=${this.relays} @change=${() => (this.relays = !this.relays)} />
+          <input
+            type="checkbox"
+            .checked=${this.relays}
+            @change=${() => (this.relays = !this.relays)}
+          />
           Relay to other viewers
         </label>
       </div>

@@ -63,6 +63,8 @@ export function inKbps(kbps: number): string {
 
 /** Leaves out the attributes that are not set, so that their defaults apply. */
 export function given<T extends object>(values: T): { [K in keyof T]?: NonNullable<T[K]> } {
-  const entries = Object.entries(values).filter(([, value]) => value !== null && value !== undefined);
+  const entries = Object.entries(values).filter(
+    ([, value]) => value !== null && value !== undefined,
+  );
   return Object.fromEntries(entries) as { [K in keyof T]?: NonNullable<T[K]> };
 }

@@ -29,13 +29,28 @@ describe('BitrateCorrection', () => {
 
 describe('encodedSize', () => {
   for (const [given, expected] of [
-    [[1_920, 1_080], [640, 360]],
-    [[720, 1_280], [360, 640]],
-    [[321, 241], [320, 240]],
-    [[1, 1], [2, 2]],
+    [
+      [1_920, 1_080],
+      [640, 360],
+    ],
+    [
+      [720, 1_280],
+      [360, 640],
+    ],
+    [
+      [321, 241],
+      [320, 240],
+    ],
+    [
+      [1, 1],
+      [2, 2],
+    ],
   ] as const) {
     it(`turns ${given.join(' × ')} into ${expected.join(' × ')}`, () => {
-      const { width, height } = encodedSize({ width: given[0], height: given[1] }, DEFAULT_SETTINGS);
+      const { width, height } = encodedSize(
+        { width: given[0], height: given[1] },
+        DEFAULT_SETTINGS,
+      );
       expect([width, height]).to.deep.equal(expected);
     });
   }

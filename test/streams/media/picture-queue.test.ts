@@ -21,7 +21,8 @@ function frame(number: number): EncodedVideo {
   };
 }
 
-const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
 describe('PictureQueue', () => {
   let queue: PictureQueue;
@@ -61,7 +62,10 @@ describe('PictureQueue', () => {
   });
 
   it('never releases a frame without its reference or out of order, whatever is lost or repeated', () => {
-    const step = fc.record({ advance: fc.constantFrom(1, 1, 1, 1, 1, 2, 0, -1, 5), lag: fc.nat(9) });
+    const step = fc.record({
+      advance: fc.constantFrom(1, 1, 1, 1, 1, 2, 0, -1, 5),
+      lag: fc.nat(9),
+    });
     let releasedCount = 0;
     const holds = (steps: { advance: number; lag: number }[]): void => {
       queue = new PictureQueue();

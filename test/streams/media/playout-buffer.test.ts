@@ -56,7 +56,10 @@ describe('PlayoutBuffer', () => {
 
   it('refills after a stall, and shrinks more slowly with sound than without', () => {
     const silent = new Line();
-    for (const [each, hasSound] of [[line, true], [silent, false]] as const) {
+    for (const [each, hasSound] of [
+      [line, true],
+      [silent, false],
+    ] as const) {
       each.run(10_000, () => 30, hasSound);
       each.run(20, stall(530), hasSound);
       expect(each.buffer.bufferMs).to.equal(540);

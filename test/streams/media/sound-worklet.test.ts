@@ -1,6 +1,10 @@
 import { expect } from 'chai';
 import { compileFunction } from 'node:vm';
-import { SOUND_WORKLET, type SoundPacket, type SoundReport } from '../../../src/streams/playout/sound-worklet.ts';
+import {
+  SOUND_WORKLET,
+  type SoundPacket,
+  type SoundReport,
+} from '../../../src/streams/playout/sound-worklet.ts';
 
 /*
  * Goal: the worklet plays without clicks, and stays at the due position. Method: its source runs
@@ -62,7 +66,9 @@ class Speaker {
   }
 
   #send(number: number, offsetMs: number): void {
-    const samples = new Float32Array(960).map((_, i) => Math.sin((2 * Math.PI * HZ * (number * 960 + i)) / 48_000));
+    const samples = new Float32Array(960).map((_, i) =>
+      Math.sin((2 * Math.PI * HZ * (number * 960 + i)) / 48_000),
+    );
     // Capture times are noisy, and must not displace samples.
     const captureMs = number * 20 + (number % 3) - 1;
     this.#processor.port.onmessage({ data: { samples, captureMs, offsetMs } });
