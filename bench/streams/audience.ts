@@ -4,12 +4,12 @@ import { median, ms, quantile } from '../quantile.ts';
 import type { Recording } from './page/recorder.ts';
 import { delayMsOf, isWrong, skewsMs } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
-import { percent, travelsMs, type Row, type Span, type Studio } from './studio.ts';
+import { IS_TRIAL, percent, travelsMs, type Row, type Span, type Studio } from './studio.ts';
 
-const VIEWER_COUNT = 12;
+const VIEWER_COUNT = IS_TRIAL ? 5 : 12;
 const MESH_COUNT = 4;
-const SETTLE_MS = 4_000;
-const SPAN_MS = 10_000;
+const SETTLE_MS = IS_TRIAL ? 500 : 4_000;
+const SPAN_MS = IS_TRIAL ? 2_000 : 10_000;
 const PLACES = { source: 4, viewer: 3 };
 
 /** All viewers decode. The last two draw, and the last one plays sound. */

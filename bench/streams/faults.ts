@@ -4,13 +4,13 @@ import { ms } from '../quantile.ts';
 import { Line } from './line.ts';
 import { isWrong, longestGapMs, type Records } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
-import { percent, type Row, type Span, type Studio } from './studio.ts';
+import { IS_TRIAL, percent, type Row, type Span, type Studio } from './studio.ts';
 
-const SETTINGS = { uploadKbps: 1_500 };
+const SETTINGS = { uploadKbps: 1_500, ...(IS_TRIAL && { height: 90, frameRate: 10 }) };
 /** Long enough to find a spare parent. */
-const SETTLE_MS = 4_000;
+const SETTLE_MS = IS_TRIAL ? 500 : 4_000;
 const FAULT_MS = 3_500;
-const LINE_MS = 15_000;
+const LINE_MS = IS_TRIAL ? 2_000 : 15_000;
 
 /** Ways in which a relay fails, and the longest freeze that each may cause. */
 const FAULTS: readonly [string, (relay: StreamTab) => Promise<unknown>, string][] = [

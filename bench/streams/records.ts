@@ -51,8 +51,9 @@ export function skewsMs(pictures: readonly Picture[], sounds: readonly Sound[]):
   return sounds.flatMap((sound, i) => {
     // The piece between the two tones has the start of the beep in it.
     const [before, between] = [sounds[i - 2], sounds[i - 1]];
-    if (!before || !between || !isBeepTone(sound) || !isTone(before) || isBeepTone(between))
+    if (!before || !between || !isBeepTone(sound) || !isTone(before) || isBeepTone(between)) {
       return [];
+    }
     const heardMs =
       between.atMs + 10 - (20 * Math.max(0, between.hz - TONE_HZ)) / (BEEP_HZ - TONE_HZ);
     const picture = lit.find(({ atMs }) => Math.abs(atMs - heardMs) < 500);

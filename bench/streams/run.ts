@@ -52,7 +52,8 @@ export async function measure(parts: readonly Part[] = ['audience', 'faults']): 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   const names = process.argv.slice(2);
   const unknown = names.find(name => !Object.hasOwn(PARTS, name));
-  if (unknown)
+  if (unknown) {
     throw new Error(`a part must be one of ${Object.keys(PARTS).join(', ')}, got ${unknown}`);
+  }
   console.log(await measure(names.length > 0 ? (names as Part[]) : undefined));
 }

@@ -42,8 +42,9 @@ export class StreamPage {
       isMet,
       WAIT_MS,
     );
-    if (!isMet(viewer))
+    if (!isMet(viewer)) {
       throw new Error(`${isMet.toString()} is false for ${JSON.stringify(viewer)}`);
+    }
     return viewer;
   }
 

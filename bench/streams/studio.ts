@@ -7,6 +7,9 @@ import { StreamTab } from './stream-tab.ts';
 
 export const PAGE = '/bench/streams/page/index.html';
 
+/** With `TABRING_TRIAL=1` the benchmark is small and short, to check that it works. */
+export const IS_TRIAL = process.env['TABRING_TRIAL'] === '1';
+
 export type Row = readonly [figure: string, measured: string, target: string];
 
 export const percent = (share: number): string => `${(100 * share).toFixed(1)} %`;

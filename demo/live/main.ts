@@ -12,7 +12,7 @@ const REFRESH_MS = 250;
 
 /** The viewers below a node that feed other viewers. */
 function relaysOf({ children }: TreeNode): TreeNode[] {
-  return children.filter(child => child.viewers > 0).flatMap(child => [child, ...relaysOf(child)]);
+  return children.flatMap(child => (child.viewers > 0 ? [child, ...relaysOf(child)] : []));
 }
 
 class LivePage {

@@ -9,20 +9,21 @@ import { assertAccessible } from './accessible.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 
 const WAIT = { timeoutMs: 30_000 };
+const DEMO = '/demo/live/?links=never';
 const CAMERA = '--use-fake-device-for-media-stream';
 
 const click = (page: Page, name: string): Promise<void> =>
   page.getByRole('button', { name, exact: true }).click();
 
-/** Waits until the `<video>` of the tab's `<ring-watch>` has presented some more pictures. */
-async function untilPictures(tab: Tab): Promise<void> {
-  const count = (least: number): number => {
-    const video = document.querySelector('ring-watch')!.shadowRoot!.querySelector('video')!;
+/** Waits until the `<video>` of an element has presented some more pictures. */
+async function untilPictures(tab: Tab, tag = 'ring-watch'): Promise<void> {
+  const count = ([name, least]: readonly [string, number]): number => {
+    const video = document.querySelector(name)!.shadowRoot!.querySelector('video')!;
     const { totalVideoFrames } = video.getVideoPlaybackQuality();
     return totalVideoFrames >= least ? totalVideoFrames : 0;
   };
-  const before = await tab.waitFor(count, { ...WAIT, arg: 1 });
-  await tab.waitFor(count, { ...WAIT, arg: before + 10 });
+  const before = await tab.waitFor(count, { ...WAIT, arg: [tag, 1] as const });
+  await tab.waitFor(count, { ...WAIT, arg: [tag, before + 10] as const });
 }
 
 describe('the two tags of docs/streams.md, with the built package', () => {
@@ -60,6 +61,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
       });
       await click(tab.page, 'Share camera');
       await untilPictures(tab);
+      await untilPictures(tab, 'ring-broadcast');
       await tab.page.locator('ring-watch').getByRole('button', { name: 'Unmute' }).click();
       await tab.waitFor(() => {
         const samples = new Float32Array(32_768);
@@ -71,22 +73,26 @@ describe('the two tags of docs/streams.md, with the built package', () => {
       await tab.page.getByText('The broadcast has ended.').waitFor();
     }));
 
-  it('play the picture under a policy that blocks the worklets, and say what is missing', () =>
-    withPage("script-src 'self'", async (tab, browser) => {
-      await browser.context.grantPermissions(['camera', 'microphone']);
-      await click(tab.page, 'Share camera');
-      await tab.page.getByRole('alert').getByText('must allow blob: in script-src').waitFor();
-      await untilPictures(tab);
-    }));
+  it(
+    'play the picture under a policy that blocks the worklets, and say what is missing',
+    ONLY_LONG,
+    () =>
+      withPage("script-src 'self'", async (tab, browser) => {
+        await browser.context.grantPermissions(['camera', 'microphone']);
+        await click(tab.page, 'Share camera');
+        await tab.page.getByRole('alert').getByText('must allow blob: in script-src').waitFor();
+        await untilPictures(tab);
+      }),
+  );
 });
 
 describe('the Live page of the demo', () => {
   async function openShow(browser: TabBrowser, viewerCount: number): Promise<Tab[]> {
-    const tabs = [await browser.openTab('/demo/live/')];
+    const tabs = [await browser.openTab(DEMO)];
     await tabs[0]!.evaluate(() => void (document.querySelector('ring-broadcast')!.height = 90));
     await click(tabs[0]!.page, 'Share test picture');
     while (tabs.length <= viewerCount) {
-      tabs.push(await browser.openTab('/demo/live/'));
+      tabs.push(await browser.openTab(DEMO));
       await untilPictures(tabs.at(-1)!);
     }
     return tabs;

@@ -36,8 +36,9 @@ export function useRelay(): void {
       const [, , protocol, , address = '', port] = fields;
       if (protocol !== 'udp' || address.includes(':')) return;
       const candidate = fields.with(5, String(await relayPortFor(address, Number(port)))).join(' ');
-      if (this.signalingState !== 'closed')
+      if (this.signalingState !== 'closed') {
         await super.addIceCandidate({ candidate, sdpMLineIndex: 0 });
+      }
     }
   };
 }

@@ -53,7 +53,7 @@ export const playerStyles = css`
     place-content: center;
     margin: 0;
     padding: 1rem;
-    background: rgb(16 22 31 / 0.85);
+    background: rgb(16 22 31 / 0.93);
     text-align: center;
     text-wrap: balance;
   }

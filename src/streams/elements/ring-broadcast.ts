@@ -9,9 +9,9 @@ import { StreamElement } from './stream-element.ts';
 import { countViewers, given, inKbps, renderError, withoutRing } from './words.ts';
 
 const LABELS: Readonly<Record<MediaSourceName, string>> = {
-  camera: 'Share camera',
-  screen: 'Share screen',
-  test: 'Share test picture',
+  camera: 'Camera',
+  screen: 'Screen',
+  test: 'Test picture',
 };
 
 /** Text on a shared screen is unreadable at the height that suits a camera. */
@@ -102,24 +102,24 @@ export class RingBroadcast extends StreamElement {
     }
   }
 
+  protected override updated(): void {
+    // A binding would set the stream again with each update, which restarts the preview.
+    const [video, media] = [this.renderRoot.querySelector('video'), this.#live?.media ?? null];
+    if (video && video.srcObject !== media) video.srcObject = media;
+  }
+
   protected override render(): TemplateResult {
     const status = this.#status();
     const names = this.sources.split(/\s+/).filter(name => Object.hasOwn(LABELS, name));
     return html`<div class="stage" part="stage">
-        <video
-          aria-label="Preview"
-          autoplay
-          playsinline
-          .muted=${true}
-          .srcObject=${this.#live?.media ?? null}
-        ></video>
+        <video aria-label="Preview" autoplay playsinline .muted=${true}></video>
         <p class="status ${status ? '' : 'empty'}" part="status" role="status">${status}</p>
       </div>
       <div class="bar" part="bar">
         ${names.map(name => this.#renderSource(name as MediaSourceName))} ${this.#renderControls()}
       </div>
-      <p class="figures" part="figures">${this.#renderFigures()}</p>
-      ${renderError(this.#error ?? this.broadcast?.error ?? null)}`;
+      ${renderError(this.#error ?? this.broadcast?.error ?? null)}
+      <p class="figures" part="figures">${this.#renderFigures()}</p>`;
   }
 
   async #send(
@@ -178,6 +178,7 @@ export class RingBroadcast extends StreamElement {
   #renderSource(name: MediaSourceName): TemplateResult {
     return html`<button
       type="button"
+      aria-label=${`Share ${LABELS[name].toLowerCase()}`}
       aria-pressed=${this.#live?.shared === name}
       ?disabled=${!this.ring}
       @click=${() => void this.start(name)}

@@ -24,6 +24,7 @@ export class RingStreamTree extends StreamElement {
   @property({ type: Number, attribute: 'nodes-max' }) nodesMax = 100;
 
   #tree: TreeNode | null | undefined;
+  #missCount = 0;
   #error: unknown = null;
   #reading: AbortController | undefined;
 
@@ -64,6 +65,8 @@ export class RingStreamTree extends StreamElement {
     );
     if (signal.aborted) return;
     this.#reading = undefined;
+    this.#missCount = tree ? 0 : this.#missCount + 1;
+    if (this.#tree && this.#missCount === 1) return; // A busy source may answer too late once.
     this.#tree = tree;
     this.#error = error;
     this.requestUpdate();

@@ -100,8 +100,8 @@ export class RingWatch extends StreamElement {
           Relay to other viewers
         </label>
       </div>
-      <p class="figures" part="figures">${this.#figures()}</p>
-      ${renderError(this.#error ?? player?.error ?? null)}`;
+      ${renderError(this.#error ?? player?.error ?? null)}
+      <p class="figures" part="figures">${this.#figures()}</p>`;
   }
 
   #apply(ring: Tabring): void {
