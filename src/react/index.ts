@@ -1,5 +1,6 @@
 'use client';
 
+export { useObject } from './use-object.ts';
 export { usePresence } from './use-presence.ts';
 export { useRing, type RingState } from './use-ring.ts';
 export { useRow, useRows, type RowState } from './use-rows.ts';
