@@ -1,6 +1,6 @@
 import type { Tabring } from 'tabring';
-import { explainError } from 'tabring/elements';
 import { endSuddenly } from '../frame/sudden-end.ts';
+import { inWords } from '../frame/words.ts';
 import { ACCOUNTS, Bank, TOTAL, type Account, type Transfer } from './bank.ts';
 
 /** Pauses between reads of all accounts, and between automatic transfers. */
@@ -196,11 +196,6 @@ function anyTransfer(): Transfer {
     to: ACCOUNTS[(from + step) % ACCOUNTS.length] ?? ACCOUNTS[1],
     amount: 1 + Math.floor(Math.random() * AMOUNT_MAX),
   };
-}
-
-function inWords(error: unknown): string {
-  const { title, advice } = explainError(error);
-  return `${title}. ${advice}`;
 }
 
 function pause(delayMs: number): Promise<void> {
