@@ -31,6 +31,8 @@ export interface WatchPeerOptions {
 export interface PeerWatchPorts {
   readonly environment: Environment;
   call(op: PeerOp, options: CallOptions): Promise<PeerResult>;
+  /** The current setting. A tab that accepts later suspicions of its neighbours also probes less often. */
+  heartbeatMs(): number;
   /** False while this peer joins or is paused: then the silence of others means nothing. */
   isRunning(): boolean;
 }
@@ -188,7 +190,8 @@ class Watch {
 
   #probeLater(): void {
     this.cancel();
-    const delayMs = this.#state === 'gone' ? GONE_PROBE_INTERVAL_MS : PROBE_INTERVAL_MS;
+    const delayMsMin = this.#state === 'gone' ? GONE_PROBE_INTERVAL_MS : PROBE_INTERVAL_MS;
+    const delayMs = Math.max(delayMsMin, 2 * this.#ports.heartbeatMs());
     this.#cancelTimer = this.#ports.environment.after(delayMs, () => void this.probe());
   }
 

@@ -558,6 +558,7 @@ export class Tabring extends EventTarget {
     this.#peerWatches ??= new (joinedPart.use().PeerWatches)({
       environment: this.environment,
       call: (op, callOptions) => this.#calls.call(op, callOptions, 'repeatable'),
+      heartbeatMs: () => this.configuration.heartbeatMs,
       isRunning: () => this.status !== 'joining' && this.status !== 'paused',
     });
     return this.#peerWatches.add(peer, listener, options);
