@@ -100,7 +100,7 @@ interface Actuator {
 export interface SettingActuator extends Actuator {
   readonly min: number;
   readonly max: number;
-  /** The largest step. Default: half of `max - min`. */
+  /** The largest step. Default: half of `max - min`, rounded up if that is a whole number. */
   readonly stepMax?: number;
   get(): Awaitable<number>;
   set(value: number, action: ActionContext): unknown;
@@ -127,7 +127,7 @@ interface LoopBase<Detail> {
   readonly rank?: Rank;
   /** The time between samples. */
   readonly everyMs: number;
-  /** The section of the policy with its `mode`, `goal` and `limits`. Default: its name. */
+  /** A section of the policy whose `mode` counts unless the section with the name of the loop has one. */
   readonly section?: string;
   /** Its mode unless the policy has one. Default: `on`. */
   readonly mode?: Mode;

@@ -16,7 +16,7 @@ export type LoopState = (typeof LOOP_STATES)[number];
 export const ENTRY_KINDS = ['action', 'advice', 'suspension', 'failure'] as const;
 
 /** One decision of a loop. */
-export interface JournalEntry {
+export type JournalEntry = {
   readonly id: string;
   readonly loop: string;
   readonly kind: (typeof ENTRY_KINDS)[number];
@@ -28,7 +28,7 @@ export interface JournalEntry {
   readonly text: string;
   /** The tab to which a command was sent, if any. */
   readonly tab: PeerId | null;
-}
+};
 
 /** The state of a loop. For a tab loop, it is that of this tab. */
 export interface LoopStatus {
