@@ -35,8 +35,9 @@ describe('aggregation', () => {
         return count;
       };
       const knob = new Knob(() => 7);
-      for (const manager of managers)
+      for (const manager of managers) {
         knob.add(manager, { scope: 'ring', query: 'SELECT count(*) FROM tabs' });
+      }
       follow(other, 'SELECT id FROM tabs').stop();
       expect(await roundsInAMinute()).to.equal(2);
       const stop = other.watch(() => {});

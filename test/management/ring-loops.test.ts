@@ -162,8 +162,9 @@ describe('a ring loop', () => {
         });
       }
       await simulation.sleep(12_000);
-      for (const manager of managers)
+      for (const manager of managers) {
         expect(statusOf(manager).goal).to.deep.equal({ min: 7, max: 12 });
+      }
     }),
   );
 

@@ -132,8 +132,9 @@ describe('rule 4, one action at a time in a domain', () => {
       const order = decisions.map(({ loop }) => loop).filter(name => name !== 'knob');
       expect(order).to.deep.equal(['other', 'repair', 'protection', 'overload', 'balance']);
       const times = knobs.map(({ sets }) => sets[0]!.atMs).sort((a, b) => a - b);
-      for (const [at, atMs] of times.slice(1).entries())
+      for (const [at, atMs] of times.slice(1).entries()) {
         expect(atMs - times[at]!).to.be.at.least(5_000);
+      }
     }),
   );
 });

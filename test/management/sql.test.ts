@@ -162,7 +162,7 @@ describe('merged answers', () => {
         }
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 30  });
+    fc.assert(property, { seed: 1, numRuns: 30 });
   });
 
   for (const [limit, length, groupCount] of [

@@ -29,8 +29,8 @@ export function withTabs<T>(options: TabsOptions, work: (tabs: Tabs) => Promise<
       rings.push(...(await Promise.all(Array.from({ length }, () => simulation.join(JOIN)))));
     }
     // Heartbeats would take most of the time of a run.
-for (const ring of rings) ring.configure({ heartbeatMs: 2_000, stabilizeMs: 3_000 });
-await simulation.sleep(3_000);
+    for (const ring of rings) ring.configure({ heartbeatMs: 2_000, stabilizeMs: 3_000 });
+    await simulation.sleep(3_000);
     const managers = rings.map((ring, at) =>
       manage(ring, { builtIns: false, ...options.manage?.(at) }),
     );
@@ -48,8 +48,9 @@ export async function until(
 ): Promise<void> {
   const endMs = simulation.nowMs + withinMs;
   while (!condition()) {
-    if (simulation.nowMs > endMs)
+    if (simulation.nowMs > endMs) {
       throw new Error(`not within ${withinMs} ms: ${String(condition)}`);
+    }
     await simulation.sleep(50);
   }
 }

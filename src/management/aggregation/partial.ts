@@ -56,25 +56,28 @@ export function mergePartials(
   other: PartialAggregate | undefined,
 ): PartialAggregate {
   if (a[0] !== other?.[0]) throw new Error(`cannot merge ${a[0]} with ${other?.[0]}`);
-  const like = <T extends PartialAggregate>(_: T): T => other as T;
   switch (a[0]) {
     case 'count':
-      return [a[0], bounded(a[1] + like(a)[1])];
+      return [a[0], bounded(a[1] + (other as typeof a)[1])];
     case 'sum':
     case 'avg':
-      return [a[0], bounded(a[1] + like(a)[1]), bounded(a[2] + like(a)[2])];
+      return [a[0], bounded(a[1] + (other as typeof a)[1]), bounded(a[2] + (other as typeof a)[2])];
     case 'min':
     case 'max': {
-      const values = [a[1], like(a)[1]].filter(value => value !== null).sort(compareStrictly);
+      const values = [a[1], (other as typeof a)[1]]
+        .filter(value => value !== null)
+        .sort(compareStrictly);
       return [a[0], values.at(a[0] === 'min' ? 0 : -1) ?? null];
     }
     case 'quantile': {
       const counts = new Map(a[2]);
-      for (const [value, count] of like(a)[2]) counts.set(value, (counts.get(value) ?? 0) + count);
+      for (const [value, count] of (other as typeof a)[2]) {
+        counts.set(value, (counts.get(value) ?? 0) + count);
+      }
       return [a[0], a[1], [...counts].sort(([x], [y]) => x - y)];
     }
     case 'top': {
-      const all = [...a[2], ...like(a)[2]];
+      const all = [...a[2], ...(other as typeof a)[2]];
       all.sort((x, y) => compare(y[0], x[0]) || compare(x[1], y[1]));
       return [a[0], a[1], all.slice(0, Math.min(a[1], TOP_MAX))];
     }

@@ -80,8 +80,9 @@ export class QueryPlan {
     const outputs = (this.#outputs = this.#nameOutputs());
     this.columns = outputs.map(({ name }) => name);
     this.#isGrouped = select.groupBy.length > 0 || outputs.some(({ value }) => hasAggregate(value));
-    if (!this.#isGrouped && !select.isDistinct)
+    if (!this.#isGrouped && !select.isDistinct) {
       this.#keys.set('"id"', row => row.get('id') ?? null);
+    }
     for (const key of select.groupBy.map(each => this.#output(each) ?? each)) {
       this.#keys.set(signatureOf(key), this.#ofRow(key, 'GROUP BY'));
     }

@@ -1,1 +1,2 @@
-export {};
+export { RingInspector } from './ring-inspector/ring-inspector.ts';
+export { RingLoops } from './ring-loops/ring-loops.ts';

@@ -68,7 +68,7 @@ async function decideChange(
 }
 
 function decideOrder(
-  definition: CommandLoop<unknown, Value>,
+  definition: CommandLoop<unknown>,
   situation: Situation<unknown>,
 ): Decision | string {
   const order = definition.analyse(situation);

@@ -1,5 +1,4 @@
 import * as v from 'valibot';
-import type { Value } from '../../index.ts';
 import { planQuery } from '../aggregation/query-plan.ts';
 import { ManagementError } from '../errors.ts';
 import type { Sections } from '../policy/sections.ts';
@@ -30,7 +29,7 @@ const DAY_MS = 86_400_000;
 
 export type Definition =
   | { readonly kind: 'setting'; readonly of: SettingLoop<unknown> }
-  | { readonly kind: 'command'; readonly of: CommandLoop<unknown, Value> };
+  | { readonly kind: 'command'; readonly of: CommandLoop<unknown> };
 
 const upToADay = (min: number): v.GenericSchema<number> =>
   v.pipe(finiteSchema, v.minValue(min), v.maxValue(DAY_MS));

@@ -132,7 +132,7 @@ export class Runner {
     checkArgument('the result of detect', sampleSchema, sample);
     this.#loop.addSample({ atMs: environment.wallMs(), value: sample.value });
     this.#isUrgent = !this.#isStuck && distanceOf(sample.value, this.#loop.goal) > 0;
- return senses.flaw ?? sample;
+    return senses.flaw ?? sample;
   }
 
   async #evaluate(sample: Sample<unknown>): Promise<void> {
@@ -227,8 +227,9 @@ export class Runner {
   /** Finishes the action of an earlier host, or one whose commit had an unknown outcome. */
   async #resume(): Promise<void> {
     const ageMs = this.#runtime.environment.wallMs() - (this.#record.pending?.atMs ?? 0);
-    if (ageMs > PENDING_MS_MAX || this.#loop.mode !== 'on')
+    if (ageMs > PENDING_MS_MAX || this.#loop.mode !== 'on') {
       return this.#commit({ pending: null }, null);
+    }
     const obstacle = await this.#site.claim();
     if (obstacle !== null) throw new Error(`an action is unfinished, and ${obstacle}`);
     await this.#apply();
@@ -246,6 +247,7 @@ export class Runner {
     );
     this.#hysteresis.reset();
     this.#isUrgent = pause.state === 'settling';
+    this.#isStuck = !this.#isUrgent;
     this.#pausedUntilMs = environment.now() + pause.forMs;
     const sinceMs = environment.wallMs();
     this.#show(pause.state, pause.reason);

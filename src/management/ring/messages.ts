@@ -115,7 +115,8 @@ export function coverageOf({ answered, unanswered, failures, unreached }: AskRes
 /** Rule 5: what is wrong with an answer of so few tabs, or null. */
 export function flawOf(data: Coverage & { readonly isTruncated?: boolean }): string | null {
   const total = data.answered + data.unanswered;
-  if (data.answered < COVERAGE_MIN * total)
+  if (data.answered < COVERAGE_MIN * total) {
     return `only ${data.answered} of ${total} tabs answered`;
+  }
   return data.isTruncated ? 'the answers of the tabs are too large' : null;
 }

@@ -68,7 +68,7 @@ export class RingSite implements Site {
     if (query !== undefined) {
       const afterMs = Math.max(this.#seenMs, need.sinceMs);
       const isUrgent = need.isUrgent || this.#seenMs === -Infinity;
-[result, this.#seenMs] = await this.#tenure.rounds.resultAfter(query, afterMs, isUrgent);
+      [result, this.#seenMs] = await this.#tenure.rounds.resultAfter(query, afterMs, isUrgent);
     }
     const senses = {
       result,
@@ -137,8 +137,9 @@ export class RingSite implements Site {
 
   async #collect(question: Value): Promise<Reports<Value>> {
     const asked = await this.#ask(HANDLERS.collect, { loop: this.#loop.name, question });
-    if (asked.answer === undefined)
+    if (asked.answer === undefined) {
       throw new Error(`no tab reported: ${asked.failures[0]?.message}`);
+    }
     const { reports, isTruncated } = v.parse(reportsSchema, asked.answer);
     const listed = reports.map(([tab, report]) => ({ tab, report }));
     return { reports: listed, isTruncated, ...coverageOf(asked) };

@@ -67,8 +67,9 @@ export class Rounds {
       this.#isPrompt = false;
       await this.#round(askedMs).catch((error: unknown) => {
         // The ring is changing, or an answer is not valid. The next round is the retry.
-        if (!(error instanceof TabringError || v.isValiError(error)))
+        if (!(error instanceof TabringError || v.isValiError(error))) {
           environment.reportError(error);
+        }
       });
       for (const { wake } of this.#waiting) wake();
       while (!this.#signal.aborted && environment.now() < askedMs + this.#periodMs) {
