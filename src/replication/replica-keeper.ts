@@ -335,6 +335,7 @@ export class ReplicaKeeper {
   onLinkUp(peer: PeerId, incarnation: number, out: ReplicaOut): void {
     this.parts.lastWords.onMet(peer, incarnation, out);
     this.parts.confirmations.onLinkUp(peer, out);
+    this.observing.onLinkUp(peer, out);
     this.#half.trust(peer);
   }
 

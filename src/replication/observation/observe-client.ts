@@ -169,6 +169,14 @@ export class ObserveClient {
     }
   }
 
+  /** The owner may have reloaded before it was suspected. Without a deputy, only the next renewal would show that. */
+  onLinkUp(owner: PeerId, out: ReplicaOut): void {
+    const source = this.#sources.get(owner);
+    if (!source) return;
+    source.doubt();
+    this.#soon(out);
+  }
+
   onTimer(out: ReplicaOut): void {
     this.#timerMs = Infinity;
     for (const { owner } of [...this.#sources.values()]) {

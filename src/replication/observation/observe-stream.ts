@@ -227,6 +227,11 @@ export class ObserveSource {
     this.#dueMs = 0;
   }
 
+  /** Makes the renewal due, which tells whether the owner still has the stream. */
+  doubt(): void {
+    if (this.#token !== null) this.#dueMs = 0;
+  }
+
   /**
    * Sends new and ended watches, or renews the stream when that is due. `onLost`: the owner does not answer, or has no
    * room (`isRefused`); or it has restarted and lost the stream.
