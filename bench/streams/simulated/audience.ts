@@ -2,7 +2,7 @@ import { Random } from '../../../src/simulation/index.ts';
 import { OVERHEAD_KBPS, placesFor } from '../../../src/streams/tree/limits.ts';
 import { SourceNode } from '../../../src/streams/tree/source-node.ts';
 import { ViewerNode, type Claim } from '../../../src/streams/tree/viewer-node.ts';
-import { AUDIO_MS, Camera, FRAME_MS } from './camera.ts';
+import { Camera } from './camera.ts';
 import { Internet, Tab, type Line } from './pipes.ts';
 import { Screen } from './screen.ts';
 
@@ -36,7 +36,10 @@ export class Audience {
   /** The source's clock minus the true time, by epoch. */
   readonly #offsetsMs: number[] = [];
 
-  constructor(seed: number, sourceUploadKbps = SOURCE_UPLOAD_KBPS) {
+  readonly #frameRate: number;
+
+  constructor(seed: number, { sourceUploadKbps = SOURCE_UPLOAD_KBPS, frameRate = 30 } = {}) {
+    this.#frameRate = frameRate;
     this.random = new Random(seed);
     // The model draws a number for each message, and 32 bits are enough for that.
     let state = this.random.below(2 ** 31) + 1;
@@ -67,14 +70,14 @@ export class Audience {
     const claim = { epoch, source: tab.address, kbps: KBPS };
     this.source = { tab, node, claim };
     tab.start(node);
-    const camera = new Camera(this.internet.random);
-    clock.every(FRAME_MS, 1, () => {
+    const camera = new Camera(this.internet.random, this.#frameRate);
+    clock.every(camera.frameMs, 1, () => {
       const frame = camera.video(node.targetKbps, tab.now());
       if (tab.isRunning && frame.layer === 0) this.baseTimesMs.push(this.nowMs);
       if (tab.isRunning) node.pushVideo(frame);
       return this.source.node === node;
     });
-    clock.every(AUDIO_MS, 1, () => {
+    clock.every(camera.audioMs, 1, () => {
       if (tab.isRunning) node.pushAudio(camera.audio(tab.now()));
       return this.source.node === node;
     });

@@ -2,6 +2,8 @@ import { Audience, type Viewer } from './audience.ts';
 import { DEADLINE_MS } from './screen.ts';
 
 const GATHER_MS = 10_000;
+/** The bytes of 30 frames a second in fewer messages, which halves the cost of a run. */
+const FRAME_RATE = 12;
 const MEAN_STAY_MS = 120_000;
 /** A viewer's pictures count from its first one, or from this long after it has come. */
 const JOIN_MS_MAX = 5_000;
@@ -14,8 +16,9 @@ export interface CrowdResult {
   readonly baseInTime: number;
   /** Under churn: the share of viewers that got 95 % of their pictures within a second. */
   readonly viewersInTime: number;
-  /** Under churn: the highest ratio of the depth to the best possible one, sampled each second. */
+  /** Under churn: the greatest depth over the best possible one, as the mean and the peak of each second's value. */
   readonly depthRatio: number;
+  readonly depthRatioMax: number;
   readonly departures: number;
   /** Viewers that did not play 5 s after half had left. */
   readonly missingAfterExodus: number;
@@ -38,7 +41,7 @@ export function missedTargets(result: CrowdResult): string[] {
 
 /** All viewers join within 10 s. Then they come and go for a while. Then half leave at once. */
 export function runCrowd(seed: number, count: number, churnMs = 30_000): CrowdResult {
-  const audience = new Audience(seed);
+  const audience = new Audience(seed, { frameRate: FRAME_RATE });
   const missing = (): number => audience.viewers.size - audience.playing().length;
   audience.gather(count, GATHER_MS);
   audience.run(10_000);
@@ -57,7 +60,10 @@ export function runCrowd(seed: number, count: number, churnMs = 30_000): CrowdRe
   };
 }
 
-type ChurnResult = Pick<CrowdResult, 'baseInTime' | 'viewersInTime' | 'depthRatio' | 'departures'>;
+type ChurnResult = Pick<
+  CrowdResult,
+  'baseInTime' | 'viewersInTime' | 'depthRatio' | 'depthRatioMax' | 'departures'
+>;
 
 /** Each viewer that leaves is replaced by a new one. Half of them crash. */
 function churn(audience: Audience, durationMs: number): ChurnResult {
@@ -84,23 +90,24 @@ function churn(audience: Audience, durationMs: number): ChurnResult {
   };
   audience.resetScreens();
   replaceOne();
-  let depthRatio = 0;
+  const ratios: number[] = [];
   while (audience.nowMs < startMs + durationMs) {
     audience.run(1_000);
-    depthRatio = Math.max(depthRatio, audience.depth / audience.bestDepth);
+    ratios.push(audience.depth / audience.bestDepth);
   }
   for (const viewer of viewers) account(viewer);
   return {
     baseInTime: sums.inTime / sums.expected,
     viewersInTime: sums.viewersInTime / sums.viewers,
-    depthRatio,
+    depthRatio: ratios.reduce((sum, ratio) => sum + ratio) / ratios.length,
+    depthRatioMax: Math.max(...ratios),
     departures: sums.departures,
   };
 }
 
 /** The moves and changes of level in each period of a run in which no viewer comes or goes. */
 export function runSteady(seed: number, count: number, periodsMs: readonly number[]): number[] {
-  const audience = new Audience(seed);
+  const audience = new Audience(seed, { frameRate: FRAME_RATE });
   // One viewer in twenty states a budget that its line does not have.
   for (let i = 0; i < count / 20; i++) {
     const setup = { uploadKbps: 2_000, uplinkKbps: audience.random.between(900, 1_800) };

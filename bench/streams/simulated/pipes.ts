@@ -9,6 +9,7 @@ import type {
 } from '../../../src/streams/tree/messages.ts';
 import type { Link, LinkListener, Network } from '../../../src/streams/tree/network.ts';
 import type { Node } from '../../../src/streams/tree/ring-network.ts';
+import { PART_BYTES } from '../../../src/streams/tree/wire.ts';
 import type { PeerId } from '../../../src/index.ts';
 import { Clock, type Task } from './clock.ts';
 
@@ -17,6 +18,8 @@ import { Clock, type Task } from './clock.ts';
  * a latency to the middle of the network. Messages are passed as objects, and only their size counts.
  */
 const PIPES_MAX = 64;
+/** The unused links that the ring keeps open. */
+const LINKS_KEPT = 8;
 /** The ring suspects a silent peer after this time, which ends its pipes. */
 const DETECTION_MS = 1_800;
 const FAILED_CONNECT_MS = 4_000;
@@ -77,6 +80,7 @@ export class Tab implements Network {
   readonly #index: number;
   readonly #clockOffsetMs: number;
   #node: Node | null = null;
+  #linked: Tab[] = [];
   /** What happens while the tab is stopped waits here. */
   #deferred: (() => void)[] = [];
 
@@ -126,17 +130,21 @@ export class Tab implements Network {
     return this.internet.random();
   }
 
-  /** Signalling over the ring, ICE and DTLS take 250 to 650 ms. */
+  /** Signalling over the ring, ICE and DTLS take 250 to 650 ms. Over a recent link, a pipe takes two round trips. */
   connect(to: Address, done: (link: Link | null) => void): void {
     const { internet } = this;
     const target = internet.tabs.get(to)!;
     const isLocal = target.browser === this.browser;
     internet.connects++;
-    internet.clock.after(isLocal ? 10 : internet.between(250, 650), () => {
+    const isLinked = this.#linked.includes(target) && target.#linked.includes(this);
+    const setupMs = isLinked ? 4 * (this.latencyMs + target.latencyMs) : internet.between(250, 650);
+    internet.clock.after(isLocal ? 10 : setupMs, () => {
       const isBusy = Math.max(this.ends.size, target.ends.size) >= PIPES_MAX;
       if (isBusy || !this.isRunning || !target.isRunning || !(isLocal || this.#canLink(target))) {
         return this.#later(isBusy ? 1 : FAILED_CONNECT_MS, () => done(null));
       }
+      this.#linked = [...this.#linked.slice(1 - LINKS_KEPT), target];
+      target.#linked = [...target.#linked.slice(1 - LINKS_KEPT), this];
       const near = new End(this, target, null);
       target.#node!.accept(near.other);
       done(near);
@@ -208,16 +216,9 @@ class End implements Link, Task<Message | null> {
     const isPacket = message.type === 'packet';
     const bytes = isPacket ? packetBytes(message) : (CONTROL_BYTES[message.type] ?? 400);
     if (isPacket && !this.isLocal) this.#from.uploadedBytes += bytes;
-    const { nowMs } = this.#clock;
-    const arrivesAtMs = this.#transmit(bytes);
-    if (this.#head > 128) [this.#flight, this.#head] = [this.#flight.slice(this.#head), 0];
-    const confirmedAtMs = this.#to.isRunning ? arrivesAtMs : nowMs + DETECTION_MS;
-    this.#flight.push(nowMs, confirmedAtMs + this.#latencyMs);
-    const { internet } = this.#from;
-    if (this.#to.isRunning && arrivesAtMs - nowMs > internet.queuedMsMax) {
-      internet.queuedMsMax = arrivesAtMs - nowMs;
-    }
-    this.#clock.at(arrivesAtMs, this.other, message);
+    let rest = bytes;
+    for (; rest > PART_BYTES; rest -= PART_BYTES) this.#sendPart({ type: 'beat' }, PART_BYTES);
+    this.#sendPart(message, rest);
   }
 
   close(): void {
@@ -234,6 +235,19 @@ class End implements Link, Task<Message | null> {
     this.#isOpen = false;
     this.#from.ends.delete(this);
     this.listener?.onClose();
+  }
+
+  #sendPart(message: Message, bytes: number): void {
+    const { nowMs } = this.#clock;
+    const arrivesAtMs = this.#transmit(bytes);
+    if (this.#head > 128) [this.#flight, this.#head] = [this.#flight.slice(this.#head), 0];
+    const confirmedAtMs = this.#to.isRunning ? arrivesAtMs : nowMs + DETECTION_MS;
+    this.#flight.push(nowMs, confirmedAtMs + this.#latencyMs);
+    const { internet } = this.#from;
+    if (this.#to.isRunning && arrivesAtMs - nowMs > internet.queuedMsMax) {
+      internet.queuedMsMax = arrivesAtMs - nowMs;
+    }
+    this.#clock.at(arrivesAtMs, this.other, message);
   }
 
   #transmit(bytes: number): number {

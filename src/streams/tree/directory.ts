@@ -7,7 +7,7 @@ const OFFERS_GIVEN = 3;
 const GIVEN_MS = 500;
 /** The requests a second that a waiting crowd may cause. */
 const REQUESTS_PER_SECOND = 200;
-const RETRY_MS_MIN = 500;
+const RETRY_MS_MIN = 300;
 const RETRY_MS_MAX = 8_000;
 const BROWSERS_MAX = 4_096;
 const LOCAL_MAX = 4;

@@ -14,6 +14,10 @@ const SAVED_MS_MAX = 600;
 /** How far each layer may overdraw the share, so that upper layers are dropped first. */
 const OVERDRAFT_MS = [900, 450, 300] as const;
 
+const STATUS_MS = 1_000;
+/** While the pipe has a queue, more statuses let the child measure it. */
+const QUEUED = { ms: 100, statusMs: 150 };
+
 /** A child reports each second. */
 const SILENT_MS = 1_600;
 
@@ -115,10 +119,11 @@ export class Edge implements Caller {
       last.level === level &&
       last.edgeLevel === edgeLevel &&
       last.kbps === kbps;
-    if (isSame && nowMs - this.#statusAtMs < 1_000) return;
-    const { isLocal } = this;
-    const sourceMs = nowMs + clockOffsetMs;
-    this.#status = { type: 'status', path, level, edgeLevel, isLocal, kbps, sourceMs, depthGoal };
+    const { queuedMs } = this.link;
+    const periodMs = queuedMs > QUEUED.ms ? QUEUED.statusMs : STATUS_MS;
+    if (queuedMs > QUEUE_MS_MAX || (isSame && nowMs - this.#statusAtMs < periodMs)) return;
+    const stream = { kbps, depthGoal, sentMs: nowMs, clockOffsetMs };
+    this.#status = { type: 'status', path, level, edgeLevel, isLocal: this.isLocal, ...stream };
     this.#statusAtMs = nowMs;
     this.link.send(this.#status);
   }

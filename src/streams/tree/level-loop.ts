@@ -8,8 +8,8 @@ const LOWEST = LEVELS.length - 1;
 const QUEUE_MS_MAX = 200;
 /** A key frame or a retransmission makes a queue that drains within this time. */
 const BURST_MS = 600;
-/** The same on a line that is so slow that it carries only key frames. */
-const SLOW_BURST_MS = 1_500;
+/** A line that carries only key frames may take longer, but must not hold audio up beyond the playout buffer. */
+const KEY_FRAME_MS_MAX = 800;
 /**
  * A queue of this length, after this time of congestion, stops the video until it has drained, so
  * that audio gets through. The queue is measured at its head: a new message would wait much longer.
@@ -17,6 +17,8 @@ const SLOW_BURST_MS = 1_500;
 const OVERFLOW = { queuedMs: 450, congestedMs: 400 };
 
 const CALM_MS = 5_000;
+/** The calm after a step up, before the next one. It covers two key frames. */
+const CLIMB_MS = 4_000;
 const RETRY_MS_MAX = 15_000;
 
 /** Whether a level includes the picture. */
@@ -54,7 +56,9 @@ export class LevelLoop {
     this.#congestedSinceMs ??= nowMs;
     const isSlow = this.level >= KEY_FRAMES;
     const congestedMs = nowMs - this.#congestedSinceMs;
-    const isStanding = congestedMs >= (isSlow ? SLOW_BURST_MS : BURST_MS);
+    const isStanding = isSlow
+      ? queuedMs > KEY_FRAME_MS_MAX || congestedMs >= 2 * BURST_MS
+      : congestedMs >= BURST_MS;
     const overflows =
       !this.isOverflowing && queuedMs > OVERFLOW.queuedMs && congestedMs >= OVERFLOW.congestedMs;
     if (overflows) this.isOverflowing = true;
@@ -64,7 +68,8 @@ export class LevelLoop {
 
   #hasWaited(nowMs: number): boolean {
     if (this.level - 1 === this.#failed.level && nowMs < this.#failed.untilMs) return false;
-    return nowMs - this.#calmSinceMs >= CALM_MS;
+    const isClimbing = this.#raisedAtMs === this.#calmSinceMs;
+    return nowMs - this.#calmSinceMs >= (isClimbing ? CLIMB_MS : CALM_MS);
   }
 
   #stepUp(nowMs: number): void {

@@ -107,15 +107,17 @@ export const control = v.variant('type', [
     edgeLevel: level,
     isLocal: v.boolean(),
     kbps: v.pipe(amount, v.minValue(0)),
-    sourceMs: amount,
+    /** The sender's clock, and the source's clock minus that. */
+    sentMs: amount,
+    clockOffsetMs: amount,
     depthGoal: count,
   }),
   /** Possible spares: the child's siblings with places, and relays outside the sender's subtree. */
   v.object({ type: v.literal('relays'), siblings: addresses, uncles: addresses }),
-  /** A sign of life from a parent that has no packets. */
+  /** A sign of life from a parent that has no packets. A part of a long message counts as one too. */
   v.object({ type: v.literal('beat') }),
-  /** Asks the child to find another parent. */
-  v.object({ type: v.literal('move'), offers }),
+  /** Asks the child to find another parent. `isUrgent`: the sender has fallen behind the stream. */
+  v.object({ type: v.literal('move'), offers, isUrgent: v.boolean() }),
   /** Travels down to the viewer `to`, and offers it a higher place. */
   v.object({ type: v.literal('invite'), to: address, offer }),
   /** The source has stopped. */

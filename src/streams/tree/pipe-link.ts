@@ -54,7 +54,7 @@ export class PipeLink implements Link {
       if (pause) await pause;
       const message = reader.read(bytes);
       if (this.#isClosed || message === null) return;
-      if (message !== 'partial') this.listener?.onMessage(message);
+      this.listener?.onMessage(message === 'partial' ? { type: 'beat' } : message);
     }
   }
 

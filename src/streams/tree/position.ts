@@ -18,6 +18,8 @@ export class Position {
   level = 0;
   /** The level that the pipe from the parent allows. */
   edgeLevel = 0;
+  /** Whether the pipe from the parent cannot carry the whole stream. */
+  isBehind = false;
   /** Whether the parent is in this browser. */
   isLocal = false;
   /** The video bitrate of the stream. */

@@ -82,8 +82,8 @@ export class Relay implements LobbyHost {
 
   get places(): number {
     // A slow tab is a leaf. A tab that is fed within its browser leaves the uplink to the first tab.
-    const { edgeLevel, isLocal, kbps } = this.position;
-    return edgeLevel > 0 || isLocal ? 0 : this.#placeLoop.placesAt(kbps);
+    const { isBehind, isLocal, kbps } = this.position;
+    return isBehind || isLocal ? 0 : this.#placeLoop.placesAt(kbps);
   }
 
   accept(link: Link): void {
@@ -105,7 +105,9 @@ export class Relay implements LobbyHost {
 
   /** Tells the children at once that the position has changed. */
   announce(): void {
-    for (const child of this.#children) child.tellStatus(this.position, this.#network.now());
+    const nowMs = this.#network.now();
+    for (const child of this.#children) child.tellStatus(this.position, nowMs);
+    if (this.places !== this.#knownPlaces) this.#rebalance(nowMs);
   }
 
   /** Passes an invitation on towards the viewer that it is for. */
@@ -199,7 +201,9 @@ export class Relay implements LobbyHost {
     child.tellStatus(this.position, nowMs);
     this.#tellRelays(child);
     for (const packet of this.#cache.since(attach.after)) {
-      this.#feed(child, packet, packetBytes(packet), nowMs);
+      // A burst of pictures would hold up the audio of a child that is already behind.
+      const missed = attach.level > 0 ? { ...packet, video: null } : packet;
+      this.#feed(child, missed, packetBytes(missed), nowMs);
     }
     return true;
   }
@@ -280,7 +284,8 @@ export class Relay implements LobbyHost {
       .sort((a, b) => worth(a) - worth(b) || size(a) - size(b))
       .slice(0, excess);
     const offers = this.places > 0 ? bestOffers(this.offers()) : [];
-    for (const child of surplus) child.tell({ type: 'move', offers });
+    for (const child of surplus)
+      child.tell({ type: 'move', offers, isUrgent: this.position.isBehind });
     return surplus;
   }
 
@@ -315,7 +320,9 @@ export class Relay implements LobbyHost {
       .map(child => (child.isSilent(nowMs) ? null : (child.report?.climber ?? null)))
       .reduce(betterClimber, null);
     const offer = this.#ownOffer();
-    if (!climber || !suits(offer, climber.strength) || !this.position.isFed(nowMs)) return;
+    // Viewers near the goal will move anyway, and a promotion there would push others below it.
+    const isHigh = offer.depth + 1 < this.position.depthGoal && this.position.isFed(nowMs);
+    if (!climber || !suits(offer, climber.strength) || !isHigh) return;
     this.#invitedAtMs = nowMs;
     this.passDown({ type: 'invite', to: climber.address, offer });
   }

@@ -11,6 +11,8 @@ export class Round {
   retryMs = 1_000;
   /** When the next round starts; null while this one runs. */
   retryAtMs: number | null = null;
+  /** When the source's offers are too old to be worth more probes. */
+  staleAtMs = Infinity;
   readonly tried = new Set<Address>();
   #candidates: Pick<Offer, 'address' | 'depth'>[];
 

@@ -20,6 +20,9 @@ const ATTACH_SLOW_MS = 200;
 const ATTACH_MS_MAX = 600;
 /** An orphan may use the extra place of a node for this long. */
 const ORPHAN_MS = 3_000;
+const OFFERS_STALE_MS = 800;
+/** Before this time, offers that lead nowhere more likely name tabs that have gone. */
+const UNREACHABLE_MS = 5_000;
 const UNREACHABLE_RETRY_MS = 2_000;
 
 /** What a search looks for, and where it starts. */
@@ -99,7 +102,8 @@ export class Search implements ProbeListener {
     const isBusy = this.#probeMore(nowMs);
     if (this.#round.source === 'unasked') this.#askSource();
     const isExhausted = !isBusy && !this.#attaching && this.#round.source === 'answered';
-    if (isExhausted && this.#round.retryAtMs === null) this.#endRound(nowMs);
+    const isStale = nowMs >= this.#round.staleAtMs && this.#host.needsParent;
+    if ((isExhausted || isStale) && this.#round.retryAtMs === null) this.#endRound(nowMs);
   }
 
   cancel(): void {
@@ -208,13 +212,13 @@ export class Search implements ProbeListener {
       if (this.#isOver) return;
       round.source = 'answered';
       if (reply) this.#onReply(round, reply);
-      else round.hasReached = false;
       this.advance();
     });
   }
 
   #onReply(round: Round, { offers, local, retryMs }: PlacesReply): void {
     round.retryMs = retryMs;
+    round.staleAtMs = this.#network.now() + Math.max(retryMs, OFFERS_STALE_MS);
     round.hasReached ||= offers.length === 0;
     for (const address of local) this.#probe(address);
     if (this.#goal.only !== 'local') round.add(offers.filter(offer => this.#suits(offer)));
@@ -228,14 +232,15 @@ export class Search implements ProbeListener {
       this.cancel();
       return this.#host.onGivenUp();
     }
+    const isSourceSilent = round.staleAtMs === Infinity;
+    const isCutOff = !round.hasReached && nowMs - this.#sinceMs > UNREACHABLE_MS;
     const isUndecided = this.#probes.size > 0 || this.#isWaitingForLocal;
-    if (!isUndecided) this.obstacle = round.hasReached ? 'no-place' : 'unreachable';
-    else if (nowMs - this.#sinceMs > PROBE_MS_MAX / 2 && !round.hasReached) {
-      this.obstacle = 'unreachable';
-    }
+    if (isSourceSilent || isCutOff) this.obstacle = 'unreachable';
+    else if (round.hasReached && !isUndecided) this.obstacle = 'no-place';
     this.#isWaitingForLocal = false;
-    const retryMs = this.obstacle === 'unreachable' ? UNREACHABLE_RETRY_MS : round.retryMs;
-    round.retryAtMs = nowMs + retryMs * (0.5 + this.#network.random());
+    const pauseMs = isSourceSilent || isCutOff ? UNREACHABLE_RETRY_MS : round.retryMs;
+    const retryAtMs = nowMs + pauseMs * (0.5 + this.#network.random());
+    round.retryAtMs = isCutOff ? retryAtMs : Math.min(retryAtMs, round.staleAtMs);
   }
 
   #discard(probe: Probe): void {

@@ -2,6 +2,7 @@ import type { Packet } from '../frame.ts';
 import { PATH_LENGTH_MAX } from './limits.ts';
 import type { Address, Message, MessageOf } from './messages.ts';
 import type { Network } from './network.ts';
+import { ParentClock } from './parent-clock.ts';
 import { isOnPath, type Position } from './position.ts';
 import type { Probe, ProbeListener } from './probe.ts';
 import { Search, type Goal, type SearchHost } from './search.ts';
@@ -14,11 +15,14 @@ const ESCAPE_MS = 1_500;
 /** A viewer that is behind for this long tries another parent. Each further try waits four times as long. */
 const BEHIND_MS = 3_000;
 const BEHIND_MS_MAX = 600_000;
-/** The pause between two moves up. */
+/** The pause between two promotions. */
 const CLIMB_PAUSE_MS = 10_000;
 /** How much longer a viewer that is too deep waits than its parent. */
-const DEEP_MS = 1_500;
-const CLOCK_SAMPLES = 8;
+const DEEP_MS = 500;
+/** The pause between its searches. */
+const DEEP_PAUSE_MS = 3_000;
+/** Tabs that were fed by a closed tab of their browser find parents first, and then share one place again. */
+const REGROUP_MS = 2_000;
 
 /** What the upstream half needs of its viewer. */
 export interface UpstreamHost {
@@ -54,9 +58,10 @@ export class Upstream implements ProbeListener, SearchHost {
   #attachedAtMs = 0;
   #climbedAtMs = -Infinity;
   #deepSinceMs = 0;
+  #regroupAtMs = Infinity;
   #behindSinceMs: number | null = null;
   #behindMsMax = BEHIND_MS;
-  #clockSamples: number[] = [];
+  #clock = new ParentClock();
 
   constructor(network: Network, host: UpstreamHost) {
     this.#network = network;
@@ -96,9 +101,9 @@ export class Upstream implements ProbeListener, SearchHost {
 
   /** Whether the viewer would follow an invitation. */
   get canClimb(): boolean {
-    const { isLocal, edgeLevel } = this.#position;
+    const { isLocal, isBehind } = this.#position;
     const hasRested = this.#network.now() - this.#climbedAtMs >= CLIMB_PAUSE_MS;
-    return hasRested && !this.#search && !isLocal && edgeLevel === 0;
+    return hasRested && !this.#search && !isLocal && !isBehind;
   }
 
   start(): void {
@@ -137,12 +142,12 @@ export class Upstream implements ProbeListener, SearchHost {
     this.#isParentSilent = false;
     this.#attachedAtMs = this.#network.now();
     this.#silence.reset(this.#attachedAtMs);
-    this.#clockSamples = [];
+    this.#clock = new ParentClock();
     this.#onStatus(probe, status);
     if (this.#parent !== probe) return;
     this.#spare.onParentChange();
-    // Another tab of this browser may have been orphaned too, and one place is enough for both.
-    if (wasLocal && !status.isLocal) this.#look({ only: 'local' });
+    if (status.isLocal) this.#regroupAtMs = Infinity;
+    else if (wasLocal) this.#regroupAtMs = this.#attachedAtMs + REGROUP_MS;
   }
 
   onGivenUp(): void {
@@ -152,7 +157,7 @@ export class Upstream implements ProbeListener, SearchHost {
   onMessage(parent: Probe, message: Message): void {
     const nowMs = this.#network.now();
     this.#silence.hear(nowMs);
-    this.#isParentSilent = false;
+    if (this.#isParentSilent) this.#callOffRescue();
     switch (message.type) {
       case 'packet':
         return this.#host.onPacket(message, nowMs);
@@ -184,18 +189,20 @@ export class Upstream implements ProbeListener, SearchHost {
   #onStatus(parent: Probe, status: MessageOf<'status'>): void {
     const position = this.#position;
     const { address } = this.#network;
-    const { path, level, edgeLevel, isLocal, kbps, sourceMs } = status;
+    const { path, level, edgeLevel, isLocal, kbps } = status;
     if (isOnPath(path, address) || path.length >= PATH_LENGTH_MAX) return this.onClose(parent);
-    // The sample that was delayed least is the highest.
-    const sample = sourceMs + parent.roundTripMs / 2 - this.#network.now();
-    this.#clockSamples = [...this.#clockSamples.slice(1 - CLOCK_SAMPLES), sample];
-    position.clockOffsetMs = Math.max(...this.#clockSamples);
+    const clock = this.#clock;
+    clock.sample(status.sentMs, this.#network.now());
+    position.clockOffsetMs = status.clockOffsetMs + clock.offsetMs + parent.roundTripMs / 2;
+    position.isBehind = edgeLevel > 0 || clock.isCongested;
     const isSamePath =
       path.length === position.depth && path.every((node, i) => node === position.path[i]);
     if (!isSamePath) position.path = [...path, address];
     const isNewParent = position.parent !== parent.address;
     position.parent = parent.address;
     position.level = level;
+    // A move would interrupt a recovery.
+    if (edgeLevel < position.edgeLevel) this.#behindSinceMs = null;
     position.edgeLevel = edgeLevel;
     position.isLocal = isLocal;
     position.kbps = kbps;
@@ -203,16 +210,14 @@ export class Upstream implements ProbeListener, SearchHost {
     this.#host.onPosition(isNewParent);
   }
 
-  #onMove({ offers }: MessageOf<'move'>): void {
+  #onMove({ offers, isUrgent }: MessageOf<'move'>): void {
     if (this.#search) return;
     // The source may know better places than those that are more than one hop lower.
     const near = offers.filter(
       offer => offer.depth <= this.#position.depth && suits(offer, this.strength),
     );
     const hints = near.slice(0, 2).map(({ address }) => address);
-    // A relay that has no places left has fallen behind, and its children are about to lose frames.
-    const isParentSlow = this.#position.level > this.#position.edgeLevel;
-    if (isParentSlow && this.parent !== null && this.spare !== null) this.#rescue(this.parent);
+    if (isUrgent && this.parent !== null && this.spare !== null) this.#rescue(this.parent);
     else this.#look({ hints });
   }
 
@@ -225,7 +230,7 @@ export class Upstream implements ProbeListener, SearchHost {
 
   #judgeParent(nowMs: number): void {
     const { parent, edgeLevel, fedAtMs } = this.#position;
-    if (this.#silence.isTooLong(nowMs, edgeLevel > 0) && parent !== null) {
+    if (this.#silence.isTooLong(nowMs, edgeLevel > 0 || this.#clock.isQueued) && parent !== null) {
       if (!this.#isParentSilent) this.#rescue(parent);
       this.#isParentSilent = true;
     }
@@ -238,6 +243,9 @@ export class Upstream implements ProbeListener, SearchHost {
       this.#behindSinceMs = nowMs;
       this.#behindMsMax = Math.min(4 * this.#behindMsMax, BEHIND_MS_MAX);
       this.#look({ spare: this.#spare.take() });
+    } else if (nowMs >= this.#regroupAtMs) {
+      this.#regroupAtMs = Infinity;
+      this.#look({ only: 'local' });
     } else {
       this.#judgeDepth(nowMs);
     }
@@ -245,10 +253,11 @@ export class Upstream implements ProbeListener, SearchHost {
 
   /** The highest viewer below the goal moves first, because it takes its subtree along. */
   #judgeDepth(nowMs: number): void {
-    const { depth, depthGoal } = this.#position;
-    if (depth <= depthGoal || !this.canClimb) this.#deepSinceMs = nowMs;
-    else if (nowMs - this.#deepSinceMs > (depth - depthGoal - 1) * DEEP_MS) {
-      this.#climbedAtMs = nowMs;
+    const { depth, depthGoal, isLocal, isBehind } = this.#position;
+    if (depth <= depthGoal || isLocal || isBehind) {
+      this.#deepSinceMs = Math.max(this.#deepSinceMs, nowMs);
+    } else if (nowMs - this.#deepSinceMs > (depth - depthGoal - 1) * DEEP_MS) {
+      this.#deepSinceMs = nowMs + DEEP_PAUSE_MS;
       this.#look({ depthMax: depth - 2 });
     }
   }
@@ -258,6 +267,13 @@ export class Upstream implements ProbeListener, SearchHost {
     if (this.#search?.isRescue) return;
     const hints = this.#position.uncles.slice(0, 3);
     this.#look({ failed, spare: this.#spare.take(), hints });
+  }
+
+  /** The parent was only slow to speak. */
+  #callOffRescue(): void {
+    this.#isParentSilent = false;
+    this.#search?.cancel();
+    this.#search = null;
   }
 
   #look(goal: Goal): void {

@@ -7,8 +7,11 @@ const CONTROL_TAG = 2;
 const PART_TAG = 3;
 const LAST_PART_TAG = 4;
 
-/** The largest message of a pipe. */
-const PIPE_BYTES_MAX = 256 * 1024;
+/**
+ * A longer message is sent in parts of this size. On a slow line a key frame takes a second, and its
+ * parts show the child that the parent lives.
+ */
+export const PART_BYTES = 10 * 1024;
 /** The largest picture, with room for the audio that travels with it. */
 const MESSAGE_BYTES_MAX = VIDEO_BYTES_MAX + 512 * 1024;
 
@@ -22,14 +25,14 @@ export function encodeMessage(message: Message): readonly Uint8Array[] {
     message.type === 'packet'
       ? encodePacket(message)
       : tagged(CONTROL_TAG, new TextEncoder().encode(JSON.stringify(message)));
-  last = { message, parts: bytes.length <= PIPE_BYTES_MAX ? [bytes] : split(bytes) };
+  last = { message, parts: bytes.length <= PART_BYTES ? [bytes] : split(bytes) };
   return last.parts;
 }
 
 function split(bytes: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  for (let start = 0; start < bytes.length; start += PIPE_BYTES_MAX - 1) {
-    const end = start + PIPE_BYTES_MAX - 1;
+  for (let start = 0; start < bytes.length; start += PART_BYTES - 1) {
+    const end = start + PART_BYTES - 1;
     parts.push(tagged(end < bytes.length ? PART_TAG : LAST_PART_TAG, bytes.subarray(start, end)));
   }
   return parts;
@@ -54,9 +57,9 @@ export class MessageReader {
     this.#length += bytes.length - 1;
     if (this.#length > MESSAGE_BYTES_MAX) return null;
     this.#parts.push(bytes.subarray(1));
-    if (tag === PART_TAG) return bytes.length === PIPE_BYTES_MAX ? 'partial' : null;
+    if (tag === PART_TAG) return bytes.length === PART_BYTES ? 'partial' : null;
     const whole = new Uint8Array(this.#length);
-    for (const [i, part] of this.#parts.entries()) whole.set(part, i * (PIPE_BYTES_MAX - 1));
+    for (const [i, part] of this.#parts.entries()) whole.set(part, i * (PART_BYTES - 1));
     this.#parts = [];
     this.#length = 0;
     return decode(whole);

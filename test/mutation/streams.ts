@@ -1,0 +1,30 @@
+import type { Area } from './mutant.ts';
+
+/** The relay tree of streams. */
+export const streamsArea: Area = {
+  name: 'streams',
+  tests: ['test/streams/tree/faults.sim.test.ts'],
+  mutants: [
+    {
+      name: 'no-spare-parent',
+      file: 'src/streams/tree/upstream.ts',
+      source: `else if (this.#parent) this.#spare.tick(nowMs);`,
+      replacement: ``,
+      why: 'An orphan must first find and dial a new parent, and its whole subtree freezes meanwhile.',
+    },
+    {
+      name: 'no-path-check',
+      file: 'src/streams/tree/position.ts',
+      source: `return path.includes(address);`,
+      replacement: `return path.includes(address) && false;`,
+      why: 'A viewer attaches to its own descendant, and the cycle is cut off from the source.',
+    },
+    {
+      name: 'no-wait-before-step-up',
+      file: 'src/streams/tree/level-loop.ts',
+      source: `if (this.level > 0 && this.#hasWaited(nowMs)) this.#stepUp(nowMs);`,
+      replacement: `if (this.level > 0) this.#stepUp(nowMs);`,
+      why: 'The level of a slow viewer rises whenever its queue is empty, and never comes to rest.',
+    },
+  ],
+};
