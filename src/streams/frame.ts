@@ -53,7 +53,8 @@ export interface Packet {
   readonly audio: readonly EncodedAudio[];
 }
 
-export const VIDEO_BYTES_MAX = 2 * 1024 * 1024;
+/** Half of what a pipe can queue. */
+export const VIDEO_BYTES_MAX = 1024 * 1024;
 export const AUDIO_BYTES_MAX = 0xffff;
 export const AUDIO_COUNT_MAX = 0xff;
 export const CODEC_PATTERN = /^[ -~]{1,64}$/;

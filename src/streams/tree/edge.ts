@@ -11,8 +11,8 @@ const QUEUE_MS_MAX = 2_000;
 
 /** An edge can save its share of the budget for this long, to pay for key frames. */
 const SAVED_MS_MAX = 600;
-/** How far each layer may overdraw the share, so that upper layers are dropped first. */
-const OVERDRAFT_MS = [900, 450, 300] as const;
+/** How far each layer may overdraw the share, so that upper layers are dropped first. The base layer of a group that fits the share always passes. */
+const OVERDRAFT_MS = [1_400, 450, 300] as const;
 
 const STATUS_MS = 1_000;
 /** While the pipe has a queue, more statuses let the child measure it. */

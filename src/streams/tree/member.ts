@@ -160,7 +160,8 @@ export class Member implements UpstreamHost {
     totals.delayMsSum += profile.delayMs;
     totals.delayMsMax = Math.max(totals.delayMsMax, profile.delayMs);
     totals.depthMax = Math.max(totals.depthMax, this.position.depth);
-    const [offers, climber] = [bestOffers(relay.offers()), bestClimber(relay.children)];
+    const offers = bestOffers(relay.offers(), () => this.#network.random());
+    const climber = bestClimber(relay.children);
     const isNews = relay.hasNews;
     this.upstream.report({ type: 'report', profile, totals, offers, climber, isNews });
     relay.hasNews = false;

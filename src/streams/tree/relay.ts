@@ -31,6 +31,8 @@ const EXTRA_MS_MAX = 5_000;
 const CHILD_TIMEOUT_MS = 4_000;
 const INVITE_PERIOD_MS = 2_000;
 const RELAYS_PERIOD_MS = 5_000;
+/** Viewers that probe a full node together are sent to different places, up to this many hops lower. */
+const PROBE_SPREAD = 3;
 const UNCLES_MAX = 8;
 
 export interface RelayOptions {
@@ -181,7 +183,7 @@ export class Relay implements LobbyHost {
       isFed: this.position.isFed(this.#network.now()),
       isLocal: caller.isLocal && this.#hasLocalRoom,
       delayMs,
-      below: bestOffers(this.offers().slice(1)),
+      below: bestOffers(this.offers().slice(1), () => PROBE_SPREAD * this.#network.random()),
       relays: this.#relaysBut(null),
     };
   }
@@ -283,9 +285,9 @@ export class Relay implements LobbyHost {
     const surplus = [...this.#remote]
       .sort((a, b) => worth(a) - worth(b) || size(a) - size(b))
       .slice(0, excess);
-    const offers = this.places > 0 ? bestOffers(this.offers()) : [];
-    for (const child of surplus)
-      child.tell({ type: 'move', offers, isUrgent: this.position.isBehind });
+    const offers = this.places > 0 ? bestOffers(this.offers(), () => 0) : [];
+    const isUrgent = this.position.isBehind;
+    for (const child of surplus) child.tell({ type: 'move', offers, isUrgent });
     return surplus;
   }
 

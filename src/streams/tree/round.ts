@@ -14,21 +14,22 @@ export class Round {
   /** When the source's offers are too old to be worth more probes. */
   staleAtMs = Infinity;
   readonly tried = new Set<Address>();
-  #candidates: Pick<Offer, 'address' | 'depth'>[];
+  #candidates: readonly Address[];
 
   constructor(hints: readonly Address[], isComplete: boolean) {
     this.source = isComplete ? 'answered' : 'unasked';
-    this.#candidates = hints.map(address => ({ address, depth: 0 }));
+    this.#candidates = hints;
   }
 
   add(offers: readonly Offer[]): void {
-    this.#candidates = [...this.#candidates, ...offers].sort((a, b) => a.depth - b.depth);
+    // The newest offers are the likeliest to be still open.
+    this.#candidates = [...offers.map(({ address }) => address), ...this.#candidates];
   }
 
-  /** The highest node that this round has not tried. */
+  /** The next node that this round has not tried. */
   next(): Address | null {
     if (this.tried.size >= ROUND_PROBES_MAX) return null;
-    const address = this.#candidates.find(other => !this.tried.has(other.address))?.address;
+    const address = this.#candidates.find(other => !this.tried.has(other));
     if (address !== undefined) this.tried.add(address);
     return address ?? null;
   }

@@ -11,11 +11,16 @@ export function suits({ free, weakest }: Offer, strength: number): boolean {
   return free > 0 || weakest < strength;
 }
 
-/** The best offers of a list, highest in the tree first. */
-export function bestOffers(offers: readonly Offer[]): Offer[] {
+/**
+ * The best offers of a list, highest in the tree first. `noise` is added to each depth, so that a
+ * crowd does not compete for the same few places.
+ */
+export function bestOffers(offers: readonly Offer[], noise: () => number): Offer[] {
   const sorted = offers
     .filter(offer => suits(offer, PLACES_MAX))
-    .sort((a, b) => a.depth - b.depth || b.free - a.free || a.weakest - b.weakest);
+    .map(offer => ({ offer, rank: offer.depth + noise() / Math.sqrt(offer.free || 1) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ offer }) => offer);
   const free = sorted.filter(offer => offer.free > 0).slice(0, OFFERS_KEPT);
   const full: Offer[] = [];
   for (const offer of sorted) {

@@ -41,7 +41,7 @@ describe('a path', () => {
   });
 });
 
-for (const seed of seedsTo(10)) {
+for (const seed of seedsTo(isLong ? 10 : 1)) {
   describe(`a tree of relays (seed ${seed})`, () => {
     for (const [how, freezeMsMax] of [['close', 300] as const, ['crash', 1_000] as const]) {
       it(`loses no picture and freezes under ${freezeMsMax} ms after a relay's ${how}`, () => {

@@ -35,7 +35,7 @@ describe('a stream on simulated rings', () => {
       let watchers = others.map(ring => watchOn(simulation, ring, RATES.uploadKbps));
       expect(watchers[0]!.viewer).to.include({ state: 'waiting', waitingFor: 'source' });
       const source = await broadcast(first!, RATES);
-      await simulation.sleep(7_000);
+      await simulation.sleep(5_000);
       expect(statesOf(watchers)).to.eql(['playing']);
       expect(source.stats).to.include({ viewers: 6, children: 2, depth: 2, waiting: 0 });
       expect(source.stats.levels.full).to.equal(6);
@@ -55,10 +55,10 @@ describe('a stream on simulated rings', () => {
         watchers = watchers.filter(other => other !== relay);
         for (const { screen } of watchers) screen.reset(simulation.nowMs);
         simulation[fault](relay.ring);
-        await simulation.sleep(4_000);
+        await simulation.sleep(3_000);
         for (const { screen } of watchers) {
           expect(screen.pictureGapMsMax, fault).to.be.below(freezeMsMax);
-          expect(screen.pictures, fault).to.be.at.least(116);
+          expect(screen.pictures, fault).to.be.at.least(86);
         }
       }
     }));
@@ -90,17 +90,29 @@ describe('a stream on simulated rings', () => {
       expect(watcher.viewer.state).to.equal('ended');
     }));
 
+  it('shows a guest pictures within 3 s after a reload of the source, which holds the only replicas', () =>
+    simulate(1, async ({ simulation, rings: [first] }) => {
+      await broadcast(first!, RATES);
+      const { screen } = watchOn(simulation, await simulation.join({ ...JOIN, role: 'guest' }));
+      await simulation.sleep(2_000);
+      const reloaded = await simulation.reload(first!);
+      const publishedAtMs = simulation.nowMs;
+      await broadcast(reloaded, RATES);
+      await simulation.sleep(3_000);
+      expect(screen.firstPictureAtMs! - publishedAtMs).to.be.within(0, 3_000);
+    }));
+
   it('ends a source whose name was taken while it was cut off', () =>
     simulate(5, async ({ simulation, rings: [first, second, third] }) => {
       const errors: string[] = [];
       await broadcast(first!, { ...RATES, onEnd: ({ code }) => errors.push(code) });
       const { viewer } = watchOn(simulation, third!);
       await simulation.sleep(1_000);
-      simulation.pause(first!, 12_000);
+      simulation.pause(first!, 9_000);
       await simulation.sleep(7_000);
       expect(viewer.error?.code).to.equal('unreachable');
       await broadcast(second!, RATES);
-      await simulation.sleep(10_000);
+      await simulation.sleep(6_000);
       expect(errors).to.eql(['taken']);
       expect(viewer.state).to.equal('playing');
       expect(viewer.stats.parent).to.equal(second!.id);

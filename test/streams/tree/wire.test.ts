@@ -123,6 +123,6 @@ describe('MessageReader', () => {
     const reader = new MessageReader();
     const part = new Uint8Array(PART_BYTES).fill(3);
     const results = Array.from({ length: 300 }, () => reader.read(part));
-    expect(results.indexOf(null) * PART_BYTES).to.be.within(2 * 1024 ** 2, 3 * 1024 ** 2);
+    expect(results.indexOf(null) * PART_BYTES).to.be.within(1024 ** 2, 2 * 1024 ** 2);
   });
 });
