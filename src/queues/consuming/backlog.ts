@@ -1,0 +1,151 @@
+import { QueueError } from '../errors.ts';
+import { toMessage, type Parked, type ParkState } from '../rows.ts';
+import { Fifo } from '../support/fifo.ts';
+import type { Inbox } from './inbox.ts';
+import { describeError, newItem, type Item, type Outcome } from './item.ts';
+import type { Bins, Plan } from './plan.ts';
+import { Schedule } from './schedule.ts';
+import type { Settings } from './settings.ts';
+
+/** How far the consumer looks ahead for a message whose key is free. */
+export const WINDOW_COUNT = 4_096;
+/** Parked messages are larger than sent ones. This many still fit into the partition. */
+const PARKED_COUNT_MAX = 50_000;
+const RETRY_MS_MAX = 3_600_000;
+
+type Retry = Pick<Item, 'attempts' | 'dueMs'>;
+
+/** The messages that a consumer works on, and their outcomes until these are committed. */
+export class Backlog {
+  readonly bins: Bins = { rows: new Map(), spare: null, messageCount: 0 };
+  /** Committed in this order, which keeps the order of each key across a takeover. */
+  readonly outcomes: Fifo<readonly [Item, Outcome]> = new Fifo();
+  readonly #settings: Settings;
+  readonly #inbox: Inbox;
+  readonly #schedule: Schedule;
+  readonly #onChange: () => void;
+  /** Messages that came from the inbox and are still stored in their segments. */
+  #openCount = 0;
+  #nextOrder = 0;
+
+  constructor(settings: Settings, inbox: Inbox, onChange: () => void) {
+    this.#settings = settings;
+    this.#inbox = inbox;
+    this.#onChange = onChange;
+    this.#schedule = new Schedule({
+      environment: settings.ring.environment,
+      isBatching: settings.concurrency === null,
+      park: (item, state) => this.#park(item, state),
+      onDue: onChange,
+    });
+  }
+
+  /** Takes over the stored bins. Their messages come before all others of their keys. */
+  restore(bins: ReadonlyMap<string, readonly Parked[]>): void {
+    const all = [...bins].flatMap(([bin, list]) => list.map(parked => ({ bin, parked })));
+    for (const [bin, list] of bins) this.bins.rows.set(bin, list);
+    this.bins.messageCount = all.length;
+    for (const { bin, parked } of all.sort((a, b) => a.parked[0] - b.parked[0])) {
+      const [order, state, attempts, dueMs, message] = parked;
+      const isSuspect = state === 'suspect';
+      const item = { ...newItem(message, { bin, order }), order, attempts, dueMs, isSuspect };
+      this.#nextOrder = order + 1;
+      if (state === 'delayed') this.#schedule.delay(item);
+      else this.#schedule.add(item);
+    }
+  }
+
+  /** The next message to handle; null if there is none now. */
+  take(): Item | null {
+    for (;;) {
+      const item = this.#schedule.take();
+      if (item && !this.endIfOver(item)) return item;
+      if (!item && !this.#admit()) return null;
+    }
+  }
+
+  /** Ends a message that has expired, or whose last attempt ended with its tab. */
+  endIfOver(item: Item): boolean {
+    const { ring, attempts } = this.#settings;
+    if (item.isSuspect && item.attempts >= attempts) {
+      const error = new QueueError('crashed', 'the tab stopped while it handled this message');
+      this.end(item, { type: 'dead', error: describeError(error) });
+      this.#settings.onFailure(error, toMessage(item.message, item.attempts));
+    } else if (ring.environment.wallMs() >= (item.message.endMs ?? Infinity)) {
+      this.end(item, { type: 'expired' });
+    }
+    return item.hasEnded;
+  }
+
+  end(item: Item, outcome: Outcome): void {
+    this.#schedule.end(item);
+    this.#record(item, outcome);
+  }
+
+  /** Ends a message whose outcome was committed with its handler's writes. */
+  endCommitted(item: Item): void {
+    this.#schedule.end(item);
+  }
+
+  fail(item: Item, error: unknown): void {
+    item.attempts += 1;
+    item.isSuspect = false;
+    if (item.attempts >= this.#settings.attempts) {
+      this.end(item, { type: 'dead', error: describeError(error) });
+    } else {
+      item.dueMs = this.#retryAtMs(item.attempts);
+      this.#schedule.retry(item);
+    }
+    this.#settings.onFailure(error, toMessage(item.message, item.attempts));
+  }
+
+  /** Records the coming attempt as failed, which stands if the tab stops during it. */
+  suspect(item: Item): void {
+    const attempts = item.attempts + 1;
+    const dueMs = attempts < this.#settings.attempts ? this.#retryAtMs(attempts) : 0;
+    this.#park(item, 'suspect', { attempts, dueMs });
+  }
+
+  /** The plan has been committed. */
+  apply(plan: Plan): void {
+    plan.apply();
+    this.#openCount -= plan.takenCount;
+    for (const segment of plan.finished) this.#inbox.release(segment);
+  }
+
+  close(): void {
+    this.#schedule.close();
+  }
+
+  #admit(): boolean {
+    if (this.#openCount >= WINDOW_COUNT || this.bins.messageCount >= PARKED_COUNT_MAX) return false;
+    const item = this.#inbox.next();
+    if (!item) return false;
+    this.#openCount += 1;
+    const { dueMs = 0, endMs = Infinity } = item.message;
+    if (dueMs <= this.#settings.ring.environment.wallMs()) this.#schedule.add(item);
+    else {
+      item.dueMs = Math.min(dueMs, endMs);
+      this.#park(item, 'delayed');
+      this.#schedule.delay(item);
+    }
+    return true;
+  }
+
+  #park(item: Item, state: ParkState, { attempts, dueMs }: Retry = item): void {
+    item.order ??= this.#nextOrder++;
+    const parked: Parked = [item.order, state, attempts, dueMs, item.message];
+    this.#record(item, { type: 'parked', parked });
+  }
+
+  #record(item: Item, outcome: Outcome): void {
+    this.outcomes.push([item, outcome]);
+    this.#onChange();
+  }
+
+  #retryAtMs(attempts: number): number {
+    const { ring, retryDelayMs } = this.#settings;
+    const waitMs = Math.min(retryDelayMs * 2 ** Math.min(attempts - 1, 32), RETRY_MS_MAX);
+    return Math.round(ring.environment.wallMs() + waitMs * (1 + ring.environment.random() / 4));
+  }
+}

@@ -1,0 +1,52 @@
+import type { Parked, SegmentName, StoredMessage } from '../rows.ts';
+import type { DeadLetter } from '../types.ts';
+
+/** A segment that the consumer holds in memory. */
+export type HeldSegment = SegmentName & {
+  readonly sortKey: string;
+  readonly messages: readonly StoredMessage[];
+};
+
+/** Where a message is stored: at an index of a segment, or in a bin. */
+export type Place =
+  | { readonly segment: HeldSegment; readonly index: number }
+  | { readonly bin: string; readonly order: number };
+
+/** A message that the consumer works on. */
+export interface Item {
+  /** Always with an id. */
+  readonly message: StoredMessage;
+  /** As of the last commit. */
+  place: Place;
+  /** Its position among the parked messages; null until it is parked. */
+  order: number | null;
+  /** Failed attempts so far. */
+  attempts: number;
+  dueMs: number;
+  /** Whether a tab has stopped during its last attempt. */
+  isSuspect: boolean;
+  hasEnded: boolean;
+}
+
+/** A change of a message that has to be committed. */
+export type Outcome =
+  | { readonly type: 'done' | 'expired' }
+  | { readonly type: 'dead'; readonly error: DeadLetter['error'] }
+  | { readonly type: 'parked'; readonly parked: Parked };
+
+export function newItem(message: StoredMessage, place: Place): Item {
+  return { message, place, order: null, attempts: 0, dueMs: 0, isSuspect: false, hasEnded: false };
+}
+
+/** What a dead letter keeps of a thrown value. */
+export function describeError(thrown: unknown): DeadLetter['error'] {
+  const isObject = typeof thrown === 'object' && thrown !== null;
+  const { name, message, code } = (isObject ? thrown : {}) as Record<string, unknown>;
+  const text = (value: unknown, length: number): string | null =>
+    typeof value === 'string' ? value.slice(0, length).toWellFormed() : null;
+  return {
+    name: text(name, 100) ?? 'Error',
+    message: text(isObject ? message : String(thrown), 1_000) ?? '',
+    code: text(code, 100),
+  };
+}

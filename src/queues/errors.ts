@@ -1,0 +1,46 @@
+/**
+ * The code of a `QueueError`. Calls of queues and topics can also reject with a `TabringError`.
+ * - `invalid-argument`: a name, an option or a message is not valid. Nothing was changed.
+ * - `mismatch`: the queue exists with another number of lanes.
+ * - `busy`: a lane is full, or another limit is reached. The message was not stored.
+ * - `timeout`: the deadline passed. The message was not stored.
+ * - `no-majority`: too few replicas are online, or the network continues without a majority.
+ * - `outcome-unknown`: the message may or may not be stored. Send it again with the same `id`.
+ * - `aborted`: the caller's `AbortSignal` fired. A message that was under way may still be stored.
+ * - `crashed`: a tab stopped while it handled the message. This is the error of a dead letter.
+ * - `dead-letters-full`: a lane has stopped because there is no room for another dead letter.
+ * - `damaged`: a stored row of the queue is not valid.
+ */
+export type QueueErrorCode =
+  | 'invalid-argument'
+  | 'mismatch'
+  | 'busy'
+  | 'timeout'
+  | 'no-majority'
+  | 'outcome-unknown'
+  | 'aborted'
+  | 'crashed'
+  | 'dead-letters-full'
+  | 'damaged';
+
+/** The error class of queues and topics. Branch on `code`; `message` is for people and may change. */
+export class QueueError extends Error {
+  /** The kind of error. */
+  readonly code: QueueErrorCode;
+
+  constructor(code: QueueErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = 'QueueError';
+    this.code = code;
+  }
+}
+
+/** Shorthand for the most frequent error. */
+export function invalid(message: string): QueueError {
+  return new QueueError('invalid-argument', message);
+}
+
+/** The code of an error; undefined if it has none. */
+export function codeOf(error: unknown): unknown {
+  return error instanceof Error && 'code' in error ? error.code : undefined;
+}
