@@ -7,7 +7,7 @@ import {
   type HeadRow,
   type Known,
 } from '../../claims/index.ts';
-import type { CallOptions, Transaction, Value } from '../../index.ts';
+import type { CallOptions, RangeOptions, RangePage, Transaction, Value } from '../../index.ts';
 import { addCounts, headSchema, type Head } from '../rows.ts';
 import type { Settings } from './settings.ts';
 
@@ -136,13 +136,12 @@ export class Tenure {
   async readAll(prefix: string): Promise<(readonly [string, Value])[]> {
     const partition = this.#settings.ring.partition(this.place.partition);
     const rows: (readonly [string, Value])[] = [];
-    for (let after: string | null = ''; after !== null; ) {
-      const range = { prefix, limit: 1_000, ...(after !== '' && { after }) };
-      const page = await this.persist(call => partition.range({ ...range, ...call }));
+    for (let range: RangeOptions = { prefix, limit: 1_000 }; ; ) {
+      const page: RangePage = await this.persist(call => partition.range({ ...range, ...call }));
       rows.push(...page.entries);
-      after = page.next;
+      if (page.next === null) return rows;
+      range = { ...range, after: page.next };
     }
-    return rows;
   }
 
   /**

@@ -16,6 +16,8 @@ const BATCH_MS = 100;
 const BATCH_ROWS_MAX = 64;
 /** After a batch has exceeded a limit of transactions, this many do not grow. */
 const STEADY_COUNT = 16;
+/** Failed commits in a row after which the application is told. */
+const REPORT_COUNT = 5;
 /** More segments than a transaction can have. */
 const SEGMENTS_PER_REVISION = 1_000;
 
@@ -150,6 +152,8 @@ export class TransactRunner {
     const isTooLarge = count > 1 && codeOf(error) === 'invalid-argument';
     if (isTransient(error) && !hangs) {
       this.#size = Math.ceil(count / 2);
+      // A full partition does not empty by itself, unlike the other causes.
+      if (error.code === 'busy' && this.#failureCount === REPORT_COUNT) settings.onError(error);
       await tenure.backOff(this.#failureCount++);
     } else if (isTooLarge || (count > 1 && index === null)) {
       this.#size = index === null ? Math.ceil(count / 2) : Math.max(1, index);

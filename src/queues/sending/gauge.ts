@@ -1,5 +1,7 @@
+import { sleep } from '../../claims/index.ts';
 import type { CallOptions, PeerId } from '../../index.ts';
 import type { Definition } from '../definition.ts';
+import { DROP_FILL } from '../limits.ts';
 import { fillOf, headRowOf, partitionOf, type Head } from '../rows.ts';
 
 const FRESH_MS = 1_000;
@@ -16,6 +18,8 @@ export class Gauge {
   #fill = 0;
   #addedFill = 0;
   #readAtMs = -Infinity;
+  #usedAtMs = -Infinity;
+  #isWatching = false;
   #head: Pick<Head, 'holder' | 'epoch' | 'stamp'> | null = null;
   /** The claim whose holder has not answered. `stamp` is null until the head has been read again. */
   #silent: { readonly epoch: number; stamp: string | null } | null = null;
@@ -67,10 +71,24 @@ export class Gauge {
     return this.#reading;
   }
 
-  /** Starts a reading if the last one is outdated, for a caller that cannot wait. */
+  /** Keeps the reading current for a transaction, which cannot wait for one. */
   prefetch(): void {
+    this.#usedAtMs = this.#definition.ring.environment.now();
     // The last reading stays in use. If the lane is unavailable, the caller's commit reports that.
     if (!this.isFresh) this.refresh().catch(() => undefined);
+    if (!this.#isWatching && this.fill >= DROP_FILL) void this.#watch();
+  }
+
+  /** Follows a crowded lane for a while, so that it does not count as full after it has drained. */
+  async #watch(): Promise<void> {
+    const { ring } = this.#definition;
+    const isWanted = (): boolean => ring.environment.now() - this.#usedAtMs < FORGET_MS;
+    this.#isWatching = true;
+    while (this.fill >= DROP_FILL && isWanted() && ring.status !== 'left') {
+      await sleep(ring.environment, FRESH_MS);
+      await Promise.allSettled([this.refresh()]);
+    }
+    this.#isWatching = false;
   }
 
   async #read(options: CallOptions): Promise<void> {

@@ -60,10 +60,13 @@ export class Outbox {
     this.#ports = ports;
   }
 
-  /** False while the lane is known to be unavailable, or too full for such a message. */
-  isOpenFor({ isDroppable }: Pick<Send, 'isDroppable'>): boolean {
-    if (this.#ring.environment.now() - this.#failedAtMs < AVOID_MS) return false;
-    return this.#knownFill < (isDroppable ? DROP_FILL : 1);
+  /**
+   * How bad a choice the lane is for a message without a key: 0 if nothing is known against it, up to
+   * 1 after a recent failure, and infinite while it is failing or too full.
+   */
+  penaltyFor({ isDroppable }: Pick<Send, 'isDroppable'>): number {
+    if (this.#failureCount > 0 || this.#knownFill >= (isDroppable ? DROP_FILL : 1)) return Infinity;
+    return Math.max(0, 1 - (this.#ring.environment.now() - this.#failedAtMs) / AVOID_MS);
   }
 
   add(send: Send): void {
@@ -92,6 +95,8 @@ export class Outbox {
       }
     }
     this.#isRunning = false;
+    this.#failureCount = 0;
+    this.#obstacle = undefined;
   }
 
   async #step(): Promise<void> {
@@ -151,8 +156,9 @@ export class Outbox {
     const { environment } = this.#ring;
     this.#obstacle = error;
     this.#failedAtMs = environment.now();
+    const delayMs = backoffMs(environment, this.#failureCount++);
     this.#keep(send => !this.#ports.divert(send));
-    await sleep(environment, backoffMs(environment, this.#failureCount++));
+    await sleep(environment, delayMs);
   }
 
   #takeSegment(): Send[] {

@@ -1,4 +1,4 @@
-import type { Tabring } from '../../index.ts';
+import { TabringError, type Tabring } from '../../index.ts';
 import { checkCall, type Outgoing } from '../arguments.ts';
 import { codeOf, QueueError } from '../errors.ts';
 import { PENDING_COUNT_MAX } from '../limits.ts';
@@ -68,6 +68,7 @@ export class PendingSends {
     checkCall(options);
     const { signal, timeoutMs = TIMEOUT_MS } = options;
     if (signal?.aborted) throw aborted(signal);
+    if (this.#ring.status === 'left') throw new TabringError('left', 'the peer has left the ring');
     if (this.isFull) {
       const text = `${PENDING_COUNT_MAX} messages of this tab are waiting to be stored; await some of them first`;
       throw new QueueError('busy', text);

@@ -48,13 +48,11 @@ export class Sender {
     return this.#lane(lane).gauge;
   }
 
-  /** The lane for a transaction's messages without a key: the next in turn, unless one is emptier. */
+  /** The lane for a transaction's messages without a key. */
   nextLane(): number {
     this.#turn += 1;
-    const lanes = this.#lanesInTurn();
-    const level = (lane: number): number => Math.floor(2 * this.gauge(lane).fill);
-    const open = lanes.filter(lane => this.#lane(lane).outbox.isOpenFor({ isDroppable: false }));
-    return (open.length > 0 ? open : lanes).reduce((a, b) => (level(b) < level(a) ? b : a));
+    const lane = this.#bestLane({ isDroppable: true }) ?? this.#bestLane({ isDroppable: false });
+    return lane ?? this.#turn % this.definition.shape.lanes;
   }
 
   async #open(): Promise<void> {
@@ -74,26 +72,27 @@ export class Sender {
 
   #route(send: Send): void {
     const { lanes } = this.definition.shape;
-    const lane = laneOf(send.message, lanes) ?? this.#openLane(send) ?? this.#turn % lanes;
+    const lane = laneOf(send.message, lanes) ?? this.#bestLane(send) ?? this.#turn % lanes;
     this.#lane(lane).outbox.add(send);
   }
 
   #divert(send: Send, from: number): boolean {
-    const lane = laneOf(send.message, 1) === null ? this.#openLane(send) : undefined;
-    if (lane === undefined || lane === from) return false;
+    const lane = laneOf(send.message, 1) === null ? this.#bestLane(send) : null;
+    if (lane === null || lane === from) return false;
     this.#lane(lane).outbox.add(send);
     return true;
   }
 
-  #openLane(send: Send): number | undefined {
-    return this.#lanesInTurn().find(lane => this.#lane(lane).outbox.isOpenFor(send));
-  }
-
-  #lanesInTurn(): number[] {
+  /** The first lane in turn with the lowest penalty; null if none can take the message. */
+  #bestLane(send: Pick<Send, 'isDroppable'>): number | null {
     const { lanes } = this.definition.shape;
-    const inTurn: number[] = [];
-    for (let i = 0; i < lanes; i++) inTurn.push((this.#turn + i) % lanes);
-    return inTurn;
+    let [best, lowest]: [number | null, number] = [null, Infinity];
+    for (let i = 0; i < lanes && lowest > 0; i++) {
+      const lane = (this.#turn + i) % lanes;
+      const penalty = this.#lane(lane).outbox.penaltyFor(send);
+      if (penalty < lowest) [best, lowest] = [lane, penalty];
+    }
+    return best;
   }
 
   #lane(index: number): Lane {

@@ -1,0 +1,61 @@
+import { expect } from 'chai';
+import type { Tabring } from '../../src/index.ts';
+import { queue } from '../../src/queues/index.ts';
+import { append, consuming, drained, until, withTabs } from './world.ts';
+
+const logging = (ring: Tabring, before: () => unknown = () => undefined) =>
+  queue(ring, 'jobs').transact(async ({ body }, tx) => {
+    await append(tx, 'log', body);
+    await before();
+  });
+
+describe('a message takes effect once', () => {
+  it('when the reply of the consumer is lost, and the sender repeats its segment', () =>
+    withTabs(3, async ([a, b], sim) => {
+      await consuming(sim, logging(b));
+      const jobs = queue(a, 'jobs');
+      const stop = a.intercept({
+        async request(_call, next) {
+          await next();
+          await until(sim, () => a.get('log')); // It has been consumed.
+          return 'lost';
+        },
+      });
+      expect(await jobs.send(1)).to.equal('stored');
+      stop();
+      const restarted = await sim.reload(b); // Only its memory would know the segment.
+      logging(restarted);
+      await drained(sim, jobs);
+      expect(await a.get('log')).to.deep.equal([1]);
+    }));
+
+  it('when the consumer dies as soon as its effect is committed', () =>
+    withTabs(4, async ([a, b], sim) => {
+      await consuming(sim, logging(b));
+      await queue(a, 'jobs').send(1, { delayMs: 500 });
+      await sim.sleep(400);
+      b.on('transaction', () => sim.isOpen(b) && sim.crash(b));
+      await until(sim, () => !sim.isOpen(b));
+      logging(a);
+      expect(await drained(sim, queue(a, 'jobs'))).to.include({ done: 1 });
+      expect(await a.get('log')).to.deep.equal([1]);
+    }));
+
+  it('when the consumer stands still in a handler, is replaced, and wakes up', () =>
+    withTabs(4, async ([a, b], sim) => {
+      let runCount = 0;
+      const blind = (ring: Tabring) =>
+        queue(ring, 'jobs').transact(async (_message, tx) => {
+          tx.partition('effects').put(`run ${++runCount}`, true);
+          if (runCount > 1) return;
+          sim.pause(ring, 8_000);
+          await new Promise<void>(resolve => ring.after(1, resolve));
+        });
+      await consuming(sim, blind(b));
+      blind(a);
+      await sim.whileOpen(a, queue(a, 'jobs').send(1));
+      await sim.sleep(20_000);
+      expect(await drained(sim, queue(a, 'jobs'))).to.include({ done: 1 });
+      expect((await a.partition('effects').range()).entries).to.deep.equal([['run 2', true]]);
+    }));
+});
