@@ -17,7 +17,10 @@ const DELETE_ROWS_MAX = 250;
 /** Throws `no-majority` where changing stored messages could contradict the other side. */
 export function checkMajority(ring: Tabring, what: string): void {
   if (!ring.lineage.isContinuation) return;
-  throw new QueueError('no-majority', `${what} must wait while the network continues without a majority`);
+  throw new QueueError(
+    'no-majority',
+    `${what} must wait while the network continues without a majority`,
+  );
 }
 
 function chunksOf<T>(items: readonly T[], size: number): T[][] {
@@ -63,7 +66,9 @@ export class Administration {
     }, this.#options);
     if (!isPaused) return;
     // A consumer that does not answer hears of the pause from its observer.
-    await Promise.all(lanes.map(async lane => this.#ask(await this.#holderOf(lane), lane, { type: 'sync' })));
+    await Promise.all(
+      lanes.map(async lane => this.#ask(await this.#holderOf(lane), lane, { type: 'sync' })),
+    );
   }
 
   async purge(): Promise<number> {
@@ -102,7 +107,12 @@ export class Administration {
 
   async #ask(holder: PeerId | null, lane: number, question: Question): Promise<Reply> {
     if (holder === null) return { type: 'absent' };
-    return askHolder(this.#ring, holder, { ...question, queue: this.#definition.name, lane }, ASK_MS);
+    return askHolder(
+      this.#ring,
+      holder,
+      { ...question, queue: this.#definition.name, lane },
+      ASK_MS,
+    );
   }
 
   /** The consumer knows the numbers. Without one, the whole lane is read. */
@@ -117,14 +127,16 @@ export class Administration {
 
   async #purgeLane(lane: number): Promise<number> {
     const holder = await this.#holderOf(lane);
-    const hold = (forMs: number): Promise<Reply> => this.#ask(holder, lane, { type: 'hold', forMs });
+    const hold = (forMs: number): Promise<Reply> =>
+      this.#ask(holder, lane, { type: 'hold', forMs });
     let count = 0;
     try {
       await hold(HOLD_MS);
       const mirror = await Mirror.read(this.#ring, this.#partition(lane), this.#options);
       for (const sortKeys of chunksOf([...mirror.messageRows.keys()], PURGE_ROWS_MAX)) {
         await hold(HOLD_MS);
-        const purge = (tx: Transaction): Promise<number> => this.#purgeRows(tx, lane, sortKeys, mirror);
+        const purge = (tx: Transaction): Promise<number> =>
+          this.#purgeRows(tx, lane, sortKeys, mirror);
         count += await this.#ring.transaction(purge, this.#options);
       }
     } finally {
@@ -163,7 +175,8 @@ export class Administration {
       const isHead = (sortKey: string): number => Number(sortKey.startsWith('head/'));
       sortKeys.sort((a, b) => isHead(b) - isHead(a));
       for (const chunk of chunksOf(sortKeys, DELETE_ROWS_MAX)) {
-        const remove = (tx: Transaction): void => chunk.forEach(sortKey => tx.partition(partition).delete(sortKey));
+        const remove = (tx: Transaction): void =>
+          chunk.forEach(sortKey => tx.partition(partition).delete(sortKey));
         await this.#ring.transaction(remove, this.#options);
       }
       if (sortKeys.length === 0) return;

@@ -37,7 +37,9 @@ export const SUBSCRIPTION_PREFIX = 'topic:';
 
 export function checkQueueName(name: unknown): void {
   if (!checkName('name', name).startsWith(SUBSCRIPTION_PREFIX)) return;
-  throw invalid(`name must not start with "${SUBSCRIPTION_PREFIX}", which is reserved for subscriptions`);
+  throw invalid(
+    `name must not start with "${SUBSCRIPTION_PREFIX}", which is reserved for subscriptions`,
+  );
 }
 
 export function checkRing(ring: unknown): void {

@@ -21,7 +21,9 @@ export class QueueDeadLetters implements DeadLetters {
     checkCall(options);
     checkInteger('limit', options.limit, [1, 1_000]);
     if (options.after !== undefined) checkName('after', options.after);
-    const { entries } = await this.#sender.definition.ring.partition(this.#partition).range(options);
+    const { entries } = await this.#sender.definition.ring
+      .partition(this.#partition)
+      .range(options);
     return entries.map(([id, value]) => {
       const { message, attempts, error, atMs } = parseRow(deadSchema, id, value);
       return { id, message: toMessage(message, attempts), error, failedAtMs: atMs };

@@ -2,7 +2,15 @@ import * as v from 'valibot';
 import type { CallOptions, ObservedRowChange, Tabring, Value } from '../index.ts';
 import { QueueError } from './errors.ts';
 import type { LaneSummary } from './protocol.ts';
-import { addCounts, countBits, fillOf, headSchema, NEW_HEAD, type Head, type Size } from './rows.ts';
+import {
+  addCounts,
+  countBits,
+  fillOf,
+  headSchema,
+  NEW_HEAD,
+  type Head,
+  type Size,
+} from './rows.ts';
 import { sizeOf, utf8Length } from './values.ts';
 
 const READ_TIMEOUT_MS = 10_000;
@@ -52,7 +60,9 @@ export class Mirror {
         else reject(result);
       };
       const onAbort = (): void => end(new QueueError('aborted', 'the call was aborted'));
-      const stop = ring.partition(partition).observe({}, changes => end(new Mirror().apply(changes)));
+      const stop = ring
+        .partition(partition)
+        .observe({}, changes => end(new Mirror().apply(changes)));
       const cancel = ring.environment.after(timeoutMs, () =>
         end(new QueueError('timeout', 'a lane could not be read before the timeout')),
       );

@@ -38,7 +38,11 @@ import type {
  * The queue with this name, which is created if it does not exist. The type `T` of its messages is not
  * checked. Throws QueueError `invalid-argument`.
  */
-export function queue<T = Value>(ring: Tabring, name: string, options: QueueOptions = {}): Queue<T> {
+export function queue<T = Value>(
+  ring: Tabring,
+  name: string,
+  options: QueueOptions = {},
+): Queue<T> {
   checkRing(ring);
   checkQueueName(name);
   checkQueueOptions(options);
@@ -85,7 +89,11 @@ export class RingQueue implements Queue {
   transact(handler: TransactHandler, options: ConsumeOptions = {}): Consumer {
     checkType('handler', handler, 'function');
     const settings = this.#settings(options, null);
-    return new QueueConsumer(settings, lane => new TransactRunner(lane, handler).run(), options.signal);
+    return new QueueConsumer(
+      settings,
+      lane => new TransactRunner(lane, handler).run(),
+      options.signal,
+    );
   }
 
   work(handler: WorkHandler, options: WorkOptions = {}): Consumer {

@@ -23,6 +23,11 @@ const rowSchema: v.GenericSchema<SubscriptionRow> = v.object({
   shape: shapeSchema,
 });
 
+export function isSameRow(a: SubscriptionRow, b: SubscriptionRow): boolean {
+  const isSameShape = a.shape.lanes === b.shape.lanes && a.shape.capacity === b.shape.capacity;
+  return isSameShape && a.prefix === b.prefix && a.isDroppable === b.isDroppable;
+}
+
 /** The stored subscriptions of a topic, and the way to their queues. */
 export class Subscriptions {
   readonly ring: Tabring;
@@ -65,7 +70,11 @@ export class Subscriptions {
     const results: SendResult[] = await sends.addAll(copies);
     const namesOf = (result: SendResult): string[] =>
       copies.filter((_, i) => results[i] === result).map(({ name }) => name);
-    return { stored: namesOf('stored'), duplicate: namesOf('duplicate'), dropped: namesOf('dropped') };
+    return {
+      stored: namesOf('stored'),
+      duplicate: namesOf('duplicate'),
+      dropped: namesOf('dropped'),
+    };
   }
 
   #senderOf(subscription: string, shape: Shape): Sender {

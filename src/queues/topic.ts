@@ -14,7 +14,12 @@ import { SUBSCRIPTION_COUNT_MAX } from './limits.ts';
 import { Publisher } from './publisher.ts';
 import { RingQueue } from './queue.ts';
 import { senderOf } from './sending/sender.ts';
-import { Subscriptions, type Subscriber, type SubscriptionRow } from './subscriptions.ts';
+import {
+  isSameRow,
+  Subscriptions,
+  type Subscriber,
+  type SubscriptionRow,
+} from './subscriptions.ts';
 import type {
   PublishResult,
   Queue,
@@ -97,13 +102,17 @@ class RingTopic implements Topic {
     checkType('isDroppable', isDroppable, 'boolean');
     const subscriptions = this.#subscriptions;
     // Checked first too, so that a refused subscription leaves no queue behind.
-    this.#checkRoom(await this.#ring.transaction(tx => subscriptions.read(tx)), name);
+    const before = await this.#ring.transaction(tx => subscriptions.read(tx));
+    this.#checkRoom(before, name);
     const { definition } = senderOf(this.#ring, subscriptions.queueName(name), options);
     const row: SubscriptionRow = { prefix, isDroppable, shape: await definition.verify() };
-    await this.#ring.transaction(async tx => {
-      this.#checkRoom(await subscriptions.read(tx), name);
-      subscriptions.rows(tx).put(name, row);
-    });
+    // Every page subscribes when it starts, and a write would conflict with all publishers.
+    if (!before.some(one => one.name === name && isSameRow(one, row))) {
+      await this.#ring.transaction(async tx => {
+        this.#checkRoom(await subscriptions.read(tx), name);
+        subscriptions.rows(tx).put(name, row);
+      });
+    }
     return new SubscriptionQueue(subscriptions, name, options);
   }
 
@@ -119,6 +128,9 @@ class RingTopic implements Topic {
 
   #checkRoom(all: readonly Subscriber[], name: string): void {
     if (all.length < SUBSCRIPTION_COUNT_MAX || all.some(one => one.name === name)) return;
-    throw new QueueError('busy', `a topic can have at most ${SUBSCRIPTION_COUNT_MAX} subscriptions`);
+    throw new QueueError(
+      'busy',
+      `a topic can have at most ${SUBSCRIPTION_COUNT_MAX} subscriptions`,
+    );
   }
 }

@@ -3,7 +3,17 @@ import * as v from 'valibot';
 import { collection } from '../../src/collections/index.ts';
 import { queue, type Consumer, type Message, type Queue } from '../../src/queues/index.ts';
 import { partitionOf } from '../../src/queues/rows.ts';
-import { append, codeOf, consuming, drained, forever, range, until, withTabs } from './world.ts';
+import {
+  append,
+  codeOf,
+  consuming,
+  drained,
+  forever,
+  itLong,
+  range,
+  until,
+  withTabs,
+} from './world.ts';
 
 /** What both kinds of consumer must do alike. */
 for (const kind of ['work', 'transact'] as const) {
@@ -37,7 +47,8 @@ for (const kind of ['work', 'transact'] as const) {
         const jobs = queue<string>(ring, 'jobs', { attempts: 2, retryDelayMs: 10 });
         let isBroken = true;
         consume(jobs, ({ body }) => {
-          if (isBroken && body !== 'good') throw Object.assign(new RangeError(body), { code: 'E1' });
+          if (isBroken && body !== 'good')
+            throw Object.assign(new RangeError(body), { code: 'E1' });
         });
         await Promise.all(['bad', 'good', 'worse'].map(body => jobs.send(body, { key: 'k' })));
         expect(await drained(sim, jobs)).to.include({ done: 1, dead: 2, deadLetters: 2 });
@@ -81,24 +92,31 @@ for (const kind of ['work', 'transact'] as const) {
         await first.stop();
         consume(jobs, handler);
         expect(await drained(sim, jobs)).to.include({ done: 3, expired: 2 });
-        expect(seen).to.deep.equal([['now', 1], ['soon', 2], ['later', 5]]);
+        expect(seen).to.deep.equal([
+          ['now', 1],
+          ['soon', 2],
+          ['later', 5],
+        ]);
       }));
 
-    it('parks thousands of messages behind a failing one in few rows, and keeps their order', () =>
-      withTabs(1, async ([ring], sim) => {
-        const jobs = queue<number>(ring, 'jobs', { retryDelayMs: 10_000 });
-        await Promise.all(range(4_500).map(i => jobs.send(i, { key: 'stuck' })));
-        await jobs.send(-1, { key: 'free' });
-        const seen: number[] = [];
-        consume(jobs, ({ body, attempt }) => {
-          if (body === 0 && attempt === 1) throw new Error('once');
-          seen.push(body);
-        });
-        await until(sim, () => seen.length > 0);
-        expect((await ring.partition(partitionOf('jobs', 0)).size()).rows).to.be.below(60);
-        await drained(sim, jobs);
-        expect(seen).to.deep.equal([-1, ...range(4_500)]);
-      }));
+    (kind === 'transact' ? it : itLong)(
+      'parks thousands of messages behind a failing one in few rows, and keeps their order',
+      () =>
+        withTabs(1, async ([ring], sim) => {
+          const jobs = queue<number>(ring, 'jobs', { retryDelayMs: 10_000 });
+          await Promise.all(range(4_500).map(i => jobs.send(i, { key: 'stuck' })));
+          await jobs.send(-1, { key: 'free' });
+          const seen: number[] = [];
+          consume(jobs, ({ body, attempt }) => {
+            if (body === 0 && attempt === 1) throw new Error('once');
+            seen.push(body);
+          });
+          await until(sim, () => seen.length > 0);
+          expect((await ring.partition(partitionOf('jobs', 0)).size()).rows).to.be.below(60);
+          await drained(sim, jobs);
+          expect(seen).to.deep.equal([-1, ...range(4_500)]);
+        }),
+    );
   });
 }
 
@@ -117,7 +135,10 @@ describe('work', () => {
         last.set(key, body);
         running.delete(key);
       };
-      jobs.work(handler, { concurrency: 4, onFailure: error => ring.environment.reportError(error) });
+      jobs.work(handler, {
+        concurrency: 4,
+        onFailure: error => ring.environment.reportError(error),
+      });
       expect(await drained(sim, jobs)).to.include({ done: 60 });
       expect(most).to.equal(4);
     }));
@@ -178,7 +199,9 @@ describe('transact', () => {
 
   it('writes rows of a collection', () =>
     withTabs(1, async ([ring], sim) => {
-      const totals = collection(ring, 'totals', { row: v.object({ id: v.string(), sum: v.number() }) });
+      const totals = collection(ring, 'totals', {
+        row: v.object({ id: v.string(), sum: v.number() }),
+      });
       const readings = queue<number>(ring, 'readings');
       await totals.insert({ id: 'm', sum: 0 });
       readings.transact(({ key, body }, tx) =>
@@ -210,7 +233,10 @@ describe('administration of a queue', () => {
     withTabs(3, async ([a, b], sim) => {
       const seen: unknown[] = [];
       const jobs = queue(a, 'jobs', { lanes: 2 });
-      await consuming(sim, queue(b, 'jobs', { lanes: 2 }).work(({ body }) => seen.push(body)));
+      await consuming(
+        sim,
+        queue(b, 'jobs', { lanes: 2 }).work(({ body }) => seen.push(body)),
+      );
       await jobs.pause();
       await jobs.send(1);
       const stats = await jobs.stats();
@@ -244,7 +270,9 @@ describe('administration of a queue', () => {
     withTabs(3, async ([a, b], sim) => {
       const jobs = queue(a, 'jobs', { lanes: 2, attempts: 1 });
       await Promise.all([jobs.send(1, { id: 'x' }), jobs.send(2, { delayMs: 60_000 })]);
-      const consumer = queue(b, 'jobs', { attempts: 1 }).work(() => Promise.reject(new Error('no')));
+      const consumer = queue(b, 'jobs', { attempts: 1 }).work(() =>
+        Promise.reject(new Error('no')),
+      );
       await until(sim, async () => (await jobs.stats()).deadLetters === 1);
       await jobs.delete();
       await consumer.stopped;
@@ -268,7 +296,11 @@ describe('administration of a queue', () => {
       expect(errors).to.deep.equal(['dead-letters-full']);
       expect((await jobs.stats()).lanes[0]).to.include({ isBlocked: true, waiting: 2 });
       await jobs.dead.discard('filler 0');
-      expect((await drained(sim, jobs)).lanes[0]).to.include({ isBlocked: false, dead: 1, done: 1 });
+      expect((await drained(sim, jobs)).lanes[0]).to.include({
+        isBlocked: false,
+        dead: 1,
+        done: 1,
+      });
     }));
 
   it('reports a damaged row, keeps it, and goes on', () =>
@@ -276,7 +308,9 @@ describe('administration of a queue', () => {
       const lane = ring.partition(partitionOf('jobs', 0));
       await Promise.all([lane.put('s/sx/0000000000000001', { messages: 7 }), lane.put('w/x', 7)]);
       const [jobs, errors] = [queue(ring, 'jobs'), [] as unknown[]];
-      jobs.work(() => undefined, { onError: error => errors.push((error as { code: string }).code) });
+      jobs.work(() => undefined, {
+        onError: error => errors.push((error as { code: string }).code),
+      });
       await jobs.send(1);
       expect(await drained(sim, jobs)).to.include({ done: 1 });
       expect([errors, await lane.get('w/x')]).to.deep.equal([['damaged', 'damaged'], 7]);

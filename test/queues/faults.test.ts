@@ -2,7 +2,18 @@ import { expect } from 'chai';
 import type { Tabring } from '../../src/index.ts';
 import { queue, type Message } from '../../src/queues/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
-import { append, codeOf, consuming, drained, forever, JOIN, range, until, withTabs } from './world.ts';
+import { untilWhole } from '../collections/simulated/world.ts';
+import {
+  append,
+  codeOf,
+  consuming,
+  drained,
+  forever,
+  JOIN,
+  range,
+  until,
+  withTabs,
+} from './world.ts';
 
 describe('queues among several tabs', () => {
   it('spread their lanes evenly, and hand them over without a repetition', () =>
@@ -23,7 +34,10 @@ describe('queues among several tabs', () => {
 
   it('replace a consumer whose tab has reloaded without a handler', () =>
     withTabs(3, async ([a, b], sim) => {
-      await consuming(sim, queue(b, 'jobs').work(() => undefined));
+      await consuming(
+        sim,
+        queue(b, 'jobs').work(() => undefined),
+      );
       await sim.reload(b);
       await queue(a, 'jobs').send(1);
       queue(a, 'jobs').work(() => undefined);
@@ -34,7 +48,9 @@ describe('queues among several tabs', () => {
     withTabs(4, async ([a, b], sim) => {
       const runs: { id: string; signal: AbortSignal }[] = [];
       const consume = (ring: Tabring) =>
-        queue(ring, 'jobs').work(({ id }, { signal }) => runs.push({ id, signal }) === 1 && forever());
+        queue(ring, 'jobs').work(
+          ({ id }, { signal }) => runs.push({ id, signal }) === 1 && forever(),
+        );
       await consuming(sim, consume(b));
       consume(a);
       await queue(a, 'jobs').send(1);
@@ -53,7 +69,7 @@ describe('queues among several tabs', () => {
         const jobsOf = (ring: Tabring) => queue<number>(ring, 'jobs', { attempts: 2, lanes: 2 });
         await Promise.all(range(60).map(i => jobsOf(first).send(i, { key: `k${i % 7}` })));
         let [ring, killCount] = [first, 0];
-        for (let isDone = false; !isDone; ) {
+        for (let isDone = false; !isDone;) {
           const tab = ring;
           const handler = ({ body }: Message<number>) => {
             if (body === 20 && sim.isOpen(tab)) sim.crash(tab);
@@ -77,6 +93,7 @@ describe('queues among several tabs', () => {
       async ([a, ...others], sim) => {
         const jobs = queue(a, 'jobs', { lanes: 8 });
         await jobs.ready();
+        await untilWhole(sim);
         sim.partition([others.slice(0, 2).map(({ id }) => id)]);
         const keyed = range(16).map(i => codeOf(jobs.send(i, { key: `k${i}` })));
         const loose: Promise<unknown>[] = [];
@@ -85,7 +102,9 @@ describe('queues among several tabs', () => {
           await sim.sleep(100);
         }
         expect(new Set(await Promise.all(loose))).to.deep.equal(new Set(['stored']));
-        expect(await Promise.all(keyed)).to.include('no error').and.to.include('no-majority');
+        expect(await Promise.all(keyed))
+          .to.include('no error')
+          .and.to.include('no-majority');
       },
       { degree: 3, slotCount: 16 },
     ));

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Value } from '../../src/index.ts';
 import { queue, topic, type Message } from '../../src/queues/index.ts';
 import { partitionOf } from '../../src/queues/rows.ts';
-import { codeOf, consuming, drained, range, until, withTabs } from './world.ts';
+import { codeOf, consuming, drained, itLong, range, until, withTabs } from './world.ts';
 
 const SMALL = { capacity: 65_536 } as const;
 const KIB = 'x'.repeat(1_000);
@@ -68,7 +68,10 @@ describe('sending to a queue', () => {
   it('stores the messages of all senders in few commits', () =>
     withTabs(4, async (rings, sim) => {
       const jobs = queue(rings[0], 'jobs');
-      await consuming(sim, jobs.work(() => undefined));
+      await consuming(
+        sim,
+        jobs.work(() => undefined),
+      );
       await Promise.all(rings.map(ring => queue(ring, 'jobs').send(0)));
       const writesOf = () => rings.map(ring => ring.metrics().calls.normal.writes.started);
       const before = writesOf();
@@ -85,7 +88,10 @@ describe('sending to a queue', () => {
       const options = (i: number) => ({ key: 'k'.repeat(256), id: String(i).repeat(256) });
       const send = (i: number) => jobs.send(new Uint8Array(32_765), options(i));
       await Promise.all([0, 1, 2].map(send));
-      await consuming(sim, jobs.work(() => undefined));
+      await consuming(
+        sim,
+        jobs.work(() => undefined),
+      );
       await sim.sleep(1_000);
       await Promise.all([3, 4, 5].map(send));
       await Promise.all(range(300).map(i => jobs.send(KIB.repeat(i % 3))));
@@ -109,7 +115,7 @@ describe('sending to a queue', () => {
       expect(await drained(sim, jobs)).to.include({ done: 2 });
     }));
 
-  it('remembers the last 2,000 ids for ten minutes, and they take no capacity', () =>
+  itLong('remembers the last 2,000 ids for ten minutes, and they take no capacity', () =>
     withTabs(1, async ([ring], sim) => {
       const jobs = queue(ring, 'jobs', SMALL);
       const rowCount = async () => (await ring.partition(partitionOf('jobs', 0)).size()).rows;
@@ -126,17 +132,24 @@ describe('sending to a queue', () => {
       expect(await send(200)).to.equal('stored');
       jobs.work(() => undefined);
       await until(sim, async () => (await rowCount()) < 10);
-    }));
+    }),
+  );
 
   it('continues under a new name when its row has been removed', () =>
     withTabs(1, async ([ring], sim) => {
       const jobs = queue(ring, 'jobs');
-      await consuming(sim, jobs.work(() => undefined));
+      await consuming(
+        sim,
+        jobs.work(() => undefined),
+      );
       await jobs.send(1);
       const lane = ring.partition(partitionOf('jobs', 0));
       const [[sortKey, row]] = (await lane.range({ prefix: 'p/' })).entries as [[string, object]];
       await drained(sim, jobs);
-      await lane.put(sortKey, { ...row, atMs: ring.environment.wallMs() - 25 * 3_600_000 } as Value);
+      await lane.put(sortKey, {
+        ...row,
+        atMs: ring.environment.wallMs() - 25 * 3_600_000,
+      } as Value);
       await sim.sleep(61_000);
       expect(await lane.get(sortKey)).to.equal(undefined);
       expect(await jobs.send(2)).to.equal('stored');
@@ -164,7 +177,11 @@ describe('sending to a queue', () => {
       withTabs(1, async ([ring], sim) => {
         const jobs = queue(ring, 'jobs', SMALL);
         await jobs.pause();
-        if (hasConsumer) await consuming(sim, jobs.work(() => undefined));
+        if (hasConsumer)
+          await consuming(
+            sim,
+            jobs.work(() => undefined),
+          );
         const fill = async (isDroppable: boolean): Promise<unknown[]> => {
           for (let count = 0; ; count++) {
             const sending = jobs.send(KIB, { isDroppable, timeoutMs: 2_000 });
@@ -190,18 +207,20 @@ describe('sending to a queue', () => {
       }));
   }
 
-  it('counts a lane of 5,000 segments as full', () =>
+  itLong('counts a lane of 5,000 segments as full', () =>
     withTabs(1, async ([ring]) => {
       const jobs = queue(ring, 'jobs');
       const row = { lineage: ring.lineage.id, messages: [{ body: 0, atMs: 0 }] };
       for (const sender of range(20)) {
         await ring.transaction(tx => {
           const lane = tx.partition(partitionOf('jobs', 0));
-          for (const i of range(250)) lane.put(`s/t${sender}/${String(i + 1).padStart(16, '0')}`, row);
+          for (const i of range(250))
+            lane.put(`s/t${sender}/${String(i + 1).padStart(16, '0')}`, row);
         });
       }
       expect(await codeOf(jobs.send(1, { timeoutMs: 1_000 }))).to.equal('busy');
-    }));
+    }),
+  );
 
   it('refuses at once when 10,000 messages wait in the tab', () =>
     withTabs(1, async ([ring]) => {

@@ -8,19 +8,29 @@ describe('a topic', () => {
       const alerts = topic<number>(a, 'alerts');
       const none = { stored: [], duplicate: [], dropped: [] };
       expect(await alerts.publish('fire/1', -1)).to.deep.equal(none);
-      const pager = await topic<number>(b, 'alerts').subscribe('pager', { prefix: 'fire/', lanes: 2 });
+      const pager = await topic<number>(b, 'alerts').subscribe('pager', {
+        prefix: 'fire/',
+        lanes: 2,
+      });
       const archive = await alerts.subscribe('archive');
       const seen: string[] = [];
       pager.work(({ subject, body }) => seen.push(`${subject} ${body}`));
       const before = a.metrics().calls.normal.writes.started;
       const subjectOf = (i: number) => (i % 2 === 0 ? 'fire/1' : 'water/1');
-      const results = await Promise.all(range(200).map(i => alerts.publish(subjectOf(i), i, { key: 'k' })));
+      const results = await Promise.all(
+        range(200).map(i => alerts.publish(subjectOf(i), i, { key: 'k' })),
+      );
       expect(a.metrics().calls.normal.writes.started - before).to.equal(1);
-      expect(results.slice(0, 2).map(({ stored }) => stored)).to.deep.equal([['archive', 'pager'], ['archive']]);
+      expect(results.slice(0, 2).map(({ stored }) => stored)).to.deep.equal([
+        ['archive', 'pager'],
+        ['archive'],
+      ]);
       await drained(sim, pager);
       expect(seen).to.deep.equal(range(100).map(i => `fire/1 ${2 * i}`));
       await alerts.publish('water/2', 1, { id: 'once' });
-      expect((await alerts.publish('water/2', 1, { id: 'once' })).duplicate).to.deep.equal(['archive']);
+      expect((await alerts.publish('water/2', 1, { id: 'once' })).duplicate).to.deep.equal([
+        'archive',
+      ]);
       expect(await archive.stats()).to.include({ waiting: 201 });
     }));
 

@@ -28,11 +28,15 @@ describe('the values and rows of queues', () => {
     const roundTrip = (one: { session: string; number: number }) =>
       void expect(parseSegmentKey(segmentKey(one))).to.deep.equal({ ...one });
     fc.assert(fc.property(name, roundTrip), RUNS);
-    fc.assert(fc.property(fc.string(), text => parseSegmentKey(`s/${text}`) === null), RUNS);
+    fc.assert(
+      fc.property(fc.string(), text => parseSegmentKey(`s/${text}`) === null),
+      RUNS,
+    );
   });
 
   it('spread keys over the lanes in a way that must never change', () => {
-    const lanesOf = (count: number) => range(count).map(i => laneOf({ body: 0, atMs: 0, key: `meter-${i}` }, 4));
+    const lanesOf = (count: number) =>
+      range(count).map(i => laneOf({ body: 0, atMs: 0, key: `meter-${i}` }, 4));
     expect(lanesOf(8)).to.deep.equal([3, 0, 1, 2, 3, 0, 1, 2]);
     for (const lane of range(4)) {
       expect(lanesOf(1_000).filter(one => one === lane).length).to.be.within(200, 300);

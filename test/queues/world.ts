@@ -2,8 +2,14 @@ import { expect } from 'chai';
 import type { Tabring, Transaction, Value } from '../../src/index.ts';
 import type { Consumer, Queue, QueueStats } from '../../src/queues/index.ts';
 import { Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
+import { isLong } from '../scale.ts';
 
 export const JOIN = { network: 'queues', role: 'member' } as const;
+
+/** For a test of a large limit, which runs only with `--long`. */
+export function itLong(title: string, test: () => Promise<void>): void {
+  (isLong ? it : it.skip)(title, test);
+}
 
 export type Rings = readonly [Tabring, Tabring, Tabring, Tabring, ...Tabring[]];
 
@@ -25,7 +31,7 @@ export function withTabs(
 
 /** Waits in virtual time, and fails after a minute. */
 export async function until(sim: Simulation, isDone: () => unknown): Promise<void> {
-  for (const startMs = sim.nowMs; !(await isDone()); ) {
+  for (const startMs = sim.nowMs; !(await isDone());) {
     const waitedMs = sim.nowMs - startMs;
     expect(waitedMs, `waiting for ${String(isDone)}`).to.be.below(60_000);
     await sim.sleep(50 + waitedMs / 4);

@@ -50,7 +50,9 @@ export class Janitor {
     const { ids, sessions, messageRows } = this.#mirror;
     const nowMs = this.#ring.environment.wallMs();
     const oldest = (rows: Iterable<Row>, surplus: number, ageMs: number): Row[] =>
-      [...rows].sort((a, b) => a[1] - b[1]).filter(([, atMs], i) => i < surplus || nowMs - atMs > ageMs);
+      [...rows]
+        .sort((a, b) => a[1] - b[1])
+        .filter(([, atMs], i) => i < surplus || nowMs - atMs > ageMs);
     // A sender that lost its row continues under a new name, and would overtake its own segments.
     const active = new Set([...messageRows.keys()].map(key => parseSegmentKey(key)?.session));
     const idle = [...sessions].filter(([sortKey]) => !active.has(sortKey.slice('p/'.length)));

@@ -122,7 +122,7 @@ export class Lane {
   /** Commits all outcomes that are waiting now. */
   async flush(): Promise<void> {
     await this.#flushes.run(async () => {
-      for (let left = this.backlog.outcomes.size; left > 0; ) left -= await this.#commitOutcomes();
+      for (let left = this.backlog.outcomes.size; left > 0;) left -= await this.#commitOutcomes();
     });
   }
 

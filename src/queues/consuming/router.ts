@@ -15,7 +15,9 @@ const routers = new WeakMap<Tabring, Router>();
 export function route(ring: Tabring, queue: string, answerer: Answerer): () => void {
   const router = routers.get(ring) ?? openRouter(ring);
   if (router.answerers.has(queue)) {
-    throw invalid(`this tab already consumes the queue ${JSON.stringify(queue)}; await stop() first`);
+    throw invalid(
+      `this tab already consumes the queue ${JSON.stringify(queue)}; await stop() first`,
+    );
   }
   router.answerers.set(queue, answerer);
   return () => {

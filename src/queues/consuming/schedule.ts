@@ -132,7 +132,7 @@ export class Schedule {
   }
 
   #releaseDue(nowMs: number): void {
-    for (let next = this.#waiting.first; next && next.item.dueMs <= nowMs; ) {
+    for (let next = this.#waiting.first; next && next.item.dueMs <= nowMs;) {
       this.#waiting.shift();
       if (next.blocked) {
         next.blocked.isBlocked = false;

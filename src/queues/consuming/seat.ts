@@ -68,7 +68,7 @@ export class Seat {
   async run(): Promise<void> {
     const { environment } = this.#settings.ring;
     const { signal } = this.#stopping;
-    for (let failureCount = 0; !signal.aborted; ) {
+    for (let failureCount = 0; !signal.aborted;) {
       try {
         await this.#round();
         failureCount = 0;
@@ -104,7 +104,8 @@ export class Seat {
       tenure.drain();
     }
     // A tab that answers but cannot reach the lane's replicas must not keep it: this read rejects.
-    if (this.#lane?.tenure.isFailing !== false) await this.#place().row.read({ timeoutMs: CLAIM_MS });
+    if (this.#lane?.tenure.isFailing !== false)
+      await this.#place().row.read({ timeoutMs: CLAIM_MS });
     return { type: this.#heir === from ? 'yielding' : 'running' };
   }
 
@@ -154,7 +155,8 @@ export class Seat {
       verdict ??= isLost;
       this.#wakeup.notify();
     };
-    const isOver = (): boolean => verdict !== null || this.#hasNews || this.#stopping.signal.aborted;
+    const isOver = (): boolean =>
+      verdict !== null || this.#hasNews || this.#stopping.signal.aborted;
     const stopWatching = watchHolder(ring, holder, () => decide(true));
     let [missCount, cancelCheck] = [0, (): void => undefined];
     const onReply = ({ type }: Reply): void => {

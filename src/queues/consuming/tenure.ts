@@ -136,7 +136,7 @@ export class Tenure {
   async readAll(prefix: string): Promise<(readonly [string, Value])[]> {
     const partition = this.#settings.ring.partition(this.place.partition);
     const rows: (readonly [string, Value])[] = [];
-    for (let range: RangeOptions = { prefix, limit: 1_000 }; ; ) {
+    for (let range: RangeOptions = { prefix, limit: 1_000 }; ;) {
       const page: RangePage = await this.persist(call => partition.range({ ...range, ...call }));
       rows.push(...page.entries);
       if (page.next === null) return rows;

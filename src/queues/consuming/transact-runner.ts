@@ -115,20 +115,22 @@ export class TransactRunner {
     let number = revision * SEGMENTS_PER_REVISION;
     const nextSegment = () => ({ session: `l${birth}`, number: ++number });
     const startMs = ring.environment.now();
-    return new TransactionSends(ring, tx, { nextSegment, queue: definition.name }).buffer(async () => {
-      for (const [index, item] of plan.items.entries()) {
-        run.index = index;
-        run.isInHandler = true;
-        try {
-          await this.#handler(toMessage(item.message, item.attempts + 1), tx);
-        } finally {
-          run.isInHandler = false;
+    return new TransactionSends(ring, tx, { nextSegment, queue: definition.name }).buffer(
+      async () => {
+        for (const [index, item] of plan.items.entries()) {
+          run.index = index;
+          run.isInHandler = true;
+          try {
+            await this.#handler(toMessage(item.message, item.attempts + 1), tx);
+          } finally {
+            run.isInHandler = false;
+          }
         }
-      }
-      run.index = null;
-      run.tookMs = ring.environment.now() - startMs;
-      return plan;
-    });
+        run.index = null;
+        run.tookMs = ring.environment.now() - startMs;
+        return plan;
+      },
+    );
   }
 
   #resize({ count, tookMs }: Run): void {

@@ -42,7 +42,7 @@ export class WorkRunner {
       for (const interrupt of this.#running) interrupt(tenure.signal.reason);
     });
     tenure.spawn(this.#acknowledge());
-    for (let sliceMs = environment.now(); !tenure.isEnding; ) {
+    for (let sliceMs = environment.now(); !tenure.isEnding;) {
       if (await this.#startNext()) {
         if (environment.now() - sliceMs < SLICE_MS) continue;
         await sleep(environment, 0);
@@ -92,7 +92,10 @@ export class WorkRunner {
         };
         this.#running.add(interrupt);
         const message = toMessage(item.message, item.attempts + 1);
-        Promise.resolve(this.#handler(message, { signal: controller.signal })).then(resolve, reject);
+        Promise.resolve(this.#handler(message, { signal: controller.signal })).then(
+          resolve,
+          reject,
+        );
       });
       backlog.end(item, { type: 'done' });
     } catch (error) {

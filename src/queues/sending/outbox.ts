@@ -128,7 +128,11 @@ export class Outbox {
     if (this.#session?.lineage === lineage) return this.#session;
     if (this.#hadSession) await this.#definition.verify(); // The queue may have been deleted.
     const name = `s${randomName(ring.environment)}`;
-    const row: SessionRow = { last: 0, atMs: Math.round(ring.environment.wallMs()), duplicates: [] };
+    const row: SessionRow = {
+      last: 0,
+      atMs: Math.round(ring.environment.wallMs()),
+      duplicates: [],
+    };
     await ring.partition(this.#gauge.partition).put(`p/${name}`, row, this.#tryOptions);
     this.#hadSession = true;
     return (this.#session = { name, lineage, number: 0 });

@@ -2,13 +2,7 @@ import { randomName } from '../../claims/index.ts';
 import type { Tabring, Transaction, Value } from '../../index.ts';
 import type { Outgoing } from '../arguments.ts';
 import { DROP_FILL, SEGMENT_BYTES_MAX, SEGMENT_MESSAGES_MAX } from '../limits.ts';
-import {
-  laneOf,
-  OVERLAPPING,
-  segmentKey,
-  type SegmentName,
-  type StoredMessage,
-} from '../rows.ts';
+import { laneOf, OVERLAPPING, segmentKey, type SegmentName, type StoredMessage } from '../rows.ts';
 import type { SendResult } from '../types.ts';
 import type { Gauge } from './gauge.ts';
 import { laneFull } from './pending.ts';
@@ -115,7 +109,8 @@ export class TransactionSends {
     const verdicts = (await Promise.all(looks)).map(look => {
       const { sender, outgoing, gauge, usedAtMs, row } = look;
       const isUsed = isRecentId(usedAtMs, nowMs) || this.#ids.has(row);
-      const admit = (): SendResult => (this.#admits(sender, gauge, outgoing) ? 'stored' : 'dropped');
+      const admit = (): SendResult =>
+        this.#admits(sender, gauge, outgoing) ? 'stored' : 'dropped';
       return { ...look, result: isUsed ? 'duplicate' : admit() };
     });
     for (const { outgoing, gauge, id, row, result } of verdicts) {

@@ -18,7 +18,10 @@ export type Sample = {
 };
 
 /** Sends messages of 100 bytes through one lane, and checks that each arrives once and in order. */
-export async function runManyMessages(count: number, onSample: (sample: Sample) => void): Promise<void> {
+export async function runManyMessages(
+  count: number,
+  onSample: (sample: Sample) => void,
+): Promise<void> {
   await withTabs(3, async (rings, sim) => {
     const jobs = queue<[number, string]>(rings[2], 'jobs');
     const next = new Map<string, number>();

@@ -9,7 +9,13 @@ const RETRIES = { attempts: 6, retryDelayMs: 20 } as const;
 
 /** Errors after which a message must not be stored, and those after which it may be. */
 const REFUSED = new Set<unknown>(['busy', 'timeout', 'no-majority', 'conflict']);
-const UNSURE = new Set<unknown>(['outcome-unknown', 'store-full', 'store-failed', 'store-lost', 'left']);
+const UNSURE = new Set<unknown>([
+  'outcome-unknown',
+  'store-full',
+  'store-failed',
+  'store-lost',
+  'left',
+]);
 
 /** `flaky` fails its first attempt, and `bad` all of them. */
 type Body = { readonly number: number; readonly kind: 'good' | 'flaky' | 'bad' };
@@ -19,6 +25,12 @@ type Sent = Body & {
   /** Messages with the same sender and key must keep their order. Null if no order is promised. */
   readonly sender: string | null;
   outcome: 'stored' | 'refused' | 'unsure';
+};
+
+type Page = {
+  readonly name: number;
+  readonly stages: readonly Queue<Body>[];
+  isInTransaction: boolean;
 };
 
 const orders = (ring: Tabring): Queue<Body> => queue(ring, 'orders', { lanes: 2, ...RETRIES });
@@ -33,7 +45,7 @@ export class Pipeline {
   readonly #random: Random;
   readonly #sent: Sent[] = [];
   readonly #paged = new Set<number>();
-  readonly #senders = new Map<Tabring, { readonly name: number; isInTransaction: boolean }>();
+  readonly #pages = new Map<Tabring, Page>();
 
   constructor(random: Random) {
     this.#random = random;
@@ -57,21 +69,23 @@ export class Pipeline {
       if (isAlert(body.number)) await alerts.in(tx).publish('bill', body, { key });
     });
     audit!.transact(({ key, body }, tx) => append(tx, `third ${key}`, body.number));
-    const page = ({ body }: { body: Body }): void => {
+    const page = ({ body }: { body: Body }): Promise<void> => {
       if (this.#paged.has(body.number)) this.counts.repeatedWork += 1;
       this.#paged.add(body.number);
+      return new Promise(resolve => ring.after(150, resolve));
     };
     pager!.work(page, { concurrency: 4 });
-    this.#senders.set(ring, { name: this.#senders.size, isInTransaction: false });
+    const stages = [orders(ring), bills(ring), audit!, pager!];
+    this.#pages.set(ring, { name: this.#pages.size, stages, isInTransaction: false });
   }
 
   isOpen(ring: Tabring): boolean {
-    return this.#senders.has(ring);
+    return this.#pages.has(ring);
   }
 
   /** Sends one message, in one of the ways that there are. */
   async send(ring: Tabring): Promise<void> {
-    const [random, tab] = [this.#random, this.#senders.get(ring)!];
+    const [random, tab] = [this.#random, this.#pages.get(ring)!];
     const kind = random.pick(['bad', 'flaky', 'flaky', ...Array(17).fill('good')]) as Body['kind'];
     const [body, key] = [{ number: this.#sent.length, kind }, random.pick(KEYS)];
     const way = random.pick(['plain', 'plain', 'plain', 'id', 'delayed', 'transaction']);
@@ -80,35 +94,51 @@ export class Pipeline {
     const sent: Sent = { ...body, key, sender, outcome: 'unsure' };
     this.#sent.push(sent);
     const options: MessageOptions = { key, ...(way === 'delayed' && { delayMs: 700 }) };
-    const send = () => orders(ring).send(body, { ...options, ...(way === 'id' && { id: `#${body.number}` }) });
+    const send = () =>
+      orders(ring).send(body, { ...options, ...(way === 'id' && { id: `#${body.number}` }) });
     tab.isInTransaction ||= isInTransaction;
-    const code = await codeOf(isInTransaction ? ring.transaction(tx => orders(ring).in(tx).send(body, { key })) : send());
+    const code = await codeOf(
+      isInTransaction ? ring.transaction(tx => orders(ring).in(tx).send(body, { key })) : send(),
+    );
     if (isInTransaction) tab.isInTransaction = false;
     if (code === 'no error') sent.outcome = 'stored';
     else if (REFUSED.has(code)) sent.outcome = 'refused';
-    else if (!UNSURE.has(code)) throw new Error(`a send failed with ${String(code)}`, { cause: code });
+    else if (!UNSURE.has(code))
+      throw new Error(`a send failed with ${String(code)}`, { cause: code });
     if (way === 'id' && sent.outcome !== 'refused') await codeOf(send());
   }
 
-  /** The number of messages that wait. Stages are counted in order, so none slips through. */
-  async waitingCount(ring: Tabring): Promise<number> {
-    const all = [orders(ring), bills(ring), await subscribe(ring, 'audit'), await subscribe(ring, 'pager')];
-    let count = 0;
-    for (const one of all) count += (await one.stats()).waiting;
-    return count;
+  /** Compares the logs with what was sent. Null while messages wait, or the ring has not healed. */
+  async auditIfEmpty(ring: Tabring): Promise<string[] | null> {
+    try {
+      // Stages are counted in order, so no message slips through.
+      for (const stage of this.#pages.get(ring)!.stages) {
+        if ((await stage.stats()).waiting > 0) return null;
+      }
+      return await this.#audit(ring);
+    } catch (error) {
+      if (REFUSED.has((error as { code?: string }).code)) return null;
+      throw error;
+    }
   }
 
-  /** Compares the logs with what was sent, once all queues are empty. */
-  async audit(ring: Tabring): Promise<string[]> {
+  async #audit(ring: Tabring): Promise<string[]> {
     const faults: string[] = [];
-    const dead = (await orders(ring).dead.list({ limit: 1_000 })).map(({ message }) => message.body.number);
+    const dead = (await orders(ring).dead.list({ limit: 1_000 })).map(
+      ({ message }) => message.body.number,
+    );
     let doneCount = 0;
     for (const key of KEYS) {
       const read = async (stage: string) => (await ring.get<number[]>(`${stage} ${key}`)) ?? [];
-      const [first, second, third] = [await read('first'), await read('second'), await read('third')];
+      const [first, second, third] = [
+        await read('first'),
+        await read('second'),
+        await read('third'),
+      ];
       const paged = [...this.#paged].filter(number => this.#sent[number]!.key === key);
       const compare = (what: string, found: number[], expected: number[]): unknown =>
-        isDeepStrictEqual(found, expected) || faults.push(`${what} of ${key} is ${found.join()}, not ${expected.join()}`);
+        isDeepStrictEqual(found, expected) ||
+        faults.push(`${what} of ${key} is ${found.join()}, not ${expected.join()}`);
       compare('the second stage', second, first);
       compare('the audit', third, first.filter(isAlert));
       compare('the pager', paged, first.filter(isAlert));
@@ -117,7 +147,9 @@ export class Pipeline {
     }
     const stats = await orders(ring).stats();
     if (stats.done !== doneCount || stats.dead !== dead.length) {
-      faults.push(`${stats.done} done and ${stats.dead} dead are counted, not ${doneCount} and ${dead.length}`);
+      faults.push(
+        `${stats.done} done and ${stats.dead} dead are counted, not ${doneCount} and ${dead.length}`,
+      );
     }
     this.counts.deadLetters = dead.length;
     for (const { outcome } of this.#sent) if (outcome !== 'refused') this.counts[outcome] += 1;
@@ -131,10 +163,12 @@ export class Pipeline {
       const [right, wrong] = kind === 'bad' ? [dead, log] : [log, dead];
       const count = right.filter(one => one === number).length;
       const allowed = { stored: [1], refused: [0], unsure: [0, 1] }[outcome];
-      if (!allowed.includes(count)) faults.push(`${outcome} message ${number} has ended ${count} times`);
+      if (!allowed.includes(count))
+        faults.push(`${outcome} message ${number} has ended ${count} times`);
       if (wrong.includes(number)) faults.push(`${kind} message ${number} has ended the wrong way`);
       if (sender === null || outcome !== 'stored' || kind === 'bad') continue;
-      if (log.indexOf(number) < (lastOf.get(sender) ?? -1)) faults.push(`message ${number} is out of order`);
+      if (log.indexOf(number) < (lastOf.get(sender) ?? -1))
+        faults.push(`message ${number} is out of order`);
       lastOf.set(sender, log.indexOf(number));
     }
     return faults;

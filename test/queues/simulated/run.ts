@@ -17,7 +17,8 @@ async function runSeeds(first: number, count: number): Promise<void> {
   const sums = new Map<string, number>();
   for (let seed = first; seed < first + count; seed++) {
     const report = await runStorm(seed);
-    for (const [name, n] of Object.entries(report.counts)) sums.set(name, n + (sums.get(name) ?? 0));
+    for (const [name, n] of Object.entries(report.counts))
+      sums.set(name, n + (sums.get(name) ?? 0));
     if (report.violations.length === 0) continue;
     failedSeeds.push(seed);
     process.exitCode = 1;
@@ -30,7 +31,9 @@ function runMessages(count: number): Promise<void> {
   return runManyMessages(count, sample => {
     globalThis.gc?.();
     const { heapUsed, arrayBuffers } = process.memoryUsage();
-    console.log(JSON.stringify({ ...sample, megabytes: Math.round((heapUsed + arrayBuffers) / 1e6) }));
+    console.log(
+      JSON.stringify({ ...sample, megabytes: Math.round((heapUsed + arrayBuffers) / 1e6) }),
+    );
   });
 }
 

@@ -16,7 +16,7 @@ import { JOIN, untilWhole } from '../../collections/simulated/world.ts';
 import { codeOf, range } from '../world.ts';
 import { Pipeline } from './pipeline.ts';
 
-const TAB_COUNT = 5;
+const TAB_COUNT = 4;
 const STORM_MS = 6_000;
 const ACT_MS = 200;
 /** The share of steps that also crash a tab in the middle of a commit. */
@@ -44,17 +44,26 @@ class Storm {
   #faultCount = 0;
 
   constructor(seed: number) {
-    const world = { slotCount: 8, hasCodec: false, hasOneNetwork: true };
-    const sim = new Simulation({ seed, degree: 3 + (seed % 2), config: { replicas: COLLECTING }, ...world });
+    const world = { slotCount: 4, hasCodec: false, hasOneNetwork: true };
+    const sim = new Simulation({
+      seed,
+      degree: 3 + (seed % 2),
+      config: { replicas: COLLECTING },
+      ...world,
+    });
     this.#seed = seed;
     this.#sim = sim;
-    this.#guard = new LossGuard(sim, new ReplicaWatch(sim, ({ text }) => this.#violations.push(text)));
+    this.#guard = new LossGuard(
+      sim,
+      new ReplicaWatch(sim, ({ text }) => this.#violations.push(text)),
+    );
     this.#pipeline = new Pipeline(sim.random.fork());
     sim.application = async tab => {
       const ring = await sim.join(JOIN, { tab });
       this.#rings.set(tab, ring);
       const code = await codeOf(this.#pipeline.open(ring));
-      if (code !== 'no error' && code !== 'left') throw new Error(`a page failed: ${inspect(code)}`);
+      if (code !== 'no error' && code !== 'left')
+        throw new Error(`a page failed: ${inspect(code)}`);
     };
   }
 
@@ -83,7 +92,9 @@ class Storm {
 
   #activeRings(): Tabring[] {
     const sim = this.#sim;
-    const rings = sim.members.filter(tab => !sim.isPaused(tab)).flatMap(tab => this.#rings.get(tab) ?? []);
+    const rings = sim.members
+      .filter(tab => !sim.isPaused(tab))
+      .flatMap(tab => this.#rings.get(tab) ?? []);
     return rings.filter(ring => sim.isOpen(ring) && this.#pipeline.isOpen(ring));
   }
 
@@ -113,14 +124,13 @@ class Storm {
   /** The queues must empty by themselves. */
   async #checkEnd(): Promise<void> {
     const sim = this.#sim;
-    await untilWhole(sim);
-    const endMs = sim.nowMs + HEAL_MS_MAX;
-    while (this.#activeRings().length === 0) await sim.sleep(500);
-    const ring = this.#activeRings()[0]!;
-    while ((await this.#pipeline.waitingCount(ring)) > 0) {
-      if (sim.nowMs > endMs) throw new Error('the queues did not empty');
-      await sim.sleep(2_000);
+    const pipeline = this.#pipeline;
+    for (const endMs = sim.nowMs + HEAL_MS_MAX; sim.nowMs < endMs;) {
+      await sim.sleep(3_000);
+      const [ring] = this.#activeRings();
+      const faults = ring && (await sim.whileOpen(ring, pipeline.auditIfEmpty(ring)));
+      if (faults) return void this.#violations.push(...faults);
     }
-    this.#violations.push(...(await this.#pipeline.audit(ring)));
+    throw new Error('the queues did not empty');
   }
 }
