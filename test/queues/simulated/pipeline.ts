@@ -5,7 +5,7 @@ import type { Random } from '../../../src/simulation/index.ts';
 import { append, codeOf } from '../world.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
-const RETRIES = { attempts: 6, retryDelayMs: 20 } as const;
+const RETRIES = { attempts: 4, retryDelayMs: 20 } as const;
 
 /** Errors after which a message must not be stored, and those after which it may be. */
 const REFUSED = new Set<unknown>(['busy', 'timeout', 'no-majority', 'conflict']);

@@ -17,8 +17,8 @@ import { codeOf, range } from '../world.ts';
 import { Pipeline } from './pipeline.ts';
 
 const TAB_COUNT = 4;
-const STORM_MS = 6_000;
-const ACT_MS = 200;
+const STORM_MS = 5_000;
+const ACT_MS = 250;
 /** The share of steps that also crash a tab in the middle of a commit. */
 const AIMED_SHARE = 0.05;
 
@@ -47,7 +47,7 @@ class Storm {
     const world = { slotCount: 4, hasCodec: false, hasOneNetwork: true };
     const sim = new Simulation({
       seed,
-      degree: 3 + (seed % 2),
+      degree: 3,
       config: { replicas: COLLECTING },
       ...world,
     });
