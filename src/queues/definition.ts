@@ -14,6 +14,8 @@ export const shapeSchema: v.GenericSchema<Shape> = v.object({
   capacity: v.pipe(countSchema, v.minValue(1)),
 });
 
+const RECHECK_MS = 30_000;
+
 /** The sort key of the shape in the queue's control partition. */
 export const SHAPE_KEY = 'shape';
 
@@ -33,6 +35,7 @@ export class Definition {
   readonly control: string;
   readonly #declared: Pick<QueueOptions, 'lanes' | 'capacity'>;
   #known: Shape | null = null;
+  #knownAtMs = 0;
   #mismatch: QueueError | null = null;
   #reading: Promise<Shape> | null = null;
 
@@ -64,15 +67,17 @@ export class Definition {
     return this.#reading;
   }
 
-  /** Starts to read the shape if it is not known. */
+  /** Starts to read the shape if it is unknown or old. That restores it if another tab has deleted it. */
   prefetch(): void {
+    if (this.#known && this.ring.environment.now() - this.#knownAtMs < RECHECK_MS) return;
     // The next call that needs the shape reads again, and reports the error.
-    if (!this.#known) this.verify().catch(() => undefined);
+    this.verify().catch(() => undefined);
   }
 
-  /** Takes over a shape that was read elsewhere. */
-  learn(shape: Shape): void {
-    this.#known = shape;
+  /** Takes over a shape that has just been read. */
+  learn(shape: Shape): Shape {
+    this.#knownAtMs = this.ring.environment.now();
+    return (this.#known = shape);
   }
 
   /** Forgets the shape, once a read under way has ended. */
@@ -83,10 +88,9 @@ export class Definition {
 
   /** The shape for a transaction, which cannot wait for it. If it is a guess, that is recorded. */
   shapeIn(tx: Transaction): Shape {
-    if (this.#known) return this.#known;
-    const mismatch = this.#mismatch;
     this.prefetch();
-    if (mismatch) throw mismatch;
+    if (this.#known) return this.#known;
+    if (this.#mismatch) throw this.#mismatch;
     const { shape } = this;
     if (shape.lanes > 1) tx.partition(this.control).put(`lanes/${shape.lanes}`, true);
     return shape;
@@ -110,7 +114,7 @@ export class Definition {
     });
     if (shape.lanes === (expected ?? shape.lanes)) {
       this.#mismatch = null;
-      return (this.#known = shape);
+      return this.learn(shape);
     }
     const text = `the queue ${JSON.stringify(this.name)} has ${shape.lanes} lanes, not ${expected}; the number is fixed until the queue is deleted`;
     this.#known = null;

@@ -1,4 +1,5 @@
 import { backoffMs, isTransient, mayTakeEffect, sleep } from '../claims/index.ts';
+import { TabringError } from '../index.ts';
 import type { Outgoing } from './arguments.ts';
 import { codeOf, QueueError } from './errors.ts';
 import { FULL_WAIT_MS, SEGMENT_MESSAGES_MAX } from './limits.ts';
@@ -54,15 +55,19 @@ export class Publisher {
         const published = new Map<Publication, PublishResult>();
         for (const publication of batch) {
           if (publication.isSettled) continue;
-          publication.isUnderWay = true;
           try {
             published.set(publication, await subscriptions.publish(tx, subscribers, publication));
           } catch (error) {
-            publication.isUnderWay = false;
             if (published.size === 0 || !isFull(error)) throw error;
             break;
           }
         }
+        const publications = [...published.keys()];
+        // A caller that has been told of a timeout meanwhile must not have its message stored.
+        if (publications.some(({ isSettled }) => isSettled)) {
+          throw new TabringError('conflict', 'a publication has ended before its commit');
+        }
+        for (const publication of publications) publication.isUnderWay = true;
         return published;
       });
     });

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import { collection } from '../../src/collections/index.ts';
-import { queue, type Consumer, type Message, type Queue } from '../../src/queues/index.ts';
+import { queue, type Message, type Queue } from '../../src/queues/index.ts';
 import { partitionOf } from '../../src/queues/rows.ts';
 import {
   append,
@@ -18,7 +18,7 @@ import {
 /** What both kinds of consumer must do alike. */
 for (const kind of ['work', 'transact'] as const) {
   const consume = <T>(jobs: Queue<T>, handler: (message: Message<T>) => unknown, options = {}) =>
-    jobs[kind](handler, options) as Consumer;
+    jobs[kind](handler, options);
 
   describe(`a consumer by ${kind}`, () => {
     it('retries with growing waits, holds the key up, and lets other keys pass', () =>
@@ -165,7 +165,8 @@ describe('work', () => {
       };
       const consumer = jobs.work(handler, { signal: controller.signal });
       expect(await codeOf(() => jobs.transact(() => undefined))).to.equal('invalid-argument');
-      await consumer.stopped;
+      await until(sim, () => controller.signal.aborted);
+      await jobs.work(() => undefined).stop(); // It may follow one that is stopping.
       const stats = await jobs.stats();
       expect(stats).to.include({ done: 1, waiting: 1 });
       expect([stats.lanes[0]!.consumer, consumer.lanes]).to.deep.equal([null, []]);

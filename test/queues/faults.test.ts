@@ -75,7 +75,7 @@ describe('queues among several tabs', () => {
             if (body === 20 && sim.isOpen(tab)) sim.crash(tab);
             return !sim.isOpen(tab) && forever();
           };
-          jobsOf(tab)[kind](handler, { concurrency: 4 } as object);
+          jobsOf(tab)[kind](handler, { concurrency: 4 });
           await sim.sleep(5_000);
           isDone = sim.isOpen(tab);
           if (!isDone) ring = await sim.reload(tab);

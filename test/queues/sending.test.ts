@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import type { Value } from '../../src/index.ts';
 import { queue, topic, type Message } from '../../src/queues/index.ts';
 import { partitionOf } from '../../src/queues/rows.ts';
 import { codeOf, consuming, drained, itLong, range, until, withTabs } from './world.ts';
@@ -149,7 +148,7 @@ describe('sending to a queue', () => {
       await lane.put(sortKey, {
         ...row,
         atMs: ring.environment.wallMs() - 25 * 3_600_000,
-      } as Value);
+      });
       await sim.sleep(61_000);
       expect(await lane.get(sortKey)).to.equal(undefined);
       expect(await jobs.send(2)).to.equal('stored');

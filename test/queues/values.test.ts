@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import type { Value } from '../../src/index.ts';
 import { encode, isValue } from '../../src/kernel/codec.ts';
 import { laneOf, parseSegmentKey, segmentKey } from '../../src/queues/rows.ts';
 import { Heap } from '../../src/queues/support/heap.ts';
@@ -18,7 +17,7 @@ describe('the values and rows of queues', () => {
     const check = (body: unknown): void => {
       if (!isValue(body)) return void expect(() => copyBody(body)).to.throw('a message must');
       expect(encode(copyBody(body))).to.deep.equal(encode(body));
-      expect(sizeOf(body as Value)).to.equal(encode(body).length - 1);
+      expect(sizeOf(body)).to.equal(encode(body).length - 1);
     };
     fc.assert(fc.property(fc.oneof(bodies, numbers, texts), check), RUNS);
   });

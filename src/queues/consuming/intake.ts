@@ -34,7 +34,7 @@ export class Intake {
   readonly #ports: IntakePorts;
   /** The rows of senders as this tab has written them, which saves reading them. */
   readonly #sessions = new Map<string, { row: SessionRow; version: KeyVersion }>();
-  #offers: Offer[] = [];
+  readonly #offers: Offer[] = [];
   #isBusy = false;
 
   constructor(ports: IntakePorts) {
@@ -70,15 +70,18 @@ export class Intake {
     const nowMs = this.#ports.ring.environment.now();
     const batch = new Map<string, Offer>();
     let [keyCount, bytes] = [0, 0];
-    this.#offers = this.#offers.filter(offer => {
+    for (const offer of this.#offers.splice(0)) {
       const { segment } = offer;
-      if (offer.deadlineMs < nowMs) return void offer.answer({ type: 'absent' });
+      if (offer.deadlineMs < nowMs) {
+        offer.answer({ type: 'absent' });
+        continue;
+      }
       keyCount += keyCountOf(segment);
       bytes += sizeOf(segment);
-      const isFull = keyCount > KEY_COUNT_MAX || bytes > BYTES_MAX;
-      if (batch.size > 0 && (isFull || batch.has(segment.session))) return true;
-      return void batch.set(segment.session, offer);
-    });
+      const isFull = batch.size > 0 && (keyCount > KEY_COUNT_MAX || bytes > BYTES_MAX);
+      if (isFull || batch.has(segment.session)) this.#offers.push(offer);
+      else batch.set(segment.session, offer);
+    }
     return [...batch.values()];
   }
 

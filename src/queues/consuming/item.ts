@@ -46,7 +46,7 @@ export function describeError(thrown: unknown): DeadLetter['error'] {
     typeof value === 'string' ? value.slice(0, length).toWellFormed() : null;
   return {
     name: text(name, 100) ?? 'Error',
-    message: text(isObject ? message : String(thrown), 1_000) ?? '',
+    message: text(isObject ? message : String(thrown as string), 1_000) ?? '',
     code: text(code, 100),
   };
 }

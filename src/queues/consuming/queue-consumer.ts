@@ -2,11 +2,12 @@ import * as v from 'valibot';
 import { backoffMs, hasLeft, isTransient, sleep } from '../../claims/index.ts';
 import type { HandlerContext, ObservedRowChange, PeerId } from '../../index.ts';
 import { SHAPE_KEY, shapeSchema, usedLaneCount } from '../definition.ts';
+import { invalid } from '../errors.ts';
 import { askHolder, type Reply, type Request } from '../protocol.ts';
 import { Semaphore } from '../support/semaphore.ts';
 import type { Consumer } from '../types.ts';
 import type { Lane } from './lane.ts';
-import { route } from './router.ts';
+import { addRoute, findRoute, type Route } from './router.ts';
 import { RELEASED_KEY, Seat } from './seat.ts';
 import type { Settings } from './settings.ts';
 
@@ -18,7 +19,7 @@ const CHECK_TIMEOUT_MS = 3_000;
  * Lanes spread evenly without a list of consumers: a tab that stands by tells each holder its own
  * number of lanes, and a holder with two more hands one over.
  */
-export class QueueConsumer implements Consumer {
+export class QueueConsumer implements Consumer, Route {
   readonly stopped: Promise<void>;
   readonly #settings: Settings;
   readonly #runLane: (lane: Lane) => Promise<void>;
@@ -29,14 +30,20 @@ export class QueueConsumer implements Consumer {
   readonly #checks = new Semaphore(1);
   /** The lineage in which the queue was last known to exist. */
   #lineage = '';
+  /** The consumer before this one, until it has stopped. */
+  #previous: Route | undefined;
 
   constructor(settings: Settings, runLane: (lane: Lane) => Promise<void>, signal?: AbortSignal) {
     this.#settings = settings;
     this.#runLane = runLane;
     const { ring, definition } = settings;
+    this.#previous = findRoute(ring, definition.name);
+    if (this.#previous?.isStopping === false) {
+      throw invalid(`this tab already consumes ${JSON.stringify(definition.name)}; stop that first`);
+    }
     const onAbort = (): void => this.#stop(false);
     const cleanups = [
-      route(ring, definition.name, (...request) => this.#answer(...request)),
+      addRoute(ring, definition.name, this),
       ring.on('lineagechange', () => this.#seats.forEach(seat => seat.onNews())),
       ring.on('statuschange', () => ring.status === 'left' && this.#stop(true)),
       () => signal?.removeEventListener('abort', onAbort),
@@ -50,6 +57,10 @@ export class QueueConsumer implements Consumer {
 
   get lanes(): readonly number[] {
     return this.#seats.flatMap((seat, index) => (seat.lane ? [index] : []));
+  }
+
+  get isStopping(): boolean {
+    return this.#stopping.signal.aborted;
   }
 
   stop(): Promise<void> {
@@ -70,6 +81,8 @@ export class QueueConsumer implements Consumer {
   async #run(): Promise<void> {
     const { ring, definition } = this.#settings;
     const { signal } = this.#stopping;
+    await this.#previous?.stopped;
+    this.#previous = undefined;
     for (let failureCount = 0; !signal.aborted; failureCount++) {
       try {
         await definition.verify();
@@ -121,7 +134,8 @@ export class QueueConsumer implements Consumer {
     }
   }
 
-  async #answer(request: Request, from: PeerId, context: HandlerContext): Promise<Reply> {
+  async answer(request: Request, from: PeerId, context: HandlerContext): Promise<Reply> {
+    if (this.#previous) return this.#previous.answer(request, from, context);
     const seat = this.#seats[request.lane];
     if (!seat) return { type: 'absent' };
     if (request.type === 'check') return seat.onCheck(from, request.load);

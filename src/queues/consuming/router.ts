@@ -1,40 +1,43 @@
 import * as v from 'valibot';
 import type { HandlerContext, PeerId, Tabring, Value } from '../../index.ts';
-import { invalid } from '../errors.ts';
 import { HANDLER, requestSchema, type Reply, type Request } from '../protocol.ts';
 
-/** Answers the requests for one queue. */
-export type Answerer = (request: Request, from: PeerId, context: HandlerContext) => Promise<Reply>;
+/** This tab's consumer of one queue. */
+export interface Route {
+  readonly isStopping: boolean;
+  readonly stopped: Promise<void>;
+  answer(request: Request, from: PeerId, context: HandlerContext): Promise<Reply>;
+}
 
-type Router = { readonly answerers: Map<string, Answerer>; readonly remove: () => void };
+type Router = { readonly routes: Map<string, Route>; readonly remove: () => void };
 
 /** All queues of a tab share one request handler. */
 const routers = new WeakMap<Tabring, Router>();
 
-/** Registers this tab's consumer of a queue. Returns a function that removes it. */
-export function route(ring: Tabring, queue: string, answerer: Answerer): () => void {
-  const router = routers.get(ring) ?? openRouter(ring);
-  if (router.answerers.has(queue)) {
-    throw invalid(
-      `this tab already consumes the queue ${JSON.stringify(queue)}; await stop() first`,
-    );
-  }
-  router.answerers.set(queue, answerer);
+export function findRoute(ring: Tabring, queue: string): Route | undefined {
+  return routers.get(ring)?.routes.get(queue);
+}
+
+/** Passes the requests for a queue to `route`. Returns a function that ends that. */
+export function addRoute(ring: Tabring, queue: string, route: Route): () => void {
+  const { routes, remove } = routers.get(ring) ?? openRouter(ring);
+  routes.set(queue, route);
   return () => {
-    router.answerers.delete(queue);
-    if (router.answerers.size > 0) return;
-    router.remove();
+    if (routes.get(queue) !== route) return;
+    routes.delete(queue);
+    if (routes.size > 0) return;
+    remove();
     routers.delete(ring);
   };
 }
 
 function openRouter(ring: Tabring): Router {
-  const answerers = new Map<string, Answerer>();
+  const routes = new Map<string, Route>();
   const remove = ring.handle(HANDLER, async (payload, from, context): Promise<Value> => {
     const request: unknown = payload;
     if (!v.is(requestSchema, request)) return { type: 'absent' };
-    return (await answerers.get(request.queue)?.(request, from, context)) ?? { type: 'absent' };
+    return (await routes.get(request.queue)?.answer(request, from, context)) ?? { type: 'absent' };
   });
-  routers.set(ring, { answerers, remove });
-  return { answerers, remove };
+  routers.set(ring, { routes, remove });
+  return { routes, remove };
 }

@@ -163,15 +163,16 @@ export class Tenure {
     const sortKeys = [...merged].filter(id => id !== lineage).map(id => `head/${id}`);
     const adopt = async (tx: Transaction): Promise<Draft<Head, null>> => {
       const rows = tx.partition(partition);
-      let { head } = this;
+      const taken = { ...this.head.taken };
+      let { counts } = this.head;
       for (const sortKey of sortKeys) {
         const other = await rows.get(sortKey);
         if (!v.is(headSchema, other)) continue;
-        const taken = { ...other.taken, ...head.taken };
-        head = { ...head, taken, counts: addCounts(head.counts, other.counts) };
+        for (const [segment, bits] of Object.entries(other.taken)) taken[segment] ??= bits;
+        counts = addCounts(counts, other.counts);
         rows.delete(sortKey);
       }
-      return { head, result: null };
+      return { head: { ...this.head, taken, counts }, result: null };
     };
     await this.persist(call => this.commit(adopt, call));
   }

@@ -126,7 +126,9 @@ export class Outbox {
     const ring = this.#ring;
     const lineage = ring.lineage.id;
     if (this.#session?.lineage === lineage) return this.#session;
-    if (this.#hadSession) await this.#definition.verify(); // The queue may have been deleted.
+    // The queue may have been deleted, above all if this tab's row has gone.
+    if (this.#hadSession) await this.#definition.verify();
+    else this.#definition.prefetch();
     const name = `s${randomName(ring.environment)}`;
     const row: SessionRow = {
       last: 0,

@@ -57,7 +57,10 @@ export async function storeSegments(
     const duplicates: number[] = [];
     const messages = segment.messages.filter(({ id }, index) => {
       if (id === undefined) return true;
-      if (usedIds.has(id)) return void duplicates.push(index);
+      if (usedIds.has(id)) {
+        duplicates.push(index);
+        return false;
+      }
       usedIds.add(id);
       rows.put(`id/${id}`, atMs);
       return true;
