@@ -70,10 +70,12 @@ const bench = {
     const times = { put: [] as number[], send: [] as number[], done: [] as number[] };
     let [done, onDone] = [-1, (): void => undefined];
     const next = (): Promise<void> => new Promise(resolve => (onDone = resolve));
-    const stop = ring.partition<Head>(partitionOf(name, 0)).observe({ prefix: 'head/' }, ([row]) => {
-      if (row?.value && row.value.counts.done > done) onDone();
-      done = row?.value?.counts.done ?? done;
-    });
+    const stop = ring
+      .partition<Head>(partitionOf(name, 0))
+      .observe({ prefix: 'head/' }, ([row]) => {
+        if (row?.value && row.value.counts.done > done) onDone();
+        done = row?.value?.counts.done ?? done;
+      });
     await next();
     for (let i = 0; i < count; i++) {
       await sleep(30);
@@ -108,7 +110,11 @@ const bench = {
           () => (stream.failed += 1),
         );
     Object.assign(stream, { sent: 0, confirmed: 0, failed: 0, isOn: true });
-    stream.clients = repeat(clients, () => stream.isOn, () => send(stream.sent++));
+    stream.clients = repeat(
+      clients,
+      () => stream.isOn,
+      () => send(stream.sent++),
+    );
   },
 
   streamed: () => ({ sender, confirmed: stream.confirmed, failed: stream.failed }),
@@ -131,7 +137,7 @@ const bench = {
       else counts[result === 'stored' ? 'stored' : 'failed'] += 1;
     };
     const sends: Promise<void>[] = [];
-    for (const startMs = performance.now(); performance.now() - startMs < durationMs; ) {
+    for (const startMs = performance.now(); performance.now() - startMs < durationMs;) {
       await sleep(OVERLOAD.tickMs);
       const due = (perSecond * (performance.now() - startMs)) / 1_000;
       while (sends.length < due) sends.push(send(sends.length));

@@ -25,7 +25,13 @@ export interface Size {
   readonly overloadMs: number;
 }
 
-const FULL: Size = { roundCount: 3, loadMs: 2_500, sampleCount: 60, killCount: 4, overloadMs: 8_000 };
+const FULL: Size = {
+  roundCount: 3,
+  loadMs: 2_500,
+  sampleCount: 60,
+  killCount: 4,
+  overloadMs: 8_000,
+};
 
 type Bench = NonNullable<Window['queuesBench']>;
 type Row = [what: string, measured: string, target: string];
@@ -124,12 +130,21 @@ async function measureOverload(tabs: readonly Tab[], { overloadMs }: Size): Prom
     ['a slow consumer', perSecond(alone), ''],
     ['offered three times that', `${perSecond(loaded)}, ${percent(loaded / alone)}`, '≥ 80 %'],
     ['messages not stored meanwhile', lost, 'no others'],
-    ['largest size of the lane', `${Math.round(Math.max(...sizes) / 1_024)} KiB`, 'about 256 KiB at most'],
+    [
+      'largest size of the lane',
+      `${Math.round(Math.max(...sizes) / 1_024)} KiB`,
+      'about 256 KiB at most',
+    ],
   ];
 }
 
 /** 64 senders and a `transact` consumer in every tab. Each kill hits the tab that holds the lane. */
-async function runStream(browser: TabBrowser, tabs: Tab[], name: string, run: { kills: number; ms: number }) {
+async function runStream(
+  browser: TabBrowser,
+  tabs: Tab[],
+  name: string,
+  run: { kills: number; ms: number },
+) {
   const start = (tab: Tab): Promise<void> => call(tab, 'startStream', name, 64 / TAB_COUNT);
   const reports: ReturnType<Bench['streamed']>[] = [];
   await Promise.all(tabs.map(start));
@@ -162,11 +177,18 @@ async function runStream(browser: TabBrowser, tabs: Tab[], name: string, run: { 
 async function measureKills(browser: TabBrowser, tabs: Tab[], { killCount }: Size): Promise<Row[]> {
   const durationMs = killCount * KILL_MS;
   const calm = await runStream(browser, tabs, 'calm', { kills: 0, ms: durationMs / 2 });
-  const { rate, failed } = await runStream(browser, tabs, 'kills', { kills: killCount, ms: durationMs });
+  const { rate, failed } = await runStream(browser, tabs, 'kills', {
+    kills: killCount,
+    ms: durationMs,
+  });
   return [
     ['`transact`, 64 senders', perSecond(calm.rate), ''],
     ['its tab killed every 5 s', `${perSecond(rate)}, ${percent(rate / calm.rate)}`, '≥ 50 %'],
-    ['messages meanwhile', `none lost, none twice; ${failed} sends rejected`, 'none lost, none twice'],
+    [
+      'messages meanwhile',
+      `none lost, none twice; ${failed} sends rejected`,
+      'none lost, none twice',
+    ],
   ];
 }
 

@@ -67,8 +67,9 @@ export class Utility {
   /** The total, the bill and the alarm commit together with the acknowledgement of the reading. */
   async #meter({ key, body, sentAtMs }: Message<Reading>, tx: Transaction): Promise<void> {
     const { wattHours } = body;
-    if (!(wattHours >= 0))
+    if (!(wattHours >= 0)) {
       throw new RangeError(`a reading must be at least 0 Wh, got ${wattHours}`);
+    }
     await add(tx, `metered/${key}`, body);
     this.bills.in(tx).send(body, { key });
     if (wattHours <= LIMIT_WH) return;

@@ -72,8 +72,9 @@ export function renderTotals(totals: ReadonlyMap<string, number>): TemplateResul
 }
 
 export function renderAlarms(alarms: readonly Alarm[]): TemplateResult {
-  if (alarms.length === 0)
+  if (alarms.length === 0) {
     return html`<p class="empty">No reading has exceeded ${LIMIT_WH} Wh.</p>`;
+  }
   const item = ({ meter, wattHours, atMs }: Alarm): TemplateResult => html`
     <li>
       <time>${new Date(atMs).toLocaleTimeString('en-GB')}</time>

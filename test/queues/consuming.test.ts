@@ -47,8 +47,9 @@ for (const kind of ['work', 'transact'] as const) {
         const jobs = queue<string>(ring, 'jobs', { attempts: 2, retryDelayMs: 10 });
         let isBroken = true;
         consume(jobs, ({ body }) => {
-          if (isBroken && body !== 'good')
+          if (isBroken && body !== 'good') {
             throw Object.assign(new RangeError(body), { code: 'E1' });
+          }
         });
         await Promise.all(['bad', 'good', 'worse'].map(body => jobs.send(body, { key: 'k' })));
         expect(await drained(sim, jobs)).to.include({ done: 1, dead: 2, deadLetters: 2 });

@@ -176,11 +176,12 @@ describe('sending to a queue', () => {
       withTabs(1, async ([ring], sim) => {
         const jobs = queue(ring, 'jobs', SMALL);
         await jobs.pause();
-        if (hasConsumer)
+        if (hasConsumer) {
           await consuming(
             sim,
             jobs.work(() => undefined),
           );
+        }
         const fill = async (isDroppable: boolean): Promise<unknown[]> => {
           for (let count = 0; ; count++) {
             const sending = jobs.send(KIB, { isDroppable, timeoutMs: 2_000 });
@@ -213,8 +214,9 @@ describe('sending to a queue', () => {
       for (const sender of range(20)) {
         await ring.transaction(tx => {
           const lane = tx.partition(partitionOf('jobs', 0));
-          for (const i of range(250))
+          for (const i of range(250)) {
             lane.put(`s/t${sender}/${String(i + 1).padStart(16, '0')}`, row);
+          }
         });
       }
       expect(await codeOf(jobs.send(1, { timeoutMs: 1_000 }))).to.equal('busy');

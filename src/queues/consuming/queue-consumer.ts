@@ -39,7 +39,9 @@ export class QueueConsumer implements Consumer, Route {
     const { ring, definition } = settings;
     this.#previous = findRoute(ring, definition.name);
     if (this.#previous?.isStopping === false) {
-      throw invalid(`this tab already consumes ${JSON.stringify(definition.name)}; stop that first`);
+      throw invalid(
+        `this tab already consumes ${JSON.stringify(definition.name)}; stop that first`,
+      );
     }
     const onAbort = (): void => this.#stop(false);
     const cleanups = [

@@ -104,8 +104,9 @@ export class Seat {
       tenure.drain();
     }
     // A tab that answers but cannot reach the lane's replicas must not keep it: this read rejects.
-    if (this.#lane?.tenure.isFailing !== false)
+    if (this.#lane?.tenure.isFailing !== false) {
       await this.#place().row.read({ timeoutMs: CLAIM_MS });
+    }
     return { type: this.#heir === from ? 'yielding' : 'running' };
   }
 

@@ -103,8 +103,9 @@ export class Pipeline {
     if (isInTransaction) tab.isInTransaction = false;
     if (code === 'no error') sent.outcome = 'stored';
     else if (REFUSED.has(code)) sent.outcome = 'refused';
-    else if (!UNSURE.has(code))
+    else if (!UNSURE.has(code)) {
       throw new Error(`a send failed with ${String(code)}`, { cause: code });
+    }
     if (way === 'id' && sent.outcome !== 'refused') await codeOf(send());
   }
 
@@ -163,12 +164,14 @@ export class Pipeline {
       const [right, wrong] = kind === 'bad' ? [dead, log] : [log, dead];
       const count = right.filter(one => one === number).length;
       const allowed = { stored: [1], refused: [0], unsure: [0, 1] }[outcome];
-      if (!allowed.includes(count))
+      if (!allowed.includes(count)) {
         faults.push(`${outcome} message ${number} has ended ${count} times`);
+      }
       if (wrong.includes(number)) faults.push(`${kind} message ${number} has ended the wrong way`);
       if (sender === null || outcome !== 'stored' || kind === 'bad') continue;
-      if (log.indexOf(number) < (lastOf.get(sender) ?? -1))
+      if (log.indexOf(number) < (lastOf.get(sender) ?? -1)) {
         faults.push(`message ${number} is out of order`);
+      }
       lastOf.set(sender, log.indexOf(number));
     }
     return faults;

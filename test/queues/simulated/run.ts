@@ -17,8 +17,9 @@ async function runSeeds(first: number, count: number): Promise<void> {
   const sums = new Map<string, number>();
   for (let seed = first; seed < first + count; seed++) {
     const report = await runStorm(seed);
-    for (const [name, n] of Object.entries(report.counts))
+    for (const [name, n] of Object.entries(report.counts)) {
       sums.set(name, n + (sums.get(name) ?? 0));
+    }
     if (report.violations.length === 0) continue;
     failedSeeds.push(seed);
     process.exitCode = 1;

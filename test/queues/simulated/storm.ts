@@ -62,8 +62,9 @@ class Storm {
       const ring = await sim.join(JOIN, { tab });
       this.#rings.set(tab, ring);
       const code = await codeOf(this.#pipeline.open(ring));
-      if (code !== 'no error' && code !== 'left')
+      if (code !== 'no error' && code !== 'left') {
         throw new Error(`a page failed: ${inspect(code)}`);
+      }
     };
   }
 
