@@ -40,13 +40,13 @@ export function newItem(message: StoredMessage, place: Place): Item {
 
 /** What a dead letter keeps of a thrown value. */
 export function describeError(thrown: unknown): DeadLetter['error'] {
-  const isObject = typeof thrown === 'object' && thrown !== null;
-  const { name, message, code } = (isObject ? thrown : {}) as Record<string, unknown>;
+  const fields = Object(thrown) === thrown ? thrown : { message: String(thrown) };
+  const { name, message, code } = fields as Record<string, unknown>;
   const text = (value: unknown, length: number): string | null =>
     typeof value === 'string' ? value.slice(0, length).toWellFormed() : null;
   return {
     name: text(name, 100) ?? 'Error',
-    message: text(isObject ? message : String(thrown as string), 1_000) ?? '',
+    message: text(message, 1_000) ?? '',
     code: text(code, 100),
   };
 }
