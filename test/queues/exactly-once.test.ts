@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../src/index.ts';
 import { queue } from '../../src/queues/index.ts';
-import { append, consuming, drained, until, withTabs } from './world.ts';
+import { append, consuming, drained, forever, until, withTabs } from './world.ts';
 
 const logging = (ring: Tabring, before: () => unknown = () => undefined) =>
   queue(ring, 'jobs').transact(async ({ body }, tx) => {
@@ -10,6 +10,18 @@ const logging = (ring: Tabring, before: () => unknown = () => undefined) =>
   });
 
 describe('a message takes effect once', () => {
+  it('when the next consumer finishes a segment whose last message was done first', () =>
+    withTabs(1, async ([ring], sim) => {
+      const jobs = queue(ring, 'jobs');
+      await Promise.all([jobs.send('slow'), jobs.send('fast')]);
+      jobs.work(({ body }) => body === 'slow' && forever(), { concurrency: 2 });
+      await until(sim, async () => (await jobs.stats()).done === 1);
+      const reloaded = await sim.reload(ring);
+      logging(reloaded);
+      await sim.sleep(2_000);
+      expect(await reloaded.get('log')).to.deep.equal(['slow']);
+    }));
+
   it('when the reply of the consumer is lost, and the sender repeats its segment', () =>
     withTabs(3, async ([a, b], sim) => {
       await consuming(sim, logging(b));

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { objects, RingObject } from '../../src/objects/index.ts';
 import { queue, topic, type Message } from '../../src/queues/index.ts';
 import { partitionOf } from '../../src/queues/rows.ts';
 import { codeOf, consuming, drained, itLong, range, until, withTabs } from './world.ts';
@@ -169,6 +170,25 @@ describe('sending to a queue', () => {
       for (let i = 3; i < 80; i++) await ring.transaction(tx => jobs.in(tx).send(i, { key: 'k' }));
       await drained(sim, jobs);
       expect(seen).to.deep.equal(range(80));
+    }));
+
+  it('stores what a method of an object sends, with its state or not at all', () =>
+    withTabs(1, async ([ring], sim) => {
+      const jobs = queue<number>(ring, 'jobs');
+      class Till extends RingObject<{ count: number }> {
+        static type = 'till';
+        static create = () => ({ count: 0 });
+        sell(shouldFail: boolean): void {
+          jobs.in(this.tx).send(++this.state.count, { key: 'till' });
+          if (shouldFail) throw new Error('no');
+        }
+      }
+      const till = objects(ring, { classes: [Till] }).get(Till, 'first');
+      await Promise.allSettled([false, true, false].map(shouldFail => till.sell(shouldFail)));
+      const seen: number[] = [];
+      jobs.work(({ body }) => seen.push(body));
+      await drained(sim, jobs);
+      expect(seen).to.deep.equal([1, 2]);
     }));
 
   for (const hasConsumer of [false, true]) {

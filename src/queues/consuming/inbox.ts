@@ -126,7 +126,7 @@ export class Inbox {
       if (source.index < segment.messages.length) this.#inTurn.push(source);
       else this.#onSegmentTaken(source);
       const message = segment.messages[index];
-      if (!message || hasBit(this.#ports.takenOf(segment.sortKey), index)) continue;
+      if (!message || hasBit(segment.takenBefore, index)) continue;
       const id = message.id ?? `${segment.session}-${segment.number}-${index}`;
       return newItem({ ...message, id }, { segment, index });
     }
@@ -142,7 +142,8 @@ export class Inbox {
   #hold(source: Source, { number, messages }: Pick<Segment, 'number' | 'messages'>): void {
     const name = { session: source.session, number };
     source.held.add(number);
-    source.segments.push({ ...name, sortKey: segmentKey(name), messages });
+    const sortKey = segmentKey(name);
+    source.segments.push({ ...name, sortKey, messages, takenBefore: this.#ports.takenOf(sortKey) });
     if (source.segments.size === 1) this.#queued.push(source);
   }
 
@@ -152,7 +153,7 @@ export class Inbox {
     const hasHints = hints.size > (hints.has(expected) ? 1 : 0);
     if (hasHints && !isReading && segments.size === 0) this.#unread.add(source);
     else this.#unread.delete(source);
-    const isIdle = !isReading && hints.size + held.size + expected === 0;
+    const isIdle = !isReading && hints.size + held.size + segments.size + expected === 0;
     if (isIdle && this.#sources.size > IDLE_SOURCE_COUNT_MAX) this.#sources.delete(source.session);
     for (const next of this.#unread) {
       if (this.#readCount >= READ_COUNT_MAX) break;

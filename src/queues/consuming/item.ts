@@ -5,6 +5,8 @@ import type { DeadLetter } from '../types.ts';
 export type HeldSegment = SegmentName & {
   readonly sortKey: string;
   readonly messages: readonly StoredMessage[];
+  /** The messages that earlier consumers took. The head forgets them when the segment is deleted. */
+  readonly takenBefore: Uint8Array | undefined;
 };
 
 /** Where a message is stored: at an index of a segment, or in a bin. */

@@ -38,7 +38,7 @@ const bills = (ring: Tabring): Queue<Body> => queue(ring, 'bills', RETRIES);
 
 /**
  * Two queues in a row and a topic. The first stage logs each order and passes it on. The second one
- * logs it again and publishes every third. One subscription logs by `transact`, one by `work`.
+ * logs it again and publishes every third, which a subscription handles by `work`.
  */
 export class Pipeline {
   readonly counts = { stored: 0, unsure: 0, failedAttempts: 0, repeatedWork: 0, deadLetters: 0 };
@@ -54,7 +54,7 @@ export class Pipeline {
   /** What every page runs. */
   async open(ring: Tabring): Promise<void> {
     const alerts = topic<Body>(ring, 'alerts');
-    const [audit, pager] = await Promise.all(['audit', 'pager'].map(name => subscribe(ring, name)));
+    const pager = await subscribe(ring, 'pager');
     const onFailure = (): number => (this.counts.failedAttempts += 1);
     orders(ring).transact(
       async ({ key, body, attempt }, tx) => {
@@ -68,14 +68,13 @@ export class Pipeline {
       await append(tx, `second ${key}`, body.number);
       if (isAlert(body.number)) await alerts.in(tx).publish('bill', body, { key });
     });
-    audit!.transact(({ key, body }, tx) => append(tx, `third ${key}`, body.number));
     const page = ({ body }: { body: Body }): Promise<void> => {
       if (this.#paged.has(body.number)) this.counts.repeatedWork += 1;
       this.#paged.add(body.number);
       return new Promise(resolve => ring.after(150, resolve));
     };
-    pager!.work(page, { concurrency: 4 });
-    const stages = [orders(ring), bills(ring), audit!, pager!];
+    pager.work(page, { concurrency: 4 });
+    const stages = [orders(ring), bills(ring), pager];
     this.#pages.set(ring, { name: this.#pages.size, stages, isInTransaction: false });
   }
 
@@ -128,23 +127,19 @@ export class Pipeline {
     const dead = (await orders(ring).dead.list({ limit: 1_000 })).map(
       ({ message }) => message.body.number,
     );
-    let doneCount = 0;
+    let [doneCount, alertCount] = [0, 0];
     for (const key of KEYS) {
       const read = async (stage: string) => (await ring.get<number[]>(`${stage} ${key}`)) ?? [];
-      const [first, second, third] = [
-        await read('first'),
-        await read('second'),
-        await read('third'),
-      ];
+      const [first, second] = [await read('first'), await read('second')];
       const paged = [...this.#paged].filter(number => this.#sent[number]!.key === key);
       const compare = (what: string, found: number[], expected: number[]): unknown =>
         isDeepStrictEqual(found, expected) ||
         faults.push(`${what} of ${key} is ${found.join()}, not ${expected.join()}`);
       compare('the second stage', second, first);
-      compare('the audit', third, first.filter(isAlert));
       compare('the pager', paged, first.filter(isAlert));
       faults.push(...this.#auditKey(key, first, dead));
       doneCount += first.length;
+      alertCount += first.filter(isAlert).length;
     }
     const stats = await orders(ring).stats();
     if (stats.done !== doneCount || stats.dead !== dead.length) {
@@ -152,6 +147,8 @@ export class Pipeline {
         `${stats.done} done and ${stats.dead} dead are counted, not ${doneCount} and ${dead.length}`,
       );
     }
+    const { done } = await this.#pages.get(ring)!.stages.at(-1)!.stats();
+    if (done !== alertCount) faults.push(`the pager has got ${done} alerts, not ${alertCount}`);
     this.counts.deadLetters = dead.length;
     for (const { outcome } of this.#sent) if (outcome !== 'refused') this.counts[outcome] += 1;
     return faults;

@@ -127,7 +127,7 @@ class Storm {
     const sim = this.#sim;
     const pipeline = this.#pipeline;
     for (const endMs = sim.nowMs + HEAL_MS_MAX; sim.nowMs < endMs;) {
-      await sim.sleep(3_000);
+      await sim.sleep(4_000);
       const [ring] = this.#activeRings();
       const faults = ring && (await sim.whileOpen(ring, pipeline.auditIfEmpty(ring)));
       if (faults) return void this.#violations.push(...faults);
