@@ -107,7 +107,9 @@ describe('pipes between real tabs', () => {
         assert.equal(channelCount, 3, 'one for each open pipe, reused in the second round');
       }
 
-      await untilPerfect([a, b, await open()]); // The third tab passes the signals of the next link.
+      // Without the server, a third tab must pass the signals of the next link.
+      await untilPerfect([a, b, await open()]);
+      await lab.stopSignaling();
       const ends = await a.evaluate(async id => {
         const broken = await window.ring!.connect(id, 'echo');
         window.pipeConnection.close();
