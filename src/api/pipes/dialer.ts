@@ -2,6 +2,7 @@ import { TabringError } from '../../kernel/errors.ts';
 import { remember, type PeerId } from '../../kernel/machine.ts';
 import type { PeerEvent } from '../../peer/contract.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
+import { Deferred, pause } from '../../runtime/wait.ts';
 import type { GivingUp } from '../give-up.ts';
 import type { PipePorts } from './ports.ts';
 
@@ -15,7 +16,7 @@ const CHECK_MS = 250;
 const NO_ROUTE_MS = 60_000;
 const NO_ROUTE_COUNT_MAX = 1_024;
 
-type Waiter = { readonly peer: PeerId; wake(): void };
+type Waiter = { readonly peer: PeerId; readonly linked: Deferred<void> };
 
 /** Makes direct links for pipes. */
 export class Dialer {
@@ -33,21 +34,24 @@ export class Dialer {
 
   /** Resolves to an open link to a peer that is not suspected. Rejects with `unreachable`, or as `patience` does. */
   async link(peer: PeerId, patience: GivingUp): Promise<PipeLink> {
+    const { environment } = this.#ports;
     let dialCount = 0;
-    for (let isFresh = false; ; isFresh = true) {
+    for (;;) {
       const { driver } = await Promise.race([this.#ports.ready(), patience.givenUp]);
       const link = driver?.pipeLink(peer);
       if (link?.isOpen && !driver?.peer.detector.isSuspected(peer)) return link;
-      const links = driver?.peer.links;
-      if (!links?.isDialing(peer)) {
+      // Dialing during a negotiation repeats its signals, at intervals that the link table chooses.
+      const isNew = !driver?.peer.links.dialingPeers.includes(peer);
+      if (isNew) dialCount += 1;
+      const dial = async (): Promise<void> => {
         await this.#checkRoute(peer, patience);
-        // Dialing while a slow negotiation goes on only repeats its signals.
-        if (!links?.dialingPeers.includes(peer) && dialCount++ === DIAL_COUNT_MAX) {
+        if (dialCount > DIAL_COUNT_MAX) {
           throw new TabringError('unreachable', 'the peer is not on the ring, or does not answer');
         }
-        await this.#ports.call({ type: 'dial', peer, isFresh }, patience);
-      }
-      await Promise.race([this.#nextCheck(peer), patience.givenUp]);
+        await this.#ports.call({ type: 'dial', peer, isFresh: isNew && dialCount > 1 }, patience);
+        await Promise.race([pause(environment, CHECK_MS), patience.givenUp]);
+      };
+      await this.#unlessLinked(peer, dial);
     }
   }
 
@@ -58,7 +62,7 @@ export class Dialer {
       remember(this.#noRoutes, event.peer, noRoute, NO_ROUTE_COUNT_MAX);
     } else if (event.type === 'link.up' || event.type === 'detector.alive') {
       this.#noRoutes.delete(event.peer);
-      for (const waiter of this.#waiters) if (waiter.peer === event.peer) waiter.wake();
+      for (const waiter of this.#waiters) if (waiter.peer === event.peer) waiter.linked.reach();
     }
   }
 
@@ -73,16 +77,10 @@ export class Dialer {
     throw new TabringError('unreachable', text);
   }
 
-  #nextCheck(peer: PeerId): Promise<void> {
-    return new Promise(resolve => {
-      const wake = (): void => {
-        cancel();
-        this.#waiters.delete(waiter);
-        resolve();
-      };
-      const waiter = { peer, wake };
-      const cancel = this.#ports.environment.after(CHECK_MS, wake);
-      this.#waiters.add(waiter);
-    });
+  /** Settles like the work, but resolves as soon as the peer has a link or is heard again. */
+  async #unlessLinked(peer: PeerId, work: () => Promise<void>): Promise<void> {
+    const waiter = { peer, linked: new Deferred<void>() };
+    this.#waiters.add(waiter);
+    await Promise.race([work(), waiter.linked.reached]).finally(() => this.#waiters.delete(waiter));
   }
 }

@@ -2,6 +2,7 @@ import { TabringError } from '../../kernel/errors.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import type { PeerEvent } from '../../peer/contract.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
+import { pause } from '../../runtime/wait.ts';
 import type { GivingUp } from '../give-up.ts';
 import type { Pipe, PipeEnd, PipeHandler, PipeSnapshot } from '../pipe.ts';
 import { ChannelPipe } from './channel-pipe.ts';
@@ -17,6 +18,9 @@ const PIPE_COUNT_MAX = 64;
 
 /** A link may end while a pipe is opened on it: it was idle, or led to a former run of the peer. */
 const OPEN_COUNT_MAX = 3;
+
+/** The pause before the next attempt: a pipe may notice the end of its link before the ring does. */
+const REOPEN_MS = 50;
 
 /** Frames bypass the peer's steps, but one in this time is reported as a sign of life. */
 const HEARD_MS = 200;
@@ -50,6 +54,7 @@ export class PipeHub {
       const link = await this.#linkTo(request.peer, patience);
       const pipe = link.isOpen ? await this.#open(link, request, patience) : null;
       if (pipe) return pipe;
+      await Promise.race([pause(this.#ports.environment, REOPEN_MS), patience.givenUp]);
     }
     throw new TabringError('unreachable', 'the link to the peer failed before the pipe was open');
   }
