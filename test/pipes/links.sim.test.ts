@@ -37,6 +37,7 @@ describe('the links of pipes (simulated)', function () {
 
   it(`connect any two of ${tabCount} peers, and stay open for idle pipes alone`, async () => {
     const config = {
+      hasReplicas: false,
       linkKeeper: { idleMs: 4_000, tickMs: 1_000, linkCountMin: 4, questionCountMax: 4 },
     };
     const scenario = async ({ simulation, rings }: World): Promise<void> => {
@@ -65,7 +66,7 @@ describe('the links of pipes (simulated)', function () {
       ).to.equal(true);
       await Promise.all(idle.map(echo));
     };
-    await simulate(tabCount, scenario, isLong ? {} : { config, hasCodec: false });
+    await simulate(tabCount, scenario, isLong ? {} : { config });
   });
 
   for (let seed = 1; seed <= (isLong ? 20 : 1); seed++) {

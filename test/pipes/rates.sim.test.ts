@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import type { Pipe, Tabring } from '../../src/index.ts';
 import type { Simulation } from '../../src/simulation/index.ts';
-import { drain, flood, kbpsOf, openPipe, simulate } from './world.ts';
+import { isLong, seeds } from '../scale.ts';
+import { drain, flood, kbpsOf, openPipe, simulate, WHOLE } from './world.ts';
 
 async function floodedPipe(from: Tabring, to: Tabring): Promise<{ readonly bytes: number }> {
   const [near, far] = await openPipe(from, to);
@@ -29,26 +30,33 @@ function roundTripOf(ring: Tabring): number {
 describe('the rates of pipes (simulated)', function () {
   this.timeout(60_000);
 
-  for (const [kbps, line] of [
+  for (const [kbps, line] of seeds([
     [300, 'downlinkKbps'],
     [2_000, 'uplinkKbps'],
-  ] as const) {
+  ] as const)) {
     it(`fill a line with ${line} ${kbps}, and keep its queue short for the ring`, async () => {
-      await simulate(4, async ({ simulation, rings: [a, b] }) => {
-        const suspects: string[] = [];
-        simulation.onEvent.push(
-          (_, event) => event.type === 'detector.suspect' && suspects.push(event.peer),
-        );
-        simulation.setBandwidth(line === 'uplinkKbps' ? a! : b!, { [line]: kbps });
-        const count = await floodedPipe(a!, b!);
-        // Long enough for a forgotten minimum of the delay to show.
-        expect((await kbpsOf(simulation, [count], 70_000))[0]).to.be.within(0.9 * kbps, kbps);
-        expect(roundTripOf(a!)).to.be.below(220);
-        const startMs = simulation.nowMs;
-        await a!.get('key');
-        expect(simulation.nowMs - startMs).to.be.below(300);
-        expect(suspects).to.deep.equal([]);
-      });
+      await simulate(
+        4,
+        async ({ simulation, rings: [a, b] }) => {
+          const suspects: string[] = [];
+          simulation.onEvent.push(
+            (_, event) => event.type === 'detector.suspect' && suspects.push(event.peer),
+          );
+          simulation.setBandwidth(line === 'uplinkKbps' ? a! : b!, { [line]: kbps });
+          const count = await floodedPipe(a!, b!);
+          // Long enough for a forgotten minimum of the delay to show.
+          expect((await kbpsOf(simulation, [count], isLong ? 70_000 : 32_000))[0]).to.be.within(
+            0.9 * kbps,
+            kbps,
+          );
+          expect(roundTripOf(a!)).to.be.below(220);
+          const startMs = simulation.nowMs;
+          await a!.get('key');
+          expect(simulation.nowMs - startMs).to.be.below(300);
+          expect(suspects).to.deep.equal([]);
+        },
+        WHOLE,
+      );
     });
   }
 
@@ -85,30 +93,34 @@ describe('the rates of pipes (simulated)', function () {
   });
 
   it('stay within the budget: the ring first, then live, then bulk', async () => {
-    await simulate(3, async ({ simulation, rings: [a, b, c] }) => {
-      a!.configure({ uploadKbps: 1_000 });
-      const bulk = await floodedPipe(a!, b!);
-      expect((await kbpsOf(simulation, [bulk], 5_000))[0]).to.be.within(950, 1_030);
+    await simulate(
+      3,
+      async ({ simulation, rings: [a, b, c] }) => {
+        a!.configure({ uploadKbps: 1_000 });
+        const bulk = await floodedPipe(a!, b!);
+        expect((await kbpsOf(simulation, [bulk], 5_000))[0]).to.be.within(950, 1_030);
 
-      const [near, far] = await openPipe(a!, c!, 'live');
-      const [seen, live] = [stream(simulation, near, 600), drain(far)];
-      const [liveKbps, bulkKbps] = await kbpsOf(simulation, [live, bulk], 5_000);
-      expect(liveKbps).to.be.within(580, 620);
-      expect(bulkKbps).to.be.within(350, 420);
-      expect(seen.worstMs).to.be.below(50);
+        const [near, far] = await openPipe(a!, c!, 'live');
+        const [seen, live] = [stream(simulation, near, 600), drain(far)];
+        const [liveKbps, bulkKbps] = await kbpsOf(simulation, [live, bulk], 5_000);
+        expect(liveKbps).to.be.within(580, 620);
+        expect(bulkKbps).to.be.within(350, 420);
+        expect(seen.worstMs).to.be.below(50);
 
-      const rates = kbpsOf(simulation, [live, bulk], 5_000);
-      for (let i = 0; i < 50; i++) {
-        void a!.send(b!.id, new Uint8Array(3_750)); // 300 kbit/s
-        await simulation.sleep(100);
-      }
-      expect((await rates)[0]).to.be.within(580, 620);
-      expect((await rates)[1]).to.be.within(20, 110);
+        const rates = kbpsOf(simulation, [live, bulk], 5_000);
+        for (let i = 0; i < 50; i++) {
+          void a!.send(b!.id, new Uint8Array(3_750)); // 300 kbit/s
+          await simulation.sleep(100);
+        }
+        expect((await rates)[0]).to.be.within(580, 620);
+        expect((await rates)[1]).to.be.within(20, 110);
 
-      simulation.setBandwidth(a!, { uplinkKbps: 4_000 });
-      a!.configure({ uploadKbps: null });
-      expect((await kbpsOf(simulation, [bulk], 3_000))[0]).to.be.above(2_500);
-    });
+        simulation.setBandwidth(a!, { uplinkKbps: 4_000 });
+        a!.configure({ uploadKbps: null });
+        expect((await kbpsOf(simulation, [bulk], 3_000))[0]).to.be.above(2_500);
+      },
+      WHOLE,
+    );
   });
 
   it('show in queuedMs when a live pipe falls behind, and when it has caught up', async () => {

@@ -1,11 +1,18 @@
 import { TabringError, type Pipe, type PipePriority, type Tabring } from '../../src/index.ts';
 import { Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
+import { isLong } from '../scale.ts';
 
 export const KIB = 1024;
 export const JOIN = { network: 'pipes', role: 'member' } as const;
 
 /** A round trip of 50 ms. */
 const NETWORK = { latency: { type: 'uniform', minMs: 24, maxMs: 26 } } as const;
+
+/** The whole peer, for scenarios that use the store or count the ring's bytes. Others run without, which is faster. */
+export const WHOLE: Partial<SimulationOptions> = { hasCodec: true, config: {} };
+const LEAN: Partial<SimulationOptions> = isLong
+  ? {}
+  : { hasCodec: false, config: { hasReplicas: false } };
 
 export type World = { readonly simulation: Simulation; readonly rings: readonly Tabring[] };
 
@@ -15,11 +22,17 @@ export async function simulate(
   scenario: (world: World) => Promise<void>,
   options: Partial<SimulationOptions> = {},
 ): Promise<string> {
-  const simulation = new Simulation({ seed: 1, slotCount: 16, network: NETWORK, ...options });
+  const simulation = new Simulation({
+    seed: 1,
+    slotCount: 16,
+    network: NETWORK,
+    ...LEAN,
+    ...options,
+  });
   const run = async (): Promise<void> => {
     const rings: Tabring[] = [];
     while (rings.length < tabCount) rings.push(await simulation.join(JOIN));
-    await simulation.sleep(3_000);
+    await simulation.sleep(2_000);
     await scenario({ simulation, rings });
   };
   await simulation.drive(run, { withinMs: 3_600_000 });
