@@ -66,7 +66,7 @@ export function inTransaction(tab: Tab, tx: Transaction, ref: Ref): object {
     calls: new Nested(),
   };
   workspaces.set(tx, { workspace, calls });
-  return methodProxy(tab.classes.get(ref.type), async (method, args) => {
+  return methodProxy(ref, tab.classes.get(ref.type), async (method, args) => {
     const invocation = { ref, method, args: packArguments(method, args).slots };
     return calls.add(() => runAndFlush(workspace, invocation));
   });

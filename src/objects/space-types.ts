@@ -50,7 +50,10 @@ export interface CreateOptions extends WaitOptions {
   readonly balance?: boolean;
 }
 
-/** Whether an object can be called. Only `deleted` is permanent. */
+/**
+ * Whether an object can be called. `deleted` is permanent for a ticket; for a name it lasts until a
+ * call creates the object again. A space that is closed reports `unreachable`.
+ */
 export type Fault = 'ok' | 'unreachable' | 'no-host' | 'deleted';
 
 /** An object at one commit. */

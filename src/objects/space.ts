@@ -375,7 +375,7 @@ class RingSpace implements Api.Space {
 
   #onStatusChange(): void {
     if (this.ring.status === 'left') void this.close();
-    if (this.ring.status === 'isolated') this.#callers.onIsolated();
+    if (this.ring.status === 'isolated') this.#callers.onCutOff();
   }
 }
 

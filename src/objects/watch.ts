@@ -131,6 +131,7 @@ export class Watch {
     if (isLive && state?.revision !== head.stateAt) return;
     const before = this.snapshot?.head;
     this.snapshot = { head, state };
+    if (head) this.#tab.copies.setHead(this.#ref, { head, version: undefined });
     const row = head && parseRow('events', this.#rows.get(KEYS.events(head.birth)));
     const events = row && row.revision > (this.#eventsAt ?? Infinity) ? row.events : [];
     this.#eventsAt = head ? Math.max(this.#eventsAt ?? head.revision, row?.revision ?? 0) : 0;

@@ -29,7 +29,10 @@ export class Callers {
   constructor(network: Network) {
     this.#tab = network.tab;
     this.#network = network;
-    this.#tab.onClose(() => this.#links.values().forEach(link => link.close()));
+    this.#tab.onClose(() => {
+      for (const link of this.#links.values()) link.close();
+      this.onCutOff();
+    });
   }
 
   /** Equal refs share a proxy, so that it is stable in dependency lists. */
@@ -48,7 +51,7 @@ export class Callers {
       consistency,
       ...(id !== undefined && { id: checkName(id, 'id') }),
     };
-    const proxy = methodProxy(this.#tab.classes.get(ref.type), (method, args) => {
+    const proxy = methodProxy(ref, this.#tab.classes.get(ref.type), (method, args) => {
       try {
         return this.#call(ref, method, args, options);
       } catch (error) {
@@ -60,12 +63,12 @@ export class Callers {
   }
 
   watch(ref: Ref, watcher: Watcher): () => void {
-    checkOpen(this.#tab);
     for (const name of ['change', 'event', 'fault', 'conflict'] as const) {
       const callback = checkObject(watcher, 'the watcher')[name];
       if (callback === undefined || typeof callback === 'function') continue;
       throw invalid(`${name} must be a function, got ${describe(callback)}`);
     }
+    if (this.#tab.signal.aborted) return reportClosed(watcher);
     const key = keyOf(ref);
     const watch =
       this.#watches.get(key) ?? new Watch(this.#tab, byName(ref), () => this.#probe(ref));
@@ -135,7 +138,7 @@ export class Callers {
     for (const watch of this.#watches.values()) watch.restart();
   }
 
-  onIsolated(): void {
+  onCutOff(): void {
     for (const watch of this.#watches.values()) watch.setFault('unreachable');
   }
 
@@ -229,4 +232,13 @@ export class Callers {
 async function ping(route: Route): Promise<boolean> {
   const answer = await route.wake([]);
   return answer.kind === 'done' || (answer.kind === 'refused' && answer.reason === 'frozen');
+}
+
+/** Views subscribe while they render, where an exception would take the page down. */
+function reportClosed(watcher: Watcher): () => void {
+  let isStopped = false;
+  queueMicrotask(() => {
+    if (!isStopped) watcher.fault?.('unreachable');
+  });
+  return () => void (isStopped = true);
 }

@@ -1,5 +1,6 @@
 import { backoffMs, patienceMs, sleep } from '../../claims/index.ts';
 import type { PeerId } from '../../index.ts';
+import type { ClassInfo } from '../classes.ts';
 import { fromErrorData, hasCode, ObjectsError } from '../errors.ts';
 import { takesWithCall } from '../host/claim.ts';
 import type { Answer, BatchRequest, ClaimRequest, WakeRequest } from '../messages.ts';
@@ -43,7 +44,7 @@ export class Route {
   /** The host of this epoch has failed. If `isCertain`, it has said so itself. */
   #lost: { readonly epoch: number; readonly isCertain: boolean } | null = null;
   /** This tab's class cannot migrate the object of this epoch. */
-  #failedUpgrade = '';
+  #failedUpgrade: { readonly info: ClassInfo; readonly attempt: string } | null = null;
 
   constructor(network: Network, ref: Ref) {
     this.#tab = network.tab;
@@ -194,16 +195,17 @@ export class Route {
   /** Takes the object if this tab has a newer version than its host. If that fails, the host stays. */
   async #upgrade(location: Location): Promise<Location> {
     const { classes, ring } = this.#tab;
-    const version = classes.offered(this.ref.type)?.version ?? 0;
-    const attempt = `${location.birth} ${location.epoch} ${version}`;
-    if (version <= location.hostVersion || location.isPinned || attempt === this.#failedUpgrade) {
+    const info = classes.offered(this.ref.type);
+    if (!info || info.version <= location.hostVersion || location.isPinned) return location;
+    const attempt = `${location.birth} ${location.epoch}`;
+    if (this.#failedUpgrade?.info === info && this.#failedUpgrade.attempt === attempt) {
       return location;
     }
     try {
       return await this.claim(ring.id, location, 'upgrade');
     } catch (error) {
       if (isPassing(error)) throw error;
-      this.#failedUpgrade = attempt;
+      this.#failedUpgrade = { info, attempt };
       if (!hasCode(error, 'pinned') && !hasCode(error, 'outdated')) {
         reportUnexpected(this.#tab, error);
       }

@@ -1,6 +1,7 @@
 import { backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from '../../claims/index.ts';
 import { TabringError } from '../../index.ts';
-import { ObjectsError, toErrorData } from '../errors.ts';
+import { hasCode, ObjectsError, toErrorData } from '../errors.ts';
+import type { Head } from '../rows.ts';
 import { SlowReadError } from '../store/execution.ts';
 import { transact, type Workspace } from '../store/workspace.ts';
 import { checkWritable, isHost, type Tab } from '../tab.ts';
@@ -82,16 +83,34 @@ export class TurnCommit {
     const isCalledHere = jobs.some(job => job.from === tab.ring.id && job.callCount > 0);
     const taker = head && !isHost(tab, head) && isCalledHere && takesWithCall(tab, ref, head);
     if (taker) await take(workspace, ref, taker, false);
-    const isOwn = isHost(tab, workspace.head(ref));
-    if (!head || !isOwn || !tab.classes.runnable(ref.type, head.oldestVersion)) {
+    if (!head || !isHost(tab, workspace.head(ref)) || !(await this.#upgrade(turn, hosted))) {
       for (const job of jobs) visit.refuse(job, head?.holder === tab.ring.id ? 'vacant' : 'moved');
-      turn.effects.push(() => (hosted.head = null));
+      turn.effects.push(() => {
+        // A claim of this tab may have committed after the head was read.
+        if (!head || (hosted.head?.epoch ?? 0) <= head.epoch) hosted.head = null;
+      });
       return { hosted, visit, jobs: [] };
     }
     memory.check(head);
     await Promise.all([workspace.state(ref), ...jobs.map(job => job.prefetch(visit))]);
     turn.effects.push(() => this.#onCommitted(hosted, visit));
     return { hosted, visit, jobs };
+  }
+
+  /** Follows a class that was replaced in this tab. Returns false if it cannot run the object. */
+  async #upgrade({ workspace, effects }: Turn, { ref, head: last }: Hosted): Promise<boolean> {
+    const head = workspace.head(ref) as Head;
+    const info = this.#tab.classes.runnable(ref.type, head.oldestVersion);
+    if (!info || info.version === head.hostVersion) return info !== undefined;
+    try {
+      if (head.status === 'live') await workspace.enliven(ref, info);
+    } catch (error) {
+      if (!hasCode(error, 'migration-failed')) throw error;
+      if (last) effects.push(() => this.#tab.onError(error));
+      return false;
+    }
+    workspace.change(ref, { head: { hostVersion: info.version } });
+    return true;
   }
 
   async #serve(hosted: Hosted, visit: Visit, jobs: readonly Job[]): Promise<void> {

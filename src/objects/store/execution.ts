@@ -159,7 +159,7 @@ export class Execution {
       tx: () => this.#tx(),
       onPost: outgoing => this.#countPost(outgoing),
       in: ref =>
-        methodProxy(this.#workspace.tab.classes.get(ref.type), async (method, given) => {
+        methodProxy(ref, this.#workspace.tab.classes.get(ref.type), async (method, given) => {
           const { slots } = packArguments(method, given);
           if (callers.keys.includes(keyOf(ref))) {
             const path = [...callers.keys, keyOf(ref)].join(' > ');

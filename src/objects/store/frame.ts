@@ -125,7 +125,7 @@ export class Frame implements MethodContext {
     const { bind: variable } = checkObject(options, 'options');
     const bind = variable === undefined ? null : checkName(variable, 'bind');
     const info = this.#tab.classes.find(target.type);
-    return methodProxy(info, (method, args) => {
+    return methodProxy(target, info, (method, args) => {
       this.#checkWritable('post');
       info?.checkMethod(method);
       const { slots, bytes } = packArguments(method, args);
