@@ -160,8 +160,10 @@ describe('calls of objects', () => {
       const notes = collection(space.ring, 'notes', { row: v.object({ id: v.string() }) });
       class Writer extends RingObject {
         static type = 'writer';
-        async note(id: string, keyCount = 0): Promise<void> {
+        async note(id: string): Promise<void> {
           await notes.in(this.tx).insert({ id });
+        }
+        fill(keyCount: number): void {
           for (const i of range(keyCount)) this.tx.put(`key ${i}`, i);
         }
       }
@@ -185,9 +187,11 @@ describe('calls of objects', () => {
       await writer.note('n');
       expect(await codeOf(writer.note('n'))).to.equal('duplicate');
       // The first fails only when the turn adds its own rows, the second in the method.
-      for (const keyCount of [252, 300]) {
-        await failureOf(writer.note(`m${keyCount}`, keyCount));
+      for (const keyCount of [255, 300]) {
+        expect((await failureOf(writer.fill(keyCount))).message).to.match(/at most 256 keys/);
       }
+      expect(await space.ring.get('key 0')).to.equal(undefined);
+      await Promise.all([writer.fill(254), a.add(1), b.add(1)]);
       expect(await notes.where({}).all()).to.deep.equal([{ id: 'n' }]);
       notes.close();
     }),

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { refTo, RingObject, type Activation, type Space } from '../../src/objects/index.ts';
 import { PLACES } from '../../src/objects/rows.ts';
 import { CALLING, Counter, HOSTING, Log } from './classes.ts';
-import { codeOf, failureOf, inWorld, REPLICATED } from './world.ts';
+import { codeOf, countCommits, failureOf, inWorld, REPLICATED } from './world.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
@@ -254,6 +254,10 @@ describe('standing objects', () => {
         await untilOnlyIn(c, d);
         c.register(Daemon, { host: false });
         await untilOnlyIn(d);
+        await world.sim.sleep(2_000);
+        const commits = countCommits(d);
+        await world.sim.sleep(16_000);
+        expect(commits.count).to.equal(0);
         await d.delete(daemon);
         await world.until(() => active.size === 0, 1_000);
       },

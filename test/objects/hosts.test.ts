@@ -103,6 +103,28 @@ describe('hosts', () => {
   );
 
   it(
+    'fail only the call that finds a partition full',
+    inWorld([HOSTING], async ([space]) => {
+      const commit = space.ring.commit.bind(space.ring);
+      space.ring.commit = (work, options) =>
+        commit(async tx => {
+          const result = await work(tx);
+          const { entries } = await tx.partition(PLACES.due('log')).range({ prefix: 'work' });
+          if (entries.length > 0) throw new TabringError('busy', 'the partition is full');
+          return result;
+        }, options);
+      const log = space.get(Log, 'a');
+      const replies = [
+        log.write('one'),
+        codeOf(log.remind(1_000)),
+        log.write('two'),
+        space.get(A).add(1),
+      ];
+      expect(await Promise.all(replies)).to.deep.equal([1, 'busy', 2, 1]);
+    }),
+  );
+
+  it(
     'keep the replies of the last 2,000 ids',
     inWorld([HOSTING], async ([space], world) => {
       const add = (i: number): Promise<number> => space.with(A, { id: `id ${i}` }).add(1);

@@ -124,6 +124,10 @@ export class Waker {
     else if (waitMs < Infinity) {
       due.cancel = environment.after(Math.min(waitMs, WAIT_MS_MAX), () => this.#consider(due));
     }
+    this.#startWakes();
+  }
+
+  #startWakes(): void {
     for (const next of this.#waiting) {
       if (this.#wakeCount >= WAKES_MAX) break;
       this.#waiting.delete(next);
@@ -185,6 +189,6 @@ export class Waker {
     due.isWaking = false;
     this.#wakeCount -= 1;
     this.#consider(due);
-    for (const next of [...this.#waiting].slice(0, 1)) this.#consider(next);
+    this.#startWakes();
   }
 }

@@ -26,6 +26,7 @@ export class TurnCommit {
   readonly #group: readonly Hosted[];
   /** The latest run of the transaction. */
   #turn: Turn | null = null;
+  #lastJob: Job | null = null;
   #hasAssumed = false;
 
   constructor(tab: Tab, group: readonly Hosted[]) {
@@ -50,9 +51,10 @@ export class TurnCommit {
     const tab = this.#tab;
     const turn = new Turn(
       workspace,
-      this.#group.some(({ singleTurns }) => singleTurns > 0) ? 1 : Infinity,
+      this.#group.some(({ singleTurns }) => singleTurns > 0),
     );
     this.#turn = turn;
+    this.#lastJob = null;
     checkWritable(tab);
     for (const { ref } of this.#group) {
       const known = tab.copies.head(ref);
@@ -120,6 +122,7 @@ export class TurnCommit {
     for (const job of jobs) {
       if (!visit.turn.hasRoom) break;
       isServed = true;
+      this.#lastJob = job;
       await job.step(visit);
     }
     if (isServed) hosted.isAlone = visit.needsTransaction || environment.now() - startMs > SLOW_MS;
@@ -166,19 +169,25 @@ export class TurnCommit {
   /** The turn cannot commit. Finds the call that is the cause, and makes the error its reply. */
   #blame(hosted: Hosted, cause: unknown): void {
     const items = this.#turn?.items ?? [];
-    const isOfCore = cause instanceof TabringError;
-    const code =
-      isOfCore && (cause.code === 'busy' || cause.code === 'timeout') ? cause.code : 'too-large';
-    const error = toErrorData(isOfCore ? new ObjectsError(code, cause.message) : cause);
+    if (!this.#turn?.isSingle) {
+      hosted.singleTurns = items.length + 1;
+      return;
+    }
+    const error = toErrorData(cause instanceof TabringError ? fromCore(cause) : cause);
     const [only] = items;
-    if (items.length > 1 && hosted.singleTurns === 0) {
-      hosted.singleTurns = items.length;
-    } else if (only && only.job.verdict?.key !== only.key) {
+    if (only && only.job.verdict?.key !== only.key) {
       only.job.verdict = { key: only.key, reply: { error } };
-    } else {
-      for (const job of only ? [only.job] : hosted.jobs) {
-        job.finish({ kind: 'failed', error, mayHaveRun: job.mayHaveRun });
-      }
+      return;
+    }
+    for (const job of this.#lastJob ? [this.#lastJob] : hosted.jobs) {
+      job.finish({ kind: 'failed', error, mayHaveRun: job.mayHaveRun });
     }
   }
+}
+
+function fromCore({ code, message }: TabringError): ObjectsError {
+  return new ObjectsError(
+    code === 'busy' || code === 'timeout' ? code : 'invalid-argument',
+    message,
+  );
 }

@@ -7,6 +7,7 @@ import { Recent } from '../recent.ts';
 import { keyOf, refOf } from '../refs.ts';
 import { locationOf, type Head } from '../rows.ts';
 import type { HostedObject } from '../space-types.ts';
+import { findHead, rowsOf } from '../store/directory.ts';
 import { checkWritable, isHost, reportUnexpected, type Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
 import type { Activations } from './activations.ts';
@@ -16,7 +17,7 @@ import { TurnCommit } from './commit-turn.ts';
 import { Hosted } from './hosted.ts';
 import { needsSweep, SweepJob } from './sweep-job.ts';
 import type { Job } from './turn.ts';
-import { listSegments, WakeJob } from './wake-job.ts';
+import { isTimerDue, listSegments, WakeJob } from './wake-job.ts';
 
 const HOSTED_COUNT_MAX = 10_000;
 /** Objects gather while one shared transaction is under way, but not for longer than this. */
@@ -59,6 +60,8 @@ export class Host {
       if (request.kind === 'batch') {
         return this.#submit(ref, new BatchJob(request, from, deadlineMs));
       }
+      const atRest = request.upTo.length === 0 && (await this.#ping(ref));
+      if (atRest) return atRest;
       const segments = await listSegments(this.#tab, ref, request.upTo);
       return this.#submit(ref, new WakeJob(segments, from, deadlineMs));
     } catch (error) {
@@ -122,6 +125,22 @@ export class Host {
     if (!info) return refusal('vacant');
     const head = await claim(this.#tab, request, info);
     if (isHost(this.#tab, head)) this.#hostedOf(ref).head = head;
+    this.#activations.update(ref, head);
+    return { kind: 'done', location: locationOf(head) };
+  }
+
+  /** Answers a wake without a turn if nothing is due, so that a tab at rest commits nothing. */
+  async #ping(ref: Ref): Promise<Answer | null> {
+    const tab = this.#tab;
+    const last = this.#all.get(keyOf(ref))?.head;
+    if (!last || isTimerDue(last, tab.environment.wallMs())) return null;
+    const head = await findHead(tab, ref, rowsOf(tab, ref, { priority: 'background' }));
+    if (
+      head?.stamp !== last.stamp ||
+      tab.classes.runnable(ref.type)?.version !== head.hostVersion
+    ) {
+      return null;
+    }
     this.#activations.update(ref, head);
     return { kind: 'done', location: locationOf(head) };
   }

@@ -8,7 +8,8 @@ import { Job, type Visit } from './turn.ts';
 
 const HOUR_MS = 3_600_000;
 const BYTES_MAX = 6 * 2 ** 20;
-const ROWS_PER_TURN = 100;
+/** More than a turn can add, so that sweeps keep up. */
+const ROWS_PER_TURN = 180;
 
 /** A sweep starts above `countMax` and removes more than it must, so that sweeps are rare. */
 const RULES = {
@@ -76,10 +77,8 @@ export class SweepJob extends Job {
 
   async step(visit: Visit): Promise<void> {
     const { turn, workspace, ref } = visit;
-    if (turn.items.length > 0) {
-      visit.needsTransaction = true;
-      return;
-    }
+    visit.needsTransaction = true;
+    if (turn.items.length > 0) return;
     visit.admit(this, 'sweep');
     turn.isClosed = true;
     const rows = workspace.tx.partition(PLACES.object(ref));

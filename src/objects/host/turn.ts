@@ -1,4 +1,4 @@
-import type { PeerId } from '../../index.ts';
+import { TabringError, type PeerId } from '../../index.ts';
 import { toErrorData } from '../errors.ts';
 import { refusal, type Answer, type Reason } from '../messages.ts';
 import { locationOf, type Head, type Reply } from '../rows.ts';
@@ -70,23 +70,24 @@ export class Turn {
   /** The calls that it has run. */
   readonly items: { readonly job: Job; readonly key: string }[] = [];
   readonly effects: (() => void)[] = [];
+  /** It runs one call and reads nothing for others, so a failure is that call's. */
+  readonly isSingle: boolean;
   /** It takes no further call. */
   isClosed = false;
   #keys = 0;
   #bytes = 0;
   #startMs: number | null = null;
-  readonly #itemsMax: number;
 
-  constructor(workspace: Workspace, itemsMax: number) {
+  constructor(workspace: Workspace, isSingle: boolean) {
     this.workspace = workspace;
-    this.#itemsMax = itemsMax;
+    this.isSingle = isSingle;
   }
 
   get hasRoom(): boolean {
     const nowMs = this.workspace.tab.environment.now();
     this.#startMs ??= nowMs;
     if (this.items.length === 0) return true;
-    if (this.isClosed || this.items.length >= this.#itemsMax) return false;
+    if (this.isClosed || this.isSingle) return false;
     const { keys, bytes } = this.workspace.cost;
     const isSmall = keys + this.#keys < KEYS_MAX && bytes + this.#bytes < BYTES_MAX;
     return isSmall && nowMs - this.#startMs < METHOD_MS_MAX;
@@ -100,7 +101,7 @@ export class Turn {
 
   /** Counts a key to read ahead, if that leaves room for calls. */
   mayPrefetch(): boolean {
-    if (this.#keys >= KEYS_MAX / 3) return false;
+    if (this.isSingle || this.#keys >= KEYS_MAX / 3) return false;
     this.#keys += 1;
     return true;
   }
@@ -185,6 +186,10 @@ export class Visit {
       if (outcome.hasWritten) throw new Abandoned(() => job.refuse('frozen'));
       return 'frozen';
     }
+    // The keys of other calls may be what has taken the transaction past its limit.
+    const isRefusal =
+      outcome.error instanceof TabringError && outcome.error.code === 'invalid-argument';
+    if (isRefusal && !this.turn.isSingle) throw outcome.error;
     const reply = { error: toErrorData(outcome.error) };
     if (outcome.hasWritten) throw new Abandoned(() => (job.verdict = { key, reply }));
     return reply;

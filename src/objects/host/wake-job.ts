@@ -2,7 +2,16 @@ import type { PeerId } from '../../index.ts';
 import { ObjectsError, toErrorData } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { keyOf } from '../refs.ts';
-import { isWaiting, KEYS, parseRow, PLACES, senderOf, type Post, type Reply } from '../rows.ts';
+import {
+  isWaiting,
+  KEYS,
+  parseRow,
+  PLACES,
+  senderOf,
+  type Head,
+  type Post,
+  type Reply,
+} from '../rows.ts';
 import { Assembly } from '../store/components.ts';
 import { bury } from '../store/dead-letters.ts';
 import { bindIn } from '../store/variables.ts';
@@ -33,6 +42,11 @@ export async function listSegments(tab: Tab, ref: Ref, upTo: readonly string[]):
     return entries.map(([key]) => key.slice(start));
   });
   return (await Promise.all(lists)).flat();
+}
+
+/** Whether the time in the object's row of the `due` partition has come. */
+export function isTimerDue({ timer }: Head, nowMs: number): boolean {
+  return (timer?.atMs ?? Infinity) <= nowMs;
 }
 
 /** Runs an object's alarm and posts, and ends its lease. The commit that runs a post deletes it. */
@@ -76,7 +90,7 @@ export class WakeJob extends Job {
     if (stops.includes('later')) return;
     if (hasRun) visit.workspace.change(visit.ref, { head: { crashes: 0, attempt: null } });
     const stop = stops.find(one => one !== null);
-    if (!stop) await this.#renewTimer(visit);
+    if (!stop && !(await this.#renewTimer(visit))) return;
     if (stop === 'frozen' || stop === 'newer') visit.refuse(this, stop);
     else visit.answer(this, { kind: 'done' });
   }
@@ -97,14 +111,17 @@ export class WakeJob extends Job {
     return null;
   }
 
-  async #renewTimer(visit: Visit): Promise<void> {
+  /** Ends the lease, or corrects a timer that was early. Returns false if the turn has no room. */
+  async #renewTimer(visit: Visit): Promise<boolean> {
     const { workspace, ref, head } = visit;
     const nowMs = workspace.tab.environment.wallMs();
-    if (head.status !== 'live') return;
-    if (leaseEndMs(head) <= nowMs) await new Assembly(workspace).destroy(ref);
-    else if ((head.timer?.atMs ?? Infinity) <= nowMs) {
+    if (leaseEndMs(head) <= nowMs) {
+      if (!visit.admit(this, 'lease')) return false;
+      await new Assembly(workspace).destroy(ref);
+    } else if (isTimerDue(head, nowMs)) {
       workspace.change(ref, { head: { timer: null } });
     }
+    return true;
   }
 
   async #runSegment(visit: Visit, id: string): Promise<Stop | null> {

@@ -111,7 +111,9 @@ export class Execution {
       throw this.#doomed('frozen', new ObjectsError('frozen', `${keyOf(ref)} is frozen`));
     }
     const state = info.stateFrom(stored);
-    if (isAlarm) workspace.change(ref, { head: { alarmMs: null } });
+    // The retry of a dead letter leaves a later alarm in place.
+    const isDue = (found?.alarmMs ?? Infinity) <= workspace.tab.environment.wallMs();
+    if (isAlarm && isDue) workspace.change(ref, { head: { alarmMs: null } });
     const head = isReadOnly ? found : workspace.conceive(ref);
     const nested = new Nested();
     const reach = this.#reach(nested, { keys: [...callers.keys, keyOf(ref)], isReadOnly });
