@@ -132,7 +132,7 @@ describe('two networks', () => {
       first.watch(A, { conflict: () => (conflicts += 1) });
 
       sim.heal();
-      const merging = Promise.allSettled([second.ring.merge(first.ring.snapshot().self)]);
+      const merging = Promise.allSettled([second.ring.merge(first.ring.snapshot().self!)]);
       await world.until(
         async () => conflicts === 1 && (await first.get(summed).value()) === 11,
         60_000,
