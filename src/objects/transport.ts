@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { TabringError, type PeerId, type Tabring, type Value } from '../index.ts';
+import { isCoreError } from '../claims/index.ts';
+import type { PeerId, Tabring, Value } from '../index.ts';
 import { ObjectsError, toErrorData } from './errors.ts';
 import {
   answerSchema,
@@ -49,7 +50,7 @@ export class Transport {
       const answer = v.safeParse(answerSchema, await this.#ring.request(peer, request, options));
       return answer.success ? answer.output : malformed('answer', true);
     } catch (error) {
-      const code = error instanceof TabringError ? error.code : null;
+      const code = isCoreError(error) ? error.code : null;
       if (code === 'no-handler') return refusal('vacant');
       if (code === 'unreachable') return refusal('failing');
       // An interceptor's own error says nothing about the request, so it counts as a lost answer.

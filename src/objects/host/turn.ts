@@ -1,4 +1,5 @@
-import { TabringError, type PeerId } from '../../index.ts';
+import { isCoreError } from '../../claims/index.ts';
+import type { PeerId } from '../../index.ts';
 import { toErrorData } from '../errors.ts';
 import { refusal, type Answer, type Reason } from '../messages.ts';
 import { locationOf, type Head, type Reply } from '../rows.ts';
@@ -187,8 +188,7 @@ export class Visit {
       return 'frozen';
     }
     // The keys of other calls may be what has taken the transaction past its limit.
-    const isRefusal =
-      outcome.error instanceof TabringError && outcome.error.code === 'invalid-argument';
+    const isRefusal = isCoreError(outcome.error) && outcome.error.code === 'invalid-argument';
     if (isRefusal && !this.turn.isSingle) throw outcome.error;
     const reply = { error: toErrorData(outcome.error) };
     if (outcome.hasWritten) throw new Abandoned(() => (job.verdict = { key, reply }));
