@@ -5,13 +5,17 @@ import { formerTransactionsArea } from './former-transactions.ts';
 import { lastWordsArea } from './last-words.ts';
 import { linksArea } from './links.ts';
 import { loadArea } from './load.ts';
+import { managementArea } from './management.ts';
 import { mergeArea } from './merge.ts';
 import type { Area } from './mutant.ts';
+import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
+import { queuesArea } from './queues.ts';
 import { registersArea } from './registers.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
+import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { viewsArea } from './views.ts';
 
@@ -33,4 +37,8 @@ export const AREAS: readonly Area[] = [
   commitOrdersArea,
   formerTransactionsArea,
   loadArea,
+  objectsArea,
+  queuesArea,
+  managementArea,
+  streamsArea,
 ];

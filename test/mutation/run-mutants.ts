@@ -83,7 +83,8 @@ function runSuite(
   tests: readonly string[],
   signal: AbortSignal | undefined,
 ): Promise<Outcome> {
-  const args = ['--import', 'tsx', 'test/mutation/suite.ts', ...tests];
+  // With tsx's CommonJS hook Mocha would load the sources as CommonJS, and `import()` a second copy of them.
+  const args = ['--import', 'tsx/esm', 'test/mutation/suite.ts', ...tests];
   const child = spawn(process.execPath, args, {
     cwd: folder,
     env: { ...process.env, TABRING_LONG: '1' }, // With all seeds of each scenario.
