@@ -4,24 +4,48 @@ import { describe, it } from 'node:test';
 
 const read = (path: string): string => readFileSync(new URL(`../${path}`, import.meta.url), 'utf8');
 
-const SECTIONS = [
+const SECTIONS: readonly { page?: string; heading: string; type: string; file: string }[] = [
   { heading: 'TabringError', type: 'TabringErrorCode', file: 'src/kernel/errors.ts' },
   { heading: 'CollectionError', type: 'CollectionErrorCode', file: 'src/collections/errors.ts' },
   { heading: 'Signaling server', type: 'RefusalCode', file: 'signaling/protocol.ts' },
+  {
+    page: 'docs/objects.md',
+    heading: 'Errors',
+    type: 'ObjectsErrorCode',
+    file: 'src/objects/errors.ts',
+  },
+  {
+    page: 'docs/queues.md',
+    heading: 'Errors',
+    type: 'QueueErrorCode',
+    file: 'src/queues/errors.ts',
+  },
+  {
+    page: 'docs/streams.md',
+    heading: 'Errors',
+    type: 'StreamErrorCode',
+    file: 'src/streams/errors.ts',
+  },
+  {
+    page: 'docs/management.md',
+    heading: 'Errors',
+    type: 'ManagementErrorCode',
+    file: 'src/management/errors.ts',
+  },
 ];
 
 function codesIn(text: string | undefined, pattern: RegExp): string[] {
   return [...new Set(Array.from(text?.matchAll(pattern) ?? [], ([, code = '']) => code))].sort();
 }
 
-describe('docs/errors.md', () => {
-  for (const { heading, type, file } of SECTIONS) {
+describe('the manual', () => {
+  for (const { page = 'docs/errors.md', heading, type, file } of SECTIONS) {
     it(`has a row for every ${type}, and for no other code`, () => {
       const source = read(file).replaceAll(/\/\*[^]*?\*\//g, '');
       const union = new RegExp(`export type ${type} =([^;]+);`).exec(source)?.[1];
       const declared = codesIn(union, /'([^']+)'/g);
       assert.ok(declared.length > 0, `${file} declares no ${type}`);
-      const sections = read('docs/errors.md').split(/^## /m);
+      const sections = read(page).split(/^## /m);
       const section = sections.find(text => text.startsWith(`${heading}\n`));
       assert.deepEqual(codesIn(section, /^\| `([^`]+)`/gm), declared);
     });
