@@ -1,4 +1,4 @@
-import type { Environment, TabringError, TabringErrorCode } from '../index.ts';
+import { TabringError, type Environment, type TabringErrorCode } from '../index.ts';
 
 const TRANSIENT: ReadonlySet<TabringErrorCode> = new Set([
   'busy',
@@ -20,24 +20,19 @@ const UNWRITTEN: ReadonlySet<TabringErrorCode> = new Set([
   'timeout',
 ]);
 
-/** Whether it is a `TabringError`. By name, because a program may have loaded the core twice. */
-export function isCoreError(error: unknown): error is TabringError {
-  return error instanceof Error && error.name === 'TabringError';
-}
-
 /** Whether the error comes from the ring, and the same call may succeed later. */
 export function isTransient(error: unknown): error is TabringError {
-  return isCoreError(error) && TRANSIENT.has(error.code);
+  return error instanceof TabringError && TRANSIENT.has(error.code);
 }
 
 /** Whether the error says that this tab has left the ring for good. */
 export function hasLeft(error: unknown): error is TabringError {
-  return isCoreError(error) && (error.code === 'left' || error.code === 'superseded');
+  return error instanceof TabringError && (error.code === 'left' || error.code === 'superseded');
 }
 
 /** Whether a transaction that was rejected with this error may still take effect. */
 export function mayTakeEffect(error: unknown): error is TabringError {
-  return isCoreError(error) && !UNWRITTEN.has(error.code);
+  return error instanceof TabringError && !UNWRITTEN.has(error.code);
 }
 
 /** Resolves after the delay, or as soon as the signal fires. */

@@ -9,7 +9,7 @@ import {
   type Value,
 } from '../index.ts';
 import { randomName, takenBy, type Claim } from './claim.ts';
-import { isCoreError, backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from './failures.ts';
+import { backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from './failures.ts';
 
 /** A head as it was read or committed. With `version`, the next commit need not read it. */
 export interface Known<Head> {
@@ -130,7 +130,7 @@ export class HeadRow<Head extends Claim> {
         isUnsure ||= drafts.size > draftCount && mayTakeEffect(error);
         if (!isUnsure) {
           // An outdated version is reported as a conflict. The next try reads the stamp.
-          if (version && isCoreError(error) && error.code === 'conflict') continue;
+          if (version && error instanceof TabringError && error.code === 'conflict') continue;
           throw error;
         }
         if (options.signal?.aborted || hasLeft(error)) {

@@ -1,5 +1,4 @@
-import type { PeerId, PeerState, Tabring } from '../index.ts';
-import { isCoreError } from './failures.ts';
+import { TabringError, type PeerId, type PeerState, type Tabring } from '../index.ts';
 
 /** Why a holder should be replaced: its state according to `watchPeer`, or no progress in time. */
 export type Loss = Exclude<PeerState, 'alive'> | 'stalled';
@@ -34,7 +33,7 @@ export function watchHolder(
     stops.push(ring.watchPeer(holder, ({ state }) => state === 'alive' || report(state)));
   } catch (error) {
     // A tab that watches too many peers, or has left, relies on the patience alone.
-    if (!isCoreError(error) || error.code === 'invalid-argument') throw error;
+    if (!(error instanceof TabringError) || error.code === 'invalid-argument') throw error;
   }
   return stop;
 }

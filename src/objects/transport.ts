@@ -1,6 +1,5 @@
 import * as v from 'valibot';
-import { isCoreError } from '../claims/index.ts';
-import type { PeerId, Tabring, Value } from '../index.ts';
+import { TabringError, type PeerId, type Tabring, type Value } from '../index.ts';
 import { ObjectsError, toErrorData } from './errors.ts';
 import {
   answerSchema,
@@ -50,7 +49,7 @@ export class Transport {
       const answer = v.safeParse(answerSchema, await this.#ring.request(peer, request, options));
       return answer.success ? answer.output : malformed('answer', true);
     } catch (error) {
-      const code = isCoreError(error) ? error.code : null;
+      const code = error instanceof TabringError ? error.code : null;
       if (code === 'no-handler') return refusal('vacant');
       if (code === 'unreachable') return refusal('failing');
       // An interceptor's own error says nothing about the request, so it counts as a lost answer.

@@ -1,5 +1,4 @@
-import { isCoreError } from '../../claims/index.ts';
-import type { PeerId, PeerState } from '../../index.ts';
+import { TabringError, type PeerId, type PeerState } from '../../index.ts';
 import type { Tab } from '../tab.ts';
 
 /** A new watch needs seconds to notice a dead peer, so watches outlive the requests that use them. */
@@ -54,7 +53,7 @@ export class Peers {
       entry.stops.push(stop);
     } catch (error) {
       // A tab that watches too many peers notices a failure by the missing progress.
-      if (!isCoreError(error)) throw error;
+      if (!(error instanceof TabringError)) throw error;
     }
     return entry;
   }

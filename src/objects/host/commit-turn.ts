@@ -1,12 +1,5 @@
-import {
-  isCoreError,
-  backoffMs,
-  hasLeft,
-  isTransient,
-  mayTakeEffect,
-  sleep,
-} from '../../claims/index.ts';
-import type { TabringError } from '../../index.ts';
+import { backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from '../../claims/index.ts';
+import { TabringError } from '../../index.ts';
 import { hasCode, ObjectsError, toErrorData } from '../errors.ts';
 import type { Head } from '../rows.ts';
 import { SlowReadError } from '../store/execution.ts';
@@ -156,7 +149,7 @@ export class TurnCommit {
     }
     const [hosted, other] = this.#group;
     // A cached head was stale: the next turn reads it.
-    const isStale = this.#hasAssumed && isCoreError(error) && error.code === 'conflict';
+    const isStale = this.#hasAssumed && error instanceof TabringError && error.code === 'conflict';
     if (!hosted || other || isStale) return;
     hosted.failures += 1;
     if (hasLeft(error)) return hosted.jobs.forEach(job => job.refuse('vacant'));
@@ -180,7 +173,7 @@ export class TurnCommit {
       hosted.singleTurns = items.length + 1;
       return;
     }
-    const error = toErrorData(isCoreError(cause) ? fromCore(cause) : cause);
+    const error = toErrorData(cause instanceof TabringError ? fromCore(cause) : cause);
     const [only] = items;
     if (only && only.job.verdict?.key !== only.key) {
       only.job.verdict = { key: only.key, reply: { error } };

@@ -1,5 +1,4 @@
-import { isCoreError } from '../../claims/index.ts';
-import type { PeerId } from '../../index.ts';
+import { TabringError, type PeerId } from '../../index.ts';
 import { toErrorData } from '../errors.ts';
 import { refusal, type Answer, type Reason } from '../messages.ts';
 import { locationOf, type Head, type Reply } from '../rows.ts';
@@ -188,7 +187,8 @@ export class Visit {
       return 'frozen';
     }
     // The keys of other calls may be what has taken the transaction past its limit.
-    const isRefusal = isCoreError(outcome.error) && outcome.error.code === 'invalid-argument';
+    const isRefusal =
+      outcome.error instanceof TabringError && outcome.error.code === 'invalid-argument';
     if (isRefusal && !this.turn.isSingle) throw outcome.error;
     const reply = { error: toErrorData(outcome.error) };
     if (outcome.hasWritten) throw new Abandoned(() => (job.verdict = { key, reply }));

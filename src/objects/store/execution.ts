@@ -1,4 +1,3 @@
-import { isCoreError } from '../../claims/index.ts';
 import { TabringError, type Transaction } from '../../index.ts';
 import { packArguments } from '../arguments.ts';
 import type { ClassInfo } from '../classes.ts';
@@ -235,7 +234,7 @@ export class Execution {
     try {
       return await start();
     } catch (error) {
-      const isOfRing = isCoreError(error) && error.code !== 'invalid-argument';
+      const isOfRing = error instanceof TabringError && error.code !== 'invalid-argument';
       throw isOfRing ? this.#doomed('ring', error) : error;
     } finally {
       this.#openReads -= 1;

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { isCoreError } from '../../../src/claims/index.ts';
+import { TabringError } from '../../../src/index.ts';
 import { ObjectsError, type Ref, type Remote, type Space } from '../../../src/objects/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 import type { Random } from '../../../src/simulation/world/random.ts';
@@ -133,7 +133,7 @@ export class Work {
     if (error instanceof ObjectsError && UNAPPLIED.has(error.code)) {
       return this.#end(operation, 'unapplied', 0);
     }
-    const isOfTransaction = operation.name.startsWith('in-') && isCoreError(error);
+    const isOfTransaction = operation.name.startsWith('in-') && error instanceof TabringError;
     if (!isOfTransaction) this.#report(`${operation.name}: ${inspect(error)}`);
   }
 
@@ -153,7 +153,8 @@ export class Work {
       await work;
     } catch (error) {
       const isExpected =
-        isCoreError(error) || (error instanceof ObjectsError && UNAPPLIED.has(error.code));
+        error instanceof TabringError ||
+        (error instanceof ObjectsError && UNAPPLIED.has(error.code));
       if (!isExpected) this.#report(inspect(error));
     }
   }
