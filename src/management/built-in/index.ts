@@ -13,6 +13,7 @@ import { startReliability, type ReliabilitySettings } from './reliability/reliab
 import { Witness } from './reliability/witness.ts';
 import { Deployments, type Deployment } from './repair/deployments.ts';
 import type { DeploymentDescription } from './repair/description.ts';
+import { Examiner } from './repair/examine.ts';
 import { startRepair, type RepairSettings } from './repair/repair.ts';
 import { isServing } from './shared.ts';
 import { TabProbe } from './tab-probe.ts';
@@ -64,9 +65,10 @@ export function startBuiltIns(
   const withdrawal = new Withdrawal(space);
   const witness = new Witness();
   const probe = new TabProbe(kit, space);
-  const deployments = new Deployments(space, probe);
+  const examiner = new Examiner(space, probe);
+  const deployments = new Deployments(space, examiner);
   kit.attributes(() => ({ unsettled: isServing(kit.ring) && !interruptions.isBusy ? 0 : 1 }));
-  startRepair(kit, { space, probe, deployments });
+  startRepair(kit, { space, examiner, deployments });
   startProtection(kit, witness);
   startReliability(kit, { witness, interruptions, promoteTo });
   startOverload(kit, { space, withdrawal });

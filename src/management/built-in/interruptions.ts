@@ -20,7 +20,7 @@ export class Interruptions {
   start(loop: string, work: () => unknown): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    this.#kit.ring.after(REPLY_MS, () => void this.#run(loop, work));
+    this.#kit.ring.environment.after(REPLY_MS, () => void this.#run(loop, work));
   }
 
   async #run(loop: string, work: () => unknown): Promise<void> {

@@ -190,7 +190,7 @@ class Tab {
         // The user may have returned to the tab in the meantime.
         if (this.mayRestart()) await restart?.();
       } finally {
-        this.#kit.ring.after(
+        this.#kit.ring.environment.after(
           RESTART_MS_MAX,
           () => this.#kit.signal.aborted || withdrawal.end('rejuvenation'),
         );

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { SPACE } from '../../../src/index.ts';
 import { Chooser } from '../../../src/management/built-in/caching/chooser.ts';
+import { clockThroughSleep } from '../../../src/management/built-in/caching/clock.ts';
 import { Replay, STRATEGIES } from '../../../src/management/built-in/caching/replay.ts';
 import {
   isShedding,
@@ -78,6 +79,17 @@ describe('the replay of a key’s trace', () => {
     const feed = feeder(chooser);
     for (const i of range(40)) feed(16, 100, i % 2 === 0 ? 0 : 2.2);
     expect(chooser.traceLength).to.be.above(16);
+  });
+});
+
+describe('the clock of the cache', () => {
+  it('counts a sleep of the machine, and ignores a wall clock that is set back', () => {
+    let wallMs = 1_000;
+    const now = clockThroughSleep({ now: () => 7, wallMs: () => wallMs });
+    wallMs += 60_000;
+    expect(now()).to.equal(60_007);
+    wallMs = 0;
+    expect(now()).to.equal(60_007);
   });
 });
 

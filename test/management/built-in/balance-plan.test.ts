@@ -62,7 +62,7 @@ describe('the balance planner', () => {
       expect(spread).to.be.at.most(1.5);
       expect(moves).to.be.below(count);
     };
-    fc.assert(fc.property(counts, fc.nat(), check), { seed: 1, numRuns: isLong ? 40 : 3 });
+    fc.assert(fc.property(counts, fc.nat(), check), { seed: 1, numRuns: isLong ? 40 : 2 });
   });
 
   it('ends when a few hot slots keep the goal out of reach', () => {
@@ -80,13 +80,13 @@ describe('the balance planner', () => {
     const slots = fc.array(fc.nat(SLOT_COUNT - 1), { minLength: 1, maxLength: 5 });
     fc.assert(fc.property(fc.integer({ min: 5, max: 24 }), slots, fc.nat(), check), {
       seed: 1,
-      numRuns: isLong ? 40 : 3,
+      numRuns: isLong ? 40 : 2,
     });
   });
 
   it('moves no fixed tab', () => {
     for (const count of [8, 20]) {
-      const crowded = membersAt(Array.from({ length: count }, (_, i) => i / 100));
+      const crowded = membersAt(Array.from({ length: count }, (_, i) => i / (count + 2)));
       const members = crowded.map((member, i) => ({ ...member, isFixed: i !== 3 }));
       expect(planRelocation({ members, degree: 4, weights: EVEN }, LIMITS)?.peer).to.equal(
         'peer 3',

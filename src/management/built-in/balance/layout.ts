@@ -42,9 +42,8 @@ export function bestLayout({ circle, edges, fixed }: Places, movePrice: number):
 function fillings(circle: Circle, from: number, to: number, movePrice: number): Filling[] {
   const load = circle.load(from, to);
   const found: Filling[] = [];
-  // Parts far below or above the mean are not tried, which keeps the search small.
+  // Parts far below the mean are not tried, which keeps the search small.
   for (let count = 0; count <= Math.ceil(1.5 * load); count++) {
-    if (count > 0 && load / (count + 1) > 2) continue;
     const cuts = circle.cuts(from, to, count);
     if (!cuts) continue;
     const cost = sumOfSquares(circle.loads([from, ...cuts, to])) + movePrice * count;

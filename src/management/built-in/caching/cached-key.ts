@@ -17,6 +17,7 @@ const UNREAD_MS_MAX = 60_000;
 
 export interface KeyPorts {
   readonly ring: Tabring;
+  now(): number;
   /** Reads from the replicas, and measures the delay. */
   fetch(key: string, options: CallOptions): Promise<Versioned>;
   pricesOf(value: Value | undefined): Prices;
@@ -66,7 +67,7 @@ export class CachedKey {
   }
 
   async get(staleMsMax: number, options: CallOptions): Promise<Value | undefined> {
-    const read = { atMs: this.#ports.ring.environment.now(), staleMsMax };
+    const read = { atMs: this.#ports.now(), staleMsMax };
     const copy = this.#copy;
     const observation = this.#observation;
     this.#readMs = read.atMs;

@@ -5,6 +5,7 @@ import type { Kit } from '../../kit.ts';
 import { numberField, whenStopped } from '../shared.ts';
 import { CachedKey, type KeyPorts } from './cached-key.ts';
 import { BLOCK_READS, type ChooserSettings } from './chooser.ts';
+import { clockThroughSleep } from './clock.ts';
 import { pricesOf, type Weights } from './prices.ts';
 import { STRATEGIES, type Strategy } from './replay.ts';
 
@@ -108,6 +109,7 @@ class CachedKeys {
     this.#settings = settings;
     this.#ports = {
       ring: kit.ring,
+      now: clockThroughSleep(kit.ring.environment),
       fetch: (key, options) => this.#fetch(key, options),
       pricesOf: value => pricesOf(value, this.#delayMs ?? 0, settings()),
     };
@@ -142,7 +144,7 @@ class CachedKeys {
 
   /** Ends needless observations, and returns the keys that should change their strategy. */
   review(): [string, CachedKey][] {
-    const nowMs = this.#kit.ring.environment.now();
+    const nowMs = this.#ports.now();
     for (const entry of this.#keys.values()) entry.expire(nowMs);
     return [...this.#keys].filter(([, entry]) => entry.chooser.choice !== entry.strategy);
   }

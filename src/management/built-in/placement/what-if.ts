@@ -68,16 +68,16 @@ export function whatIf(
   return isMobile ? { choice: { type: 'mobile' }, stayMs, thenMs: mobileMs } : best;
 }
 
-/** The most changes of caller that the trace allows: the order of calls within a period is not known. */
+/** The changes of caller in the trace. Calls within a period are assumed to alternate, unless it lies between two turns. */
 function takeovers(trace: readonly Period[]): number {
-  let count = 0;
-  let previous: string | undefined;
-  for (const period of trace) {
-    const [first, ...others] = callers([period]);
-    if (!first) continue;
+  const periods = trace.map(period => callers([period])).filter(period => period.length > 0);
+  const isTurn = (i: number): boolean => (periods[i]?.length ?? 1) === 1;
+  return periods.reduce((count, [first, ...others], i) => {
+    if (isTurn(i)) {
+      return count + (i > 0 && isTurn(i - 1) && periods[i - 1]?.[0]?.[0] !== first?.[0] ? 1 : 0);
+    }
+    if (isTurn(i - 1) && isTurn(i + 1)) return count + others.length;
     const otherCalls = others.reduce((sum, [, calls]) => sum + calls, 0);
-    count += Math.min(first[1] + otherCalls, 2 * otherCalls + (first[0] === previous ? 0 : 1));
-    previous = first[0];
-  }
-  return count;
+    return count + Math.min((first?.[1] ?? 0) + otherCalls, 2 * otherCalls + 1);
+  }, 0);
 }

@@ -118,7 +118,7 @@ class Guard {
       ) {
         limit.untilMs = atMs + limit.forMs;
       }
-      if (limit && atMs >= limit.untilMs) this.#lift(peer, record);
+      if (limit && atMs >= limit.untilMs) this.#expire(peer, record);
       const isOld = atMs - record.seenMs > (this.#records.size > RECORD_COUNT_MAX ? 0 : FORGET_MS);
       if (isOld && !record.limit) this.#records.delete(peer);
     }
@@ -133,7 +133,7 @@ class Guard {
     }));
   }
 
-  impose({ peer, share, forMs }: Verdict): void {
+  impose({ peer, share, forMs }: Omit<Verdict, 'reason'>): void {
     const record = this.#records.get(peer as PeerId);
     if (!record) return;
     const { messagesPerSecond, bytesPerSecond } = this.#settings();
@@ -150,6 +150,12 @@ class Guard {
 
   liftAll(): void {
     for (const [peer, record] of this.#records) if (record.limit) this.#lift(peer, record);
+  }
+
+  /** A peer that is still over its budget goes back to being slowed, so that its flood never passes whole. */
+  #expire(peer: PeerId, record: PeerRecord): void {
+    if (record.load <= 1) return this.#lift(peer, record);
+    this.impose({ peer, share: 1, forMs: this.#settings().cutOffMs });
   }
 
   #lift(peer: PeerId, record: PeerRecord): void {

@@ -9,7 +9,6 @@ import {
   type WaitOptions,
 } from '../../../objects/index.ts';
 import { ManagementError } from '../../errors.ts';
-import type { TabProbe } from '../tab-probe.ts';
 import { assemble, Assembly } from './assembly.ts';
 import {
   checkDescription,
@@ -19,7 +18,7 @@ import {
   type DeploymentDescription,
   type Stored,
 } from './description.ts';
-import { examine, isPrescribed } from './examine.ts';
+import { isPrescribed, type Examiner } from './examine.ts';
 
 /** The key of the list of all descriptions. */
 export const DEPLOYMENTS_KEY = 'tabring/management/deployments';
@@ -57,12 +56,12 @@ function without(value: Value | undefined, name: string): Value[] {
 export class Deployments {
   readonly #ring: Tabring;
   readonly #space: Space;
-  readonly #probe: TabProbe;
+  readonly #examiner: Examiner;
 
-  constructor(space: Space, probe: TabProbe) {
+  constructor(space: Space, examiner: Examiner) {
     this.#ring = space.ring;
     this.#space = space;
-    this.#probe = probe;
+    this.#examiner = examiner;
     space.register(Assembly, { host: true });
   }
 
@@ -138,7 +137,7 @@ export class Deployments {
         return (parts[seat.name] ?? seat.first) as Ref<T>;
       },
       faults: async () => {
-        const faults = await examine(this.#space, this.#probe, (await this.read(name)) ?? stored);
+        const faults = await this.#examiner.examine((await this.read(name)) ?? stored, 0);
         return faults.map(({ seat, text }) => `${seat} ${text}`);
       },
       remove: options =>

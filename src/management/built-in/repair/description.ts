@@ -6,7 +6,7 @@ import { ManagementError } from '../../errors.ts';
 export const REMEDIES = ['restart', 'move', 'replace', 'fallback'] as const;
 export type Remedy = (typeof REMEDIES)[number];
 
-/** One part of a deployment. If its class has a method `health`, the part is sick unless that returns true. */
+/** One part of a deployment. If its class has a method `health`, the part is sick unless that returns true or nothing. */
 export interface PartDescription {
   readonly class: ObjectClass;
   /** The number of instances. Default 1. */

@@ -8,7 +8,7 @@ import {
 } from '../../../objects/index.ts';
 import { messageOf } from '../../errors.ts';
 import type { TabFacts, TabProbe } from '../tab-probe.ts';
-import { readArchitecture, wrongPorts, type Instance } from './assembly.ts';
+import { readArchitecture, wrongPorts, type Architecture, type Instance } from './assembly.ts';
 import type { Remedy, Stored } from './description.ts';
 import type { Fault } from './ladder.ts';
 
@@ -28,15 +28,52 @@ const SICK_CODES = new Set([
 type Placed = Instance & { readonly host: TabFacts | null };
 type Finding = Pick<Fault, 'kind' | 'text'>;
 
-/** Compares a deployment with its description. The space must know all its classes. */
-export async function examine(space: Space, probe: TabProbe, stored: Stored): Promise<Fault[]> {
+/** Compares deployments with their descriptions. The space must know all their classes. */
+export class Examiner {
+  readonly #space: Space;
+  readonly #probe: TabProbe;
+  /** The deployments in which the last audit found no fault, by their descriptions. */
+  readonly #sound = new Map<
+    string,
+    { readonly instances: readonly Instance[]; readonly atMs: number }
+  >();
+
+  constructor(space: Space, probe: TabProbe) {
+    this.#space = space;
+    this.#probe = probe;
+  }
+
+  /** An audit reads much, so for `auditMs` after one without faults, only the health of the parts is checked. */
+  async examine(stored: Stored, auditMs: number): Promise<Fault[]> {
+    const key = JSON.stringify(stored);
+    const atMs = this.#space.ring.environment.now();
+    for (const [other, sound] of this.#sound) {
+      if (atMs - sound.atMs >= auditMs) this.#sound.delete(other);
+    }
+    const checks = this.#sound
+      .get(key)
+      ?.instances.map(instance => sicknessOf(this.#space, instance));
+    if (checks && (await Promise.all(checks)).every(finding => finding === null)) return [];
+    this.#sound.delete(key);
+    const architecture = await readArchitecture(this.#space, stored, TIMEOUT);
+    const faults = await audit(this.#space, this.#probe, stored, architecture);
+    if (faults.length === 0) this.#sound.set(key, { instances: architecture.instances, atMs });
+    return faults;
+  }
+}
+
+async function audit(
+  space: Space,
+  probe: TabProbe,
+  stored: Stored,
+  { instances, surplus }: Architecture,
+): Promise<Fault[]> {
   const asked = new Map<PeerId, Promise<TabFacts | null>>();
   const factsOf = (peer: PeerId): Promise<TabFacts | null> => {
     const facts = asked.get(peer) ?? probe.ask(peer);
     asked.set(peer, facts);
     return facts;
   };
-  const { instances, surplus } = await readArchitecture(space, stored, TIMEOUT);
   const all = await Promise.all(
     instances.map(async (instance): Promise<Placed> => {
       const { host } = instance.view;
@@ -102,9 +139,9 @@ async function sicknessOf(space: Space, { ref, view }: Instance): Promise<Findin
   });
   try {
     const health = await proxy.health();
-    return health === true
+    return health === true || health === undefined
       ? null
-      : sick(typeof health === 'string' ? health : 'health did not return true');
+      : sick(typeof health === 'string' ? health : 'health returned neither true nor nothing');
   } catch (error) {
     if (error instanceof ObjectsError && !SICK_CODES.has(error.code)) return null;
     return sick(messageOf(error));

@@ -10,22 +10,24 @@ import type {
   Situation,
 } from '../../loop/definition.ts';
 import { numberField } from '../shared.ts';
-import type { TabProbe } from '../tab-probe.ts';
 import { assemble, readArchitecture } from './assembly.ts';
 import { DEPLOYMENTS_KEY, descriptionsIn, type Deployments } from './deployments.ts';
 import { REMEDIES, STORED, typesOf, type Stored } from './description.ts';
-import { examine } from './examine.ts';
+import type { Examiner } from './examine.ts';
 import { CLIMBS, FAULT, nextRepair, type Fault, type Repair } from './ladder.ts';
 
 export interface RepairSettings {
-  /** The time between checks while all deployments match their descriptions. Default 3,000. */
+  /** The time between calls of `health` while all deployments match their descriptions. Default 3,000. */
   readonly checkMs: number;
+  /** The time between checks of parts, bindings and hosts. Default 15,000. */
+  readonly auditMs: number;
   /** A part starts at the first rung again when its last remedy is this old. Default 600,000. */
   readonly forgetMs: number;
 }
 
 const SETTINGS = v.object({
   checkMs: numberField(3_000, 1_000),
+  auditMs: numberField(15_000, 0),
   forgetMs: numberField(600_000, 10_000),
 });
 
@@ -42,7 +44,11 @@ type Detail = {
   readonly nowMs: number;
 };
 
-type Parts = { readonly space: Space; readonly probe: TabProbe; readonly deployments: Deployments };
+type Parts = {
+  readonly space: Space;
+  readonly examiner: Examiner;
+  readonly deployments: Deployments;
+};
 
 const STEP_TEXTS: Readonly<Record<Repair['step'], string>> = {
   assemble: 'restore the parts and bindings',
@@ -55,7 +61,7 @@ const STEP_TEXTS: Readonly<Record<Repair['step'], string>> = {
 
 /** Restores the architecture of each deployment. (After Jade: Bouchenak et al., 2005.) */
 export function startRepair(kit: Kit, parts: Parts): void {
-  const { space, probe } = parts;
+  const { space, examiner } = parts;
   const settings = kit.section<RepairSettings>('repair', SETTINGS);
   const detector = new Detector(kit, parts);
   kit.commandLoop<Detail, Command>({
@@ -75,7 +81,9 @@ export function startRepair(kit: Kit, parts: Parts): void {
       apply: (command, action) => apply(v.parse(COMMAND, command), action, parts),
     },
   });
-  const remove = kit.ring.handle(HANDLER, stored => examine(space, probe, v.parse(STORED, stored)));
+  const remove = kit.ring.handle(HANDLER, stored =>
+    examiner.examine(v.parse(STORED, stored), settings().auditMs),
+  );
   kit.signal.addEventListener('abort', remove);
 }
 
@@ -97,7 +105,10 @@ class Detector {
     this.#parts = parts;
   }
 
-  async detect(context: DetectContext, { checkMs }: RepairSettings): Promise<Sample<Detail>> {
+  async detect(
+    context: DetectContext,
+    { checkMs, auditMs }: RepairSettings,
+  ): Promise<Sample<Detail>> {
     const { ring } = this.#kit;
     if (this.#observedUntil?.aborted !== false) {
       ring.observe(DEPLOYMENTS_KEY, value => (this.#descriptions = descriptionsIn(value)), {
@@ -106,7 +117,9 @@ class Detector {
       this.#observedUntil = context.signal;
     }
     const due = ring.environment.now() - this.#soundMs < checkMs ? [] : this.#descriptions;
-    const faults = (await Promise.all(due.map(stored => this.#examine(stored, context)))).flat();
+    const faults = (
+      await Promise.all(due.map(stored => this.#examine(stored, auditMs, context)))
+    ).flat();
     if (due.length > 0 && faults.length === 0) this.#soundMs = ring.environment.now();
     return {
       value: faults.length,
@@ -115,11 +128,11 @@ class Detector {
   }
 
   /** The tab that runs the loop may lack the classes. Then another tab does the work. */
-  async #examine(stored: Stored, context: DetectContext): Promise<Fault[]> {
-    const { space, probe } = this.#parts;
+  async #examine(stored: Stored, auditMs: number, context: DetectContext): Promise<Fault[]> {
+    const { space, examiner } = this.#parts;
     const known = this.#mechanics.get(stored.name);
     this.#mechanics.delete(stored.name);
-    if (knows(space, typesOf(stored))) return examine(space, probe, stored);
+    if (knows(space, typesOf(stored))) return examiner.examine(stored, auditMs);
     const mechanic = known ?? (await context.collect(typesOf(stored))).reports[0]?.tab;
     if (!mechanic) {
       const text = 'has classes that no open tab knows';

@@ -1,0 +1,104 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { build } from 'vite';
+import { inBuild } from '../../scripts/build/config.ts';
+import { withLab, type Tab } from '../../scripts/lab/lab.ts';
+import { ROOT } from '../../scripts/root.ts';
+import { median, ms } from '../quantile.ts';
+import {
+  openManaged,
+  requestReports,
+  runRealBalance,
+  runRealRejuvenation,
+  setPolicy,
+  timeImport,
+  timePuts,
+} from './real-tabs.ts';
+import { ratioRow, times, type Row } from './row.ts';
+
+const PAGE = 'bench/management/pages/managed.html';
+const RECORD_COUNT = 3_000;
+
+async function inTabs(count: number, measure: (tabs: Tab[]) => Promise<Row[]>): Promise<Row[]> {
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
+  try {
+    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+    return await withLab({ folder }, async lab =>
+      measure(await openManaged(await lab.launch({ profile: true }), `/${PAGE}`, count)),
+    );
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function balance(tabs: Tab[]): Promise<Row[]> {
+  const { off, on, callCount, errors } = await runRealBalance(tabs);
+  return [
+    {
+      line: `Balance, real tabs: largest share after half of ${tabs.length} have left`,
+      off: times(off),
+      on: `${times(on)}; ${errors.length} of ${callCount} calls failed`,
+      target: '≤ 1.5 × the mean; no failed write',
+      isMet: on <= 1.5 && errors.length === 0,
+    },
+  ];
+}
+
+async function rejuvenation(tabs: Tab[]): Promise<Row[]> {
+  const { tookMs, callCount, errors } = await runRealRejuvenation(tabs);
+  return [
+    {
+      line: 'Rejuvenation, real tabs: tabs with the new version',
+      off: `1 of ${tabs.length}`,
+      on: `all after ${Math.round(tookMs / 1_000)} s; ${errors.length} of ${callCount} calls failed`,
+      target: 'all; no failed call',
+      isMet: errors.length === 0,
+    },
+  ];
+}
+
+/** An import is measured three times, to tell the effect of its priority from that of the loop. */
+async function overload([server, client]: Tab[]): Promise<Row[]> {
+  const timeWithReports = async (): Promise<number> => {
+    const stop = await requestReports(client!, server!);
+    const timesMs = await timePuts(server!, 12_000);
+    await stop();
+    return timesMs.reduce((sum, timeMs) => sum + timeMs) / timesMs.length;
+  };
+  const plain = await timeImport(server!, { count: RECORD_COUNT, priority: 'normal' });
+  const background = await timeImport(server!, { count: RECORD_COUNT, priority: 'background' });
+  const reportsOff = await timeWithReports();
+  await setPolicy(server!, { overload: { mode: 'on', optionalHandlers: ['report/1'] } });
+  const on = await timeImport(server!, { count: RECORD_COUNT, priority: 'background' });
+  const reportsOn = await timeWithReports();
+  const put = ratioRow(
+    'Overload, real tabs: slowest `put` during an import of 3,000 records',
+    { off: Math.max(...plain.putsMs), on: Math.max(...on.putsMs), ratioMax: 0.1 },
+    ms,
+  );
+  const whole = ratioRow(
+    'Overload, real tabs: the import',
+    { off: plain.importMs, on: on.importMs, ratioMax: 1.3 },
+    ms,
+  );
+  return [
+    {
+      ...put,
+      off: `${put.off}; ${ms(Math.max(...background.putsMs))} with background priority alone`,
+      on: `${put.on}; median ${ms(median(on.putsMs))}`,
+    },
+    { ...whole, off: `${whole.off}; ${ms(background.importMs)} with background priority alone` },
+    ratioRow(
+      'Overload, real tabs: mean `put` while optional requests block the page',
+      { off: reportsOff, on: reportsOn, ratioMax: 0.5 },
+      ms,
+    ),
+  ];
+}
+
+export const REAL_TAB_LINES = {
+  realBalance: () => inTabs(12, balance),
+  overload: () => inTabs(8, overload),
+  rejuvenation: () => inTabs(8, rejuvenation),
+};
