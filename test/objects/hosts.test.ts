@@ -125,6 +125,24 @@ describe('hosts', () => {
   );
 
   it(
+    'run a method again that the ring has failed outside its transaction',
+    inWorld([{}], async ([space]) => {
+      let failures = 2;
+      class Unlucky extends Counter {
+        override add(amount: number): number {
+          if (failures-- > 0) throw new TabringError('outcome-unknown', 'this peer restarted');
+          return super.add(amount);
+        }
+      }
+      space.register(Unlucky);
+      expect(await space.get(A).add(1)).to.equal(1);
+      failures = Infinity;
+      expect(await codeOf(space.get(A).add(1))).to.equal('timeout');
+      expect(await space.get(A).take(1)).to.equal(1);
+    }),
+  );
+
+  it(
     'keep the replies of the last 2,000 ids',
     inWorld([HOSTING], async ([space], world) => {
       const add = (i: number): Promise<number> => space.with(A, { id: `id ${i}` }).add(1);

@@ -2,7 +2,7 @@ import { backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from '../../cla
 import { TabringError } from '../../index.ts';
 import { hasCode, ObjectsError, toErrorData } from '../errors.ts';
 import type { Head } from '../rows.ts';
-import { SlowReadError } from '../store/execution.ts';
+import { RingDelayError } from '../store/execution.ts';
 import { transact, type Workspace } from '../store/workspace.ts';
 import { checkWritable, isHost, type Tab } from '../tab.ts';
 import { CallerRows } from './caller-rows.ts';
@@ -155,7 +155,7 @@ export class TurnCommit {
     if (hasLeft(error)) return hosted.jobs.forEach(job => job.refuse('vacant'));
     // A full partition and a method with too many reads fail like the ring does, but every time.
     const isSuspect =
-      error instanceof SlowReadError || (isTransient(error) && error.code === 'busy');
+      error instanceof RingDelayError || (isTransient(error) && error.code === 'busy');
     if (!isTransient(error) || (isSuspect && hosted.failures >= FAILURES_MAX)) {
       return this.#blame(hosted, error);
     }

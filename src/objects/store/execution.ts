@@ -1,3 +1,4 @@
+import { isTransient } from '../../claims/index.ts';
 import { TabringError, type Transaction } from '../../index.ts';
 import { packArguments } from '../arguments.ts';
 import type { ClassInfo } from '../classes.ts';
@@ -32,8 +33,8 @@ export type Outcome =
   /** It has asked for `tx`, which it may not use in this transaction. */
   | { readonly type: 'needsTransaction'; readonly error: Error; readonly hasWritten: false };
 
-/** A method has run out of time because the ring answered slowly. */
-export class SlowReadError extends TabringError {}
+/** A method did not finish because the ring was slow or away. It has changed nothing. */
+export class RingDelayError extends TabringError {}
 
 /** Why a call cannot succeed, even if its method catches the error. */
 type Doom = {
@@ -79,7 +80,11 @@ export class Execution {
       );
       if (!this.#doom) return { type: 'returned', reply };
     } catch (error) {
-      this.#doom ??= { type: 'threw', error };
+      // A collection, for example, also uses the ring outside the transaction.
+      this.#doom ??=
+        isTransient(error) && error.code !== 'busy'
+          ? { type: 'ring', error: new RingDelayError('timeout', error.message, { cause: error }) }
+          : { type: 'threw', error };
     } finally {
       this.#isOver = true;
     }
@@ -93,7 +98,7 @@ export class Execution {
     const error = tooSlow(ref, method);
     const isRingSlow = this.#openReads > 0 || this.#readMs > LIMITS.methodMs / 2;
     if (isRingSlow) {
-      this.#doom ??= { type: 'ring', error: new SlowReadError('timeout', error.message) };
+      this.#doom ??= { type: 'ring', error: new RingDelayError('timeout', error.message) };
     }
     return error;
   }
