@@ -1,15 +1,16 @@
 import { expect } from 'chai';
 import { Audience, KBPS, type Viewer } from '../../../bench/streams/simulated/audience.ts';
+import type { Line } from '../../../bench/streams/simulated/pipes.ts';
 import { isLong, seedsTo } from '../../scale.ts';
 
 /* Single faults in a small tree, on the model of pipes. The model checks order, dependencies and cycles. */
 
-/** Viewers with three places each, after the tree has settled. */
-function settled(seed: number, count = 12): Audience {
+/** Twelve viewers with three places each, after the tree has settled. */
+function settled(seed: number, line: Partial<Line> = {}): Audience {
   const audience = new Audience(seed);
-  audience.gather(count, 3_000, { uploadKbps: 2_000 });
+  audience.gather(12, 3_000, { uploadKbps: 2_000, ...line });
   audience.run(9_000);
-  expect(audience.playing()).to.have.length(count);
+  expect(audience.playing()).to.have.length(12);
   audience.run(audience.random.between(0, 2_000));
   audience.resetScreens();
   return audience;
@@ -45,7 +46,8 @@ for (const seed of seedsTo(isLong ? 10 : 1)) {
   describe(`a tree of relays (seed ${seed})`, () => {
     for (const [how, freezeMsMax] of [['close', 300] as const, ['crash', 1_000] as const]) {
       it(`loses no picture and freezes under ${freezeMsMax} ms after a relay's ${how}`, () => {
-        const audience = settled(seed);
+        // On ordinary lines, key frames and retransmissions make gaps of up to 350 ms without any fault.
+        const audience = settled(seed, { uplinkKbps: 100_000 });
         audience.remove(busiestRelay(audience), how);
         audience.run(8_000);
         expect(longestFreeze(audience.viewers)).to.be.below(freezeMsMax);
