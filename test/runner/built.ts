@@ -63,6 +63,8 @@ export async function servedTests(files: readonly string[]): Promise<Middleware>
   const input = Object.fromEntries([...files, ...SOURCES].map(file => [file, resolve(ROOT, file)]));
   const folder = await buildForTests({
     plugins: [RUNNER_IMPORTS],
+    // In React's production build, StrictMode does nothing.
+    define: { 'process.env.NODE_ENV': '"development"' },
     build: {
       sourcemap: true, // The runner finds the lines of a failure by it.
       rolldownOptions: {
