@@ -1,0 +1,66 @@
+import type { Tabring } from 'tabring';
+import { Simulation } from 'tabring/simulation';
+import { inWords } from '../frame/words.ts';
+import { startTab } from './managed-tab.ts';
+import { Room } from './room.ts';
+
+const ZONES = ['europe/office', 'europe/home', 'america/office', 'asia/home'];
+const JOIN = { network: 'simulated', role: 'member' } as const;
+const JOIN_BATCH = 20;
+const SLICE_MS = 20;
+const FOREVER_MS = 1e12;
+
+/** Many tabs with the real library in virtual time, which passes at most as fast as real time. */
+export class SimulatedTabs {
+  /** The view of the first tab; undefined while the tabs join. */
+  room: Room | undefined;
+  joinedCount = 0;
+  /** Why the simulation has ended; empty while it runs. */
+  failure = '';
+  /** Virtual time stands still while this is false. */
+  isShown = true;
+  readonly #simulation = new Simulation({ seed: 1, hasCodec: false, slotCount: 128 });
+  readonly #onChange: () => void;
+
+  constructor(tabCount: number, onChange: () => void) {
+    this.#onChange = onChange;
+    const run = (): Promise<unknown> => Promise.all([this.#open(tabCount), this.#keepPace()]);
+    this.#simulation.drive(run, { withinMs: FOREVER_MS }).catch((error: unknown) => {
+      this.failure = inWords(error);
+      onChange();
+    });
+  }
+
+  async #open(tabCount: number): Promise<void> {
+    const simulation = this.#simulation;
+    const rings: Tabring[] = [];
+    while (rings.length < tabCount) {
+      const length = Math.min(JOIN_BATCH, rings.length || 1, tabCount - rings.length);
+      rings.push(...(await Promise.all(Array.from({ length }, () => simulation.join(JOIN)))));
+      this.joinedCount = rings.length;
+      this.#onChange();
+    }
+    const [first] = rings.map((ring, at) =>
+      startTab(ring, ZONES[at % ZONES.length] ?? '', {
+        block: durationMs => simulation.pause(ring, durationMs),
+        close: () => void ring.leave({ timeoutMs: 60_000 }).catch(() => simulation.close(ring)),
+      }),
+    );
+    this.room = first && new Room(first, this.#onChange);
+    this.#onChange();
+  }
+
+  async #keepPace(): Promise<never> {
+    for (;;) {
+      const startMs = performance.now();
+      await this.#simulation.sleep(SLICE_MS);
+      const aheadMs = this.room ? startMs + SLICE_MS - performance.now() : 0;
+      if (aheadMs > 0) await this.#wait(aheadMs);
+      while (!this.isShown || document.hidden) await this.#wait(200);
+    }
+  }
+
+  #wait(realMs: number): Promise<void> {
+    return this.#simulation.external(new Promise(resolve => setTimeout(resolve, realMs)));
+  }
+}
