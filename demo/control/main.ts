@@ -25,11 +25,15 @@ function shownRoom(): Room | undefined {
 
 function describeTabs(): string {
   const room = shownRoom();
-  if (simulated?.isShown && simulated.failure)
+  if (simulated?.isShown && simulated.failure) {
     return `The simulation has stopped. ${simulated.failure}`;
+  }
   if (!room) return simulated?.isShown ? `${simulated.joinedCount} tabs have joined…` : 'Joining…';
   if (room.others.length === 0) return 'This tab is alone. Open more tabs to cause more trouble.';
-  return `${room.others.length + 1} tabs, seen from ${peerName(room.manager.ring.id)}.`;
+  const slowness = simulated?.isShown ? Math.round(simulated.slowness) : 1;
+  const pace =
+    slowness > 1 ? ` Simulated time passes ${slowness} times more slowly than yours.` : '';
+  return `${room.others.length + 1} tabs, seen from ${peerName(room.manager.ring.id)}.${pace}`;
 }
 
 function describeShop({ placedCount, failedCount, shopError }: Room): string {

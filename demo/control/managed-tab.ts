@@ -1,5 +1,10 @@
 import type { Tabring } from 'tabring';
-import { manage, type Manager, type PolicyPatch } from 'tabring/management';
+import {
+  manage,
+  type DeploymentDescription,
+  type Manager,
+  type PolicyPatch,
+} from 'tabring/management';
 import { objects } from 'tabring/objects';
 import { Catalogue } from '../shop/objects/catalogue.ts';
 import { Orders } from '../shop/objects/orders.ts';
@@ -14,8 +19,9 @@ const IMPATIENT: PolicyPatch = {
   reliability: { incidentsMax: 1, newcomerMs: 5_000, returnMs: 30_000 },
 };
 
-export const SHOP = {
+export const SHOP: DeploymentDescription = {
   name: 'shop',
+  ladder: ['restart', 'replace'],
   parts: {
     catalogue: { class: Catalogue },
     orders: { class: Orders },

@@ -54,25 +54,25 @@ export class Room {
     switch (action) {
       case 'overload':
         await cause(ring, action, ring.id);
-        return 'This tab imports records as fast as it can, for 20 s. Watch the loop overload.';
+        return 'This tab imports records as fast as it can, for 20 s. Watch the overload loop.';
       case 'pause': {
         await cause(ring, action, last);
         const { degree } = ring.snapshot().replicas;
         const hint = this.others.length < degree ? `, which needs ${degree + 1} tabs to act` : '';
-        return `${peerName(last)} stands still for 3 s in every 8, for 40 s. Watch the loop reliability${hint}.`;
+        return `${peerName(last)} stands still for 3 s in every 8, for 40 s. Watch the reliability loop${hint}.`;
       }
       case 'flood':
         await cause(ring, action, first);
-        return `${peerName(first)} floods this tab for 20 s. Watch the loop protection.`;
+        return `${peerName(first)} floods this tab for 20 s. Watch the protection loop.`;
       case 'close': {
         const half = this.others.slice(0, Math.ceil(this.others.length / 2));
         await Promise.all(half.map(tab => cause(ring, action, tab)));
-        return `${half.length} of ${this.others.length + 1} tabs are leaving. Watch the loop balance.`;
+        return `${half.length} of ${this.others.length + 1} tabs are leaving. Watch the balance loop.`;
       }
       case 'break': {
         const payment = await this.#shop?.part<Payment>('payment');
         if (payment) await objects(ring).get(payment).setBroken(true);
-        return 'The payment service is broken, and a restart will not help. Watch the loop repair.';
+        return 'The payment service is broken, and a restart will not help. Watch the repair loop.';
       }
     }
   }

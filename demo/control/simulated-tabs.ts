@@ -19,6 +19,8 @@ export class SimulatedTabs {
   failure = '';
   /** Virtual time stands still while this is false. */
   isShown = true;
+  /** The real time that a simulated millisecond has recently taken. */
+  slowness = 1;
   readonly #simulation = new Simulation({ seed: 1, hasCodec: false, slotCount: 128 });
   readonly #onChange: () => void;
 
@@ -40,6 +42,8 @@ export class SimulatedTabs {
       this.joinedCount = rings.length;
       this.#onChange();
     }
+    // Heartbeats would take most of the processor's time.
+    for (const ring of rings) ring.configure({ heartbeatMs: 2_000, stabilizeMs: 3_000 });
     const [first] = rings.map((ring, at) =>
       startTab(ring, ZONES[at % ZONES.length] ?? '', {
         block: durationMs => simulation.pause(ring, durationMs),
@@ -55,6 +59,7 @@ export class SimulatedTabs {
       const startMs = performance.now();
       await this.#simulation.sleep(SLICE_MS);
       const aheadMs = this.room ? startMs + SLICE_MS - performance.now() : 0;
+      this.slowness += (Math.max(1, 1 - aheadMs / SLICE_MS) - this.slowness) / 100;
       if (aheadMs > 0) await this.#wait(aheadMs);
       while (!this.isShown || document.hidden) await this.#wait(200);
     }

@@ -5,7 +5,7 @@ import { assertAccessible } from './accessible.ts';
 import { BUSY_LINKS } from './demo-links.ts';
 import { withLab, type Tab } from './harness.ts';
 
-const PATH = `/demo/control/?network=room-7&tabs=6&${BUSY_LINKS}`;
+const PATH = `/demo/control/?network=room-7&tabs=3&${BUSY_LINKS}`;
 
 function shows(tab: Tab, selector: string, text: string | RegExp): Promise<void> {
   return tab.page.locator(selector).filter({ hasText: text }).first().waitFor({ timeout: 45_000 });
@@ -24,10 +24,6 @@ describe('the control room', () => {
 
       await press(second, "Break the shop's payment");
       await shows(second, '#shop', 'out of order');
-      await press(second, 'Flood this tab');
-      await shows(second, '[data-loop=protection] [part=decision]', /slow it down|cut it off/);
-      await shows(second, '[data-loop=repair] [part=decision]', /payment.*replace/i);
-      await shows(second, '#shop', /failed\. $/);
 
       const balance = second.page.locator('[data-loop=balance]');
       await balance.getByLabel('Mode').selectOption('off');
@@ -68,10 +64,16 @@ describe('the control room', () => {
       await shows(second, '#hotel-outcome', 'After 3 logs');
       await assertAccessible(second.page, 'the control room');
 
+      await shows(second, '[data-loop=repair] [part=decision]', /payment.*replace/i);
+      await shows(second, '#shop', /failed\. $/);
+
+      await press(second, 'Flood this tab');
+      await shows(second, '[data-loop=protection] [part=decision]', /slow it down|cut it off/);
       await press(second, 'Close half of the tabs');
       await first.page.locator('#ended').waitFor();
-      await second.page.getByLabel('6 simulated tabs').check();
-      await shows(second, '#tabs', '6 tabs');
+
+      await second.page.getByLabel('3 simulated tabs').check();
+      await shows(second, '#tabs', '3 tabs');
       await press(second, 'Overload this tab');
       await shows(second, '[data-loop=overload] [part=decision]', 'the lag is');
     }));

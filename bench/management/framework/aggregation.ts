@@ -3,7 +3,7 @@ import type { QueryResult } from '../../../src/management/index.ts';
 import { until, withTabs } from './tabs.ts';
 
 const QUERY_COUNT = 32;
-const ROUND_COUNT = 3;
+
 const PERIOD_MS = 2_000;
 const ZONES = ['eu/home', 'eu/office', 'us/home', 'us/office'];
 
@@ -42,35 +42,40 @@ export function measureAggregation(tabCount = 1_000): Promise<AggregationFigures
     zone: `${zoneOf(index)}/${index}`,
     attributes: () => ({ players: playersOf(index) }),
   });
-  return withTabs({ count: tabCount, manage }, async ({ simulation, managers }) => {
-    const results = new Map<number, QueryResult>();
-    let [messageCount, roundCount] = [0, 0];
-    simulation.onSend.push((_, { type }) => void (type.startsWith('broadcast.') && messageCount++));
-    const messagesWith = async (queryCount: number): Promise<number> => {
-      for (let least = results.size; least < queryCount; least++) {
-        managers[(least + 1) % tabCount]!.query(sqlOf(least), result => {
-          results.set(least, result);
-          if (least === 0) roundCount++;
-        });
-      }
-      await until(simulation, () => results.size === queryCount);
-      await simulation.sleep(PERIOD_MS);
-      // The window begins and ends between two rounds.
-      const seenCount = roundCount;
-      await until(simulation, () => roundCount > seenCount);
-      await simulation.sleep(PERIOD_MS * 0.6);
-      messageCount = 0;
-      await simulation.sleep(ROUND_COUNT * PERIOD_MS);
-      return messageCount / ROUND_COUNT / tabCount;
-    };
-    const messagesWithOne = await messagesWith(1);
-    const messagesWithAll = await messagesWith(QUERY_COUNT);
-    const isExact = [...results].every(
-      ([least, { rows, answered, unanswered }]) =>
-        answered === tabCount &&
-        unanswered === 0 &&
-        isDeepStrictEqual(rows, expectedRows(tabCount, least)),
-    );
-    return { tabCount, isExact, messagesWithOne, messagesWithAll };
-  });
+  return withTabs(
+    { count: tabCount, manage, simulation: { hasCodec: false } },
+    async ({ simulation, managers }) => {
+      const results = new Map<number, QueryResult>();
+      let [messageCount, roundCount] = [0, 0];
+      simulation.onSend.push(
+        (_, { type }) => void (type.startsWith('broadcast.') && messageCount++),
+      );
+      const messagesWith = async (queryCount: number): Promise<number> => {
+        for (let least = results.size; least < queryCount; least++) {
+          managers[(least + 1) % tabCount]!.query(sqlOf(least), result => {
+            results.set(least, result);
+            if (least === 0) roundCount++;
+          });
+        }
+        await until(simulation, () => results.size === queryCount);
+        await simulation.sleep(PERIOD_MS / 2);
+        // The window begins and ends between two rounds.
+        const seenCount = roundCount;
+        await until(simulation, () => roundCount > seenCount);
+        await simulation.sleep(PERIOD_MS * 0.6);
+        messageCount = 0;
+        await simulation.sleep(PERIOD_MS);
+        return messageCount / tabCount;
+      };
+      const messagesWithOne = await messagesWith(1);
+      const messagesWithAll = await messagesWith(QUERY_COUNT);
+      const isExact = [...results].every(
+        ([least, { rows, answered, unanswered }]) =>
+          answered === tabCount &&
+          unanswered === 0 &&
+          isDeepStrictEqual(rows, expectedRows(tabCount, least)),
+      );
+      return { tabCount, isExact, messagesWithOne, messagesWithAll };
+    },
+  );
 }

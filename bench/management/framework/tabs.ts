@@ -3,7 +3,7 @@ import { Simulation, type SimulationOptions } from '../../../src/simulation/inde
 
 export const JOIN = { network: 'managed', role: 'member' } as const;
 
-const JOIN_BATCH = 25;
+const JOIN_BATCH = 200;
 
 export interface Tabs {
   readonly simulation: Simulation;
@@ -22,14 +22,19 @@ export interface TabsOptions {
 export function withTabs<T>(options: TabsOptions, work: (tabs: Tabs) => Promise<T>): Promise<T> {
   const { count, seed = 1 } = options;
   const simulation = new Simulation({ seed, slotCount: 16, ...options.simulation });
+  const join = async (): Promise<Manager['ring']> => {
+    const ring = await simulation.join(JOIN);
+    // Heartbeats would take most of the time of a run.
+    ring.configure({ heartbeatMs: 2_000, stabilizeMs: 3_000 });
+    return ring;
+  };
   const run = async (): Promise<T> => {
-    const rings = [await simulation.join(JOIN)];
+    const rings = [await join()];
     while (rings.length < count) {
       const length = Math.min(JOIN_BATCH, rings.length, count - rings.length);
-      rings.push(...(await Promise.all(Array.from({ length }, () => simulation.join(JOIN)))));
+      rings.push(...(await Promise.all(Array.from({ length }, join))));
     }
-    // Heartbeats would take most of the time of a run.
-    for (const ring of rings) ring.configure({ heartbeatMs: 2_000, stabilizeMs: 3_000 });
+
     await simulation.sleep(3_000);
     const managers = rings.map((ring, at) =>
       manage(ring, { builtIns: false, ...options.manage?.(at) }),

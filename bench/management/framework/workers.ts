@@ -4,7 +4,7 @@ import { followSteps, rules, type OuterSteps, type Variants } from './hotel.ts';
 import { withTabs } from './tabs.ts';
 
 const DURATION_MS = 200_000;
-const JOBS_PER_SECOND = 3;
+const JOBS_PER_SECOND = 7;
 const WORKERS_MAX = 8;
 /** After each slice, the page is busy for the processor time that its workers need. */
 const SLICE_MS = 37;
@@ -49,33 +49,40 @@ class Workshop {
 }
 
 function run(remedy: 'workers' | 'goal', hasRules: boolean): Promise<WorkersRun> {
-  const manage = (): ManageOptions => ({ ...rules(hasRules), builtIns: true });
-  return withTabs({ count: 1, manage, simulation: { writeMsMax: 300 } }, async ({ simulation, managers }) => {
-    const [manager] = managers;
-    const shop = new Workshop(simulation, manager, 2);
-    const workers = { get: () => shop.workers, set: (count: number) => (shop.workers = count) };
-    manager.loop({
-      name: 'workers',
-      scope: 'ring',
-      domain: 'load',
-      everyMs: 5_000,
-      goal: { max: 10 },
-      detect: () => shop.backlog,
-      analyse: () => ({ change: remedy === 'goal' ? 100 : 1, why: 'backlog' }),
-      actuator:
-        remedy === 'goal'
-          ? manager.goalOf('overload', { min: 20, max: 250, settleMs: 30_000 })
-          : { name: 'workers', min: 1, max: WORKERS_MAX, settleMs: 5_000, ...workers },
-    });
-    const steps = followSteps(managers, 'workers');
-    let [workersMax, shareMin] = [0, 1];
-    for (let atMs = 0; atMs < DURATION_MS; atMs += 1_000) {
-      await simulation.sleep(1_000);
-      workersMax = Math.max(workersMax, shop.workers);
-      shareMin = Math.min(shareMin, manager.ring.configuration.backgroundShare);
-    }
-    return { ...steps(), workersMax, shareMin, backlog: Math.round(shop.backlog) };
+  const manage = (): ManageOptions => ({
+    ...rules(hasRules),
+    builtIns: true,
+    defaults: { overload: { holdMs: 0 } },
   });
+  return withTabs(
+    { count: 1, manage, simulation: { writeMsMax: 300 } },
+    async ({ simulation, managers }) => {
+      const [manager] = managers;
+      const shop = new Workshop(simulation, manager, 3);
+      const workers = { get: () => shop.workers, set: (count: number) => (shop.workers = count) };
+      manager.loop({
+        name: 'workers',
+        scope: 'ring',
+        domain: 'load',
+        everyMs: 5_000,
+        goal: { max: 10 },
+        detect: () => shop.backlog,
+        analyse: () => ({ change: remedy === 'goal' ? 300 : 1, why: 'backlog' }),
+        actuator:
+          remedy === 'goal'
+            ? manager.goalOf('overload', { min: 20, max: 340, stepMax: 300, settleMs: 30_000 })
+            : { name: 'workers', min: 1, max: WORKERS_MAX, settleMs: 5_000, ...workers },
+      });
+      const steps = followSteps(managers, 'workers');
+      let [workersMax, shareMin] = [0, 1];
+      for (let atMs = 0; atMs < DURATION_MS; atMs += 1_000) {
+        await simulation.sleep(1_000);
+        workersMax = Math.max(workersMax, shop.workers);
+        shareMin = Math.min(shareMin, manager.ring.configuration.backgroundShare);
+      }
+      return { ...steps(), workersMax, shareMin, backlog: Math.round(shop.backlog) };
+    },
+  );
 }
 
 /** The hotel again: the loop `workers` adds workers against a backlog, and the overload loop slows their writes. */

@@ -8,7 +8,7 @@ import { durationSchema, finiteSchema } from '../schemas.ts';
 import { applyPatch, copyPatch, isFields, type Fields } from './patch.ts';
 import type { Sections } from './sections.ts';
 
-export const POLICY_KEY = 'tabring.management/policy';
+export const POLICY_KEY = 'tabring/management/policy';
 const VERSIONS_KEPT = 50;
 const BYTES_MAX = 32 * 1024;
 
