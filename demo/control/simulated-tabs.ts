@@ -6,7 +6,7 @@ import { Room } from './room.ts';
 
 const ZONES = ['europe/office', 'europe/home', 'america/office', 'asia/home'];
 const JOIN = { network: 'simulated', role: 'member' } as const;
-const JOIN_BATCH = 20;
+const JOIN_BATCH = 100;
 const SLICE_MS = 20;
 const FOREVER_MS = 1e12;
 
@@ -21,7 +21,7 @@ export class SimulatedTabs {
   isShown = true;
   /** The real time that a simulated millisecond has recently taken. */
   slowness = 1;
-  readonly #simulation = new Simulation({ seed: 1, hasCodec: false, slotCount: 128 });
+  readonly #simulation = new Simulation({ seed: 1, hasCodec: false, slotCount: 64 });
   readonly #onChange: () => void;
 
   constructor(tabCount: number, onChange: () => void) {
@@ -38,12 +38,9 @@ export class SimulatedTabs {
     const rings: Tabring[] = [];
     while (rings.length < tabCount) {
       const length = Math.min(JOIN_BATCH, rings.length || 1, tabCount - rings.length);
-      rings.push(...(await Promise.all(Array.from({ length }, () => simulation.join(JOIN)))));
-      this.joinedCount = rings.length;
-      this.#onChange();
+      rings.push(...(await Promise.all(Array.from({ length }, () => this.#join()))));
     }
-    // Heartbeats would take most of the processor's time.
-    for (const ring of rings) ring.configure({ heartbeatMs: 2_000, stabilizeMs: 3_000 });
+
     const [first] = rings.map((ring, at) =>
       startTab(ring, ZONES[at % ZONES.length] ?? '', {
         block: durationMs => simulation.pause(ring, durationMs),
@@ -52,6 +49,15 @@ export class SimulatedTabs {
     );
     this.room = first && new Room(first, this.#onChange);
     this.#onChange();
+  }
+
+  async #join(): Promise<Tabring> {
+    const ring = await this.#simulation.join(JOIN);
+    // Heartbeats would take most of the processor's time.
+    ring.configure({ heartbeatMs: 2_000, stabilizeMs: 3_000 });
+    this.joinedCount += 1;
+    this.#onChange();
+    return ring;
   }
 
   async #keepPace(): Promise<never> {

@@ -5,6 +5,7 @@ import type { Manager } from '../../src/management/index.ts';
 import { Ledger } from '../../src/management/ring/ledger.ts';
 import { HANDLERS } from '../../src/management/ring/messages.ts';
 import { objects } from '../../src/objects/index.ts';
+import { isLong } from '../scale.ts';
 import { decisionsOf, Knob, statusOf } from './knob.ts';
 
 function onRing(
@@ -76,7 +77,7 @@ describe('a ring loop', () => {
     }),
   );
 
-  it(
+  (isLong ? it : it.skip)(
     'stays suspended when its host closes its manager',
     onRing(3, async ({ simulation, managers, host, others }) => {
       const knob = new Knob(({ setting }) => 20 + setting);
@@ -257,7 +258,7 @@ describe('rule 5, poor data', () => {
     );
   }
 
-  it(
+  (isLong ? it : it.skip)(
     'lets a tab loop act in a tab that is cut off, and no ring loop',
     onRing(5, async ({ simulation, host }) => {
       const [local, global] = [new Knob(), new Knob()];

@@ -57,8 +57,11 @@ function count(
  * Goal: hosts that overlap never decide twice on the same state, and management recovers by itself. Method: five tabs
  * run a counting loop and a query under all faults; each number must belong to one action.
  */
-describe('management in a storm', () => {
-  for (const seed of isLong ? seedsTo(40) : [1]) {
+(isLong ? describe : describe.skip)('management in a storm', () => {
+  let replacedCount = 0;
+  after(() => void expect(replacedCount, 'runs in which the host was replaced').to.be.above(0));
+
+  for (const seed of seedsTo(40)) {
     it(`gives each step one action, and recovers (seed ${seed})`, async () => {
       const simulation = new Simulation({ seed, slotCount: 16, hasOneNetwork: true });
       const guard = new LossGuard(
@@ -94,6 +97,7 @@ describe('management in a storm', () => {
           open().filter(({ manager }) => manager.isHost).length === 1 &&
           open().every(({ result }) => result?.rows[0]?.['n'] === open().length);
         await until(simulation, isCalm, CALM_MS);
+        if (!host.isHost) replacedCount++;
       });
       const ids = new Map<number, string>();
       for (const { id, number } of applied) {
