@@ -2,7 +2,7 @@ import type { Offer, Space } from 'tabring/objects';
 import { Cart } from './objects/cart.ts';
 
 /** A tab is busy while its timers are this late. */
-const BUSY_LAG_MS = 200;
+const BUSY_LAG_MS = 300;
 
 /**
  * One step of the load balancer, which runs in every tab. A busy tab gives all its carts away. Any other tab gives

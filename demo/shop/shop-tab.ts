@@ -14,7 +14,7 @@ export const OWN_CART = refTo(Cart, 'You');
 const STEP_MS = 1_000;
 const CUSTOMER_MS = 400;
 /** A tab that is kept busy blocks for this time, and then rests as long. */
-const BLOCK_MS = 400;
+const BLOCK_MS = 600;
 /** At most so many messages of the last checkout leave a tab that is killed. */
 const LAST_MESSAGE_COUNT_MAX = 8;
 
@@ -62,9 +62,7 @@ export class ShopTab {
   }
 
   add(product: Product): void {
-    this.#act(async () => {
-      await this.space.get(OWN_CART).add(product);
-    });
+    this.#act(() => this.space.get(OWN_CART).add(product));
   }
 
   remove(product: Product): void {
@@ -75,7 +73,7 @@ export class ShopTab {
     this.#act(async () => {
       const order = await this.space.get(OWN_CART).checkOut();
       if (order) this.message = `Order ${order.number} is placed: ${euros(order.cents)}.`;
-      else this.message ||= 'Your cart is empty.';
+      else this.message ||= 'There is nothing to order.';
     });
   }
 

@@ -22,6 +22,10 @@ export function OfficeView({ space, opening }: { space: Space; opening: Promise<
   useEffect(() => run(opening), [opening]);
   return (
     <>
+      <p className="lead">
+        Create a voucher, and pass it on to its payment. Each further tab takes over a desk, and the
+        vouchers follow.
+      </p>
       <div className="top">
         <NewVoucher {...{ space, run }} />
         <BudgetView {...{ space, run }} />

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { assertAccessible } from './accessible.ts';
-import { BUSY_LINKS } from './demo-links.ts';
 import { Lab, type Tab, type TabBrowser } from './harness.ts';
 
 const button = (within: Page | Locator, name: string): Locator =>
   within.getByRole('button', { name, exact: true });
 
+/* The tabs link by WebRTC: only then does the button kill a tab between two messages of a commit. */
 describe('the demos of objects', () => {
   let lab: Lab;
   let browser: TabBrowser;
@@ -19,7 +19,7 @@ describe('the demos of objects', () => {
   after(() => lab.close());
 
   it('move a voucher from desk to desk, and pay once through a kill', async () => {
-    const open = (): Promise<Tab> => browser.openTab(`/demo/vouchers/?${BUSY_LINKS}`);
+    const open = (): Promise<Tab> => browser.openTab('/demo/vouchers/');
     const card = ({ page }: Tab, desk: string, number: number): Locator =>
       page.getByRole('region', { name: desk }).getByRole('listitem', { name: `Voucher ${number}` });
     const paid = ({ page }: Tab): Locator => page.locator('dt:text("Paid") + dd');
@@ -60,7 +60,7 @@ describe('the demos of objects', () => {
   });
 
   it('keep the shop selling through a busy tab, an upgrade and a kill', async () => {
-    const open = (): Promise<Tab> => browser.openTab(`/demo/shop/?${BUSY_LINKS}`);
+    const open = (): Promise<Tab> => browser.openTab('/demo/shop/');
     const ownHost = ({ page }: Tab): Locator => page.locator('.hosts > .own');
 
     const first = await open();
@@ -85,7 +85,7 @@ describe('the demos of objects', () => {
     await second.page.getByRole('heading', { name: /killed in the middle/ }).waitFor();
     // Orders the cart if the killed tab did not.
     await button(first.page, 'Check out').click();
-    await first.page.getByText(/is placed|Your cart is empty/).waitFor();
+    await first.page.getByText(/is placed|nothing to order/).waitFor();
     const own = first.page.locator('.orders li', { hasText: 'You' });
     await own.getByText('€22.80').waitFor();
     assert.equal(await own.count(), 1);

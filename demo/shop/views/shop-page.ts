@@ -42,6 +42,6 @@ export class ShopPage extends LitElement {
         ${renderCatalogue(tab, this.#catalogue.state)} ${renderCart(tab, this.#ownCart.state)}
         ${renderOrders(this.#orders.state)}
       </div>
-      ${renderHosts(tab, this.#carts)} ${renderControls(tab)}`;
+      ${renderControls(tab)} ${renderHosts(tab, this.#carts)}`;
   }
 }

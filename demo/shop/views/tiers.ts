@@ -46,7 +46,7 @@ export function renderCart(tab: ShopTab, cart: CartState = { items: {} }): Templ
     ${
       lines.length === 0
         ? html`<p class="hint">
-            Empty. All your tabs share this cart, and it outlives each of them.
+            Empty. All tabs share this cart, and it outlives each of them.
           </p>`
         : nothing
     }
