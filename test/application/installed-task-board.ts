@@ -1,20 +1,11 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer, type ViteDevServer } from 'vite';
 import { ROOT } from '../runner/files.ts';
-import { buildPackage } from '../runner/package.ts';
+import { installPackage } from './install-package.ts';
 
 const FILES = {
   'index.html': `<!doctype html>
@@ -109,24 +100,9 @@ export class InstalledTaskBoard {
   }
 }
 
-/** What `npm install` would do with a packed package, without a registry. */
+/** Writes the application's files, and installs the package. */
 function install(folder: string): void {
   cpSync(join(ROOT, 'demo/tasks'), folder, { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
-  const modules = join(folder, 'node_modules');
-  mkdirSync(modules);
-  for (const name of readdirSync(join(ROOT, 'node_modules'))) {
-    if (!name.startsWith('.')) symlinkSync(join(ROOT, 'node_modules', name), join(modules, name));
-  }
-  buildPackage();
-  run('npm', ['pack', '--ignore-scripts', '--pack-destination', folder], ROOT);
-  const packed = readdirSync(folder).find(name => name.endsWith('.tgz'));
-  if (packed === undefined) throw new Error('npm has packed nothing');
-  run('tar', ['-xf', packed], folder);
-  renameSync(join(folder, 'package'), join(modules, 'tabring'));
-}
-
-function run(command: string, args: readonly string[], cwd: string): void {
-  const { status, stderr } = spawnSync(command, args, { cwd, encoding: 'utf8' });
-  if (status !== 0) throw new Error(`${command}: ${stderr}`);
+  installPackage(folder);
 }
