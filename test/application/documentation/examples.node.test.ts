@@ -25,6 +25,13 @@ const SETTINGS: readonly { with: string; before?: string; after?: string; shows?
   { with: 'new SimulatedRing', shows: '24 peers' },
   { with: 'ring.persist()', shows: 'Keep my data' },
   {
+    with: 'function LikeButton',
+    after: `render(LikeButton, { article: 'a' });
+      await space.get(Likes, 'a').add();
+      await space.get(Likes, 'a').add();`,
+    shows: '2 likes',
+  },
+  {
     with: 'function Agenda',
     after: `render(Agenda, { owner: 'ann' });
       const other = await Tabring.join({ network: 'my-tasks' });
