@@ -45,9 +45,7 @@ export function renderCart(tab: ShopTab, cart: CartState = { items: {} }): Templ
     </ul>
     ${
       lines.length === 0
-        ? html`<p class="hint">
-            Empty. All tabs share this cart, and it outlives each of them.
-          </p>`
+        ? html`<p class="hint">Empty. All tabs share this cart, and it outlives each of them.</p>`
         : nothing
     }
     <p class="sum">

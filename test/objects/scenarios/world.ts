@@ -1,12 +1,6 @@
 import { expect } from 'chai';
 import type { Role, Tabring } from '../../../src/index.ts';
-import {
-  objects,
-  refTo,
-  RingObject,
-  type Remote,
-  type Space,
-} from '../../../src/objects/index.ts';
+import { objects, refTo, RingObject, type Remote, type Space } from '../../../src/objects/index.ts';
 import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
 import { isLong } from '../../scale.ts';
 
