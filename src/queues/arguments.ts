@@ -104,7 +104,7 @@ export function prepareMessage(
   options: MessageOptions,
 ): Outgoing {
   checkOptions(options);
-  const { key, id, delayMs, expiresMs, isDroppable = false } = options;
+  const { key = '', id, delayMs, expiresMs, isDroppable = false } = options;
   checkDuration('delayMs', delayMs, [0, YEAR_MS]);
   checkDuration('expiresMs', expiresMs, [1, YEAR_MS]);
   checkType('isDroppable', isDroppable, 'boolean');
@@ -116,7 +116,7 @@ export function prepareMessage(
   const atMs = Math.round(environment.wallMs());
   const envelope = {
     atMs,
-    ...(key !== undefined && { key: checkName('key', key) }),
+    ...(key !== '' && { key: checkName('key', key) }),
     ...(id !== undefined && { id: checkName('id', id) }),
     ...('subject' in content && { subject: checkName('subject', content.subject) }),
     ...(delayMs !== undefined && delayMs > 0 && { dueMs: atMs + delayMs }),

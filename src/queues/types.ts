@@ -17,7 +17,7 @@ export interface QueueOptions {
 
 /** Options of one message. */
 export interface MessageOptions {
-  /** Messages with the same key are handled one at a time, in the order of their sender. */
+  /** Messages with the same key are handled one at a time, in their sender's order. `''` is no key. */
   readonly key?: string;
   /** A second message with this id is not stored, for ten minutes. */
   readonly id?: string;

@@ -179,9 +179,9 @@ describe('transact', () => {
     withTabs(1, async ([ring], sim) => {
       const [jobs, next] = [queue<number>(ring, 'jobs', { attempts: 1 }), queue(ring, 'next')];
       await Promise.all(range(40).map(i => jobs.send(i)));
-      jobs.transact(async ({ body }, tx) => {
+      jobs.transact(async ({ body, key }, tx) => {
         await append(tx, 'log', body);
-        next.in(tx).send(body);
+        next.in(tx).send(body, { key });
         if (body % 10 === 9) throw new Error('bad');
       });
       expect(await drained(sim, jobs)).to.include({ done: 36, dead: 4 });

@@ -32,7 +32,7 @@ describe('sending to a queue', () => {
       cyclic.push(cyclic);
       const send = jobs.send.bind(jobs) as (body: unknown, options?: unknown) => Promise<unknown>;
       const bodies = [undefined, NaN, new Date(), { a: () => 1 }, '\ud800', cyclic, KIB.repeat(33)];
-      const options = [null, { key: '' }, { id: 7 }, { key: KIB }, { delayMs: -1 }, { signal: 1 }];
+      const options = [null, { id: '' }, { key: 7 }, { key: KIB }, { delayMs: -1 }, { signal: 1 }];
       const calls = [
         ...bodies.map(body => () => send(body)),
         ...options.map(one => () => send(1, one)),

@@ -46,7 +46,7 @@ export class QueueConsumer implements Consumer, Route {
     const onAbort = (): void => this.#stop(false);
     const cleanups = [
       addRoute(ring, definition.name, this),
-      ring.on('lineagechange', () => this.#seats.forEach(seat => seat.onNews())),
+      ring.on('lineagechange', () => this.#onLineageChange()),
       ring.on('statuschange', () => ring.status === 'left' && this.#stop(true)),
       () => signal?.removeEventListener('abort', onAbort),
     ];
@@ -99,6 +99,11 @@ export class QueueConsumer implements Consumer, Route {
     this.#addSeats(definition.shape.lanes);
     await new Promise(resolve => signal.addEventListener('abort', resolve));
     await Promise.all(this.#runs);
+  }
+
+  #onLineageChange(): void {
+    this.#settings.merged.clear();
+    for (const seat of this.#seats) seat.onNews();
   }
 
   #onControl(changes: readonly ObservedRowChange[]): void {
