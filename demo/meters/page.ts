@@ -40,7 +40,7 @@ export class MetersPage {
     const listeners: Listeners = {
       onReading: () => this.#isDoomed && endSuddenly(LAST_MESSAGE_COUNT),
       onPage: ({ meter, wattHours }) =>
-        say('pager', `This tab paged an engineer: ${meter}, ${count(wattHours)} Wh.`),
+        say('pager', `This tab paged an engineer: ${meter}, ${count(wattHours)}\u00a0Wh.`),
     };
     while (!(await this.#attempt(() => this.#utility.consume(listeners, this.#signal)))) {
       if (this.#signal.aborted) return;

@@ -68,7 +68,7 @@ export class Utility {
   async #meter({ key, body, sentAtMs }: Message<Reading>, tx: Transaction): Promise<void> {
     const { wattHours } = body;
     if (!(wattHours >= 0)) {
-      throw new RangeError(`a reading must be at least 0 Wh, got ${wattHours}`);
+      throw new RangeError(`a reading must not be negative, got ${wattHours}`);
     }
     await add(tx, `metered/${key}`, body);
     this.bills.in(tx).send(body, { key });

@@ -199,6 +199,16 @@ describe('transact', () => {
       expect((await jobs.dead.list())[0]!.error.message).to.include('256 keys');
     }));
 
+  it('grows its batches on links so slow that one read takes a fifth of a second', () =>
+    withTabs(3, async ([ring], sim) => {
+      const jobs = queue<number>(ring, 'jobs');
+      await Promise.all(range(100).map(i => jobs.send(i)));
+      sim.setSlowness(12);
+      jobs.transact(({ body }, tx) => append(tx, 'log', body));
+      await until(sim, async () => (await ring.get<number[]>('log'))?.length === 100);
+      expect(ring.metrics().calls.background.writes.started).to.be.below(12);
+    }));
+
   it('writes rows of a collection', () =>
     withTabs(1, async ([ring], sim) => {
       const totals = collection(ring, 'totals', {

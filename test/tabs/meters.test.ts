@@ -36,7 +36,7 @@ describe('the meters page', () => {
       await untilShown(watcher, '#flood-result', /stored/);
       await crashing.kill();
       await watcher.page.click('#bad');
-      await untilShown(watcher, '#dead', /3 attempts: a reading must be at least 0 Wh/);
+      await untilShown(watcher, '#dead', /3 attempts: a reading must not be negative/);
       await untilShown(watcher, '#flood-result', /Done/);
       const [stored = 0, dropped = 0] = await numbersIn(watcher, '#flood-result');
       assert.ok(stored > 0 && dropped > 0, `${stored} stored, ${dropped} dropped`);

@@ -10,8 +10,9 @@ import type { Lane } from './lane.ts';
 import type { Plan } from './plan.ts';
 
 const BATCH_COUNT_MAX = 1_000;
-/** The batch doubles while its handlers take less than this. */
+/** The batch doubles while its handlers take less than this time, or than this many commits. */
 const BATCH_MS = 100;
+const COMMITS_PER_BATCH = 4;
 /** The lane's share of a transaction's 256 keys. */
 const BATCH_ROWS_MAX = 64;
 /** After a batch has exceeded a limit of transactions, this many do not grow. */
@@ -84,6 +85,8 @@ export class TransactRunner {
 
   async #runBatch(batch: readonly Item[]): Promise<void> {
     const lane = this.#lane;
+    const { environment } = lane.settings.ring;
+    const startMs = environment.now();
     const runs: Run[] = [];
     const work = (tx: Transaction): Promise<Plan> => {
       const before = runs.at(-1);
@@ -105,7 +108,7 @@ export class TransactRunner {
       return this.#onError(error, batch, runs.at(-1));
     }
     this.#failureCount = 0;
-    if (runs.length === 1 && runs[0]) this.#resize(runs[0]);
+    if (runs.length === 1 && runs[0]) this.#resize(runs[0], environment.now() - startMs);
   }
 
   #runHandlers(tx: Transaction, plan: Plan, run: Run): Promise<Plan> {
@@ -133,10 +136,13 @@ export class TransactRunner {
     );
   }
 
-  #resize({ count, tookMs }: Run): void {
-    if (tookMs > 10 * BATCH_MS) this.#size = Math.ceil(count / 2);
+  /** On slow links one read takes longer than `BATCH_MS`, so the time of the commit counts too. */
+  #resize({ count, tookMs }: Run, totalMs: number): void {
+    const allowedMs = Math.max(BATCH_MS, COMMITS_PER_BATCH * (totalMs - tookMs));
+    const goalMs = Math.min(allowedMs, this.#lane.settings.timeoutMs / 8);
+    if (tookMs > 4 * goalMs) this.#size = Math.ceil(count / 2);
     if (this.#steadyCount > 0) this.#steadyCount -= 1;
-    else if (tookMs < BATCH_MS && count >= this.#size) {
+    else if (tookMs < goalMs && count >= this.#size) {
       this.#size = Math.min(2 * count, BATCH_COUNT_MAX);
     }
   }
