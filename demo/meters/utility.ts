@@ -14,7 +14,7 @@ import {
   type Topic,
 } from 'tabring/queues';
 
-export const METERS = ['Bakery', 'Dairy', 'Garage', 'Library', 'School', 'Theatre'] as const;
+export const METERS = ['Bakery', 'Cinema', 'Clinic', 'Garage', 'Library', 'School'] as const;
 
 /** A reading above this raises an alarm, and one above twice as much wakes the pager. */
 export const LIMIT_WH = 500;
