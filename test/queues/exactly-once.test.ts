@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../src/index.ts';
 import { queue } from '../../src/queues/index.ts';
+import type { Simulation } from '../../src/simulation/index.ts';
 import { append, consuming, drained, forever, until, withTabs } from './world.ts';
 
 const logging = (ring: Tabring, before: () => unknown = () => undefined) =>
@@ -53,21 +54,31 @@ describe('a message takes effect once', () => {
       expect(await a.get('log')).to.deep.equal([1]);
     }));
 
-  it('when the consumer stands still in a handler, is replaced, and wakes up', () =>
-    withTabs(4, async ([a, b], sim) => {
-      let runCount = 0;
-      const blind = (ring: Tabring) =>
-        queue(ring, 'jobs').transact(async (_message, tx) => {
-          tx.partition('effects').put(`run ${++runCount}`, true);
-          if (runCount > 1) return;
-          sim.pause(ring, 8_000);
-          await new Promise<void>(resolve => ring.after(1, resolve));
-        });
-      await consuming(sim, blind(b));
-      blind(a);
-      await sim.whileOpen(a, queue(a, 'jobs').send(1));
-      await sim.sleep(20_000);
-      expect(await drained(sim, queue(a, 'jobs'))).to.include({ done: 1 });
-      expect((await a.partition('effects').range()).entries).to.deep.equal([['run 2', true]]);
-    }));
+  const interruptions: Record<string, (ring: Tabring, sim: Simulation) => void> = {
+    'stands still': (ring, sim) => sim.pause(ring, 8_000),
+    'is cut off': (ring, sim) => {
+      sim.partition([[ring.id]]);
+      sim.after(6_000, () => sim.heal());
+    },
+  };
+  for (const [name, interrupt] of Object.entries(interruptions)) {
+    it(`when the consumer ${name} in a handler, is replaced, and comes back`, () =>
+      withTabs(4, async ([a, b], sim) => {
+        let runCount = 0;
+        // The handler reads nothing, so only the stamp can stop its commit.
+        const blind = (ring: Tabring) =>
+          queue(ring, 'jobs').transact(async (_message, tx) => {
+            tx.partition('effects').put(`run ${++runCount}`, true);
+            if (runCount > 1) return;
+            interrupt(ring, sim);
+            await new Promise<void>(resolve => ring.after(1, resolve));
+          });
+        await consuming(sim, blind(b));
+        blind(a);
+        await queue(a, 'jobs').send(1);
+        await sim.sleep(14_000);
+        expect(await drained(sim, queue(a, 'jobs'))).to.include({ done: 1 });
+        expect((await a.partition('effects').range()).entries).to.deep.equal([['run 2', true]]);
+      }));
+  }
 });
