@@ -19,6 +19,8 @@ const WRITES_MS_MAX = 5_000;
 /** Maximum number of records that become unreadable at once. */
 const DAMAGE_COUNT_MAX = 4;
 
+const REGAIN_POLL_MS = 100;
+
 /**
  * Applies a fault plan to a simulation. Faults without a target are skipped and counted: the peer may be down, or
  * have no such link.
@@ -261,9 +263,15 @@ export class FaultPlayer {
     if (how !== 'prefix' && isSafe) this.#guard?.lose(host);
     this.#later(forMs, () => {
       if (host.peer) return;
-      this.#guard?.regain(host);
       this.#sim.restart(host);
+      this.#regain(host);
     });
+  }
+
+  /** An application opens its store later. Until then the guard would count the store's lost cells as present. */
+  #regain(host: SimulatedPeer): void {
+    if (host.peer) this.#guard?.regain(host);
+    else if (this.#sim.hosts.has(host.id)) this.#sim.after(REGAIN_POLL_MS, () => this.#regain(host));
   }
 
   #partition(fault: Fault & { kind: 'partition' }): boolean {
