@@ -106,15 +106,8 @@ async function upkeep(): Promise<Row[]> {
     runUpkeep({ seed, mode, tabCount: 8, measureMs: 60_000 }),
   );
   const rates = { off: off.messagesPerSecond, on: on.messagesPerSecond, ratioMax: 0.5 };
-  const row = ratioRow('Upkeep: messages a second of eight tabs at rest', rates, rate =>
-    rate.toFixed(0),
-  );
   return [
-    {
-      ...row,
-      off: `${row.off}; a crash is noticed in ${ms(off.noticeMs)}`,
-      on: `${row.on}; ${ms(on.noticeMs)}`,
-    },
+    ratioRow('Upkeep: messages a second of eight tabs at rest', rates, rate => rate.toFixed(0)),
   ];
 }
 

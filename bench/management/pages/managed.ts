@@ -31,7 +31,7 @@ const manager = manage(ring, {
   space,
   version,
   defaults: withOnly({}),
-  restart: () => location.reload(),
+  restart,
 });
 manager.onDecision(({ loop, kind, text }) => console.log(`${loop} ${kind}: ${text}`));
 
@@ -42,6 +42,7 @@ ring.handle('report/1', () => {
   return rounds;
 });
 
+let isRestarting = false;
 const open = new Set<Promise<void>>();
 const outcomes = (): Record<string, number> =>
   JSON.parse(sessionStorage.getItem('outcomes') ?? '{}');
@@ -53,8 +54,15 @@ function count(outcome: string): void {
   );
 }
 
+/** A page that unloads cannot learn the outcome of its own calls, so it lets them end first. */
+async function restart(): Promise<void> {
+  isRestarting = true;
+  await Promise.all(open);
+  location.reload();
+}
+
 function call(): void {
-  if (!sessionStorage.getItem('isCalling')) return;
+  if (isRestarting || !sessionStorage.getItem('isCalling')) return;
   for (const work of [
     ring.put(`key ${ring.environment.random()}`, 1),
     space.get(Counter, 'calls').add(),
