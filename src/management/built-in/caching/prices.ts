@@ -11,7 +11,7 @@ export interface Weights {
   readonly staleWeight: number;
 }
 
-/** Traffic with four replicas, as measured on the simulator: fixed bytes, and the number of copies of the value. */
+/** Estimates of the traffic with four replicas: fixed bytes, and the number of copies of the value. */
 const FETCH = { bytes: 1_800, copies: 2.5 };
 const PUSH = { bytes: 400, copies: 1 };
 const OBSERVING_BYTES_PER_SECOND = 100;
