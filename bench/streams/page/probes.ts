@@ -55,22 +55,26 @@ export function followVideo(video: HTMLVideoElement, onPicture: (picture: Pictur
 /** One row of the luma plane, or of the green channel where a browser decodes to RGB. */
 async function brightnessOf(picture: VideoFrame, row: number): Promise<number[]> {
   const { width, height } = picture.visibleRect!;
-  const options = { rect: { x: 0, y: 2 * Math.floor((row * height) / 2), width, height: 2 } };
+  const options = { rect: { x: 0, y: evenRow(row, height), width, height: 2 } };
   const bytes = new Uint8Array(picture.allocationSize(options));
   await picture.copyTo(bytes, options);
   const isRgb = /^(RGB|BGR)/.test(picture.format ?? '');
   return Array.from({ length: width }, (_, x) => bytes[isRgb ? 4 * x + 1 : x]!);
 }
 
-function originalRow(row: number, length: number): number[] {
-  const { data } = pattern!.canvas
-    .getContext('2d')!
-    .getImageData(0, Math.round(row * HEIGHT), WIDTH, 1);
-  return Array.from({ length }, (_, x) => {
-    const at = 4 * Math.floor((x * WIDTH) / length);
+/** The original's brightness at the centres of the pixels that `brightnessOf` reads. */
+function originalRow(row: number, width: number): number[] {
+  const scale = WIDTH / width;
+  const y = Math.floor((evenRow(row, HEIGHT / scale) + 0.5) * scale);
+  const { data } = pattern!.canvas.getContext('2d')!.getImageData(0, y, WIDTH, 1);
+  return Array.from({ length: width }, (_, x) => {
+    const at = 4 * Math.floor((x + 0.5) * scale);
     return 0.3 * data[at]! + 0.59 * data[at + 1]! + 0.11 * data[at + 2]!;
   });
 }
+
+/** A copied rectangle must start on an even row. */
+const evenRow = (share: number, height: number): number => 2 * Math.floor((share * height) / 2);
 
 function correlation(a: readonly number[], b: readonly number[]): number {
   const centred = (values: readonly number[]): number[] => {
