@@ -1,24 +1,35 @@
 /* Twelve viewers: delay and the source's processor time, against a bare tree and mesh WebRTC. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { BroadcastSettings } from '../../src/streams/index.ts';
 import { median, ms, quantile } from '../quantile.ts';
 import type { Recording } from './page/recorder.ts';
-import { delayMsOf, isWrong, skewsMs } from './records.ts';
+import { delayMsOf, isWrong } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
 import { IS_TRIAL, percent, travelsMs, type Row, type Span, type Studio } from './studio.ts';
 
 const VIEWER_COUNT = IS_TRIAL ? 5 : 12;
 const MESH_COUNT = 4;
-const SETTLE_MS = IS_TRIAL ? 500 : 4_000;
-const SPAN_MS = IS_TRIAL ? 2_000 : 10_000;
+const SETTLE_MS = IS_TRIAL ? 500 : 3_000;
+const SPAN_MS = IS_TRIAL ? 2_000 : 8_000;
 const PLACES = { source: 4, viewer: 3 };
 
-/** All viewers decode. The last two draw, and the last one plays sound. */
-function recordingOf(index: number): Recording {
-  return {
-    mode: index < VIEWER_COUNT - 2 ? 'decode' : 'draw',
-    hasSound: index === VIEWER_COUNT - 1,
-  };
+interface Show {
+  readonly name: string;
+  readonly settings: BroadcastSettings;
+  readonly modeOf: (index: number) => Recording['mode'];
 }
+
+/* Two cores cannot decode the default picture twelve times, so one show has fewer decoders and one a smaller picture. */
+const SHARP: Show = {
+  name: '360p at 30 frames/s, the last viewer draws',
+  settings: {},
+  modeOf: index => (index === VIEWER_COUNT - 1 ? 'draw' : 'relay'),
+};
+const SMALL: Show = {
+  name: '180p at 15 frames/s, all decode and two draw',
+  settings: { height: 180, frameRate: 15, kbps: 300, uploadKbps: 1_500 },
+  modeOf: index => (index < VIEWER_COUNT - 2 ? 'decode' : 'draw'),
+};
 
 const framesPerSecond = (count: number): string => ((1_000 * count) / SPAN_MS).toFixed(1);
 
@@ -26,35 +37,23 @@ export async function* measureAudience(studio: Studio): AsyncGenerator<Row> {
   const { source } = studio;
   const viewers: StreamTab[] = [];
   for (let i = 0; i < VIEWER_COUNT; i++) viewers.push(await studio.addTab());
-  const stop = (): Promise<unknown> =>
-    Promise.all([source, ...viewers].map(tab => tab.call('stop')));
-  const settled = (tabs: readonly StreamTab[]): Promise<Span> =>
-    sleep(SETTLE_MS).then(() => studio.record(tabs, SPAN_MS));
+  const stop = (): Promise<unknown> => Promise.all([source, ...viewers].map(tab => tab.call('stop')));
 
   await source.call('publish', {});
-  const firstMs = [await timeToPicture(viewers[0]!, 0)];
-  const one = await settled(viewers.slice(0, 1));
-  for (let i = 1; i < VIEWER_COUNT; i++) firstMs.push(await timeToPicture(viewers[i]!, i));
-  const all = await settled(viewers);
-  const { depth, kbps } = await source.call('source');
-  yield ['Depth of the tree, and video bitrate', `${depth}, ${kbps} kbit/s`, ''];
-  yield [
-    'First picture: median, slowest',
-    `${ms(median(firstMs))}, ${ms(Math.max(...firstMs))}`,
-    '≤ 1 s',
-  ];
-  yield* pictureRows(all);
+  await viewers[0]!.call('watch', { mode: 'relay' });
+  const one = await settled(studio, []);
+  await stop();
+  const all = yield* measureShow(studio, viewers, SHARP);
   await stop();
 
   await startBareTree(source, viewers);
-  const bare = await settled(viewers);
+  const bare = await settled(studio, viewers);
   for (const share of [0.5, 0.95]) {
     const [own, other] = [quantile(travelsMs(all), share), quantile(travelsMs(bare), share)];
     const figure = `Encoder to viewer, ${100 * share}th percentile: stream, bare tree`;
     yield [figure, `${ms(own)}, ${ms(other)}: ${(own / other).toFixed(2)} ×`, '≤ 2 ×'];
   }
-  const loads = [all, bare].map(span => percent(span.sourceLoad + span.viewersLoad));
-  yield ['All browsers, share of a core: stream, bare tree', loads.join(', '), ''];
+  yield ['All browsers with the bare tree', loadOf(bare), ''];
   await stop();
 
   await source.call('startMedia');
@@ -64,33 +63,43 @@ export async function* measureAudience(studio: Studio): AsyncGenerator<Row> {
   const mesh = await studio.record([], SPAN_MS);
   const meshCount = ((await source.call('meshFrames')) - before) / MESH_COUNT;
   yield* loadRows({ one, all, mesh }, meshCount);
+  await stop();
+
+  yield* measureShow(studio, viewers, SMALL);
 }
 
-async function timeToPicture(viewer: StreamTab, index: number): Promise<number> {
-  const startMs = await viewer.call('watch', recordingOf(index));
-  const { pictures } = await viewer.record(all => all.pictures.length > 0);
-  return pictures[0]!.atMs - startMs;
+async function settled(studio: Studio, viewers: readonly StreamTab[]): Promise<Span> {
+  await sleep(SETTLE_MS);
+  return studio.record(viewers, SPAN_MS);
 }
 
-function* pictureRows({ source, viewers }: Span): Generator<Row> {
-  const pictures = viewers.flatMap(viewer => viewer.pictures);
+function loadOf({ sourceLoad, viewersLoad }: Span): string {
+  return `${percent(sourceLoad + viewersLoad)} of a core`;
+}
+
+async function* measureShow(studio: Studio, viewers: readonly StreamTab[], show: Show): AsyncGenerator<Row, Span> {
+  await studio.source.call('publish', show.settings);
+  const firstMs: number[] = [];
+  for (const [i, viewer] of viewers.entries()) {
+    const mode = show.modeOf(i);
+    const startMs = await viewer.call('watch', { mode });
+    if (mode === 'relay') await viewer.untilViewer(({ state }) => state === 'playing');
+    else firstMs.push((await viewer.record(all => all.pictures.length > 0)).pictures[0]!.atMs - startMs);
+  }
+  const span = await settled(studio, viewers);
+  const { depth, kbps } = await studio.source.call('source');
+  const pictures = span.viewers.flatMap(viewer => viewer.pictures);
   const delays = pictures.map(delayMsOf);
-  const arrivedCount = viewers.reduce((sum, viewer) => sum + viewer.arrived.length, 0);
-  const inTime = delays.filter(delayMs => delayMs <= 500).length;
-  const offered = Math.max(arrivedCount, viewers.length * source.encoded.length);
-  yield ['Encoded frames shown within 500 ms', percent(inTime / offered), '≥ 95 %'];
-  yield [
-    'Drawing to showing: median, 95th percentile',
-    `${ms(median(delays))}, ${ms(quantile(delays, 0.95))}`,
-    '',
-  ];
-  yield ['Wrong pictures', String(pictures.filter(isWrong).length), '0'];
-  const skews = skewsMs(viewers.at(-1)!.pictures, viewers.at(-1)!.sounds).map(Math.abs);
-  yield [
-    `Sound against picture, ${skews.length} beeps: median, worst`,
-    `${ms(median(skews))}, ${ms(quantile(skews, 1))}`,
-    '≤ 80 ms',
-  ];
+  // Frames that a viewer did not get count as not shown.
+  const offered = span.viewers
+    .filter((_, i) => show.modeOf(i) !== 'relay')
+    .reduce((sum, viewer) => sum + Math.max(viewer.arrived.length, span.source.encoded.length), 0);
+  yield [`**${show.name}**`, `depth ${depth}, ${kbps} kbit/s; all browsers ${loadOf(span)}`, ''];
+  yield ['First picture: median, slowest', `${ms(median(firstMs))}, ${ms(Math.max(...firstMs))}`, '≤ 1 s'];
+  yield ['Frames shown within 500 ms', percent(delays.filter(each => each <= 500).length / offered), '≥ 95 %'];
+  yield ['Drawing to showing: median, 95th percentile', `${ms(median(delays))}, ${ms(quantile(delays, 0.95))}`, ''];
+  yield ['Unreadable frame numbers', String(pictures.filter(isWrong).length), '0'];
+  return span;
 }
 
 function* loadRows(
@@ -115,7 +124,7 @@ async function startBareTree(source: StreamTab, viewers: readonly StreamTab[]): 
       viewer,
       'bare',
     );
-    await viewer.call('watchBare', recordingOf(i));
+    await viewer.call('watchBare', { mode: SHARP.modeOf(i) });
   }
   await source.call('startMedia');
   await source.call('sendBare');

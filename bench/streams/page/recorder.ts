@@ -4,8 +4,8 @@ import type { Records } from '../records.ts';
 import { followVideo, readPicture, tapSpeakers, wallMs } from './probes.ts';
 
 export interface Recording {
-  /** Reads each picture's number after decoding, also compares its texture, or reads it from a `<video>`. */
-  readonly mode: 'decode' | 'compare' | 'draw';
+  /** Decodes nothing, reads each picture's number, also compares its texture, or reads it from a `<video>`. */
+  readonly mode: 'relay' | 'decode' | 'compare' | 'draw';
   readonly hasSound?: boolean;
 }
 
@@ -40,6 +40,7 @@ export class Recorder {
   }
 
   follow(player: Pick<Player, 'attach' | 'onPicture'>, { mode }: Recording): void {
+    if (mode === 'relay') return;
     if (mode === 'draw') {
       const video = document.body.appendChild(document.createElement('video'));
       player.attach(video);

@@ -96,7 +96,7 @@ export class Rivals {
     this.#recorder.follow({ attach, onPicture: listen }, recording);
     const playout = new Playout({
       environment,
-      isWanted: () => true,
+      isWanted: () => recording.mode !== 'relay',
       onPicture: picture => onPicture(picture),
       onChange: () => report(playout.errors.first),
     });

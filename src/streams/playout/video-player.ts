@@ -36,7 +36,7 @@ export class VideoPlayer {
   /** The decoder's configuration as JSON. */
   #configured = '';
   #newestMs = -Infinity;
-  #cancelTimer: (() => void) | null = null;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(options: VideoPlayerOptions) {
     this.#options = options;
@@ -49,8 +49,8 @@ export class VideoPlayer {
 
   /** Decodes what is due. Call it when `isWanted` has changed. */
   wake(): void {
-    if (this.#cancelTimer) return;
-    const { environment, position, isWanted } = this.#options;
+    clearTimeout(this.#timer);
+    const { position, isWanted } = this.#options;
     const positionMs = position() + LEAD_MS;
     if (!isWanted()) {
       this.counter.pause();
@@ -61,16 +61,14 @@ export class VideoPlayer {
     if (!isBusy) this.#decodeAll(this.#queue.take(positionMs));
     if (this.#queue.nextMs === Infinity) return;
     const waitMs = isBusy ? BUSY_WAIT_MS : this.#queue.nextMs - positionMs + 1;
-    this.#cancelTimer = environment.after(Math.min(waitMs, WAIT_MS_MAX), () => {
-      this.#cancelTimer = null;
-      this.wake();
-    });
+    // The ring's timers pass a worker, which would cost half as much as decoding. Where a hidden
+    // page throttles this timer, each arriving frame wakes the player.
+    this.#timer = setTimeout(() => this.wake(), Math.min(waitMs, WAIT_MS_MAX));
   }
 
   /** Drops all frames and the decoder. The player can then start on another epoch. */
   reset(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = null;
+    clearTimeout(this.#timer);
     this.#queue = new PictureQueue();
     this.#closeDecoder();
     this.counter.pause();
