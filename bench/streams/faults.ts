@@ -8,9 +8,9 @@ import { IS_TRIAL, percent, type Row, type Span, type Studio } from './studio.ts
 
 const SETTINGS = { uploadKbps: 1_500, ...(IS_TRIAL && { height: 90, frameRate: 10 }) };
 /** Long enough to find a spare parent. */
-const SETTLE_MS = IS_TRIAL ? 500 : 4_000;
-const FAULT_MS = 3_500;
-const LINE_MS = IS_TRIAL ? 2_000 : 15_000;
+const SETTLE_MS = IS_TRIAL ? 500 : 2_500;
+const FAULT_MS = 2_500;
+const LINE_MS = IS_TRIAL ? 2_000 : 12_000;
 
 /** Ways in which a relay fails, and the longest freeze that each may cause. */
 const FAULTS: readonly [string, (relay: StreamTab) => Promise<unknown>, string][] = [
@@ -25,11 +25,6 @@ export async function* measureFaults(studio: Studio): AsyncGenerator<Row> {
   try {
     const relays = [await addViewer(studio, 2_000), await addViewer(studio, 2_000)];
     const leaf = await addViewer(studio, 0);
-    const far = await studio.addTab(line);
-    await far.call('watch', { mode: 'compare', hasSound: true, uploadKbps: 0 });
-    yield* lineRows(studio, { line, far, others: [...relays, leaf] });
-    await far.tab.close();
-
     for (const [name, fail, target] of FAULTS) {
       await sleep(SETTLE_MS);
       const { parent } = await leaf.untilViewer(viewer =>
@@ -45,11 +40,16 @@ export async function* measureFaults(studio: Studio): AsyncGenerator<Row> {
       relays.push(await addViewer(studio, 2_000));
       // The leaf may have taken the free place of the source.
       await leaf.call('stop');
-      await sleep(1_500);
+      await sleep(500);
       await relays.at(-1)!.untilViewer(({ state }) => state === 'playing');
       await leaf.call('watch', { mode: 'decode', uploadKbps: 0 });
     }
     yield* sourceRows(studio, [...relays, leaf]);
+
+    await leaf.tab.close();
+    const far = await studio.addTab(line);
+    await far.call('watch', { mode: 'compare', hasSound: true, uploadKbps: 0 });
+    yield* lineRows(studio, { line, far, others: relays });
   } finally {
     line.close();
   }
@@ -108,11 +108,12 @@ async function* lineRows(
   line.downKbps = 300;
   const slow = await studio.record([far, ...others], LINE_MS);
   const { level } = await far.call('viewer');
+  const later = await studio.record([far], LINE_MS / 2);
   const [own, ...rest] = slow.viewers as [Records, ...Records[]];
   const lost = Math.max(...rest.map(viewer => 1 - arrivedShare(slow.source, viewer)));
   yield [
-    'One viewer at 300 kbit/s: its time with sound, its level',
-    `${heard(own)}, ${level}`,
+    'One viewer at 300 kbit/s: its time with sound at first and later, its level',
+    `${heard(own)}, ${heard(later.viewers[0]!)}, ${level}`,
     'sound goes on',
   ];
   yield ['One viewer at 300 kbit/s: frames that others lose', percent(lost), '< 1 %'];

@@ -2,6 +2,8 @@ import { WindowMinimum } from '../window-minimum.ts';
 
 export const BUFFER_MS_MIN = 150;
 export const BUFFER_MS_MAX = 1_000;
+/** The limit on a line that exceeds the usual one again and again: there each key frame holds up the sound. */
+const SLOW_LINE_MS_MAX = 3_000;
 /** Covers decoding, and the way to the audio worklet. */
 const MARGIN_MS = 40;
 const WINDOW_MS = 10_000;
@@ -23,7 +25,8 @@ interface Arrival {
  *
  * 1. The buffer covers the 95th percentile of transit above the base.
  * 2. It grows at once for a frame that would be late, and shrinks slowly.
- * 3. A burst of old frames, after a join or a long stall, does not grow it.
+ * 3. A burst of old frames, after a join or a long stall, does not grow it. Long stalls that
+ *    recur do, because skipping to the present each time would lose much of the sound.
  */
 export class PlayoutBuffer {
   /** The least size of the buffer. */
@@ -32,6 +35,7 @@ export class PlayoutBuffer {
   #arrivals: Arrival[] = [];
   #last: Arrival | null = null;
   #bufferMs = 0;
+  #overflowAtMs = -Infinity;
   #jitter = { ms: 0, atMs: -Infinity };
 
   get bufferMs(): number {
@@ -46,9 +50,12 @@ export class PlayoutBuffer {
   /** Records the arrival of a frame of either track. */
   add(captureMs: number, nowMs: number, hasSound: boolean): void {
     const transitMs = nowMs - captureMs;
-    const bufferMsMax = Math.max(BUFFER_MS_MAX, this.bufferMsMin);
+    const isSlowLine = nowMs - this.#overflowAtMs < WINDOW_MS;
+    const bufferMsMax = Math.max(isSlowLine ? SLOW_LINE_MS_MAX : BUFFER_MS_MAX, this.bufferMsMin);
+    const lateMs = transitMs - (this.#last?.baseMs ?? transitMs);
     // No buffer bridges this delay: start again from this frame.
-    if (this.#last && transitMs - this.#last.baseMs > bufferMsMax) this.reset();
+    if (lateMs > bufferMsMax) this.reset();
+    if (lateMs > BUFFER_MS_MAX) this.#overflowAtMs = nowMs;
 
     const baseMs = this.#base.add(nowMs, transitMs);
     const arrival = { atMs: nowMs, transitMs, baseMs };
@@ -68,6 +75,7 @@ export class PlayoutBuffer {
     this.#arrivals = [];
     this.#last = null;
     this.#bufferMs = 0;
+    this.#overflowAtMs = -Infinity;
     this.#jitter = { ms: 0, atMs: -Infinity };
   }
 

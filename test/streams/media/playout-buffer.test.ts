@@ -78,6 +78,14 @@ describe('PlayoutBuffer', () => {
     expect(line.delayMs).to.equal(180);
   });
 
+  it('bridges stalls of over a second while they recur, and no longer', () => {
+    line.run(1_000, () => 30);
+    for (let group = 0; group < 10; group++) line.run(2_000, stall(1_330));
+    expect(line.lateCount).to.equal(2);
+    line.run(10_000, () => 30);
+    expect(line.buffer.bufferMs).to.be.at.most(1_000);
+  });
+
   it('moves a lasting delay out of the buffer', () => {
     line.run(10_000, () => 30);
     line.run(15_000, () => 330);
@@ -99,7 +107,7 @@ describe('PlayoutBuffer', () => {
       each.buffer.bufferMsMin = bufferMsMin;
       for (const delayMs of delaysMs) {
         each.run(200, () => delayMs);
-        expect(each.buffer.bufferMs).to.be.within(bufferMsMin, Math.max(1_000, bufferMsMin));
+        expect(each.buffer.bufferMs).to.be.within(bufferMsMin, 3_000);
         expect(each.buffer.positionAt(each.nowMs)).to.be.at.most(each.captureMs);
       }
     };
