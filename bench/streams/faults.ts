@@ -37,11 +37,10 @@ export async function* measureFaults(studio: Studio): AsyncGenerator<Row> {
       const span = await studio.record([leaf], FAULT_MS, () => fail(relay!));
       yield [`Longest pause between pictures: the relay is ${name}`, pauseOf(span), target];
       await relay!.tab.page.close();
-      relays.push(await addViewer(studio, 2_000));
-      // The leaf may have taken the free place of the source.
+      // The leaf may have taken the free place of the source, which the next relay needs.
       await leaf.call('stop');
-      await sleep(500);
-      await relays.at(-1)!.untilViewer(({ state }) => state === 'playing');
+      await sleep(1_000);
+      relays.push(await addViewer(studio, 2_000));
       await leaf.call('watch', { mode: 'decode', uploadKbps: 0 });
     }
     yield* sourceRows(studio, [...relays, leaf]);
