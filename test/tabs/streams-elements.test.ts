@@ -84,6 +84,21 @@ describe('the two tags of docs/streams.md, with the built package', () => {
         await untilPictures(tab);
       }),
   );
+
+  it('send only sound from a computer without a camera, and then add its screen', ONLY_LONG, () => {
+    buildPackage();
+    return withLab({ folder: DIST, pages: { '/page.html': code } }, async lab => {
+      const browser = await lab.launch({
+        args: [`${CAMERA}=device-count=0`, '--use-fake-ui-for-media-stream'],
+      });
+      const tab = await browser.openTab('/page.html');
+      await click(tab.page, 'Share camera');
+      await tab.page.locator('ring-watch [part=status]').getByText('Sound only').waitFor();
+      await click(tab.page, 'Share screen');
+      await untilPictures(tab);
+      assert.equal(await tab.page.getByRole('alert').count(), 0);
+    });
+  });
 });
 
 describe('the Live page of the demo', () => {

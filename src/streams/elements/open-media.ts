@@ -1,8 +1,17 @@
 import type { Tabring } from '../../index.ts';
-import { StreamError, testPicture } from '../index.ts';
+import { StreamError, testPicture, type StreamErrorCode } from '../index.ts';
 
 /** What `<ring-broadcast>` can share. */
 export type MediaSourceName = 'camera' | 'screen' | 'test';
+
+/** By the name of the browser's error. Any other means that the device is missing or busy. */
+const CODES: Readonly<Record<string, StreamErrorCode>> = {
+  NotAllowedError: 'denied',
+  SecurityError: 'denied',
+  InvalidStateError: 'denied',
+  NotSupportedError: 'unsupported',
+  TypeError: 'invalid-argument',
+};
 
 /** Asks for a source. Rejects with `denied`, `no-device` or `unsupported`. */
 export async function openMedia(
@@ -11,6 +20,9 @@ export async function openMedia(
   height: number,
 ): Promise<MediaStream> {
   if (name === 'test') return testPicture(ring);
+  if (!['camera', 'screen'].includes(name)) {
+    throw new StreamError('invalid-argument', `source must be camera, screen or test, got ${name}`);
+  }
   const call = name === 'camera' ? 'getUserMedia' : 'getDisplayMedia';
   // Pages on plain HTTP have no `mediaDevices`, and phones cannot share a screen.
   if (!navigator.mediaDevices?.[call]) {
@@ -20,14 +32,8 @@ export async function openMedia(
     if (name === 'camera') return await openCamera(height);
     return await navigator.mediaDevices.getDisplayMedia({ video: true, audio: true });
   } catch (cause) {
-    const reason = cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
-    const isDenied = /^(NotAllowed|Security|InvalidState)Error/.test(reason);
-    const code = reason.startsWith('NotSupported')
-      ? 'unsupported'
-      : isDenied
-        ? 'denied'
-        : 'no-device';
-    throw new StreamError(code, `cannot capture the ${name} (${reason})`, { cause });
+    const code = (cause instanceof Error && CODES[cause.name]) || 'no-device';
+    throw new StreamError(code, `cannot capture the ${name} (${String(cause)})`, { cause });
   }
 }
 
