@@ -1,5 +1,7 @@
-/** Output within this share of the target needs no correction. */
-const TOLERANCE = 0.1;
+/** Output within these shares of the target needs no correction. A full relay has little room above it. */
+const RATIO_MIN = 0.9;
+const RATIO_MAX = 1.02;
+const STEP_UP_MAX = 1.1;
 const FACTOR_MIN = 0.25;
 /** A shorter measurement is mostly its key frame. */
 const SPAN_MS_MIN = 1_500;
@@ -25,8 +27,8 @@ export class BitrateCorrection {
     if (group && nowMs - group.startMs >= SPAN_MS_MIN) {
       this.measuredKbps = (8 * group.bytes) / (nowMs - group.startMs);
       const ratio = this.measuredKbps / group.targetKbps;
-      if (Math.abs(ratio - 1) > TOLERANCE) {
-        const step = Math.min(1 / ratio, 1 + TOLERANCE);
+      if (ratio < RATIO_MIN || ratio > RATIO_MAX) {
+        const step = Math.min(1 / ratio, STEP_UP_MAX);
         this.#factor = Math.min(1, Math.max(FACTOR_MIN, this.#factor * step));
       }
     }

@@ -17,6 +17,10 @@ describe('BitrateCorrection', () => {
     expect(outputs(4, kbps => 2 * kbps)).to.deep.equal([1_200, 600, 600, 600]);
   });
 
+  it('corrects a small overshoot too, which a full relay could not carry', () => {
+    expect(outputs(3, kbps => 1.05 * kbps).at(-1)).to.be.closeTo(600, 1);
+  });
+
   it('does not raise the setting for a still picture', () => {
     expect(outputs(6, (kbps, group) => (group < 5 ? 20 : kbps)).at(-1)).to.equal(600);
   });
