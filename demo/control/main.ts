@@ -29,6 +29,7 @@ function describeTabs(): string {
     return `The simulation has stopped. ${simulated.failure}`;
   }
   if (!room) return simulated?.isShown ? `${simulated.joinedCount} tabs have joined…` : 'Joining…';
+  if (!room.isCounted) return 'Counting the tabs…';
   if (room.others.length === 0) return 'This tab is alone. Open more tabs to cause more trouble.';
   const slowness = simulated?.isShown ? Math.round(simulated.slowness) : 1;
   const pace =

@@ -19,6 +19,8 @@ const RECORD = 'x'.repeat(500);
 export class Room {
   readonly manager: Manager;
   others: readonly PeerId[] = [];
+  /** False until the first result of the query for the other tabs. */
+  isCounted = false;
   placedCount = 0;
   failedCount = 0;
   /** Why the last order has failed; empty if it has not. */
@@ -32,6 +34,7 @@ export class Room {
     this.manager = manager;
     this.#onChange = onChange;
     manager.query<{ id: PeerId }>('SELECT id FROM tabs', ({ rows }) => {
+      this.isCounted = true;
       this.others = rows.map(({ id }) => id).filter(id => id !== manager.ring.id);
       onChange();
     });
