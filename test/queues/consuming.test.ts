@@ -100,7 +100,7 @@ for (const kind of ['work', 'transact'] as const) {
         ]);
       }));
 
-    (kind === 'transact' ? it : itLong)(
+    itLong(
       'parks thousands of messages behind a failing one in few rows, and keeps their order',
       () =>
         withTabs(1, async ([ring], sim) => {

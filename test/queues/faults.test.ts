@@ -9,6 +9,7 @@ import {
   consuming,
   drained,
   forever,
+  itLong,
   JOIN,
   range,
   until,
@@ -87,7 +88,7 @@ describe('queues among several tabs', () => {
       }));
   }
 
-  it('send messages without a key past a lane that has no majority', () =>
+  itLong('send messages without a key past a lane that has no majority', () =>
     withTabs(
       6,
       async ([a, ...others], sim) => {

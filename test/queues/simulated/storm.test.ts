@@ -16,11 +16,11 @@ describe('queues on simulated tabs', () => {
   }
 
   if (!isLong) return;
-  it('store no more after 600,000 messages than after 300,000', async () => {
+  it('carry a million messages through one lane in bounded space', async () => {
     const samples: Sample[] = [];
-    await runManyMessages(600_000, sample => samples.push(sample));
-    const most = (part: Sample[]) => Math.max(...part.map(({ items }) => items));
-    expect(most(samples.slice(5))).to.be.below(1.3 * most(samples.slice(0, 5)));
+    await runManyMessages(1_000_000, sample => samples.push(sample));
+    // If deletions were kept, three replicas of 2,000 segments would remain.
+    expect(Math.max(...samples.map(({ items }) => items))).to.be.below(3_000);
     expect(Math.max(...samples.map(({ laneBytes }) => laneBytes))).to.be.below(2 ** 20);
   }).timeout(300_000);
 });
