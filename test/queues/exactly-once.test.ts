@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../src/index.ts';
 import { queue } from '../../src/queues/index.ts';
 import type { Simulation } from '../../src/simulation/index.ts';
-import { append, consuming, drained, forever, until, withTabs } from './world.ts';
+import { append, consuming, drained, forever, until, withTabs, type Rings } from './world.ts';
 
 const logging = (ring: Tabring, before: () => unknown = () => undefined) =>
   queue(ring, 'jobs').transact(async ({ body }, tx) => {
@@ -54,31 +54,56 @@ describe('a message takes effect once', () => {
       expect(await a.get('log')).to.deep.equal([1]);
     }));
 
-  const interruptions: Record<string, (ring: Tabring, sim: Simulation) => void> = {
-    'stands still': (ring, sim) => sim.pause(ring, 8_000),
-    'is cut off': (ring, sim) => {
-      sim.partition([[ring.id]]);
-      sim.after(6_000, () => sim.heal());
-    },
-  };
-  for (const [name, interrupt] of Object.entries(interruptions)) {
-    it(`when the consumer ${name} in a handler, is replaced, and comes back`, () =>
-      withTabs(4, async ([a, b], sim) => {
-        let runCount = 0;
-        // The handler reads nothing, so only the stamp can stop its commit.
-        const blind = (ring: Tabring) =>
-          queue(ring, 'jobs').transact(async (_message, tx) => {
-            tx.partition('effects').put(`run ${++runCount}`, true);
-            if (runCount > 1) return;
-            interrupt(ring, sim);
-            await new Promise<void>(resolve => ring.after(1, resolve));
-          });
-        await consuming(sim, blind(b));
-        blind(a);
-        await queue(a, 'jobs').send(1);
-        await sim.sleep(14_000);
-        expect(await drained(sim, queue(a, 'jobs'))).to.include({ done: 1 });
-        expect((await a.partition('effects').range()).entries).to.deep.equal([['run 2', true]]);
-      }));
+  /** The first run of the handler is interrupted. It reads nothing, so only the stamp can stop it. */
+  async function replaceDuringHandler(
+    [a, b]: Rings,
+    sim: Simulation,
+    interrupt: () => Promise<void>,
+  ): Promise<void> {
+    let [runCount, hasReturned] = [0, false];
+    const consume = (ring: Tabring) =>
+      queue(ring, 'jobs').transact(async (_message, tx) => {
+        tx.partition('effects').put(`run ${++runCount}`, true);
+        if (runCount > 1) return;
+        await interrupt();
+        hasReturned = true;
+      });
+    await consuming(sim, consume(b));
+    consume(a);
+    await queue(a, 'jobs').send(1);
+    await until(sim, () => hasReturned);
+    await sim.sleep(3_000);
+    expect(await drained(sim, queue(a, 'jobs'))).to.include({ done: 1 });
+    expect((await a.partition('effects').range()).entries).to.deep.equal([['run 2', true]]);
   }
+
+  it('when the consumer stands still in a handler, is replaced, and wakes up', () =>
+    withTabs(4, (rings, sim) =>
+      replaceDuringHandler(rings, sim, () => {
+        sim.pause(rings[1], 8_000);
+        return new Promise(resolve => rings[1].after(1, resolve));
+      }),
+    ));
+
+  it('when the consumer is replaced during a handler, and its observer has not told it yet', () =>
+    withTabs(4, (rings, sim) => {
+      const [a, b] = rings;
+      let isBehind = false;
+      const partitionOf = b.partition.bind(b);
+      b.partition = <T>(name: string) => {
+        const partition = partitionOf<T>(name);
+        const observe = partition.observe.bind(partition);
+        partition.observe = (range, observer, options) =>
+          observe(range, changes => isBehind || observer(changes), options);
+        return partition;
+      };
+      return replaceDuringHandler(rings, sim, async () => {
+        isBehind = true;
+        sim.partition([[b.id]]);
+        await sim.sleep(6_000);
+        sim.heal();
+        await until(sim, () => a.partition('effects').get('run 2'));
+        await b.put('reconnected', true);
+      });
+    }));
 });

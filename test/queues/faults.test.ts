@@ -108,7 +108,8 @@ describe('queues among several tabs', () => {
           .and.to.include('no-majority');
       },
       { degree: 3, slotCount: 16 },
-    ));
+    ),
+  );
 });
 
 describe('queues in two networks', () => {
