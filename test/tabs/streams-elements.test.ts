@@ -89,9 +89,16 @@ describe('the two tags of docs/streams.md, with the built package', () => {
     buildPackage();
     return withLab({ folder: DIST, pages: { '/page.html': code } }, async lab => {
       const browser = await lab.launch({
-        args: [`${CAMERA}=device-count=0`, '--use-fake-ui-for-media-stream'],
+        args: [CAMERA, '--use-fake-ui-for-media-stream'],
       });
       const tab = await browser.openTab('/page.html');
+      await tab.evaluate(() => {
+        const { mediaDevices } = navigator;
+        const open = mediaDevices.getUserMedia.bind(mediaDevices);
+        const missing = new DOMException('no camera', 'NotFoundError');
+        mediaDevices.getUserMedia = wanted =>
+          wanted?.video ? Promise.reject(missing) : open(wanted);
+      });
       await click(tab.page, 'Share camera');
       await tab.page.locator('ring-watch [part=status]').getByText('Sound only').waitFor();
       await click(tab.page, 'Share screen');
