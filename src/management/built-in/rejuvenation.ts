@@ -42,7 +42,11 @@ const TRIED_COUNT_MAX = 256;
 /** After this time a tab that has not returned from its restart no longer delays the next one. */
 const RETURN_MS_MAX = 60_000;
 
-/** If the page still runs this long after `restart`, it offers to host objects again. */
+/** How long a tab waits for others to take its replicas. The ring may have no other member. */
+const DRAIN_MS_MAX = 20_000;
+const DRAIN_POLL_MS = 250;
+
+/** If the page still runs this long after `restart`, it takes objects and replicas again. */
 const RESTART_MS_MAX = 30_000;
 
 type Memory = v.InferOutput<typeof MEMORY>;
@@ -183,19 +187,41 @@ class Tab {
   }
 
   restart(): void {
-    const { restart, interruptions, withdrawal } = this.#parts;
-    interruptions.start('rejuvenation', async () => {
-      try {
-        await withdrawal.begin('rejuvenation');
-        // The user may have returned to the tab in the meantime.
-        if (this.mayRestart()) await restart?.();
-      } finally {
-        this.#kit.ring.environment.after(
-          RESTART_MS_MAX,
-          () => this.#kit.signal.aborted || withdrawal.end('rejuvenation'),
-        );
+    this.#parts.interruptions.start('rejuvenation', () => this.#handOverAndRestart());
+  }
+
+  async #handOverAndRestart(): Promise<void> {
+    const { ring, signal } = this.#kit;
+    const { restart, withdrawal } = this.#parts;
+    const { role, environment } = ring;
+    const mustDrain = role !== 'guest' && this.#isNeededForMajority();
+    try {
+      if (mustDrain) ring.setRole('guest');
+      await withdrawal.begin('rejuvenation');
+      const endMs = environment.now() + (mustDrain ? DRAIN_MS_MAX : 0);
+      while (
+        environment.now() < endMs &&
+        (!isServing(ring) || ring.snapshot().replicas.activeCells > 0)
+      ) {
+        await new Promise<void>(resolve => environment.after(DRAIN_POLL_MS, resolve));
       }
-    });
+      // The user may have returned to the tab in the meantime.
+      if (this.mayRestart()) await restart?.();
+    } finally {
+      environment.after(RESTART_MS_MAX, () => {
+        if (mustDrain && ring.role === 'guest' && ring.status !== 'left') ring.setRole(role);
+        if (!signal.aborted) withdrawal.end('rejuvenation');
+      });
+    }
+  }
+
+  /** Whether some keys would wait for this tab during its restart, as in a ring with fewer tabs than replicas. */
+  #isNeededForMajority(): boolean {
+    const { status, successors, replicas } = this.#kit.ring.snapshot();
+    const holdsHalf = this.#kit
+      .metrics()
+      .slots.some(({ positions }) => 2 * positions.length >= replicas.degree);
+    return status === 'joined' && (holdsHalf || successors.length + 1 < replicas.degree);
   }
 }
 

@@ -74,6 +74,9 @@ describe('the rejuvenation loop', () => {
       const restart = (): void => {
         const tab = world.sim.livePeers.find(({ number }) => number === index + 1)!;
         restarted.push(tab.id);
+        expect(tab.profile.role, 'a ring of three needs its replicas handed over').to.equal(
+          'guest',
+        );
         world.sim.after(0, () => void world.open({ ...optionsOf(served!, index), peer: { tab } }));
       };
       return { manage: { version, restart: served === null ? undefined : restart } };
@@ -92,7 +95,7 @@ describe('the rejuvenation loop', () => {
       const world = new World({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
       return world.run(async () => {
         expect(await deploy(world, served)).to.eql(['peer-0001', 'peer-0002']);
-        expect(world.tabs).to.have.length(3);
+        expect(world.tabs.map(({ ring }) => ring.role)).to.eql(['member', 'member', 'member']);
       });
     });
   }
