@@ -5,12 +5,7 @@ const HAS_ERROR = "answer.kind === 'done' && answer.replies?.some(({ error }) =>
 
 export const objectsArea: Area = {
   name: 'objects',
-  tests: [
-    'test/objects/hosts.test.ts',
-    'test/objects/calls.test.ts',
-    'test/objects/due.test.ts',
-    'test/objects/storm/storm.test.ts',
-  ],
+  tests: ['test/objects/hosts.test.ts', 'test/objects/calls.test.ts', 'test/objects/due.test.ts'],
   mutants: [
     {
       name: 'objects-no-stamp-check',

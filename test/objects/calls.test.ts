@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { collection } from '../../src/collections/index.ts';
 import { objects, ObjectsError, refOf, refTo, RingObject } from '../../src/objects/index.ts';
 import { CALLING, Counter, HOSTING, Log } from './classes.ts';
-import { codeOf, countCommits, failureOf, inWorld } from './world.ts';
+import { codeOf, countCommits, failureOf, inWorld, REPLICATED } from './world.ts';
 
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
 
@@ -220,20 +220,31 @@ describe('calls of objects', () => {
 
   it(
     'let transactions past a host that is never idle',
-    inWorld([HOSTING, CALLING, CALLING], async ([host, other, space], { sim }) => {
-      await host.get(Counter, 'hot').add(0);
-      const run = { isOver: false, count: 0 };
-      const load = [host, other].map(async tab => {
-        for (; !run.isOver; run.count++) await tab.get(Counter, 'hot').add(1);
-      });
-      const hot = space.get(Counter, 'hot');
-      await sim.sleep(200);
-      await space.ring.transaction(tx => space.in(tx, hot).add(1_000), { attempts: 8 });
-      await space.move(hot, host.ring.id);
-      run.isOver = true;
-      await Promise.all(load);
-      expect(await hot.value()).to.equal(run.count + 1_000);
-    }),
+    inWorld(
+      [HOSTING, CALLING, CALLING],
+      async ([host, other, space], { sim }) => {
+        await host.get(Counter, 'hot').add(0);
+        const run = { isOver: false, count: 0 };
+        const load = [host, other].map(async tab => {
+          for (; !run.isOver; run.count++) await tab.get(Counter, 'hot').add(1);
+        });
+        const hot = space.get(Counter, 'hot');
+        let runs = 0;
+        for (let i = 0; i < 2; i++) {
+          await sim.sleep(500);
+          await space.ring.transaction(tx => {
+            runs += 1;
+            return space.in(tx, hot).add(500);
+          });
+        }
+        expect(runs).to.be.within(3, 8);
+        await space.move(hot, host.ring.id);
+        run.isOver = true;
+        await Promise.all(load);
+        expect(await hot.value()).to.equal(run.count + 1_000);
+      },
+      REPLICATED,
+    ),
   );
 
   it(

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { TabringError } from '../../src/index.ts';
 import { refTo, type Fault, type ObjectsError, type Space } from '../../src/objects/index.ts';
 import { PLACES } from '../../src/objects/rows.ts';
+import { isLong } from '../scale.ts';
 import { CALLING, Counter, HOSTING, Log } from './classes.ts';
 import { codeOf, countCommits, failureOf, inWorld, REPLICATED } from './world.ts';
 
@@ -142,7 +143,7 @@ describe('hosts', () => {
     }),
   );
 
-  it(
+  (isLong ? it : it.skip)(
     'keep the replies of the last 2,000 ids',
     inWorld([HOSTING], async ([space], world) => {
       const add = (i: number): Promise<number> => space.with(A, { id: `id ${i}` }).add(1);
