@@ -2,9 +2,13 @@ import { FINGER_CONFIG } from '../src/routing/finger-table.ts';
 import { ARITY_MAX, ARITY_MIN } from '../src/routing/ideals.ts';
 import { chosen, integer, integers, parseArguments } from '../scripts/arguments.ts';
 
+/** Each has a folder whose `run.ts` exports `measure`. */
+export const LAYERS = ['objects', 'queues', 'pipes', 'streams', 'management'] as const;
+
 export const PARTS = [
   'tabs',
   'collections',
+  ...LAYERS,
   'overlay',
   'claims',
   'balance',
@@ -51,6 +55,8 @@ Measures tabring, and prints tables.
                            bare data channel and a bare IndexedDB put (some minutes)
                   collections  a collection of rows in real tabs, next to put and get of the same run
                            (some minutes)
+                  objects, queues, pipes, streams, management
+                           each layer against its targets (some minutes each; pipes needs root)
                   overlay  simulated rings of growing size: hops, tables, messages, joins, churn,
                            broadcasts, crashes, merges (minutes: a ring of 10,000 takes most of them)
                   claims   instants with two claimants of an identifier, next to Chord on the same

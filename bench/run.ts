@@ -3,7 +3,7 @@ import { measureBalance, type BalanceRow } from './balance.ts';
 import { measureCommits, type CommitFigures } from './commits.ts';
 import { measureItemHeap, measureMoves, type MovesRow } from './moves.ts';
 import { UsageError } from '../scripts/arguments.ts';
-import { readOptions, USAGE, type BenchOptions } from './options.ts';
+import { LAYERS, readOptions, USAGE, type BenchOptions } from './options.ts';
 import {
   measureClaims,
   measureRow,
@@ -139,12 +139,28 @@ async function runCollections({ tabs, rows }: BenchOptions): Promise<void> {
   console.log(await measureCollections(tabs, rows));
 }
 
+const LAYER_BENCHMARKS = {
+  objects: () => import('./objects/run.ts'),
+  queues: () => import('./queues/run.ts'),
+  pipes: () => import('./pipes/run.ts'),
+  streams: () => import('./streams/run.ts'),
+  management: () => import('./management/run.ts'),
+};
+
+async function runLayers({ parts }: BenchOptions): Promise<void> {
+  for (const layer of LAYERS.filter(name => parts.includes(name))) {
+    const { measure } = await LAYER_BENCHMARKS[layer]();
+    console.log(await measure());
+  }
+}
+
 async function main(): Promise<void> {
   const options = readOptions(process.argv.slice(2));
   if (!options) return console.log(USAGE);
   const { parts, isJson } = options;
   if (parts.includes('tabs')) await runTabs(options);
   if (parts.includes('collections')) await runCollections(options);
+  await runLayers(options);
   const overlay = parts.includes('overlay') ? runOverlay(options) : [];
   if (overlay.length > 0) console.log(overlayTables(overlay));
   const claims = parts.includes('claims') ? runClaims(options) : [];
