@@ -2,6 +2,7 @@ import {
   backoffMs,
   handedTo,
   isTransient,
+  patienceMs,
   randomName,
   sleep,
   watchHolder,
@@ -20,6 +21,9 @@ const CHECK_MS = 3_000;
 /** Tabs that consume more lanes wait this much longer for each, so that a free lane goes to another. */
 const STAGGER_MS = 100;
 const CLAIM_MS = 5_000;
+/** The rest after losing a lane doubles this often, if the losses follow each other within `LOSS_MS`. */
+const REST_DOUBLINGS_MAX = 3;
+const LOSS_MS = 120_000;
 
 /** The row of the control partition that is written when a lane is released. */
 export const RELEASED_KEY = 'released';
@@ -46,6 +50,10 @@ export class Seat {
   /** The tab that gets the lane when it is drained. */
   #heir: PeerId | null = null;
   #heldUntilMs = 0;
+  /** Whether this tab's last tenure ended against its will. */
+  #wasInterrupted = false;
+  /** The last time that another tab took the lane from this one, and how often before in a row. */
+  #loss = { atMs: -Infinity, stalls: 0 };
   /** Whether the head may have changed since it was read. */
   #hasNews = false;
 
@@ -136,16 +144,29 @@ export class Seat {
     this.#hasNews = false;
     const { head } = await place.row.read({ timeoutMs: CLAIM_MS });
     const isOrderly = head.holder === ring.id && this.#state !== 'standby';
+    if (this.#wasInterrupted && head.holder !== ring.id) this.#onLoss();
+    this.#wasInterrupted = false;
     if (head.holder !== ring.id) {
       if (this.#state === 'holding') this.#state = 'standby';
       if (head.holder !== null && !(await this.#standBy(head.holder))) return;
       this.#state = 'standby';
+      // Two live tabs that suspect each other would take the lane in turns, and neither would finish.
+      const restMs = this.#loss.atMs + patienceMs(this.#loss) - ring.environment.now();
+      if (head.holder !== null && restMs > 0) {
+        return this.#wakeup.waitAtMost(ring.environment, restMs);
+      }
       const delayMs = (this.#ports.load() + ring.environment.random() / 2) * STAGGER_MS;
       if (head.epoch > 0) await sleep(ring.environment, delayMs, signal);
     }
     if (signal.aborted) return;
     const known = await this.#claim(place, head, isOrderly);
     if (known) await this.#consume(place, known);
+  }
+
+  #onLoss(): void {
+    const atMs = this.#settings.ring.environment.now();
+    const count = atMs - this.#loss.atMs < LOSS_MS ? this.#loss.stalls + 1 : 0;
+    this.#loss = { atMs, stalls: Math.min(count, REST_DOUBLINGS_MAX) };
   }
 
   /** Resolves to true if the holder is lost, and to false if the head must be read again. */
@@ -204,6 +225,7 @@ export class Seat {
     }
     const isDrained = !tenure.signal.aborted;
     const heir = this.#heir;
+    this.#wasInterrupted = !isDrained;
     tenure.abort();
     this.#lane = null;
     try {
