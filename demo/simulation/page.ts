@@ -195,7 +195,7 @@ export class Page {
 function inWords(figures: Figures): Readonly<Record<string, string>> {
   const { peerCount, waitingCount, lastMergeMs, ringCount, isLoopy } = figures;
   return {
-    'figure-time': `${(figures.nowMs / 1_000).toFixed(1)} s`,
+    'figure-time': `${(Math.round(figures.nowMs / 100) / 10).toFixed(1)} s`,
     'figure-peers': waitingCount > 0 ? `${peerCount} (${waitingCount} joining)` : `${peerCount}`,
     'figure-rings': isLoopy ? `${ringCount} (loopy)` : String(ringCount),
     'figure-branches': String(figures.branchCount),
