@@ -171,12 +171,13 @@ describe('the build', () => {
           .filter(name => name.includes('.'))
           .map(name => `dist/member/${name}`),
         ...['dist/tabring-elements.js', 'dist/tabring-elements.licenses.md'],
+        ...['dist/tabring-streams.js', 'dist/tabring-streams.licenses.md'],
         ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/api.md', 'signaling/README.md'],
       ]);
     });
 
     it('has nothing else: no sources, tests, demo, source maps or unused declarations', () => {
-      const used = new Set([...reachable(), 'dist/tabring-elements.js']);
+      const used = new Set([...reachable(), 'dist/tabring-elements.js', 'dist/tabring-streams.js']);
       // npm runs `prepare` when an application installs the unpacked folder.
       const allowed =
         /\.(md|png)$|^dist\/member\/|^(LICENSE|package\.json|scripts\/build\/prepare\.mjs)$/;
