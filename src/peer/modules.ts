@@ -141,6 +141,7 @@ export class PeerModules {
         messaging: this.messaging,
         survey: this.survey,
         lookup,
+        pathTo: ref => this.#pathTo(ref),
         backgroundShare: () => tunable.backgroundShare,
       },
       out,
@@ -188,6 +189,16 @@ export class PeerModules {
   /** Null as long as `keeper` is: transactions depend on the replicas. */
   get transactions(): Transactions | null {
     return this.holdings.transactions;
+  }
+
+  /** Routing only moves towards a position. A peer before all linked ones is reached from behind instead. */
+  #pathTo({ peer, position }: PeerRef): PeerId[] {
+    if (this.router.nextHop(position, [peer]) !== null) return [];
+    const { successors, pred } = this.ring.state;
+    const behind = [...successors, pred].find(
+      ref => ref.peer !== peer && this.links.isOpen(ref.peer),
+    );
+    return behind ? [behind.peer] : [];
   }
 
   /** Looks a peer up in the directory, and remembers its position for later requests. */

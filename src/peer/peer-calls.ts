@@ -1,5 +1,5 @@
 import type { Id } from '../kernel/identifier.ts';
-import { unreachable, type PeerRef } from '../kernel/machine.ts';
+import { unreachable, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Directory } from '../messaging/directory.ts';
 import type { Messaging } from '../messaging/messaging.ts';
 import type { MessagingOp } from '../messaging/messaging-contract.ts';
@@ -34,6 +34,8 @@ export type CallParts = {
   readonly messaging: Messaging;
   readonly survey: Survey;
   readonly backgroundShare: () => number;
+  /** The peers that must pass on the signals for a link to this peer; none if its position is enough. */
+  pathTo(ref: PeerRef): PeerId[];
   lookup(
     key: Id,
     timeoutMs: number,
@@ -211,7 +213,7 @@ export class PeerCalls {
         links.onNewRun(peer, ref.incarnation, [], out);
         links.connect(
           peer,
-          { path: [], position: ref.position, incarnation: ref.incarnation },
+          { path: this.#parts.pathTo(ref), position: ref.position, incarnation: ref.incarnation },
           out,
         );
       }

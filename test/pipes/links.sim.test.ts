@@ -161,3 +161,18 @@ describe('the links of pipes (simulated)', function () {
     await simulate(12, scenario, { network: { canLink }, hasCodec: false });
   });
 });
+
+describe('a pipe to a neighbour whose link has just closed (simulated)', () => {
+  for (const index of [1, 2]) {
+    it(`is signalled through the third tab, on a slow line too (tab ${index})`, async () => {
+      await simulate(3, async ({ simulation, rings }) => {
+        const [from, to] = [rings[0]!, rings[index]!];
+        await openPipe(from, to);
+        simulation.setSlowness(8);
+        simulation.dropLink(from, to);
+        await simulation.sleep(210);
+        expect(await codeOf(openPipe(from, to))).to.equal('ok');
+      });
+    });
+  }
+});
