@@ -121,7 +121,7 @@ describe('what commits cost', () => {
     assert.ok(one && five && one.messages < 17 && five.messages < 17);
   });
 
-  it('is one strict write, and no more messages under load than alone', () => {
+  it('is one strict write, and no more messages under load than alone', ONLY_LONG, () => {
     const [alone, few, many] = measurePaths({ nodes: 8, seed: 1 });
     for (const { messages, strictWrites } of [alone!, few!, many!]) {
       assert.deepEqual([Math.round(messages), strictWrites], [16, 1]);

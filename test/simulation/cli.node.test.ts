@@ -122,7 +122,7 @@ describe('the simulator’s command', () => {
     assert.deepEqual([batch['runs'], batch['violations']], [2, 0]);
   });
 
-  it('commits transactions in a storm', () => {
+  it('commits transactions in a storm', ONLY_LONG, () => {
     for (const workload of ['append', 'bank', 'set']) {
       const args = ['--nodes', '5', '--duration', '2', '--faults', 'crash', '--slots', '8'];
       const one = report('--workload', workload, ...args);

@@ -173,7 +173,7 @@ describe('a tab that is frozen', () => {
       assert.equal(await get(frozen!, 'greeting'), 'hello');
     }));
 
-  it('answers calls that were made before when it is back', () =>
+  it('answers calls that were made before when it is back', ONLY_LONG, () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ lifecycle: true });
       const tabs = await openRing(browser, 2);
@@ -199,7 +199,8 @@ describe('a tab that is frozen', () => {
         timeoutMs: 30_000,
         state: () => document.title,
       });
-    }));
+    }),
+  );
 
   it('in the middle of writing keeps what it confirmed', () =>
     withLab({}, async lab => {

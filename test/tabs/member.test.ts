@@ -115,7 +115,7 @@ describe('tabring-member', () => {
   });
   after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 200 }));
 
-  it('keeps its data if only a guest is present, and hands it to a member', () =>
+  it('keeps its data if only a guest is present, and hands it to a member', ONLY_LONG, () =>
     withLab(SIGNALING, async lab => {
       const { url } = lab.signaling;
       const args = command('--signaling', url, '--tabs', '2');
@@ -143,7 +143,8 @@ describe('tabring-member', () => {
       assert.match(second, /the tabs have left/);
       await assertKeys(person);
       await put(person, 'afterwards', 'written alone');
-    }));
+    }),
+  );
 
   it('runs the signaling server and a module of the application', () =>
     withLab({}, async lab => {

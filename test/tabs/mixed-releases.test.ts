@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { releasedPage } from '../releases/page.ts';
-import { isLong, MIXED } from '../scale.ts';
+import { isLong, MIXED, ONLY_LONG } from '../scale.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/ring.ts';
 import { get, put, ringPath, untilCells, untilJoined, untilPerfect, withServer } from './rings.ts';
@@ -107,35 +107,39 @@ describe('tabs of an earlier release and of today’s', () => {
       }));
   }
 
-  it('do not fight for cells across browsers, and go on when the old browser is killed', () =>
-    withLab({ signaling: true, pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
-      const query = new URLSearchParams(withServer(lab));
-      const tabs: Tab[] = [];
-      for (const path of [
-        ringPath(withServer(lab)),
-        `${FIRST}?${query}`,
-        ...Array<string>(2).fill(ringPath({ ...withServer(lab), role: 'member' })),
-      ]) {
-        const browser = await lab.launch();
-        tabs.push(await browser.openTab(path));
-        await untilJoined(tabs.at(-1)!);
-      }
-      await untilPerfect(tabs);
-      const [founder, old] = tabs as [Tab, Tab];
-      for (const tab of tabs) await untilCells(tab, 1_024);
-      await put(old, 'greeting', 'from the old tab');
-      const oldId = await old.evaluate(() => String(window.ring!.id));
-      await old.kill();
-      await put(founder, 'reply', 'from a new tab');
-      const rest = tabs.filter(tab => tab !== old);
-      // Which of the three gets the spare cells depends on the cells that the old tab had taken.
-      await founder.waitFor(
-        async id => {
-          const replicas = await window.ring!.replicas('greeting', { timeoutMs: 1_000 });
-          return replicas.every(({ owner, state }) => state === 'active' && owner?.peer !== id);
-        },
-        { arg: oldId, what: 'the old tab is replaced', timeoutMs: 30_000 },
-      );
-      assert.equal(await get(rest[2]!, 'greeting'), 'from the old tab');
-    }));
+  it(
+    'do not fight for cells across browsers, and go on when the old browser is killed',
+    ONLY_LONG,
+    () =>
+      withLab({ signaling: true, pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
+        const query = new URLSearchParams(withServer(lab));
+        const tabs: Tab[] = [];
+        for (const path of [
+          ringPath(withServer(lab)),
+          `${FIRST}?${query}`,
+          ...Array<string>(2).fill(ringPath({ ...withServer(lab), role: 'member' })),
+        ]) {
+          const browser = await lab.launch();
+          tabs.push(await browser.openTab(path));
+          await untilJoined(tabs.at(-1)!);
+        }
+        await untilPerfect(tabs);
+        const [founder, old] = tabs as [Tab, Tab];
+        for (const tab of tabs) await untilCells(tab, 1_024);
+        await put(old, 'greeting', 'from the old tab');
+        const oldId = await old.evaluate(() => String(window.ring!.id));
+        await old.kill();
+        await put(founder, 'reply', 'from a new tab');
+        const rest = tabs.filter(tab => tab !== old);
+        // Which of the three gets the spare cells depends on the cells that the old tab had taken.
+        await founder.waitFor(
+          async id => {
+            const replicas = await window.ring!.replicas('greeting', { timeoutMs: 1_000 });
+            return replicas.every(({ owner, state }) => state === 'active' && owner?.peer !== id);
+          },
+          { arg: oldId, what: 'the old tab is replaced', timeoutMs: 30_000 },
+        );
+        assert.equal(await get(rest[2]!, 'greeting'), 'from the old tab');
+      }),
+  );
 });

@@ -4,6 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { parseMarkup } from '../../demo/wiki/markup.ts';
 import { mergeTexts } from '../../demo/wiki/merge.ts';
 import { SAMPLE_PAGES } from '../../demo/wiki/sample-pages.ts';
+import { ONLY_LONG } from '../scale.ts';
 import { BUSY_LINKS } from './demo-links.ts';
 import { Lab, withLab, type Tab, type TabBrowser } from './harness.ts';
 
@@ -128,20 +129,24 @@ describe('the wiki', () => {
 });
 
 describe('a new wiki', () => {
-  it('gets its sample pages once when several tabs open together, and keeps edits to them', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const path = `/demo/wiki/?network=wiki-samples&${BUSY_LINKS}`;
-      const tabs = await browser.openTabs(3, path);
-      for (const tab of tabs) await untilShown(tab, 'Open this page in a second tab', '.prose');
-      await write(tabs[0]!, 'Home', 'Our own text');
-      const late = await browser.openTab(path);
-      await untilShown(late, 'Our own text', '.prose');
-      await goTo(late, { view: 'recent' });
-      await untilShown(late, 'Sandbox', '.changes');
-      const changeCount = await late.page.locator('.changes > li').count();
-      assert.equal(changeCount, Object.keys(SAMPLE_PAGES).length + 1);
-    }));
+  it(
+    'gets its sample pages once when several tabs open together, and keeps edits to them',
+    ONLY_LONG,
+    () =>
+      withLab({}, async lab => {
+        const browser = await lab.launch();
+        const path = `/demo/wiki/?network=wiki-samples&${BUSY_LINKS}`;
+        const tabs = await browser.openTabs(3, path);
+        for (const tab of tabs) await untilShown(tab, 'Open this page in a second tab', '.prose');
+        await write(tabs[0]!, 'Home', 'Our own text');
+        const late = await browser.openTab(path);
+        await untilShown(late, 'Our own text', '.prose');
+        await goTo(late, { view: 'recent' });
+        await untilShown(late, 'Sandbox', '.changes');
+        const changeCount = await late.page.locator('.changes > li').count();
+        assert.equal(changeCount, Object.keys(SAMPLE_PAGES).length + 1);
+      }),
+  );
 });
 
 describe('the wiki, in two tabs', () => {

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { seeds } from '../../scale.ts';
+import { isLong, seeds } from '../../scale.ts';
 import { runManyRows } from './many-rows.ts';
 import { runStorm } from './storm.ts';
 
 /** A few runs of each kind; `npm run sim:collections` makes hundreds, and larger ones. */
 describe('collections on simulated peers', () => {
   for (const seed of seeds([7, 8, 9])) {
-    it(`keep their indexes right in a storm, which repeats itself (seed ${seed})`, async () => {
+    it(`keep their indexes right in a storm (seed ${seed})`, async () => {
       const report = await runStorm(seed);
       assert.deepEqual(report.violations, []);
       for (const [name, count] of Object.entries(report.counts)) assert.ok(count > 0, `no ${name}`);
-      assert.deepEqual(await runStorm(seed), report);
+      if (isLong) assert.deepEqual(await runStorm(seed), report, 'a seed repeats its run');
     });
   }
 
