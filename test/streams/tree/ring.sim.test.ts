@@ -5,7 +5,7 @@ import type { TreeNode } from '../../../src/streams/tree/contract.ts';
 import { openSource } from '../../../src/streams/tree/open-source.ts';
 import { openViewer } from '../../../src/streams/tree/open-viewer.ts';
 import { readTree } from '../../../src/streams/tree/read-tree.ts';
-import { JOIN, simulate } from '../../pipes/world.ts';
+import { JOIN, simulate as simulateWith, WHOLE, type World } from '../../pipes/world.ts';
 import { broadcast, NAME, watchOn, type Watcher } from './stage.ts';
 
 /* Streams on real `Tabring`s of the simulator, with its pipes, store and requests. */
@@ -13,6 +13,10 @@ import { broadcast, NAME, watchOn, type Watcher } from './stage.ts';
 const CONFIG = { codec: 'vp8', width: 640, height: 360 };
 /** A low bitrate keeps the runs short. The source and each relay have two places. */
 const RATES = { kbps: 150, uploadKbps: 450 };
+
+/** A source claims its name in the store, so these peers keep replicas. */
+const simulate = (tabCount: number, scenario: (world: World) => Promise<void>): Promise<string> =>
+  simulateWith(tabCount, scenario, WHOLE);
 
 async function codeOf(work: () => unknown): Promise<string> {
   try {
