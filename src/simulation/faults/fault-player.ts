@@ -270,9 +270,8 @@ export class FaultPlayer {
 
   /** An application opens its store later. Until then the guard would count the store's lost cells as present. */
   #regain(host: SimulatedPeer): void {
-    if (host.peer) this.#guard?.regain(host);
-    else if (this.#sim.hosts.has(host.id))
-      this.#sim.after(REGAIN_POLL_MS, () => this.#regain(host));
+    if (host.peer) return this.#guard?.regain(host);
+    if (this.#sim.hosts.has(host.id)) this.#sim.after(REGAIN_POLL_MS, () => this.#regain(host));
   }
 
   #partition(fault: Fault & { kind: 'partition' }): boolean {
