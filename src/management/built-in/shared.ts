@@ -64,11 +64,6 @@ export function isServing(ring: Tabring): boolean {
   return isOnRing(ring) && frozenCells + learningCells === 0 && ring.waitingFor.length === 0;
 }
 
-/** The lower median. */
-export function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor((values.length - 1) / 2)] ?? 0;
-}
-
 /** The growth of a counter that starts again from zero with a new link or run. */
 export function growth(before: number, now: number): number {
   return now >= before ? now - before : now;

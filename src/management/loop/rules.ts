@@ -1,3 +1,4 @@
+import { median } from '../median.ts';
 import type { Cost, Goal } from './definition.ts';
 
 /** The convergence rules that a demonstration may turn off: rule 3 and rule 6. */
@@ -49,10 +50,6 @@ export class Hysteresis {
     this.#samples = [];
     this.#count = 0;
   }
-}
-
-function median(samples: readonly number[]): number {
-  return samples.toSorted((a, b) => a - b)[samples.length >> 1] ?? 0;
 }
 
 export interface Range {

@@ -1,5 +1,6 @@
 import { SPACE } from '../../../index.ts';
-import { median, shortId } from '../shared.ts';
+import { median } from '../../median.ts';
+import { shortId } from '../shared.ts';
 
 /** A reputation needs reports from this many other browsers. */
 const WITNESS_COUNT_MIN = 3;
