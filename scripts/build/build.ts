@@ -38,6 +38,15 @@ const ENTRIES = {
   'streams-elements': 'src/streams/elements/index.ts',
   management: 'src/management/index.ts',
   'management-elements': 'src/management/elements/index.ts',
+  files: 'src/files/index.ts',
+  'files-worker': 'src/files/worker/index.ts',
+  drive: 'src/drive/index.ts',
+  'drive-elements': 'src/drive/elements/index.ts',
+  backup: 'src/backup/index.ts',
+  sites: 'src/sites/index.ts',
+  'sites-elements': 'src/sites/elements/index.ts',
+  cache: 'src/cache/index.ts',
+  grants: 'src/grants/index.ts',
 };
 
 /** The parts that are loaded before `join` resolves: see `src/runtime/load-to-join.ts`. */

@@ -1,0 +1,2 @@
+// Encrypted backups, kept by other browsers.
+export const ENTRY = 'backup';

@@ -1,0 +1,2 @@
+// A web cache that browsers share.
+export const ENTRY = 'cache';

@@ -1,0 +1,2 @@
+// Defines `<ring-drive>`.
+export const ENTRY = 'drive/elements';

@@ -1,0 +1,2 @@
+// Folders, versions and a trash on top of files.
+export const ENTRY = 'drive';

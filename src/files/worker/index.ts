@@ -1,0 +1,2 @@
+// Serves files from a service worker.
+export const ENTRY = 'files/worker';

@@ -1,0 +1,2 @@
+// Signed permissions that can be delegated and revoked.
+export const ENTRY = 'grants';

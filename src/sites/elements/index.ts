@@ -1,0 +1,2 @@
+// Defines `<ring-site>`.
+export const ENTRY = 'sites/elements';

@@ -1,0 +1,2 @@
+// Static web sites, published from a folder.
+export const ENTRY = 'sites';
