@@ -1,4 +1,5 @@
 import type { Tabring } from 'tabring';
+import type { Manager } from 'tabring/management';
 import { Simulation } from 'tabring/simulation';
 import { inWords } from '../frame/words.ts';
 import { startTab } from './managed-tab.ts';
@@ -7,6 +8,7 @@ import { Room } from './room.ts';
 const ZONES = ['europe/office', 'europe/home', 'america/office', 'asia/home'];
 const JOIN = { network: 'simulated', role: 'member' } as const;
 const JOIN_BATCH = 100;
+const HEAD_START_MS = 1_000;
 const SLICE_MS = 20;
 const FOREVER_MS = 1e12;
 
@@ -41,14 +43,22 @@ export class SimulatedTabs {
       rings.push(...(await Promise.all(Array.from({ length }, () => this.#join()))));
     }
 
-    const [first] = rings.map((ring, at) =>
-      startTab(ring, ZONES[at % ZONES.length] ?? '', {
-        block: durationMs => simulation.pause(ring, durationMs),
-        close: () => void ring.leave({ timeoutMs: 60_000 }).catch(() => simulation.close(ring)),
-      }),
-    );
-    this.room = first && new Room(first, this.#onChange);
+    const [first, ...others] = rings;
+    if (!first) return;
+    const manager = this.#start(first, 0);
+    // Tabs that all start in the same millisecond compete for every claim that nobody holds yet.
+    await simulation.sleep(HEAD_START_MS);
+    others.forEach((ring, at) => this.#start(ring, at + 1));
+    this.room = new Room(manager, this.#onChange);
     this.#onChange();
+  }
+
+  #start(ring: Tabring, at: number): Manager {
+    const simulation = this.#simulation;
+    return startTab(ring, ZONES[at % ZONES.length] ?? '', {
+      block: durationMs => simulation.pause(ring, durationMs),
+      close: () => void ring.leave({ timeoutMs: 60_000 }).catch(() => simulation.close(ring)),
+    });
   }
 
   async #join(): Promise<Tabring> {
