@@ -7,7 +7,7 @@ import type { Scenario } from './two-claimants.ts';
 
 type Cell = string | number;
 
-/** A table in Markdown, as Prettier writes it: columns of equal width. */
+/** A table in Markdown, as the formatter writes it: columns of equal width. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const lines = [head, ...rows.map(row => row.map(String))];
   const widths = head.map((_, i) => Math.max(3, ...lines.map(line => (line[i] ?? '').length)));

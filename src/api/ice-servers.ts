@@ -5,7 +5,8 @@ import { unlessAborted } from '../runtime/wait.ts';
 
 /** STUN and TURN servers, or a function that provides them with fresh credentials. */
 export type IceServersOption =
-  readonly RTCIceServer[] | (() => readonly RTCIceServer[] | Promise<readonly RTCIceServer[]>);
+  | readonly RTCIceServer[]
+  | (() => readonly RTCIceServer[] | Promise<readonly RTCIceServer[]>);
 
 /** How long a result of the function is used. */
 const REUSE_MS = 60_000;

@@ -13,7 +13,12 @@ export type PipePriority = 'live' | 'bulk';
  * - `malformed`: one side received a frame that violates the protocol.
  */
 export type PipeEnd =
-  'closed' | 'closed-by-peer' | 'aborted' | 'unreachable' | 'interrupted' | 'malformed';
+  | 'closed'
+  | 'closed-by-peer'
+  | 'aborted'
+  | 'unreachable'
+  | 'interrupted'
+  | 'malformed';
 
 /** Options of `Tabring.connect`. */
 export interface ConnectOptions {

@@ -90,7 +90,8 @@ interface UntypedOptions extends Versioning {
 /** The conditions of a query: a value or a range for each field. */
 export type Conditions<Row> = {
   readonly [Field in FieldOf<Row>]?:
-    Extract<Row[Field], string | number | boolean | null> | ValueRange;
+    | Extract<Row[Field], string | number | boolean | null>
+    | ValueRange;
 } & { readonly [Field in Folded<FieldOf<Row>>]?: string | null | ValueRange };
 
 /** Options of `Collection.where`. */

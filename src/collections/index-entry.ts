@@ -39,7 +39,8 @@ const KEY_BYTES_MAX = 768;
 
 /** `stamp` makes each version of an entry another one, so that observers hear of it. */
 export type IndexEntry =
-  { readonly id: RowId; readonly row: StoredRow } | { readonly id: RowId; readonly stamp: number };
+  | { readonly id: RowId; readonly row: StoredRow }
+  | { readonly id: RowId; readonly stamp: number };
 
 /** An entry that is to be written draws its stamp from `source`. */
 export function entryOf(

@@ -2,7 +2,14 @@ import type { StandardSchema } from './standard-schema.ts';
 
 /** `date`, `datetime` and `time` are strings in ISO 8601. `json` is an array, an object or bytes. */
 export type FieldType =
-  'string' | 'number' | 'boolean' | 'null' | 'json' | 'date' | 'datetime' | 'time';
+  | 'string'
+  | 'number'
+  | 'boolean'
+  | 'null'
+  | 'json'
+  | 'date'
+  | 'datetime'
+  | 'time';
 
 export interface FieldShape {
   /** Null if the validator does not declare them. */

@@ -9,7 +9,13 @@
  * - `closed`: the manager was closed.
  */
 export type ManagementErrorCode =
-  'invalid-argument' | 'invalid-policy' | 'syntax' | 'owned' | 'limit' | 'stale-epoch' | 'closed';
+  | 'invalid-argument'
+  | 'invalid-policy'
+  | 'syntax'
+  | 'owned'
+  | 'limit'
+  | 'stale-epoch'
+  | 'closed';
 
 interface Details {
   readonly cause?: unknown;

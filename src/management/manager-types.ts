@@ -31,7 +31,9 @@ export type PolicyPatch = {
   > | null;
 } & {
   readonly [loop: string]:
-    (Patch<LoopPolicy> & { readonly [field: string]: unknown }) | null | undefined;
+    | (Patch<LoopPolicy> & { readonly [field: string]: unknown })
+    | null
+    | undefined;
 };
 
 /** The policy of a ring: one value that all tabs observe, and that any of them may change. */

@@ -96,7 +96,8 @@ export type DirectoryRouted =
   | v.InferOutput<typeof directoryResolve>
   | v.InferOutput<typeof directoryResolveOk>;
 export type DirectoryRequest =
-  v.InferOutput<typeof directoryPublish> | v.InferOutput<typeof directoryResolve>;
+  | v.InferOutput<typeof directoryPublish>
+  | v.InferOutput<typeof directoryResolve>;
 export type DirectoryRecords = v.InferOutput<typeof directoryRecords>;
 export type SurveyVisit = v.InferOutput<typeof surveyVisit>;
 export type SurveyMember = v.InferOutput<typeof member>;

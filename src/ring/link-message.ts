@@ -44,7 +44,8 @@ export type LinkSignal = v.InferOutput<typeof linkSignal>;
 export type LinkUnreachable = v.InferOutput<typeof linkUnreachable>;
 export type LinkMessage = LinkSignal | LinkUnreachable | v.InferOutput<typeof linkGoodbye>;
 export type DetectorMessage =
-  v.InferOutput<typeof detectorPing> | v.InferOutput<typeof detectorPong>;
+  | v.InferOutput<typeof detectorPing>
+  | v.InferOutput<typeof detectorPong>;
 
 export const LINK_MESSAGES: MessageFamily<LinkMessage> = {
   linked: [linkSignal, linkUnreachable, linkGoodbye],

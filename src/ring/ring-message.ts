@@ -293,7 +293,9 @@ export type RingJoin = v.InferOutput<typeof ringJoin>;
 export type RingJoinOk = v.InferOutput<typeof ringJoinOk>;
 export type RingOtherLineage = v.InferOutput<typeof ringOtherLineage>;
 export type RingJoinRefusal =
-  v.InferOutput<typeof ringJoinLater> | v.InferOutput<typeof ringPositionTaken> | RingOtherLineage;
+  | v.InferOutput<typeof ringJoinLater>
+  | v.InferOutput<typeof ringPositionTaken>
+  | RingOtherLineage;
 export type RingNewSucc = v.InferOutput<typeof ringNewSucc>;
 export type RingNewSuccAck = v.InferOutput<typeof ringNewSuccAck>;
 export type RingFix = v.InferOutput<typeof ringFix>;
@@ -310,7 +312,8 @@ export type MergeMessage = RingHello | RingMergeLookup | RingTryMerge | RingMerg
 export type RingSampleOk = v.InferOutput<typeof ringSampleOk>;
 export type RingLeave = v.InferOutput<typeof ringLeave>;
 export type RingLeaveAnswer =
-  v.InferOutput<typeof ringLeaveOk> | v.InferOutput<typeof ringLeaveLater>;
+  | v.InferOutput<typeof ringLeaveOk>
+  | v.InferOutput<typeof ringLeaveLater>;
 export type RingSuccLeaving = v.InferOutput<typeof ringSuccLeaving>;
 
 /** The ring's messages over links. */

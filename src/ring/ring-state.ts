@@ -20,7 +20,13 @@ const GONE_COUNT_MAX = 256;
  * forwards only. `gone`: over.
  */
 export type RingStanding =
-  'idle' | 'joining' | 'member' | 'isolated' | 'leaving' | 'handedOver' | 'gone';
+  | 'idle'
+  | 'joining'
+  | 'member'
+  | 'isolated'
+  | 'leaving'
+  | 'handedOver'
+  | 'gone';
 
 /**
  * What a peer knows about its neighbours. Plain data with the arithmetic it needs; the rules are in `Ring`.

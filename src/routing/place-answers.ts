@@ -4,10 +4,12 @@ import type { RoutingLookup, RoutingLookupOk } from './routing-message.ts';
 
 /** Requests about a place on the ring that its peer answers by itself, without changing anything. */
 export type PlaceQuestion =
-  Extract<RingRouted, { readonly type: 'ring.areYou' | 'ring.sample' }> | RoutingLookup;
+  | Extract<RingRouted, { readonly type: 'ring.areYou' | 'ring.sample' }>
+  | RoutingLookup;
 
 export type PlaceAnswer =
-  Extract<RingRouted, { readonly type: 'ring.iAm' | 'ring.sampleOk' }> | RoutingLookupOk;
+  | Extract<RingRouted, { readonly type: 'ring.iAm' | 'ring.sampleOk' }>
+  | RoutingLookupOk;
 
 export function isPlaceQuestion<Other extends { readonly type: string }>(
   payload: Other | PlaceQuestion,

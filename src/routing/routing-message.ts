@@ -106,7 +106,9 @@ export type Answer<Payload> = {
 };
 
 export type RouteMessage<Payload> =
-  Forward<Payload> | Answer<Payload> | v.InferOutput<typeof routeFailed>;
+  | Forward<Payload>
+  | Answer<Payload>
+  | v.InferOutput<typeof routeFailed>;
 
 /** The envelopes of routed messages. */
 export function routeMessages<Payload>(): MessageFamily<RouteMessage<Payload>> {

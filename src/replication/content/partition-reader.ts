@@ -18,7 +18,8 @@ type NoMajority = Extract<RegisterResult, { type: 'noMajority' }>;
 
 /** The elements of a set by their keys, or why there are none. */
 export type SetResult =
-  { readonly type: 'elements'; readonly elements: ReadonlyMap<string, Uint8Array> } | NoMajority;
+  | { readonly type: 'elements'; readonly elements: ReadonlyMap<string, Uint8Array> }
+  | NoMajority;
 
 /** A query for rows of a partition. */
 export type RangeQuery = {

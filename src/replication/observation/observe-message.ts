@@ -140,9 +140,15 @@ export type ObserveRecallOk = v.InferOutput<typeof observeRecallOk>;
 export type ObserveVersion = v.InferOutput<typeof change>;
 export type ObserveCommit = v.InferOutput<typeof commit>;
 export type ObserveChange =
-  ObserveVersion | v.InferOutput<typeof moved> | v.InferOutput<typeof reached> | ObserveCommit;
+  | ObserveVersion
+  | v.InferOutput<typeof moved>
+  | v.InferOutput<typeof reached>
+  | ObserveCommit;
 export type Hole = ObserveRecall['holes'][number];
 
 export type ObserveRequest = ObserveSubscribe | ObserveChanges | ObserveRecall;
 export type ObserveAnswer =
-  ObserveSubscribeOk | v.InferOutput<typeof observeGone> | ObserveChangesOk | ObserveRecallOk;
+  | ObserveSubscribeOk
+  | v.InferOutput<typeof observeGone>
+  | ObserveChangesOk
+  | ObserveRecallOk;

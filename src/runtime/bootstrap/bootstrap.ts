@@ -15,7 +15,8 @@ export interface Contact {
  * founding until it calls `setMember(true)` or is gone.
  */
 export type Introduction =
-  { readonly role: 'founder' } | { readonly role: 'joiner'; readonly contacts: readonly Contact[] };
+  | { readonly role: 'founder' }
+  | { readonly role: 'joiner'; readonly contacts: readonly Contact[] };
 
 export type IntroduceOptions = {
   /**

@@ -9,7 +9,8 @@ const AGE_MS_MAX = 100;
 
 /** Only Chromium has this class in pages. */
 declare const MediaStreamTrackProcessor:
-  (new (init: { track: MediaStreamTrack }) => { readable: ReadableStream<VideoFrame> }) | undefined;
+  | (new (init: { track: MediaStreamTrack }) => { readable: ReadableStream<VideoFrame> })
+  | undefined;
 
 export interface CaptureOptions {
   readonly environment: Environment;

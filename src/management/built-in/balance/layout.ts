@@ -53,7 +53,8 @@ function fillings(circle: Circle, from: number, to: number, movePrice: number): 
 }
 
 type Step = { readonly at: number; readonly cost: number } & (
-  { readonly before: Step; readonly cuts: readonly number[] } | { readonly before: null }
+  | { readonly before: Step; readonly cuts: readonly number[] }
+  | { readonly before: null }
 );
 
 /** The cheapest layout in which the member `first` stays. */
