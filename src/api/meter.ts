@@ -16,6 +16,7 @@ const IDLE = { waiting: 0, running: 0, oldestWaitMs: 0, started: 0, totalWaitMs:
 export class Meter {
   readonly #environment: Environment;
   readonly #wrongSuspicions: ReadonlyMap<PeerId, number>;
+  /** Only the samples that no later one has reached, so the first recent one is the largest. */
   #samples: { readonly atMs: number; readonly lagMs: number }[] = [];
   #sampleUntilMs = 0;
   #cancelSample: (() => void) | null = null;
@@ -36,7 +37,7 @@ export class Meter {
       atMs,
       incarnation: peer?.ring.state.self.incarnation ?? null,
       browser: peer?.roster.own.traits.browser ?? null,
-      lagMs: Math.max(0, ...this.#recent(atMs).map(({ lagMs }) => lagMs)),
+      lagMs: Math.max(0, this.#recent(atMs)[0]?.lagMs ?? 0),
       calls: {
         normal: peer?.calls.load('normal') ?? idle,
         background: peer?.calls.load('background') ?? idle,
@@ -78,7 +79,9 @@ export class Meter {
     const dueMs = this.#environment.now() + SAMPLE_INTERVAL_MS;
     this.#cancelSample = this.#environment.after(SAMPLE_INTERVAL_MS, () => {
       const atMs = this.#environment.now();
-      this.#samples = [...this.#recent(atMs), { atMs, lagMs: atMs - dueMs }];
+      const lagMs = atMs - dueMs;
+      this.#samples = this.#recent(atMs).filter(sample => sample.lagMs > lagMs);
+      this.#samples.push({ atMs, lagMs });
       this.#cancelSample = null;
       if (atMs < this.#sampleUntilMs) this.#sampleLater();
     });

@@ -6,6 +6,12 @@ import { noTraffic, type Traffic } from '../../runtime/traffic.ts';
 /** The encoded sizes of the messages on their way. */
 const sizes = new WeakMap<PeerMessage, number>();
 
+/** Building these names for each message would take a noticeable part of a run. */
+const FIELDS = {
+  In: ['framesIn', 'messagesIn', 'bytesIn'],
+  Out: ['framesOut', 'messagesOut', 'bytesOut'],
+} as const;
+
 /** Counts the traffic of one run for its `Tabring`. Each message is a frame; without the codec it has 0 bytes. */
 export class TrafficMeter {
   readonly total = noTraffic();
@@ -32,10 +38,11 @@ export class TrafficMeter {
   #count(peer: PeerId, message: PeerMessage, way: 'In' | 'Out'): void {
     const link = this.links.get(peer);
     if (!link) return; // A message of the peer to itself.
+    const [frames, messages, bytes] = FIELDS[way];
     for (const traffic of [this.total, link]) {
-      traffic[`frames${way}`] += 1;
-      traffic[`messages${way}`] += 1;
-      traffic[`bytes${way}`] += sizes.get(message) ?? 0;
+      traffic[frames] += 1;
+      traffic[messages] += 1;
+      traffic[bytes] += sizes.get(message) ?? 0;
     }
   }
 }
