@@ -42,7 +42,7 @@ export const CHROMIUM_FLAGS: readonly string[] = [
 
 /** For tests: nothing but this machine can be found, whatever a page or the browser itself looks for. */
 export const ONLY_THIS_MACHINE =
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost, EXCLUDE *.local';
+  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost, EXCLUDE *.localhost, EXCLUDE *.local';
 
 /** 170 MB on a slow line; where the download is blocked it fails within seconds. */
 const DOWNLOAD_TIMEOUT_MS = 5 * 60_000;

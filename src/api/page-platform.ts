@@ -13,6 +13,7 @@ import { checkBrowser } from '../runtime/platform.ts';
 import type { Session } from '../runtime/session-contract.ts';
 import { PageSession } from '../runtime/session.ts';
 import { afterForget, watchForget } from '../runtime/store/forget-notice.ts';
+import { storagePrefixOf } from '../runtime/store/layer-storage.ts';
 import { clearFormer, OwnStore } from '../runtime/store/own-store.ts';
 import { askToPersist } from '../runtime/store/persistence.ts';
 import { StorageMeter, type StorageState } from '../runtime/store/storage-meter.ts';
@@ -70,6 +71,7 @@ class PageTab implements Tab {
   readonly network: string;
   readonly store: OwnStore;
   readonly #options: CheckedOptions;
+  readonly storagePrefix: string | null;
   readonly #closed: ClosedNetwork | null;
   readonly #iceServers: ReturnType<typeof iceServersOf>;
   readonly #profile: PageProfile;
@@ -86,6 +88,7 @@ class PageTab implements Tab {
     this.store = new OwnStore({ network, kind: options.store, onPassedOver: onProblem });
     const { role, label } = options;
     const hasDisk = this.store.isOnDisk || typeof options.store === 'object';
+    this.storagePrefix = hasDisk && this.hasWebLocks ? storagePrefixOf(network) : null;
     this.#profile = new PageProfile({ network, role, label, hasDisk });
     keepProcessForGoodbye();
   }

@@ -29,6 +29,8 @@ export type TabStore = Pick<OwnStore, 'store' | 'goOnAs' | 'close'>;
 export interface Tab {
   /** The network's name for the browser and other peers, which never learn the real name of a closed one. */
   readonly network: string;
+  /** See `Tabring.storagePrefix`. Absent in a simulation. */
+  readonly storagePrefix?: string | null;
   readonly store: TabStore;
   /** The last known state of the browser's storage. */
   readonly storage: StorageState;

@@ -294,6 +294,14 @@ export class Tabring extends EventTarget {
     return this.#network;
   }
 
+  /**
+   * The prefix for a layer's IndexedDB databases and top-level OPFS entries: `Tabring.forget` deletes those that begin
+   * with it. Null if nothing should be stored, as with `store: 'memory'` and in a simulation.
+   */
+  get storagePrefix(): string | null {
+    return this.#tab.storagePrefix ?? null;
+  }
+
   /** This peer's permanent id. Throws `TabringError` `left` before the peer has one. */
   get id(): PeerId {
     return this.#supervisor.self.peer;

@@ -4,6 +4,7 @@ import { pageLocks } from '../page-locks.ts';
 import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
+import { deleteLayerStorage } from './layer-storage.ts';
 import { clearFormer } from './own-store.ts';
 import { storeError } from './peer-database.ts';
 import { listStores } from './store-claims.ts';
@@ -27,6 +28,7 @@ export async function forgetNetwork(network: string): Promise<void> {
     await announceForget(network);
     // A page without Web Locks has no stores on disk.
     if (locks) await deleteStores(locks, network, patience);
+    if (locks) await deleteLayerStorage(network);
     clearFormer(network);
     clearLocalStorage(network);
   };
