@@ -15,9 +15,9 @@ export function seeds<T>(all: readonly T[]): readonly T[] {
   return isLong ? all : all.slice(0, Math.min(2, Math.ceil(all.length / 3)));
 }
 
-/** `seeds` of 1 to `count`. */
+/** The seeds 1 to `count` with `--long`, else the first. Seeds that have found a fault are listed for `seeds`. */
 export function seedsTo(count: number): readonly number[] {
-  return seeds(Array.from({ length: count }, (_, i) => i + 1));
+  return isLong ? Array.from({ length: count }, (_, i) => i + 1) : [1];
 }
 
 /** Tabs of each of two releases on one ring. */

@@ -94,7 +94,7 @@ describe('the simulator’s command', () => {
     for (const option of options.split(' ')) assert.ok(stdout.includes(`--${option}`), option);
   });
 
-  it('runs lookups in a storm, and reports what they came to', () => {
+  it('runs lookups in a storm, and reports what they came to', ONLY_LONG, () => {
     const args = ['--nodes', '12', '--duration', '10', '--faults', 'all', '--workload', 'lookup'];
     const { memoryMiB, heapKiBPerPeer, ...one } = report(...args, '--seed', '4');
     assert.ok(Number(memoryMiB) > 0 && Number(heapKiBPerPeer) > 0);

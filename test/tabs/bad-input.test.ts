@@ -6,7 +6,7 @@ import { serveHttp, serveTcp, unusedUrl, type BadServer } from '../signaling/bad
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import { get, openRing, put, ringPath, untilPerfect } from './rings.ts';
 import type {} from './pages/stranger.ts';
-import { isLong } from '../scale.ts';
+import { isLong, ONLY_LONG } from '../scale.ts';
 
 /**
  * What a ring must bear from outside: addresses that are none, servers that are something else, a
@@ -109,7 +109,7 @@ describe('joining through a signaling address', () => {
       await Promise.all(NO_SERVERS.map(tryToJoin));
     }));
 
-  it('that is none does no harm to tabs of one browser that find each other', () =>
+  it('that is none does no harm to tabs of one browser that find each other', ONLY_LONG, () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       const tabs = await openRing(browser, 2);
@@ -122,7 +122,8 @@ describe('joining through a signaling address', () => {
       } finally {
         await server.close();
       }
-    }));
+    }),
+  );
 });
 
 /** The code of the error that the call ends with, or `done`. */
@@ -346,33 +347,37 @@ describe('a stranger that opens a link to a tab of the ring', () => {
     ['without a name', { peer: '' }],
     ['in no run', { incarnation: -1 }],
   ];
-  it('and says hello as somebody who has no business there, or never, is hung up on', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await openRing(browser, 2);
-      await untilPerfect(tabs);
-      const stranger = await browser.openTab(STRANGER);
-      const mute = await stranger.evaluate(() => window.stranger.connect('test'));
-      for (const [name, changes] of strange) {
-        const link = await stranger.evaluate(() => window.stranger.connect('test'));
-        await stranger.evaluate(([one, other]) => window.stranger.hello(one, other), [
-          link,
-          changes,
-        ] as const);
-        await stranger.waitFor(one => window.stranger.look(one).end, {
-          arg: link,
-          what: `${name}: is hung up on`,
-          timeoutMs: 4_000, // Before it would be for saying nothing.
-        });
-        const { heard } = await stranger.evaluate(one => window.stranger.look(one), link);
-        assert.ok(heard.length <= 1, `${name}: hears nothing but a hello`);
-      }
-      await stranger.waitFor(one => window.stranger.look(one).end, { arg: mute });
-      await untilCounted(tabs, ['link.stranger'], 1 + strange.length);
-      await untilPerfect(tabs);
-      await put(tabs[0]!, 'greeting', 'hello');
-      assert.equal(await get(tabs[1]!, 'greeting'), 'hello');
-    }));
+  it(
+    'and says hello as somebody who has no business there, or never, is hung up on',
+    ONLY_LONG,
+    () =>
+      withLab({}, async lab => {
+        const browser = await lab.launch();
+        const tabs = await openRing(browser, 2);
+        await untilPerfect(tabs);
+        const stranger = await browser.openTab(STRANGER);
+        const mute = await stranger.evaluate(() => window.stranger.connect('test'));
+        for (const [name, changes] of strange) {
+          const link = await stranger.evaluate(() => window.stranger.connect('test'));
+          await stranger.evaluate(([one, other]) => window.stranger.hello(one, other), [
+            link,
+            changes,
+          ] as const);
+          await stranger.waitFor(one => window.stranger.look(one).end, {
+            arg: link,
+            what: `${name}: is hung up on`,
+            timeoutMs: 4_000, // Before it would be for saying nothing.
+          });
+          const { heard } = await stranger.evaluate(one => window.stranger.look(one), link);
+          assert.ok(heard.length <= 1, `${name}: hears nothing but a hello`);
+        }
+        await stranger.waitFor(one => window.stranger.look(one).end, { arg: mute });
+        await untilCounted(tabs, ['link.stranger'], 1 + strange.length);
+        await untilPerfect(tabs);
+        await put(tabs[0]!, 'greeting', 'hello');
+        assert.equal(await get(tabs[1]!, 'greeting'), 'hello');
+      }),
+  );
 
   it('and says hello as a tab of the ring is no danger to it', () =>
     withLab({}, async lab => {

@@ -149,7 +149,7 @@ describe('a tab that is frozen', () => {
       for (const tab of others) assert.equal(await get(tab, 'greeting'), 'newer');
     }));
 
-  it('lets go of its store, and takes another one if somebody has it now', () =>
+  it('lets go of its store, and takes another one if somebody has it now', ONLY_LONG, () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ lifecycle: true });
       const tabs = await openRing(browser, 2);
@@ -171,7 +171,8 @@ describe('a tab that is frozen', () => {
       assert.notEqual((await runOf(frozen!)).id, before.id);
       await untilPerfect([frozen!, other!, heir!]);
       assert.equal(await get(frozen!, 'greeting'), 'hello');
-    }));
+    }),
+  );
 
   it('answers calls that were made before when it is back', ONLY_LONG, () =>
     withLab({}, async lab => {

@@ -6,6 +6,7 @@ import { withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import type {} from './pages/stranger.ts';
 import { get, openRing, put, ringPath, untilJoined, untilPerfect } from './rings.ts';
+import { ONLY_LONG } from '../scale.ts';
 
 const OLD = '/protocol-1.html';
 const FIRST = '/protocol-2.html';
@@ -56,7 +57,7 @@ describe('a tab that is opened while one of release d4d89f7 is open', () => {
       for (const key of keys) assert.equal(await get(tab, key), `of ${key}`);
     }));
 
-  it('gives up in time, with a code of its own', () =>
+  it('gives up in time, with a code of its own', ONLY_LONG, () =>
     withLab({ pages: PAGES }, async lab => {
       const browser = await lab.launch({ profile: true });
       await untilJoined(await browser.openTab(OLD));
@@ -64,7 +65,8 @@ describe('a tab that is opened while one of release d4d89f7 is open', () => {
       const look = await join(tab, 5_000);
       await tab.waitFor(hasEnded, { timeoutMs: 20_000 });
       assert.equal((await look()).end, 'other-release');
-    }));
+    }),
+  );
 });
 
 describe('what was written for release d4d89f7', () => {

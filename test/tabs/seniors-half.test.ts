@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { withLab, type Tab } from './harness.ts';
 import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
+import { ONLY_LONG } from '../scale.ts';
 
 const PATIENCE_MS = 60_000;
 
@@ -16,7 +17,7 @@ function owns(tab: Tab, cellCount: number): Promise<unknown> {
 }
 
 describe('two browsers, of which the junior is killed', () => {
-  it('leaves the senior reading and writing', () =>
+  it('leaves the senior reading and writing', ONLY_LONG, () =>
     withLab({ signaling: true }, async lab => {
       const here = await lab.launch({ profile: true });
       const there = await lab.launch({ profile: true });
@@ -31,7 +32,8 @@ describe('two browsers, of which the junior is killed', () => {
       await put(senior, 'shared', 'after');
       assert.equal(await get(senior, 'shared'), 'after');
       assert.deepEqual(await senior.evaluate(() => window.ring!.waitingFor), []);
-    }));
+    }),
+  );
 });
 
 describe('two browsers, of which the junior falls silent', () => {

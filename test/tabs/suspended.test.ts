@@ -58,7 +58,7 @@ function untilServing(tab: Tab, peer: string): Promise<unknown> {
 }
 
 describe('a tab in a long task', () => {
-  it('keeps its peer, although a sibling needs it', () =>
+  it('keeps its peer, although a sibling needs it', ONLY_LONG, () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const [front, busy] = (await openRing(browser, 2)) as [Tab, Tab];
@@ -75,7 +75,8 @@ describe('a tab in a long task', () => {
       await written;
       assert.equal(await get(busy, 'greeting'), 'new');
       assert.deepEqual(await runOf(busy), before);
-    }));
+    }),
+  );
 });
 
 describe('a suspended tab that keeps its locks', () => {
