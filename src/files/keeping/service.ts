@@ -1,0 +1,105 @@
+import type { FileId } from '../types.ts';
+import type { Custodian } from './custodian.ts';
+import { DISKS, diskRowIn, ownRow } from './disk-row.ts';
+import { Keeper } from './keeper.ts';
+import type { Answer } from './messages.ts';
+import { Note } from './note.ts';
+import type { Context } from './port.ts';
+import type { Recruiter } from './recruiter.ts';
+import type { Roster } from './roster.ts';
+import { Routine } from './routine.ts';
+import { scrub } from './scrub.ts';
+import { Steward } from './steward.ts';
+import { HOUR_MS, MINUTE_MS } from './timing.ts';
+
+/** The disk's row is written after this time, then at growing intervals: short visits count, and long ones are quiet. */
+const HEARTBEAT_MS_MIN = 5 * MINUTE_MS;
+const HEARTBEAT_MS_MAX = HOUR_MS;
+
+/** After a change of lineage, the audit waits this long for the former records before it enters files anew. */
+const MERGE_WAIT_MS = 30_000;
+const MERGE_POLL_MS = 3_000;
+
+const AUDIT_RETRY_MS = 5 * MINUTE_MS;
+
+export interface ServiceParts {
+  readonly roster: Roster;
+  readonly recruiter: Recruiter;
+  readonly custodian: Custodian;
+}
+
+/** The duties of the one tab that serves a browser's disk. They end with the signal of the context. */
+export class Service {
+  readonly #context: Context;
+  readonly #note: Note;
+  readonly #keeper: Keeper;
+  readonly #steward: Steward;
+  readonly #startMs: number;
+  #announced: { readonly atMs: number; readonly free: number } | null = null;
+  #isAttending = false;
+
+  constructor(context: Context, parts: ServiceParts) {
+    const { port, signal } = context;
+    this.#context = context;
+    this.#note = new Note(context);
+    this.#keeper = new Keeper(context, { ...parts, note: this.#note });
+    this.#steward = new Steward(context, { ...parts, note: this.#note });
+    this.#startMs = port.environment.now();
+    const routines = [
+      new Routine(port.environment, signal, () => this.#heartbeat()),
+      new Routine(port.environment, signal, () => this.#audit()),
+    ];
+    const runAll = (): void => routines.forEach(routine => routine.runWithin(0));
+    port.watchLineage(runAll, signal);
+    runAll();
+  }
+
+  keep(id: FileId): Promise<Answer> {
+    return this.#keeper.keep(id);
+  }
+
+  async #heartbeat(): Promise<number> {
+    const { port, timing } = this.#context;
+    await this.#announce();
+    const upMs = port.environment.now() - this.#startMs;
+    return Math.min(Math.max(upMs, HEARTBEAT_MS_MIN), HEARTBEAT_MS_MAX, timing.lostMs / 4);
+  }
+
+  async #announce(): Promise<void> {
+    const { port, disk, signal } = this.#context;
+    const free = await this.#keeper.freeBytes();
+    const atMs = port.environment.wallMs();
+    // A longer gap means that the machine has slept.
+    const wasPresent = atMs - (this.#announced?.atMs ?? -Infinity) < 2 * HEARTBEAT_MS_MAX;
+    await port.transaction(async tx => {
+      const former = await diskRowIn(tx, disk.id);
+      // Another tab may serve the disk by now.
+      if (signal.aborted) return;
+      tx.partition(DISKS).put(disk.id, ownRow(this.#context, former, { free, wasPresent }));
+    });
+    this.#announced = { atMs, free };
+  }
+
+  async #announceIfChanged(): Promise<void> {
+    if (this.#announced?.free !== (await this.#keeper.freeBytes())) await this.#announce();
+  }
+
+  async #audit(): Promise<number> {
+    const { port, timing, signal } = this.#context;
+    await this.#note.refresh();
+    const isMerging = this.#note.isMergingWithin(MERGE_WAIT_MS);
+    if (isMerging && this.#isAttending) return MERGE_POLL_MS;
+    const inventory = await this.#keeper.takeInventory();
+    // Others recruit a disk as soon as it attends, so its row must show its free space first.
+    await this.#announceIfChanged();
+    if (signal.aborted) return timing.auditMs;
+    if (this.#isAttending) this.#steward.scanSoon();
+    else port.attend(members => this.#steward.onMembers(members), signal);
+    this.#isAttending = true;
+    if (isMerging) return MERGE_POLL_MS;
+    const isDone = await this.#keeper.audit(inventory);
+    await this.#announceIfChanged();
+    await scrub(this.#context, this.#note);
+    return Math.min(timing.auditMs, timing.scrubMs, isDone ? Infinity : AUDIT_RETRY_MS);
+  }
+}
