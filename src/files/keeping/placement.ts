@@ -41,11 +41,15 @@ export function planRepair(
     keeperCountMax(record) - keepers.length,
   );
   if (wantedCount <= 0) return 'enough';
-  if (!Object.keys(record.holders).some(disk => disks.get(disk)?.isPresent)) return 'no-source';
+  const sources = Object.keys(record.holders).filter(disk => disks.get(disk)?.isPresent);
+  // Damaged copies can only try to heal each other.
+  const hasWholeSource = sources.some(disk => record.holders[disk] !== 'partial');
+  if (!hasWholeSource && sources.length < 2) return 'no-source';
 
   const isHolder = (disk: DiskState): boolean => Object.hasOwn(record.holders, disk.id);
   const eligible = [...disks.values()]
-    .filter(disk => disk.isPresent && disk.isDurable && (disk.space > 0 || isHolder(disk)))
+    .filter(disk => disk.isPresent && disk.isDurable)
+    .filter(disk => isHolder(disk) || (hasWholeSource && disk.space > 0))
     .filter(disk => record.holders[disk.id] !== 'keeper' && mayKeep(record, disk.id));
   const isFull = (disk: DiskState): boolean =>
     refusals.get(disk.id) ?? (disk.free < record.size && !isHolder(disk));
