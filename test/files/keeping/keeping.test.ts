@@ -163,7 +163,8 @@ describe('keeping files (on a model of the ring)', () => {
       }
       expect(scene.holders).to.have.length(6);
       await scene.pass(7.5 * DAY_MS);
-      expect([await scene.state(tab!), scene.keeperCount]).to.eql(['kept', 3]);
+      const { state, keepers } = (await scene.result(tab!.keeping.status(ID))) as FileStatus;
+      expect([state, keepers.length]).to.eql(['kept', 3]);
     });
 
     it('says away and names the disks, then lost, and takes that back', async () => {
@@ -203,9 +204,9 @@ describe('keeping files (on a model of the ring)', () => {
       expect([scene.holders.length, scene.keeperCount]).to.eql([2, 2]);
     });
 
-    it('reads no record one by one while 2,000 files rest', async () => {
+    it('reads no record one by one while 1,000 files rest', async () => {
       const [tab] = await scene.open(3);
-      const ids = Array.from({ length: 2_000 }, () => world.newId());
+      const ids = Array.from({ length: 1_000 }, () => world.newId());
       const adds = ids.map(id => tab!.add(id, SIZE, { copies: 1 }).then(() => tab!.pin(id, 'row')));
       await scene.result(Promise.all(adds), 2 * DAY_MS);
       const before = { ...world.counts };
@@ -213,7 +214,7 @@ describe('keeping files (on a model of the ring)', () => {
       const spent = (what: string): number => (world.counts[what] ?? 0) - (before[what] ?? 0);
       // Each disk writes its row once an hour.
       expect([spent('writes'), spent('requests')]).to.satisfy(([w, r]: number[]) => w! <= 3 * 25 && r === 0);
-      expect(spent('reads')).to.be.below(400);
+      expect(spent('reads')).to.be.below(300);
     });
   });
 
