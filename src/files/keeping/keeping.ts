@@ -25,7 +25,10 @@ export interface Location {
   readonly isLost: boolean;
 }
 
-/** The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. */
+/**
+ * The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. A call
+ * rejects with the reason of its signal as soon as that fires.
+ */
 export class Keeping {
   readonly #closing = new AbortController();
   readonly #context: Context;
@@ -55,7 +58,7 @@ export class Keeping {
 
   /** Enters an added file and pins it for a day. `commit` puts a file that is not inline on the disk, as `kept`. */
   register(file: Addition, commit: () => Promise<void>, signal?: AbortSignal): Promise<void> {
-    return this.#call(signal, async () => {
+    return untilAborted(signal, async () => {
       const options = signal ? { signal } : {};
       if (file.bytes && isInline(file)) return this.#custodian.addInline(file, file.bytes, options);
       await this.#ensureDiskRow();
@@ -66,7 +69,7 @@ export class Keeping {
   /** Rejects with `not-found` or `gone`. */
   locate(id: FileId, signal?: AbortSignal): Promise<Location> {
     const { port, disk } = this.#context;
-    return this.#call(signal, async () => {
+    return untilAborted(signal, async () => {
       const record = await readLiveRecord(port, id);
       const bytes = isInline(record) ? await readBytes(port, id) : null;
       const peers = await this.#roster.sources(record);
@@ -85,45 +88,25 @@ export class Keeping {
   }
 
   kept(id: FileId, { signal, onProgress }: KeptOptions = {}): Promise<void> {
-    const parts = { roster: this.#roster, recruiter: this.#recruiter, onProgress };
-    return this.#call(signal, ended => untilKept(this.#context, id, { ...parts, signal: ended }));
+    const ended = signal ?? this.#closing.signal;
+    const wait = { roster: this.#roster, recruiter: this.#recruiter, onProgress, signal: ended };
+    return untilAborted(ended, () => untilKept(this.#context, id, wait));
   }
 
   in(tx: RowTransaction): Pins {
     return pinsIn(tx, this.#context.port.environment);
   }
 
-  /** Stops serving the disk, and ends running calls with `closed`. */
+  /** Stops serving the disk and recruiting. */
   async close(): Promise<void> {
     this.#closing.abort(new FilesError('closed', 'the files were closed'));
     this.#stopServing();
   }
 
   #inspect(id: FileId, signal: AbortSignal | undefined): Promise<Inspection> {
-    return this.#call(signal, async () => {
+    return untilAborted(signal, async () => {
       const record = await readLiveRecord(this.#context.port, id);
       return inspect(this.#context, this.#roster, { id, record });
-    });
-  }
-
-  /** Rejects as soon as the caller's signal fires or the files are closed. `work` gets a signal for both. */
-  async #call<T>(
-    signal: AbortSignal | undefined,
-    work: (ended: AbortSignal) => Promise<T>,
-  ): Promise<T> {
-    const closed = this.#closing.signal;
-    const ended = AbortSignal.any(signal ? [closed, signal] : [closed]);
-    const reason = (): unknown =>
-      closed.aborted
-        ? closed.reason
-        : new FilesError('aborted', 'the call was aborted', { cause: ended.reason });
-    if (ended.aborted) throw reason();
-    return new Promise((resolve, reject) => {
-      const onEnded = (): void => reject(reason());
-      ended.addEventListener('abort', onEnded);
-      void work(ended)
-        .then(resolve, reject)
-        .then(() => ended.removeEventListener('abort', onEnded));
     });
   }
 
@@ -147,4 +130,15 @@ export class Keeping {
     if (request.type === 'holds') return copyOf(disk, request.id) === 'whole' ? 'yes' : 'no';
     return this.#service?.keep(request.id) ?? 'failed';
   }
+}
+
+async function untilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  signal?.throwIfAborted();
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal?.reason);
+    signal?.addEventListener('abort', onAbort);
+    void work()
+      .then(resolve, reject)
+      .then(() => signal?.removeEventListener('abort', onAbort));
+  });
 }

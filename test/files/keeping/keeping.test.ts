@@ -332,7 +332,7 @@ describe('keeping files (on a model of the ring)', () => {
       const first = tab!.keeping.kept(ID, { signal: controller.signal });
       const second = tab!.keeping.kept(ID);
       await scene.pass(MINUTE_MS);
-      controller.abort();
+      controller.abort({ code: 'aborted' });
       expect(await scene.result(first, 0)).to.equal('aborted');
       void tab!.keeping.close();
       expect(await scene.result(second, 0)).to.equal('closed');
