@@ -108,7 +108,8 @@ export class Custodian {
     const role = record.holders[disk.id];
     const work = async (): Promise<void> => {
       const outcome = await this.#recruiter.follow(id, record);
-      if (outcome === 'enough' && (role === 'spare' || role === 'partial')) await this.#handOver(id);
+      if (outcome === 'enough' && (role === 'spare' || role === 'partial'))
+        await this.#handOver(id);
     };
     work().catch(tolerate(port.environment));
   }
@@ -123,7 +124,12 @@ export class Custodian {
       return { ...newRecord(size, copies), ...own, holders: former?.holders ?? {} };
     }
     const takesOver = elsewhere || former.adder === null;
-    return { ...revived(former), ...(takesOver && own), size, copies: Math.max(copies, former.copies) };
+    return {
+      ...revived(former),
+      ...(takesOver && own),
+      size,
+      copies: Math.max(copies, former.copies),
+    };
   }
 
   async #reconcileIn(

@@ -44,7 +44,10 @@ export class Keeper {
     this.#ledger = new Ledger(space);
     // The first inventory takes out the files that this browser has added.
     for (const { id, size } of disk.files()) if (copyOf(disk, id)) this.#ledger.add(id, size);
-    signal.addEventListener('abort', disk.watch(id => this.#onDiskChange(id)));
+    signal.addEventListener(
+      'abort',
+      disk.watch(id => this.#onDiskChange(id)),
+    );
   }
 
   /** The size of the largest file that the disk would accept. */

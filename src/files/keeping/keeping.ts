@@ -132,7 +132,10 @@ export class Keeping {
   }
 }
 
-async function untilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+async function untilAborted<T>(
+  signal: AbortSignal | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
   signal?.throwIfAborted();
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal?.reason);

@@ -35,7 +35,7 @@ export async function untilKept(context: Context, id: FileId, wait: Wait): Promi
     if (absence?.code === 'lost') throw absence;
     return status.state === 'kept' ? 'kept' : nextNews(wait.recruiter, id, record);
   };
-  for (let pauseMs = PAUSE_MS_MIN; !wait.signal.aborted; ) {
+  for (let pauseMs = PAUSE_MS_MIN; !wait.signal.aborted;) {
     try {
       const news = await step();
       if (news === 'kept') return;
@@ -53,7 +53,11 @@ export async function untilKept(context: Context, id: FileId, wait: Wait): Promi
   }
 }
 
-function nextNews(recruiter: Recruiter, id: FileId, record: FileRecord): Promise<Outcome | 'entered'> {
+function nextNews(
+  recruiter: Recruiter,
+  id: FileId,
+  record: FileRecord,
+): Promise<Outcome | 'entered'> {
   return new Promise(resolve => {
     const onEntered = (): void => resolve('entered');
     void recruiter.repair(id, record, { isUrgent: true, onEntered }).then(resolve);
@@ -63,7 +67,10 @@ function nextNews(recruiter: Recruiter, id: FileId, record: FileRecord): Promise
 async function untilDisksChange({ port }: Context, wait: Wait, pauseMs: number): Promise<void> {
   const present = async (): Promise<string> => {
     const disks = [...(await wait.roster.states()).values()].filter(disk => disk.isPresent);
-    return disks.map(({ peer }) => peer).sort().join();
+    return disks
+      .map(({ peer }) => peer)
+      .sort()
+      .join();
   };
   const before = await present();
   for (let leftMs = pauseMs; leftMs > 0 && !wait.signal.aborted; leftMs -= LOOK_MS) {

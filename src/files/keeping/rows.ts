@@ -107,10 +107,7 @@ export function checkLive(id: FileId, record: FileRecord | null): FileRecord {
 }
 
 /** Reads the record of a file that is not dropped. Rejects with `not-found` or `gone`. */
-export async function readLiveRecord(
-  port: RingPort,
-  id: FileId,
-): Promise<FileRecord> {
+export async function readLiveRecord(port: RingPort, id: FileId): Promise<FileRecord> {
   const record = parseRecord(await port.get(partitionOf(id), `r/${id}`));
   if (record === null || record.droppedAt === null) return checkLive(id, record);
   const nowMs = port.environment.wallMs();
@@ -133,7 +130,12 @@ export async function scanShard(
   await forEachRow(port, partitionOf(shard), range, (sortKey, value) => {
     const [kind, id] = sortKey.split('/', 2);
     if (!v.is(fileIdSchema, id)) return;
-    const file = files.get(id) ?? { record: null, hasPin: false, pinnedUntil: null, inlineSize: null };
+    const file = files.get(id) ?? {
+      record: null,
+      hasPin: false,
+      pinnedUntil: null,
+      inlineSize: null,
+    };
     files.set(id, file);
     if (kind === 'r') file.record = parseRecord(value);
     if (kind === 'p') file.hasPin = true;

@@ -7,7 +7,10 @@ const ROUND_COUNT = 30;
 const ROUND_BYTES_MIN = 256 * 2 ** 20;
 
 /** Checks the hashes of the next part of the kept files, if that is due. The keeper heals what is discarded. */
-export async function scrub({ port, disk, transfer, timing, signal }: Context, note: Note): Promise<void> {
+export async function scrub(
+  { port, disk, transfer, timing, signal }: Context,
+  note: Note,
+): Promise<void> {
   const { scrubbedAt, scrubbedId } = note.scrub;
   if (Math.abs(port.environment.wallMs() - scrubbedAt) < timing.scrubMs) return;
   const files = disk.files().filter(({ retention }) => retention === 'kept');

@@ -20,7 +20,8 @@ export async function inspect(
   { id, record }: { readonly id: FileId; readonly record: FileRecord },
 ): Promise<Inspection> {
   const { size, copies } = record;
-  if (isInline(record)) return { status: { state: 'kept', size, copies, keepers: [] }, absence: null };
+  if (isInline(record))
+    return { status: { state: 'kept', size, copies, keepers: [] }, absence: null };
   const holders = (await roster.holders(record)).filter(({ role }) => role !== 'partial');
   const probes = holders.map(async one => ({ ...one, isPresent: await roster.probe(one) }));
   // A disk in RAM ends with its tab.
@@ -28,7 +29,11 @@ export async function inspect(
   const nowMs = port.environment.wallMs();
   const keepers = whole
     .filter(({ role }) => role === 'keeper')
-    .map(one => ({ disk: one.id, isPresent: one.isPresent, seenAt: one.isPresent ? nowMs : one.seenAt }))
+    .map(one => ({
+      disk: one.id,
+      isPresent: one.isPresent,
+      seenAt: one.isPresent ? nowMs : one.seenAt,
+    }))
     .sort((a, b) => (a.disk < b.disk ? -1 : 1));
   const state = stateOf(whole, copies, disk.id);
   return { status: { state, size, copies, keepers }, absence: absenceOf(id, state, whole) };

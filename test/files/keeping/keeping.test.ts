@@ -17,7 +17,9 @@ class Scene {
   /** Opens a tab in each of `count` new browsers. */
   async open(count: number, disk: { space?: number; capacityBytes?: number } = {}): Promise<Tab[]> {
     const { world } = this;
-    const tabs = Array.from({ length: count }, () => world.open(world.addBrowser(this.store, disk)));
+    const tabs = Array.from({ length: count }, () =>
+      world.open(world.addBrowser(this.store, disk)),
+    );
     await this.pass(5_000);
     return tabs;
   }
@@ -71,7 +73,8 @@ describe('keeping files (on a model of the ring)', () => {
       const [tab] = await scene.open(1);
       await scene.addPinned(tab!);
       const reports: string[] = [];
-      const onProgress = ({ state, keepers }: FileStatus): void => void reports.push(`${state} ${keepers.length}`);
+      const onProgress = ({ state, keepers }: FileStatus): void =>
+        void reports.push(`${state} ${keepers.length}`);
       const kept = tab!.keeping.kept(ID, { onProgress });
       expect(await scene.result(kept, HOUR_MS)).to.equal('pending');
       await scene.open(1);
@@ -213,7 +216,9 @@ describe('keeping files (on a model of the ring)', () => {
       await scene.pass(DAY_MS);
       const spent = (what: string): number => (world.counts[what] ?? 0) - (before[what] ?? 0);
       // Each disk writes its row once an hour.
-      expect([spent('writes'), spent('requests')]).to.satisfy(([w, r]: number[]) => w! <= 3 * 25 && r === 0);
+      expect([spent('writes'), spent('requests')]).to.satisfy(
+        ([w, r]: number[]) => w! <= 3 * 25 && r === 0,
+      );
       expect(spent('reads')).to.be.below(300);
     });
   });
@@ -268,7 +273,9 @@ describe('keeping files (on a model of the ring)', () => {
       const [tab] = await scene.open(1);
       await scene.result(tab!.add(ID, 2048));
       await scene.result(tab!.add('b'.repeat(64), 2049));
-      expect(await scene.result(tab!.keeping.locate(ID))).to.deep.include({ bytes: new Uint8Array(2048) });
+      expect(await scene.result(tab!.keeping.locate(ID))).to.deep.include({
+        bytes: new Uint8Array(2048),
+      });
       expect([await scene.state(tab!), tab!.browser.volume.keptBytes()]).to.eql(['kept', 2049]);
     });
   });

@@ -2,7 +2,15 @@ import { expect } from 'chai';
 import { seedsTo } from '../../scale.ts';
 import { runMonth } from './month.ts';
 
-const FAULTS = ['wipes', 'flippedBits', 'conflicts', 'failedCalls', 'drops', 'deletions', 'spreadChecks'];
+const FAULTS = [
+  'wipes',
+  'flippedBits',
+  'conflicts',
+  'failedCalls',
+  'drops',
+  'deletions',
+  'spreadChecks',
+];
 
 describe('a month of keeping (on a model of the ring)', () => {
   const sums: Record<string, number> = {};

@@ -72,7 +72,8 @@ class Month {
   async live(): Promise<void> {
     const { world } = this;
     world.failureRatio = 0.003;
-    for (const browser of world.browsers) this.#visit(browser, world.random.between(2, 30) * HOUR_MS);
+    for (const browser of world.browsers)
+      this.#visit(browser, world.random.between(2, 30) * HOUR_MS);
     this.#every(20 * HOUR_MS, () => this.#addNew());
     this.#every(2 * DAY_MS, () => this.#changePin());
     this.#every(8 * DAY_MS, () => this.#wipe());
@@ -123,10 +124,13 @@ class Month {
 
   #checkFate({ id, size, excuse }: File): void {
     const { world } = this;
-    const holders = world.browsers.filter(({ volume }) => volume.copies.get(id)?.retention === 'kept');
+    const holders = world.browsers.filter(
+      ({ volume }) => volume.copies.get(id)?.retention === 'kept',
+    );
     const record = recordIn(this.#main, id);
     if (!hasPinIn(this.#main, id)) {
-      if (holders.length > 0 || record?.droppedAt === null) world.fail(`${id} has no pin and is left`);
+      if (holders.length > 0 || record?.droppedAt === null)
+        world.fail(`${id} has no pin and is left`);
       return;
     }
     const intact = holders.filter(({ volume }) => volume.keepsIntact(id));
@@ -159,13 +163,15 @@ class Month {
     const isKeeper = ({ volume }: Browser): boolean =>
       record.holders[volume.id] === 'keeper' && volume.keeps(id);
     const canKeep = ({ space, volume }: Browser): boolean =>
-      Math.min(space, volume.capacityBytes) >= ROOMY_BYTES && !(record.elsewhere && record.adder === volume.id);
+      Math.min(space, volume.capacityBytes) >= ROOMY_BYTES &&
+      !(record.elsewhere && record.adder === volume.id);
     // A disk that was lost only hours ago may not have caused a scan yet.
     const listed = keepersOf(record).filter(disk => {
       const seenAt = parseDiskRow(store.rows(DISKS).get(disk)?.value)?.seenAt ?? -Infinity;
       return world.clock.nowMs - seenAt < 7 * DAY_MS + AUDIT_MS;
     });
-    if (present.filter(isKeeper).length >= record.copies || listed.length >= 2 * record.copies) return;
+    if (present.filter(isKeeper).length >= record.copies || listed.length >= 2 * record.copies)
+      return;
     const idle = present.find(one => canKeep(one) && !isKeeper(one));
     if (idle) world.fail(`${id} has not spread to ${idle.name}: ${JSON.stringify(record)}`);
   }
@@ -198,11 +204,13 @@ class Month {
       world.open(browser);
       if (random.next() < 0.2) world.open(browser);
     });
-    if (random.next() < 0.2) this.#later(absenceMs + random.next() * stayMs, () => this.#reload(browser));
+    if (random.next() < 0.2)
+      this.#later(absenceMs + random.next() * stayMs, () => this.#reload(browser));
     this.#later(absenceMs + stayMs, () => {
       this.#disturb();
       world.close(browser);
-      const awayMs = random.next() < 0.04 ? random.between(6, 12) * DAY_MS : random.exponential(DAY_MS);
+      const awayMs =
+        random.next() < 0.04 ? random.between(6, 12) * DAY_MS : random.exponential(DAY_MS);
       this.#visit(browser, meanStayMs, awayMs);
     });
   }
@@ -216,7 +224,10 @@ class Month {
   }
 
   /** Runs a user's action in an open tab. The user sees its errors. */
-  #act(action: (tab: Tab) => Promise<void>, browsers: readonly Browser[] = this.world.browsers): void {
+  #act(
+    action: (tab: Tab) => Promise<void>,
+    browsers: readonly Browser[] = this.world.browsers,
+  ): void {
     const open = browsers.flatMap(({ tabs }) => tabs);
     if (open.length === 0) return;
     action(this.world.random.pick(open)).catch((error: unknown) => {
@@ -227,11 +238,13 @@ class Month {
 
   #addNew(): void {
     const { random } = this.world;
-    const size = random.next() < 0.15 ? random.below(INLINE_BYTES + 1) : 3_000 + random.below(9_000);
+    const size =
+      random.next() < 0.15 ? random.below(INLINE_BYTES + 1) : 3_000 + random.below(9_000);
     this.#act(async tab => {
       const file = { id: this.world.newId(), size, dueMs: 0, excuse: null };
       this.#files.set(file.id, file);
-      if (random.next() < 0.2) this.#later(random.exponential(10_000), () => this.#reload(tab.browser));
+      if (random.next() < 0.2)
+        this.#later(random.exponential(10_000), () => this.#reload(tab.browser));
       await this.#add(tab, file);
       if (random.next() < 0.6) await this.#pin(tab, file, 0);
     });
@@ -240,7 +253,10 @@ class Month {
   async #add(tab: Tab, file: File): Promise<void> {
     const { random, clock } = this.world;
     file.dueMs = Math.max(file.dueMs, clock.nowMs + SPREAD_MS);
-    await tab.add(file.id, file.size, { copies: random.pick([1, 2, 3, 3]), elsewhere: random.next() < 0.2 });
+    await tab.add(file.id, file.size, {
+      copies: random.pick([1, 2, 3, 3]),
+      elsewhere: random.next() < 0.2,
+    });
     file.excuse = null;
     this.world.count('adds');
   }
@@ -313,7 +329,8 @@ class Month {
     // An application has its own way to the ids, such as a link, and pins them on its side.
     for (let i = 0; i < 4; i++) this.#later(random.between(0, DAY_MS), () => this.#changePin());
     world.clock.after(random.between(0.01, 4) * DAY_MS, () => {
-      const durationMs = random.next() < 0.3 ? random.between(0, 2 * DAY_MS) : random.between(100, 60_000);
+      const durationMs =
+        random.next() < 0.3 ? random.between(0, 2 * DAY_MS) : random.between(100, 60_000);
       if (!this.#isOver) this.#disturb(durationMs + AUDIT_MS);
       this.#main = kind === 'apart' && random.next() < 0.5 ? other : former;
       world.merge(this.#main === other ? former : other, this.#main, durationMs);
@@ -329,7 +346,9 @@ class Month {
     this.#main = world.newStore();
     world.move(world.browsers, this.#main);
     for (const file of pinned) {
-      this.#later(world.random.between(0, 5 * DAY_MS), () => this.#act(tab => this.#pin(tab, file)));
+      this.#later(world.random.between(0, 5 * DAY_MS), () =>
+        this.#act(tab => this.#pin(tab, file)),
+      );
     }
     this.#later(world.random.between(1, 8) * DAY_MS, () => this.#split());
   }

@@ -16,12 +16,20 @@ function diskOf(id: string, free: number, presence: number): DiskState {
 describe('the choice of keepers', () => {
   const world = new World(1);
   const ids = Array.from({ length: 4_000 }, () => world.newId());
-  const disks = [diskOf('a', 1e9, 0.5), diskOf('b', 2e9, 0.5), diskOf('c', 5e9, 0.2), diskOf('d', 2.5e9, 1)];
+  const disks = [
+    diskOf('a', 1e9, 0.5),
+    diskOf('b', 2e9, 0.5),
+    diskOf('c', 5e9, 0.2),
+    diskOf('d', 2.5e9, 1),
+  ];
 
   it('follows free space times presence', () => {
     const firsts = ids.map(id => rank(id, disks)[0]!.id);
     for (const [disk, share] of Object.entries({ a: 0.1, b: 0.2, c: 0.2, d: 0.5 })) {
-      expect(firsts.filter(first => first === disk).length / ids.length).to.be.closeTo(share, 0.025);
+      expect(firsts.filter(first => first === disk).length / ids.length).to.be.closeTo(
+        share,
+        0.025,
+      );
     }
   });
 
@@ -36,7 +44,11 @@ describe('the rows and requests of keepers', () => {
   const record = { ...newRecord(5_000, 3), holders: { ab: 'keeper' } };
   const { id: _, isPresent: __, ...row } = diskOf('a', 1, 1);
   const request = { type: 'keep', disk: 'ab', id: 'f'.repeat(64) };
-  const cases = [[parseRecord, record], [parseDiskRow, row], [parseRequest, request]] as const;
+  const cases = [
+    [parseRecord, record],
+    [parseDiskRow, row],
+    [parseRequest, request],
+  ] as const;
 
   for (const [parse, valid] of cases) {
     it(`${parse.name} accepts its form, and no field of another type`, () => {

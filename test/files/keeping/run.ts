@@ -11,7 +11,9 @@ Each line is JSON. The exit code is 1 if anything was violated.`;
 
 try {
   const text = { type: 'string' } as const;
-  const { values } = parseArguments({ options: { seed: text, count: text, help: { type: 'boolean' } } });
+  const { values } = parseArguments({
+    options: { seed: text, count: text, help: { type: 'boolean' } },
+  });
   if (values.help) console.log(USAGE);
   else {
     const first = integer('seed', values.seed, [0, 2 ** 31]) ?? 1;

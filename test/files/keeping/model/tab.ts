@@ -171,7 +171,8 @@ export class Tab {
       },
       transaction: work => this.#transaction(work),
       get: (partition, sortKey) => this.#read(store => store.rows(partition).get(sortKey)?.value),
-      range: (partition, range) => this.#read(store => pageOf(store.range(partition, range), range)),
+      range: (partition, range) =>
+        this.#read(store => pageOf(store.range(partition, range), range)),
       request: (peer, payload, timeoutMs) => this.#request(peer, payload, timeoutMs),
       handle: handler => void (this.handler = handler),
       members: () => this.#read(store => this.#world.members(store)),
@@ -254,7 +255,9 @@ export class Tab {
     const sources = (): Volume[] =>
       holders.flatMap(peer => world.reach(this, peer)?.browser.volume ?? []);
     await this.#latency();
-    const size = sources().find(source => source.copies.has(id))?.copies.get(id)?.size;
+    const size = sources()
+      .find(source => source.copies.has(id))
+      ?.copies.get(id)?.size;
     if (size === undefined) throw new FilesError('away', 'no holder answers');
     world.onDisk(this, 'fetch', id, size);
     this.#volume.create(id, size);

@@ -41,7 +41,14 @@ export class Volume {
     const copy = this.copies.get(id);
     if (!copy) return undefined;
     const missing = copy.pieces.filter(piece => piece === 'missing').length;
-    return { id, size: copy.size, retention: copy.retention, missing, bitmap: NO_BITMAP, usedAtMs: 0 };
+    return {
+      id,
+      size: copy.size,
+      retention: copy.retention,
+      missing,
+      bitmap: NO_BITMAP,
+      usedAtMs: 0,
+    };
   }
 
   /** Whether the disk keeps all pieces, as far as it knows. */

@@ -122,7 +122,10 @@ export class World implements Surroundings {
 
   /** The tabs of `from` move at once. Its rows follow one by one, in any order, within `durationMs`. */
   merge(from: Store, into: Store, durationMs: number): void {
-    this.move(this.browsers.filter(({ store }) => store === from), into);
+    this.move(
+      this.browsers.filter(({ store }) => store === from),
+      into,
+    );
     for (const offer of from.offers()) {
       this.clock.after(this.random.between(0, durationMs), () => {
         this.count(into.accept(from, offer) ? 'mergedRows' : 'mergeConflicts');
@@ -183,7 +186,8 @@ export class World implements Surroundings {
   #checkRecord({ store, volume, name }: Browser, id: string, before: FileRecord | null): void {
     const record = recordIn(store, id);
     if (record === null) return;
-    const isEntered = record.holders[volume.id] === 'keeper' && before?.holders[volume.id] !== 'keeper';
+    const isEntered =
+      record.holders[volume.id] === 'keeper' && before?.holders[volume.id] !== 'keeper';
     if (isEntered && !this.#hadWhole(volume, id)) {
       this.fail(`invariant 2: ${name} is entered as a keeper of ${id} without a whole copy`);
     }
@@ -194,7 +198,9 @@ export class World implements Surroundings {
 
   /** A reader may find a rotten piece between the check of the disk and the commit. */
   #hadWhole(volume: Volume, id: string): boolean {
-    return volume.keeps(id) || this.clock.nowMs - (volume.discardedAt.get(id) ?? -Infinity) < MOMENT_MS;
+    return (
+      volume.keeps(id) || this.clock.nowMs - (volume.discardedAt.get(id) ?? -Infinity) < MOMENT_MS
+    );
   }
 
   #checkRemoval(browser: Browser, id: string): void {
@@ -205,18 +211,24 @@ export class World implements Surroundings {
     const record = recordIn(store, id);
     // Another browser may have added the file again since the commit that allowed the deletion.
     const isJustAdded = nowMs - (this.#recordWrittenAt.get(`r/${id}`) ?? -Infinity) < MOMENT_MS;
-    if (record === null || (record.droppedAt === null && (!isJustAdded || record.holders[volume.id]))) {
+    if (
+      record === null ||
+      (record.droppedAt === null && (!isJustAdded || record.holders[volume.id]))
+    ) {
       this.fail(`invariant 3: ${name} deletes ${id}, which is not dropped`);
     }
     for (const [former, atMs] of this.#visits.get(volume) ?? []) {
       if (former === store || !this.stores.has(former) || nowMs - atMs > 30 * DAY_MS) continue;
-      if (hasPinIn(former, id)) this.fail(`invariant 3: ${name} deletes ${id}, pinned in ${former.id}`);
+      if (hasPinIn(former, id))
+        this.fail(`invariant 3: ${name} deletes ${id}, pinned in ${former.id}`);
     }
   }
 
   #checkHandOver({ store, volume, name }: Browser, id: string): void {
     this.count('handOvers');
-    const others = this.browsers.filter(one => one.volume !== volume && this.#hadWhole(one.volume, id));
+    const others = this.browsers.filter(
+      one => one.volume !== volume && this.#hadWhole(one.volume, id),
+    );
     if (others.length >= (recordIn(store, id)?.copies ?? Infinity)) return;
     this.fail(`invariant 3: ${name} hands ${id} over to only ${others.length} disks`);
   }
