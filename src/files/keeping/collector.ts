@@ -29,8 +29,9 @@ export function dueSteps(file: StoredFile, nowMs: number, timing: KeepingTiming)
     return nowMs - releasedAt < timing.releasedMs ? steps : put({ ...record, droppedAt: nowMs });
   }
   // The ring has the only copy of an inline file, and another lineage may have pinned it.
-  if (inlineSize !== null && nowMs - droppedAt >= MERGE_MS)
+  if (inlineSize !== null && nowMs - droppedAt >= MERGE_MS) {
     steps.push({ type: 'delete', row: 'bytes' });
+  }
   if (nowMs - droppedAt >= DROPPED_MS) steps.push({ type: 'delete', row: 'record' });
   return steps;
 }
@@ -67,8 +68,9 @@ export async function collectDisks({ port, timing }: Context, disks: DiskStates)
     if (disk.isPresent || !isLost(disk, nowMs, timing)) continue;
     await port.transaction(
       async tx => {
-        if (isLost(await diskRowIn(tx, disk.id), nowMs, timing))
+        if (isLost(await diskRowIn(tx, disk.id), nowMs, timing)) {
           tx.partition(DISKS).delete(disk.id);
+        }
       },
       { priority: 'background' },
     );

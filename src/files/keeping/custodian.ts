@@ -108,8 +108,9 @@ export class Custodian {
     const role = record.holders[disk.id];
     const work = async (): Promise<void> => {
       const outcome = await this.#recruiter.follow(id, record);
-      if (outcome === 'enough' && (role === 'spare' || role === 'partial'))
+      if (outcome === 'enough' && (role === 'spare' || role === 'partial')) {
         await this.#handOver(id);
+      }
     };
     work().catch(tolerate(port.environment));
   }
@@ -197,13 +198,13 @@ export class Custodian {
         const answer = await ask(port, peer, { type: 'holds', disk: keeper, id });
         return answer === 'yes' ? [keeper] : [];
       });
-    const confirmed = (await Promise.all(answers)).flat();
+    const confirmed = new Set((await Promise.all(answers)).flat());
     await disk.exclusive(id, async () => {
       const isHandedOver = await port.transaction(async tx => {
         const rows = new FileRows(tx, id);
         const record = await rows.record();
         if (record === null || record.holders[disk.id] === 'keeper') return false;
-        const remaining = keepersOf(record).filter(keeper => confirmed.includes(keeper));
+        const remaining = keepersOf(record).filter(keeper => confirmed.has(keeper));
         if (remaining.length < record.copies) return false;
         rows.putRecord(withoutHolders(record, [disk.id]));
         return true;

@@ -54,8 +54,9 @@ export function planRepair(
   const isFull = (disk: DiskState): boolean =>
     refusals.get(disk.id) ?? (disk.free < record.size && !isHolder(disk));
   const open = eligible.filter(disk => !refusals.has(disk.id) && !isFull(disk));
-  if (open.length === 0)
+  if (open.length === 0) {
     return eligible.filter(isFull).length >= wantedCount ? 'no-space' : 'no-disk';
+  }
   // A disk that already holds pieces is the cheapest keeper.
   const ranked = [...open.filter(isHolder), ...rank(id, open).filter(disk => !isHolder(disk))];
   return ranked.slice(0, wantedCount);

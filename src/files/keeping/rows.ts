@@ -17,7 +17,7 @@ import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts
  */
 
 /** The first digits of file ids. */
-export const SHARDS: readonly string[] = [...'0123456789abcdef'];
+export const SHARDS: readonly string[] = '0123456789abcdef'.split('');
 
 const PAGE_ROWS = 1_000;
 

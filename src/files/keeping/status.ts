@@ -20,8 +20,9 @@ export async function inspect(
   { id, record }: { readonly id: FileId; readonly record: FileRecord },
 ): Promise<Inspection> {
   const { size, copies } = record;
-  if (isInline(record))
+  if (isInline(record)) {
     return { status: { state: 'kept', size, copies, keepers: [] }, absence: null };
+  }
   const holders = (await roster.holders(record)).filter(({ role }) => role !== 'partial');
   const probes = holders.map(async one => ({ ...one, isPresent: await roster.probe(one) }));
   // A disk in RAM ends with its tab.

@@ -88,7 +88,7 @@ describe('keeping files (on a model of the ring)', () => {
     it('count each browser once, however many tabs it has', async () => {
       const [tab] = await scene.open(1);
       const [second] = [world.open(tab!.browser), world.open(tab!.browser)];
-      await scene.addPinned(second!);
+      await scene.addPinned(second);
       expect(await scene.state(tab!)).to.equal('local');
     });
 

@@ -72,8 +72,9 @@ class Month {
   async live(): Promise<void> {
     const { world } = this;
     world.failureRatio = 0.003;
-    for (const browser of world.browsers)
+    for (const browser of world.browsers) {
       this.#visit(browser, world.random.between(2, 30) * HOUR_MS);
+    }
     this.#every(20 * HOUR_MS, () => this.#addNew());
     this.#every(2 * DAY_MS, () => this.#changePin());
     this.#every(8 * DAY_MS, () => this.#wipe());
@@ -129,8 +130,9 @@ class Month {
     );
     const record = recordIn(this.#main, id);
     if (!hasPinIn(this.#main, id)) {
-      if (holders.length > 0 || record?.droppedAt === null)
+      if (holders.length > 0 || record?.droppedAt === null) {
         world.fail(`${id} has no pin and is left`);
+      }
       return;
     }
     const intact = holders.filter(({ volume }) => volume.keepsIntact(id));
@@ -170,8 +172,9 @@ class Month {
       const seenAt = parseDiskRow(store.rows(DISKS).get(disk)?.value)?.seenAt ?? -Infinity;
       return world.clock.nowMs - seenAt < 7 * DAY_MS + AUDIT_MS;
     });
-    if (present.filter(isKeeper).length >= record.copies || listed.length >= 2 * record.copies)
+    if (present.filter(isKeeper).length >= record.copies || listed.length >= 2 * record.copies) {
       return;
+    }
     const idle = present.find(one => canKeep(one) && !isKeeper(one));
     if (idle) world.fail(`${id} has not spread to ${idle.name}: ${JSON.stringify(record)}`);
   }
@@ -204,8 +207,9 @@ class Month {
       world.open(browser);
       if (random.next() < 0.2) world.open(browser);
     });
-    if (random.next() < 0.2)
+    if (random.next() < 0.2) {
       this.#later(absenceMs + random.next() * stayMs, () => this.#reload(browser));
+    }
     this.#later(absenceMs + stayMs, () => {
       this.#disturb();
       world.close(browser);
@@ -243,8 +247,9 @@ class Month {
     this.#act(async tab => {
       const file = { id: this.world.newId(), size, dueMs: 0, excuse: null };
       this.#files.set(file.id, file);
-      if (random.next() < 0.2)
+      if (random.next() < 0.2) {
         this.#later(random.exponential(10_000), () => this.#reload(tab.browser));
+      }
       await this.#add(tab, file);
       if (random.next() < 0.6) await this.#pin(tab, file, 0);
     });

@@ -219,8 +219,9 @@ export class World implements Surroundings {
     }
     for (const [former, atMs] of this.#visits.get(volume) ?? []) {
       if (former === store || !this.stores.has(former) || nowMs - atMs > 30 * DAY_MS) continue;
-      if (hasPinIn(former, id))
+      if (hasPinIn(former, id)) {
         this.fail(`invariant 3: ${name} deletes ${id}, pinned in ${former.id}`);
+      }
     }
   }
 
