@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import type { Plugin, UserConfig } from 'vite';
 import { DEMO_FRAME } from './demo/frame/vite-plugin.ts';
+import { WITH_STATIC_FILES } from './scripts/build/static-files.ts';
 import tsconfig from './tsconfig.json' with { type: 'json' };
 
 /**
@@ -11,6 +12,7 @@ import tsconfig from './tsconfig.json' with { type: 'json' };
 const PREBUNDLED = [
   'peerjs', // Imports `sdp`, which is CommonJS.
   'simple-peer/simplepeer.min.js', // A UMD file.
+  'http-cache-semantics', // CommonJS.
   'react',
   'react/jsx-runtime',
   'react/jsx-dev-runtime',
@@ -50,7 +52,7 @@ const config: UserConfig = {
   base: './',
   optimizeDeps: { include: PREBUNDLED, noDiscovery: true },
   resolve: { alias: ENTRIES },
-  plugins: [WITHOUT_RELOADS, DEMO_FRAME],
+  plugins: [WITHOUT_RELOADS, DEMO_FRAME, WITH_STATIC_FILES],
   // The 'use client' of tabring/react means nothing in a page's bundle.
   build: { rolldownOptions: { checks: { moduleLevelDirective: false } } },
   clearScreen: false,

@@ -8,6 +8,7 @@ import { buildDeclarations } from './declarations.ts';
 import { buildDemo } from './demo.ts';
 import { buildMemberPage } from './member.ts';
 import { describeSizes, overBudget, sizeOf } from './sizes.ts';
+import { buildStaticFiles } from './static-files.ts';
 import { WHOLE_PARTS } from './whole-parts.ts';
 
 const USAGE = `npm run build -- [--out FOLDER] [--any-size]
@@ -17,6 +18,7 @@ Builds into dist/ (or FOLDER):
   types/                                 their type declarations
   tabring-elements.js                    library and elements in one file, for a page without a bundler
   tabring-streams.js                     the same with the elements for live video
+  tabring-worker.js                      the service worker that plays and downloads files
   tabring-signaling.js                   the signaling server, a command that needs only Node
   tabring-member.js, member/             the always-on peer and its page; it also needs Chromium
   *.licenses.md                          the licenses of the dependencies in these bundles
@@ -195,6 +197,7 @@ async function main({ out, isAnySizeFine }: Options): Promise<void> {
   await buildForBundlers(out);
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
   await bundleAsOne('tabring-streams', 'src/streams/elements/standalone.ts', out);
+  for (const [name, text] of await buildStaticFiles()) writeFileSync(join(out, name), text);
   await buildCommand('tabring-signaling', 'signaling/cli.ts', out);
   await buildCommand('tabring-member', 'member/bin.ts', out);
   await buildMemberPage(join(out, 'member'));

@@ -25,6 +25,9 @@ import { overBudget, type EntryName, type Size } from '../../scripts/build/sizes
 
 const BUILD_MS = 5 * 60_000;
 
+/** The files that are served as they are. */
+const READY_FILES = ['elements.js', 'streams.js', 'worker.js'].map(name => `dist/tabring-${name}`);
+
 function run(args: readonly string[], cwd: string, env: NodeJS.ProcessEnv = {}) {
   const options = { cwd, env: { ...process.env, ...env }, timeout: BUILD_MS } as const;
   return spawnSync(process.execPath, [...args], { ...options, encoding: 'utf8' });
@@ -170,14 +173,14 @@ describe('the build', () => {
         ...readdirSync(join(dist, 'member'))
           .filter(name => name.includes('.'))
           .map(name => `dist/member/${name}`),
-        ...['dist/tabring-elements.js', 'dist/tabring-elements.licenses.md'],
-        ...['dist/tabring-streams.js', 'dist/tabring-streams.licenses.md'],
+        ...READY_FILES,
+        ...['dist/tabring-elements.licenses.md', 'dist/tabring-streams.licenses.md'],
         ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/api.md', 'signaling/README.md'],
       ]);
     });
 
     it('has nothing else: no sources, tests, demo, source maps or unused declarations', () => {
-      const used = new Set([...reachable(), 'dist/tabring-elements.js', 'dist/tabring-streams.js']);
+      const used = new Set([...reachable(), ...READY_FILES]);
       // npm runs `prepare` when an application installs the unpacked folder.
       const allowed =
         /\.(md|png)$|^dist\/member\/|^(LICENSE|package\.json|scripts\/build\/prepare\.mjs)$/;

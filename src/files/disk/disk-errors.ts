@@ -13,3 +13,20 @@ export function notFound(id: string): FilesError {
 export function closed(why = 'was closed'): FilesError {
   return new FilesError('closed', `the disk ${why}`);
 }
+
+export function draftEnded(): RangeError {
+  return new RangeError('the draft has been committed or aborted');
+}
+
+/** Whether the error is a `DOMException` of this name. */
+export function isNamed(error: unknown, name: string): boolean {
+  return error instanceof DOMException && error.name === name;
+}
+
+/** Maps an error of the browser's storage to a `FilesError`. Other errors are returned as they are. */
+export function fromBrowser(cause: unknown): unknown {
+  if (!(cause instanceof DOMException)) return cause;
+  return isNamed(cause, 'QuotaExceededError')
+    ? new FilesError('no-space', "the browser's storage is full", { cause })
+    : new FilesError('disk-failed', `the browser's storage failed: ${cause.message}`, { cause });
+}

@@ -1,3 +1,5 @@
+import type { Value } from '../../index.ts';
+
 /** The size of every piece of a file but the last. */
 export const PIECE_BYTES = 256 * 1024;
 
@@ -96,6 +98,12 @@ export interface Disk {
   /** Measures the space. */
   usage(): Promise<DiskUsage>;
 
+  /** The value of the last `writeNote` in any tab; undefined at first. It is lost with the disk. */
+  readNote(): Promise<unknown>;
+  /** Stores one small value. */
+  writeNote(value: Value): Promise<void>;
+  /** Runs `work` while no tab runs other work of this name. If the name is a file's id, its state is current. */
+  exclusive<T>(name: string, work: () => Promise<T>): Promise<T>;
   /**
    * Applies to serve the disk to the network. One tab at a time is called. It serves until `signal` fires, which
    * happens when it closes the disk or calls the returned function. Then, or if it dies, the next tab is called.

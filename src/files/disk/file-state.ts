@@ -42,13 +42,6 @@ export function raised(former: Retention | undefined, wanted: Retention): Retent
   return former === 'kept' ? former : wanted;
 }
 
-/** The total size of the files with this retention. */
-export function bytesOf(files: Iterable<DiskFile>, retention: Retention): number {
-  let bytes = 0;
-  for (const file of files) if (file.retention === retention) bytes += file.size;
-  return bytes;
-}
-
 /** The cache files in the order of their eviction: the least recently used first. */
 export function evictionOrder<File extends DiskFile>(files: Iterable<File>): File[] {
   const cache = [...files].filter(file => file.retention === 'cache');

@@ -1,6 +1,8 @@
-import { closed, notFound } from './disk-errors.ts';
+import type { Value } from '../../index.ts';
+import { closed, draftEnded, notFound } from './disk-errors.ts';
 import type { Disk, DiskFile, DiskUsage, Draft, NewFile, Retention } from './disk.ts';
 import { checkAppend, checkPiece } from './file-state.ts';
+import { Lifetime } from './lifetime.ts';
 import type { MemoryVolume } from './memory-volume.ts';
 
 /** A tab's access to a disk in RAM. It uses no timers, so it runs in a simulation. */
@@ -9,14 +11,13 @@ export class MemoryDisk implements Disk {
   readonly isDurable: boolean;
   readonly signal: AbortSignal;
   readonly #volume: MemoryVolume;
-  readonly #closing = new AbortController();
-  /** What `close` must end. One listener of the signal for each would be slow with thousands of files in use. */
-  readonly #endings = new Set<() => void>();
+  readonly #lifetime: Lifetime;
 
   constructor(volume: MemoryVolume) {
     this.id = volume.id;
     this.isDurable = volume.isDurable;
-    this.signal = this.#closing.signal;
+    this.#lifetime = new Lifetime((name, granted) => volume.lock(name, granted));
+    this.signal = this.#lifetime.signal;
     this.#volume = volume;
   }
 
@@ -31,7 +32,7 @@ export class MemoryDisk implements Disk {
   watch(listener: (id: string) => void): () => void {
     const own = (id: string): void => listener(id);
     this.#volume.listeners.add(own);
-    return this.#untilClosed(() => this.#volume.listeners.delete(own));
+    return this.#lifetime.until(() => this.#volume.listeners.delete(own));
   }
 
   async create(file: NewFile): Promise<void> {
@@ -45,13 +46,13 @@ export class MemoryDisk implements Disk {
     let reservedBytes = expectedSize;
     let size = 0;
     let isEnded = false;
-    const end = this.#untilClosed(() => {
+    const end = this.#lifetime.until(() => {
       isEnded = true;
       volume.reserve(-reservedBytes);
     });
     const checkOpen = (): void => {
       this.#open();
-      if (isEnded) throw new RangeError('the draft has been committed or aborted');
+      if (isEnded) throw draftEnded();
     };
     return {
       append: async piece => {
@@ -101,46 +102,35 @@ export class MemoryDisk implements Disk {
 
   use(id: string): () => void {
     this.#volume.countUser(id, 1);
-    return this.#untilClosed(() => this.#volume.countUser(id, -1));
+    return this.#lifetime.until(() => this.#volume.countUser(id, -1));
   }
 
   async usage(): Promise<DiskUsage> {
     return this.#open().usage();
   }
 
+  async readNote(): Promise<unknown> {
+    return structuredClone(this.#open().note);
+  }
+
+  async writeNote(value: Value): Promise<void> {
+    this.#open().note = structuredClone(value);
+  }
+
+  exclusive<T>(name: string, work: () => Promise<T>): Promise<T> {
+    return this.#lifetime.exclusive(name, work);
+  }
+
   serve(start: (signal: AbortSignal) => void): () => void {
-    const { applicants } = this.#volume;
-    const term = new AbortController();
-    const begin = (): void =>
-      queueMicrotask(() => {
-        if (!term.signal.aborted) start(term.signal);
-      });
-    if (applicants.push(begin) === 1) begin();
-    return this.#untilClosed(() => {
-      const place = applicants.indexOf(begin);
-      applicants.splice(place, 1);
-      term.abort(closed('is no longer served by this tab'));
-      if (place === 0) applicants[0]?.();
-    });
+    return this.#lifetime.serve(start);
   }
 
   close(): void {
-    this.#closing.abort(closed());
-    for (const end of this.#endings) end();
+    this.#lifetime.end(closed());
   }
 
   #open(): MemoryVolume {
     this.signal.throwIfAborted();
     return this.#volume;
-  }
-
-  /** Returns a function that runs `end` once: when it is called, or when the disk is closed. */
-  #untilClosed(end: () => void): () => void {
-    const endOnce = (): void => {
-      if (this.#endings.delete(endOnce)) end();
-    };
-    this.#endings.add(endOnce);
-    if (this.signal.aborted) endOnce();
-    return endOnce;
   }
 }

@@ -38,8 +38,9 @@ export class MemoryVolume {
   capacityBytes: number;
   /** Called with the id of each file that has changed. */
   readonly listeners = new Set<(id: string) => void>();
-  /** The tabs that have applied to serve. The first one serves. */
-  readonly applicants: (() => void)[] = [];
+  note: unknown;
+  /** For each lock, those that have requested it. The first one holds it. */
+  readonly #locks = new Map<string, (() => void)[]>();
   readonly #environment: MemoryVolumeOptions['environment'];
   readonly #stored = new Map<string, Stored>();
   readonly #userCounts = new Map<string, number>();
@@ -131,6 +132,20 @@ export class MemoryVolume {
     else this.#userCounts.delete(id);
     const stored = this.#stored.get(id);
     if (stored) stored.file = { ...stored.file, usedAtMs: this.#environment.wallMs() };
+  }
+
+  /** Calls `granted` in a microtask once the lock is free. Returns a function that releases or withdraws. */
+  lock(name: string, granted: () => void): () => void {
+    const queue = this.#locks.get(name) ?? [];
+    this.#locks.set(name, queue);
+    const grant = (): void => queueMicrotask(() => queue[0] === grant && granted());
+    if (queue.push(grant) === 1) grant();
+    return () => {
+      const place = queue.indexOf(grant);
+      queue.splice(place, 1);
+      if (queue.length === 0) this.#locks.delete(name);
+      else if (place === 0) queue[0]?.();
+    };
   }
 
   /** For simulations: flips a bit of a stored piece, unnoticed. Returns false if the piece is not stored. */

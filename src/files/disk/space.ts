@@ -1,0 +1,105 @@
+import type { BlobStore } from './blob-store.ts';
+import type { Catalog, Entry } from './catalog.ts';
+import { noSpace } from './disk-errors.ts';
+import type { DiskUsage } from './disk.ts';
+import { evictionOrder } from './file-state.ts';
+import type { Lifetime } from './lifetime.ts';
+import { Quota } from './quota.ts';
+import type { WebLocks } from './web-locks.ts';
+
+/** What the classes of a browser's disk share. */
+export interface DiskParts {
+  readonly catalog: Catalog;
+  readonly blobs: BlobStore;
+  readonly locks: WebLocks;
+  readonly lifetime: Lifetime;
+  readonly wallMs: () => number;
+}
+
+/** A blob that has no entry yet. It is not swept before `release`. */
+export interface NewBlob {
+  readonly name: string;
+  release(): void;
+}
+
+/** Allots and reclaims the space of a browser's disk. */
+export class Space {
+  readonly #parts: DiskParts;
+  readonly #quota: Quota;
+  readonly #cacheBytesMax: number;
+
+  constructor(parts: DiskParts, cacheBytesMax: number) {
+    this.#parts = parts;
+    this.#quota = new Quota(bytes => parts.blobs.probe(bytes));
+    this.#cacheBytesMax = cacheBytesMax;
+  }
+
+  async usage(): Promise<DiskUsage> {
+    const freeBytes = await this.#quota.estimatedFreeBytes();
+    const { kept, cache } = this.#parts.catalog.bytes;
+    return { keptBytes: kept, cacheBytes: cache, availableBytes: Math.max(0, freeBytes + cache) };
+  }
+
+  async newBlob(): Promise<NewBlob> {
+    const name = crypto.randomUUID();
+    return { name, release: await this.#parts.lifetime.acquire(`new/${name}`) };
+  }
+
+  /** Makes room for this many bytes, and runs `take` before another tab can get them. Rejects with `no-space`. */
+  async allot(bytes: number, take?: () => Promise<void>): Promise<void> {
+    const { catalog, lifetime } = this.#parts;
+    const release = await lifetime.acquire('space');
+    try {
+      await this.#evict(catalog.bytes.cache - this.#cacheBytesMax);
+      let freeBytes = await this.#quota.freeBytes(bytes);
+      if (freeBytes < bytes && (await this.sweep())) freeBytes = await this.#quota.freeBytes(bytes);
+      // A file that cannot fit must not empty the cache.
+      const atMostBytes = freeBytes + catalog.bytes.cache;
+      if (atMostBytes < bytes) throw noSpace(bytes, atMostBytes);
+      freeBytes += await this.#evict(bytes - freeBytes);
+      if (freeBytes < bytes) throw noSpace(bytes, freeBytes);
+      await take?.();
+    } finally {
+      release();
+    }
+  }
+
+  /** Removes a file if it meets the condition. Resolves to the bytes that are freed. */
+  async remove(id: string, isRemovable: (entry: Entry) => boolean = () => true): Promise<number> {
+    const { catalog, blobs } = this.#parts;
+    const { former, entry } = await catalog.change(id, stored =>
+      stored && isRemovable(stored) ? undefined : stored,
+    );
+    if (!former || entry) return 0;
+    if (former.blob !== null) await blobs.remove(former.blob);
+    return former.size;
+  }
+
+  /** Removes the blobs without an entry, which tabs leave when they die. Resolves to whether there were any. */
+  async sweep(): Promise<boolean> {
+    const { catalog, blobs, locks } = this.#parts;
+    const known = new Set(Array.from(catalog.entries.values(), ({ blob }) => blob));
+    let didRemove = false;
+    for (const name of await blobs.list()) {
+      if (known.has(name)) continue;
+      await locks.ifFree(`new/${name}`, async () => {
+        if (await catalog.hasBlob(name)) return;
+        await blobs.remove(name);
+        didRemove = true;
+      });
+    }
+    return didRemove;
+  }
+
+  /** Removes cache files that no tab uses, until this many bytes are freed. Resolves to the bytes freed. */
+  async #evict(bytes: number): Promise<number> {
+    const { catalog, locks } = this.#parts;
+    let freedBytes = 0;
+    for (const { id } of bytes > 0 ? evictionOrder(catalog.entries.values()) : []) {
+      const remove = (): Promise<number> => this.remove(id, entry => entry.retention === 'cache');
+      freedBytes += (await locks.ifFree(`use/${id}`, remove)) ?? 0;
+      if (freedBytes >= bytes) break;
+    }
+    return freedBytes;
+  }
+}
