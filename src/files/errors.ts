@@ -14,18 +14,18 @@
  * - `closed`: `close` was called, or the browser's site data was cleared.
  */
 export type FilesErrorCode =
-  | "invalid-argument"
-  | "too-large"
-  | "not-found"
-  | "gone"
-  | "away"
-  | "lost"
-  | "denied"
-  | "damaged"
-  | "no-space"
-  | "disk-failed"
-  | "aborted"
-  | "closed";
+  | 'invalid-argument'
+  | 'too-large'
+  | 'not-found'
+  | 'gone'
+  | 'away'
+  | 'lost'
+  | 'denied'
+  | 'damaged'
+  | 'no-space'
+  | 'disk-failed'
+  | 'aborted'
+  | 'closed';
 
 /** The error class of files. Branch on `code`; `message` is for people and may change. */
 export class FilesError extends Error {
@@ -34,12 +34,12 @@ export class FilesError extends Error {
 
   constructor(code: FilesErrorCode, message: string, options?: ErrorOptions) {
     super(message, options);
-    this.name = "FilesError";
+    this.name = 'FilesError';
     this.code = code;
   }
 }
 
 /** The error of a call whose signal has fired. */
 export function aborted(signal: AbortSignal): FilesError {
-  return new FilesError("aborted", "the call was aborted", { cause: signal.reason });
+  return new FilesError('aborted', 'the call was aborted', { cause: signal.reason });
 }
