@@ -77,8 +77,8 @@ describe('files', () => {
         () => openFiles({} as never),
       ];
       for (const call of calls) {
- expect(await codeOf(call), String(call)).to.equal('invalid-argument');
-}
+        expect(await codeOf(call), String(call)).to.equal('invalid-argument');
+      }
       const huge = Object.defineProperty(new Blob([]), 'size', { value: 8 * 2 ** 30 + 1 });
       expect(await codeOf(files.add(huge))).to.equal('too-large');
       expect(await codeOf(files.add(sample(5_000), { signal: AbortSignal.abort() }))).to.equal(

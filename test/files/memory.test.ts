@@ -23,7 +23,10 @@ const ZEROS = new Uint8Array(PIECE_BYTES);
 /** Stores files of zeros without using memory, as a real disk does. */
 class ZeroVolume extends MemoryVolume {
   override create(...[file, pieces = []]: Parameters<MemoryVolume['create']>): void {
-    super.create(file, pieces.map(() => ZEROS));
+    super.create(
+      file,
+      pieces.map(() => ZEROS),
+    );
   }
 
   override setPiece(id: string, index: number, piece: Uint8Array | null): void {
