@@ -8,6 +8,8 @@ const SECTIONS: readonly { page?: string; heading: string; type: string; file: s
   { heading: 'TabringError', type: 'TabringErrorCode', file: 'src/kernel/errors.ts' },
   { heading: 'CollectionError', type: 'CollectionErrorCode', file: 'src/collections/errors.ts' },
   { heading: 'Signaling server', type: 'RefusalCode', file: 'signaling/protocol.ts' },
+  { page: 'docs/sites.md', heading: 'Errors', type: 'SitesErrorCode', file: 'src/sites/errors.ts' },
+  { page: 'docs/cache.md', heading: 'Errors', type: 'CacheErrorCode', file: 'src/cache/errors.ts' },
   {
     page: 'docs/objects.md',
     heading: 'Errors',

@@ -18,6 +18,8 @@ Builds into dist/ (or FOLDER):
   types/                                 their type declarations
   tabring-elements.js                    library and elements in one file, for a page without a bundler
   tabring-streams.js                     the same with the elements for live video
+  tabring-files.js                       the same with files and sites
+  tabring-site.html, -site-worker.js     what a host of sites serves
   tabring-worker.js                      the service worker that plays and downloads files
   tabring-signaling.js                   the signaling server, a command that needs only Node
   tabring-member.js, member/             the always-on peer and its page; it also needs Chromium
@@ -197,6 +199,7 @@ async function main({ out, isAnySizeFine }: Options): Promise<void> {
   await buildForBundlers(out);
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
   await bundleAsOne('tabring-streams', 'src/streams/elements/standalone.ts', out);
+  await bundleAsOne('tabring-files', 'src/sites/elements/standalone.ts', out);
   for (const [name, text] of await buildStaticFiles()) writeFileSync(join(out, name), text);
   await buildCommand('tabring-signaling', 'signaling/cli.ts', out);
   await buildCommand('tabring-member', 'member/bin.ts', out);

@@ -1,2 +1,5 @@
 // Static web sites, published from a folder.
-export const ENTRY = 'sites';
+export { SitesError, type SitesErrorCode } from './errors.ts';
+export { localSitesHost } from './origin.ts';
+export { openSites } from './sites.ts';
+export type { PublishOptions, SiteFile, SiteFolder, Sites, SiteVersion, Visit } from './types.ts';

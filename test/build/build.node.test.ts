@@ -26,7 +26,14 @@ import { overBudget, type EntryName, type Size } from '../../scripts/build/sizes
 const BUILD_MS = 5 * 60_000;
 
 /** The files that are served as they are. */
-const READY_FILES = ['elements.js', 'streams.js', 'worker.js'].map(name => `dist/tabring-${name}`);
+const READY_FILES = [
+  'elements.js',
+  'streams.js',
+  'files.js',
+  'worker.js',
+  'site.html',
+  'site-worker.js',
+].map(name => `dist/tabring-${name}`);
 
 function run(args: readonly string[], cwd: string, env: NodeJS.ProcessEnv = {}) {
   const options = { cwd, env: { ...process.env, ...env }, timeout: BUILD_MS } as const;

@@ -5,12 +5,17 @@ import { TabLine } from './tab-line.ts';
 /** A response is given up after this many tabs in a row have delivered nothing. */
 const ATTEMPTS_MAX = 3;
 
+/** A tab accepts at once, unless it is busy, frozen or has nothing for the topic. */
+const ACCEPT_MS = 5_000;
+
 /** Options of `relay`. */
 export interface RelayOptions {
   /** Selects the code in a tab that answers. */
   readonly topic: string;
   /** The pages to ask, the preferred one first. Default: all pages of the origin, the requesting one first. */
   readonly tabs?: () => Promise<WorkerClient[]>;
+  /** How long to wait for a tab that accepts. Default 5,000. */
+  readonly acceptMs?: number;
 }
 
 /**
@@ -23,8 +28,9 @@ export async function relay(
 ): Promise<Response | null> {
   const { url, method, destination, integrity, headers } = event.request;
   const request = { url, method, destination, integrity, range: headers.get('range') };
-  const tabs = options.tabs ?? (() => requesterFirst(event.clientId));
-  const transfer = new Transfer(tabs, { type: 'tabring.request', topic: options.topic, request });
+  const { topic, tabs = () => requesterFirst(event.clientId), acceptMs = ACCEPT_MS } = options;
+  const offer: Offer = { type: 'tabring.request', topic, request };
+  const transfer = new Transfer(async () => TabLine.open(await tabs(), offer, acceptMs));
   const head = await transfer.start();
   if (!head?.hasBody) {
     transfer.close();
@@ -51,21 +57,19 @@ async function requesterFirst(clientId: string): Promise<WorkerClient[]> {
 /** One response, from as many tabs as it takes. */
 class Transfer {
   isClosed = false;
-  readonly #tabs: () => Promise<WorkerClient[]>;
-  readonly #offer: Offer;
+  readonly #connect: () => Promise<TabLine | null>;
   #line: TabLine | null = null;
   #receivedBytes = 0;
 
-  constructor(tabs: () => Promise<WorkerClient[]>, offer: Offer) {
-    this.#tabs = tabs;
-    this.#offer = offer;
+  constructor(connect: () => Promise<TabLine | null>) {
+    this.#connect = connect;
   }
 
   /** Finds a tab that sends the response from the present offset on. */
   async start(): Promise<Extract<TabMessage, { type: 'head' }> | null> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.isClosed; attempt++) {
       this.#line?.close();
-      this.#line = await TabLine.open(await this.#tabs(), this.#offer);
+      this.#line = await this.#connect();
       if (!this.#line) return null;
       const answer = await this.#line.ask({ type: 'start', skip: this.#receivedBytes });
       if (answer?.type === 'head') return answer;

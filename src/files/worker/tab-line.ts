@@ -4,9 +4,6 @@ import type { WorkerClient } from './scope.ts';
 /** The other tabs are asked if the first one has not accepted after this time. */
 const HEAD_START_MS = 200;
 
-/** A tab accepts at once, unless it is busy, frozen or has nothing for the topic. */
-const ACCEPT_MS = 5_000;
-
 /** A port does not report that its other end has died. So a silent tab is pinged, and given up after four pings. */
 const PING_MS = 400;
 const PINGS_MAX = 4;
@@ -20,7 +17,11 @@ export class TabLine {
   }
 
   /** Offers the request to the tabs. Resolves to a line to the first that accepts, or to null. */
-  static open(tabs: readonly WorkerClient[], offer: Offer): Promise<TabLine | null> {
+  static open(
+    tabs: readonly WorkerClient[],
+    offer: Offer,
+    acceptMs: number,
+  ): Promise<TabLine | null> {
     if (tabs.length === 0) return Promise.resolve(null);
     return new Promise(resolve => {
       const lines: TabLine[] = [];
@@ -38,7 +39,7 @@ export class TabLine {
       };
       const timers = [
         setTimeout(() => tabs.slice(1).forEach(offerTo), HEAD_START_MS),
-        setTimeout(() => choose(null), ACCEPT_MS),
+        setTimeout(() => choose(null), acceptMs),
       ];
       tabs.slice(0, 1).forEach(offerTo);
     });

@@ -1,2 +1,3 @@
 // Defines `<ring-site>`.
-export const ENTRY = 'sites/elements';
+export { RingSite } from './ring-site.ts';
+export type { ReactSiteElements } from './react.ts';

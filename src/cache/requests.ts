@@ -1,0 +1,42 @@
+import { CacheError } from './errors.ts';
+
+/** Headers that the browser adds, or that do not select another response. A request with any other is not shared. */
+const PLAIN_HEADER = /^(accept|origin|user-agent|sec-.*)$/;
+
+/** Destinations that never run what they load. */
+const PASSIVE_DESTINATIONS = new Set(['', 'audio', 'font', 'image', 'json', 'track', 'video']);
+
+/** The absolute form of each prefix. Throws `invalid-argument`. */
+export function checkPrefixes(prefixes: readonly string[]): string[] {
+  if (!Array.isArray(prefixes) || prefixes.length === 0) {
+    throw new CacheError('invalid-argument', 'prefixes must be an array of at least one URL');
+  }
+  const base = globalThis.location?.href;
+  return prefixes.map((prefix: unknown) => {
+    const url =
+      typeof prefix === 'string' && URL.canParse(prefix, base) ? new URL(prefix, base) : null;
+    if (url?.protocol === 'https:' || url?.protocol === 'http:') return url.href;
+    const text = `a prefix must be an http or https URL, got ${JSON.stringify(prefix)}`;
+    throw new CacheError('invalid-argument', text);
+  });
+}
+
+/** Whether the request would send cookies. */
+function hasCredentials({ credentials, url }: Request): boolean {
+  if (credentials !== 'same-origin') return credentials === 'include';
+  return new URL(url).origin === globalThis.location?.origin;
+}
+
+/** Whether the response to this request is the same for every user, and may come from another browser. */
+export function isShareable(request: Request, prefixes: readonly string[]): boolean {
+  return (
+    request.method === 'GET' &&
+    request.mode === 'cors' &&
+    request.cache === 'default' &&
+    request.redirect === 'follow' &&
+    !hasCredentials(request) &&
+    prefixes.some(prefix => request.url.startsWith(prefix)) &&
+    [...request.headers.keys()].every(name => PLAIN_HEADER.test(name)) &&
+    (PASSIVE_DESTINATIONS.has(request.destination) || request.integrity !== '')
+  );
+}
