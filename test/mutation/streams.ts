@@ -3,7 +3,11 @@ import type { Area } from './mutant.ts';
 /** The relay tree of streams. */
 export const streamsArea: Area = {
   name: 'streams',
-  tests: ['test/streams/tree/faults.sim.test.ts'],
+  tests: [
+    'test/streams/tree/search.test.ts',
+    'test/streams/tree/upload.sim.test.ts',
+    'test/streams/tree/faults.sim.test.ts',
+  ],
   mutants: [
     {
       name: 'no-spare-parent',
@@ -25,6 +29,20 @@ export const streamsArea: Area = {
       source: `if (this.level > 0 && this.#hasWaited(nowMs)) this.#stepUp(nowMs);`,
       replacement: `if (this.level > 0) this.#stepUp(nowMs);`,
       why: 'The level of a slow viewer rises whenever its queue is empty, and never comes to rest.',
+    },
+    {
+      name: 'no-upload-limit',
+      file: 'src/streams/tree/upload-window.ts',
+      source: `return (this.#bytes + bytes) * 8 <= this.#kbpsAt(nowMs) * WINDOW_MS;`,
+      replacement: `return bytes > 0;`,
+      why: 'The catch-up of new children takes a tab over its upload budget.',
+    },
+    {
+      name: 'no-reserve-for-base-layer',
+      file: 'src/streams/tree/upload-window.ts',
+      source: `const RESERVED_RATIO = 0.75;`,
+      replacement: `const RESERVED_RATIO = 0;`,
+      why: 'Upper layers use up the budget after a burst, and base frames and sound must wait.',
     },
   ],
 };

@@ -1,5 +1,5 @@
 import { Random } from '../../../src/simulation/index.ts';
-import { OVERHEAD_KBPS, placesFor } from '../../../src/streams/tree/limits.ts';
+import { placesFor } from '../../../src/streams/tree/limits.ts';
 import { SourceNode } from '../../../src/streams/tree/source-node.ts';
 import { ViewerNode, type Claim } from '../../../src/streams/tree/viewer-node.ts';
 import { Camera } from './camera.ts';
@@ -30,9 +30,7 @@ export class Audience {
   readonly baseTimesMs: number[] = [];
   source!: { readonly tab: Tab; readonly node: SourceNode; readonly claim: Claim };
   levelChanges = 0;
-  /** The highest upload of a tab over 5 s, as a share of its budget and one more copy. */
-  uploadRatioMax = 0;
-  readonly #seen = new Map<Viewer, { level: string; uploads: number[]; cycleCount: number }>();
+  readonly #seen = new Map<Viewer, { level: string; cycleCount: number }>();
   /** The source's clock minus the true time, by epoch. */
   readonly #offsetsMs: number[] = [];
 
@@ -64,7 +62,7 @@ export class Audience {
   /** Starts a source with the next epoch. The viewers hear of it within half a second. */
   publish(uploadKbps = SOURCE_UPLOAD_KBPS): void {
     const { clock } = this.internet;
-    const tab = new Tab(this.internet, { uplinkKbps: 20_000, downlinkKbps: 50_000 });
+    const tab = new Tab(this.internet, { uplinkKbps: 20_000, downlinkKbps: 50_000 }, uploadKbps);
     const epoch = this.#offsetsMs.push(tab.now() - this.nowMs) - 1;
     const node = new SourceNode(tab, { epoch, kbps: KBPS, uploadKbps, onBitrate: () => {} });
     const claim = { epoch, source: tab.address, kbps: KBPS };
@@ -90,7 +88,7 @@ export class Audience {
   /** Of ten viewers, four do not upload. The others have one, three or eight places. */
   typicalSetup(): ViewerSetup {
     const draw = this.random.next();
-    return { uploadKbps: draw < 0.4 ? 0 : draw < 0.5 ? 700 : draw < 0.85 ? 2_000 : 5_500 };
+    return { uploadKbps: draw < 0.4 ? 0 : draw < 0.5 ? 750 : draw < 0.85 ? 2_200 : 5_700 };
   }
 
   /** Adds a viewer. By default its uplink is three to ten times its budget. */
@@ -98,7 +96,7 @@ export class Audience {
     const { uploadKbps } = setup;
     const uplinkKbps = Math.max(1_000, uploadKbps * this.random.between(3, 10));
     const downlinkKbps = this.random.between(10_000, 100_000);
-    const tab = new Tab(this.internet, { uplinkKbps, downlinkKbps, ...setup });
+    const tab = new Tab(this.internet, { uplinkKbps, downlinkKbps, ...setup }, uploadKbps);
     const screen = new Screen(this.nowMs);
     const node = new ViewerNode(tab, {
       uploadKbps,
@@ -110,7 +108,7 @@ export class Audience {
     });
     const viewer = { tab, node, screen, uploadKbps, joinedAtMs: this.nowMs };
     this.viewers.add(viewer);
-    this.#seen.set(viewer, { level: 'full', uploads: [], cycleCount: 0 });
+    this.#seen.set(viewer, { level: 'full', cycleCount: 0 });
     tab.start(node);
     node.follow(this.source.claim);
     return viewer;
@@ -150,6 +148,11 @@ export class Audience {
     return [...this.viewers].reduce((sum, { node }) => sum + node.stats.moves, 0);
   }
 
+  /** The highest upload of any tab over 5 s, as a share of what its budget allowed. */
+  get uploadRatioMax(): number {
+    return Math.max(...Array.from(this.internet.tabs.values(), ({ upload }) => upload.ratioMax));
+  }
+
   get depth(): number {
     return Math.max(...[...this.viewers].map(({ node }) => node.stats.depth ?? 0));
   }
@@ -174,11 +177,6 @@ export class Audience {
       parents.set(viewer.tab.peer, parent);
       if (level !== seen.level) this.levelChanges++;
       seen.level = level;
-      seen.uploads = [...seen.uploads.slice(-5), viewer.tab.uploadedBytes];
-      const kbps = ((viewer.tab.uploadedBytes - seen.uploads[0]!) * 8) / 5_000;
-      if (viewer.uploadKbps === 0 && kbps > 0) throw new Error('a viewer without upload has sent');
-      const ratio = kbps / (viewer.uploadKbps + KBPS + OVERHEAD_KBPS);
-      this.uploadRatioMax = Math.max(this.uploadRatioMax, ratio);
     }
     // Two viewers can pick each other's subtrees at the same time, but must notice it at once.
     for (const [{ tab }, seen] of this.#seen) {

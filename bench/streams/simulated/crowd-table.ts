@@ -20,7 +20,7 @@ export function crowdTable(results: readonly CrowdResult[]): string {
       [...row('churn: depth / best possible, mean', 'depthRatio', ratio), '≤ 2'],
       [...row('churn: depth / best possible, worst second', 'depthRatioMax', ratio), '≤ 2'],
       [...row('not playing 5 s after half have left', 'missingAfterExodus', String), '0'],
-      [...row('upload over 5 s / (budget + one copy)', 'uploadRatioMax', ratio), '≤ 1'],
+      [...row('upload over 5 s / allowed', 'uploadRatioMax', ratio), '≤ 1'],
       [...row('longest queue, ms', 'queuedMsMax', ms => ms.toFixed(0)), '≤ 2,000'],
     ],
   );

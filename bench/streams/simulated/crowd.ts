@@ -32,8 +32,9 @@ export function missedTargets(result: CrowdResult): string[] {
     missingAfterJoin: result.missingAfterJoin === 0,
     baseInTime: result.baseInTime >= 0.98,
     viewersInTime: result.viewersInTime >= 0.95,
-    depthRatio: result.depthRatio <= 2,
+    depthRatioMax: result.depthRatioMax <= 2,
     missingAfterExodus: result.missingAfterExodus === 0,
+    queuedMsMax: result.queuedMsMax <= 2_000,
   };
   const names = Object.keys(met) as (keyof typeof met)[];
   return names.filter(name => !met[name]).map(name => `${name} is ${result[name]}`);
@@ -110,7 +111,7 @@ export function runSteady(seed: number, count: number, periodsMs: readonly numbe
   const audience = new Audience(seed, { frameRate: FRAME_RATE });
   // One viewer in twenty states a budget that its line does not have.
   for (let i = 0; i < count / 20; i++) {
-    const setup = { uploadKbps: 2_000, uplinkKbps: audience.random.between(900, 1_800) };
+    const setup = { uploadKbps: 2_200, uplinkKbps: audience.random.between(900, 1_800) };
     audience.internet.clock.after(audience.random.between(0, GATHER_MS), () =>
       audience.join(setup),
     );

@@ -12,6 +12,7 @@ import type { Node } from '../../../src/streams/tree/ring-network.ts';
 import { PART_BYTES } from '../../../src/streams/tree/wire.ts';
 import type { PeerId } from '../../../src/index.ts';
 import { Clock, type Task } from './clock.ts';
+import { UploadCheck } from './upload-check.ts';
 
 /*
  * A light model of pipes. Each tab has an uplink and a downlink that send one message at a time, and
@@ -71,12 +72,11 @@ export class Tab implements Network {
   readonly internet: Internet;
   readonly line: Line;
   readonly latencyMs: number;
+  readonly upload: UploadCheck;
   readonly ends = new Set<End>();
   isRunning = true;
   uplinkFreeAtMs = 0;
   downlinkFreeAtMs = 0;
-  /** The bytes of packets sent to other browsers. */
-  uploadedBytes = 0;
   readonly #index: number;
   readonly #clockOffsetMs: number;
   #node: Node | null = null;
@@ -84,7 +84,8 @@ export class Tab implements Network {
   /** What happens while the tab is stopped waits here. */
   #deferred: (() => void)[] = [];
 
-  constructor(internet: Internet, line: Line) {
+  constructor(internet: Internet, line: Line, budgetKbps: number) {
+    this.upload = new UploadCheck(budgetKbps);
     this.internet = internet;
     this.line = line;
     this.#index = internet.tabs.size;
@@ -191,8 +192,12 @@ class End implements Link, Task<Message | null> {
   #isOpen = true;
   #arrivesAtMs = 0;
   /** For each unconfirmed message: when it was sent, and when its confirmation is back. */
-  #flight: number[] = [];
+  readonly #flight: number[] = [];
+  /** The part of `#flight` that is in use. Reusing the array spares the garbage collector. */
   #head = 0;
+  #tail = 0;
+  /** The bitrate in the latest status sent. Only a parent sends one. */
+  #kbps: number | null = null;
 
   constructor(from: Tab, to: Tab, other: End | null) {
     this.#from = from;
@@ -205,17 +210,20 @@ class End implements Link, Task<Message | null> {
   }
 
   get queuedMs(): number {
-    const [flight, { nowMs }] = [this.#flight, this.#clock];
-    while (this.#head < flight.length && flight[this.#head + 1]! <= nowMs) this.#head += 2;
-    if (this.#head === flight.length) return 0;
-    return Math.max(0, nowMs - flight[this.#head]! - 2 * this.#latencyMs);
+    const sentAtMs = this.#oldestInFlight();
+    if (sentAtMs === undefined) return 0;
+    return Math.max(0, this.#clock.nowMs - sentAtMs - 2 * this.#latencyMs);
   }
 
   send(message: Message): void {
     if (!this.#isOpen) return;
     const isPacket = message.type === 'packet';
     const bytes = isPacket ? packetBytes(message) : (CONTROL_BYTES[message.type] ?? 400);
-    if (isPacket && !this.isLocal) this.#from.uploadedBytes += bytes;
+    if (isPacket && !this.isLocal) this.#from.upload.add(bytes, this.#clock.nowMs);
+    if (message.type === 'status' && !this.isLocal && message.kbps !== this.#kbps) {
+      this.#from.upload.update(this.#kbps === null ? 1 : 0, message.kbps, this.#clock.nowMs);
+      this.#kbps = message.kbps;
+    }
     let rest = bytes;
     for (; rest > PART_BYTES; rest -= PART_BYTES) this.#sendPart({ type: 'beat' }, PART_BYTES);
     this.#sendPart(message, rest);
@@ -223,8 +231,7 @@ class End implements Link, Task<Message | null> {
 
   close(): void {
     if (!this.#isOpen) return;
-    this.#isOpen = false;
-    this.#from.ends.delete(this);
+    this.#end();
     this.#clock.at(this.#transmit(20), this.other, null);
   }
 
@@ -232,17 +239,31 @@ class End implements Link, Task<Message | null> {
     if (!this.#isOpen) return;
     if (!this.#from.isRunning) return this.#from.whenRunning(() => this.run(message));
     if (message) return this.listener?.onMessage(message);
+    this.#end();
+    this.listener?.onClose();
+  }
+
+  #end(): void {
     this.#isOpen = false;
     this.#from.ends.delete(this);
-    this.listener?.onClose();
+    if (this.#kbps !== null) this.#from.upload.update(-1, this.#kbps, this.#clock.nowMs);
+  }
+
+  /** Forgets the confirmed messages, and returns when the oldest other one was sent. */
+  #oldestInFlight(): number | undefined {
+    const flight = this.#flight;
+    while (this.#head < this.#tail && flight[this.#head + 1]! <= this.#clock.nowMs) this.#head += 2;
+    if (this.#head === this.#tail) this.#head = this.#tail = 0;
+    return this.#tail > 0 ? flight[this.#head] : undefined;
   }
 
   #sendPart(message: Message, bytes: number): void {
     const { nowMs } = this.#clock;
     const arrivesAtMs = this.#transmit(bytes);
-    if (this.#head > 128) [this.#flight, this.#head] = [this.#flight.slice(this.#head), 0];
     const confirmedAtMs = this.#to.isRunning ? arrivesAtMs : nowMs + DETECTION_MS;
-    this.#flight.push(nowMs, confirmedAtMs + this.#latencyMs);
+    this.#oldestInFlight();
+    this.#flight[this.#tail++] = nowMs;
+    this.#flight[this.#tail++] = (Math.ceil(confirmedAtMs) + this.#latencyMs) | 0;
     const { internet } = this.#from;
     if (this.#to.isRunning && arrivesAtMs - nowMs > internet.queuedMsMax) {
       internet.queuedMsMax = arrivesAtMs - nowMs;

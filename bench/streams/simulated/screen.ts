@@ -2,6 +2,8 @@ import type { Frame } from '../../../src/streams/frame.ts';
 
 /** A frame that takes longer than the largest playout buffer is too late. */
 export const DEADLINE_MS = 1_000;
+/** A picture depends on one of this many latest ones. */
+const RECENT_MAX = 16;
 
 /** What one viewer has received. Throws if a frame is out of order, or lacks the one it depends on. */
 export class Screen {
@@ -20,8 +22,8 @@ export class Screen {
   #epoch = -1;
   #number = -1;
   #audioNumber = -1;
-  /** The numbers of the latest pictures, each at its number modulo the length. */
-  readonly #recent = new Int32Array(64);
+  /** Bit i is set if the picture `#number - i` has come. */
+  #recent = 0;
   #pictureAtMs = Infinity;
   #soundAtMs = Infinity;
 
@@ -59,10 +61,13 @@ export class Screen {
     }
     const { number, dependsOn, layer } = frame;
     if (number <= this.#number) throw new Error(`picture ${number} came after ${this.#number}`);
-    if (dependsOn !== null && this.#recent[dependsOn % 64] !== dependsOn) {
+    const age = this.#number - (dependsOn ?? 0);
+    if (dependsOn !== null && (age < 0 || age >= RECENT_MAX || !(this.#recent & (1 << age)))) {
       throw new Error(`picture ${number} came without ${dependsOn}`);
     }
-    this.#recent[number % 64] = this.#number = number;
+    const step = Math.min(number - this.#number, RECENT_MAX);
+    this.#recent = ((this.#recent << step) & ((1 << RECENT_MAX) - 1)) | 1;
+    this.#number = number;
     this.firstPictureAtMs ??= nowMs;
     this.pictureGapMsMax = Math.max(this.pictureGapMsMax, nowMs - this.#pictureAtMs);
     this.#pictureAtMs = nowMs;
@@ -76,7 +81,7 @@ export class Screen {
     if (epoch < this.#epoch) throw new Error(`epoch ${epoch} came after ${this.#epoch}`);
     this.#epoch = epoch;
     this.#number = this.#audioNumber = -1;
-    this.#recent.fill(-1);
+    this.#recent = 0;
     this.firstPictureAtMs = null;
   }
 }

@@ -39,9 +39,19 @@ export class BitrateLoop {
     if ((below > 0 && below >= totals.viewers / 5) || lacksPlaces) return this.#cut(nowMs);
     const isCalm = below <= totals.viewers / 10 && waiting === 0 && totals.roomIfRaised >= 0;
     if (!isCalm || this.kbps === this.#kbpsMax || nowMs - this.#cutAtMs < this.#waitMs) return;
-    this.kbps = Math.min(this.#kbpsMax, Math.floor(this.kbps * RAISE_FACTOR));
+    this.kbps = this.#nextKbps();
     this.#raisedAtMs = nowMs;
     if (this.kbps === this.#kbpsMax) this.#waitMs = Math.max(PERIOD_MS, this.#waitMs / 2);
+  }
+
+  /**
+   * The steps are counted down from the highest bitrate, so that the last one is a whole step too.
+   * Nodes report their room for a whole step, and a budget may have none beyond the highest bitrate.
+   */
+  #nextKbps(): number {
+    let kbps = this.#kbpsMax;
+    while (Math.floor(kbps / RAISE_FACTOR) > this.kbps) kbps /= RAISE_FACTOR;
+    return Math.floor(kbps);
   }
 
   #cut(nowMs: number): void {

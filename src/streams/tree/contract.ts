@@ -97,7 +97,7 @@ export interface StreamSource {
 export type ViewerState = 'waiting' | 'joining' | 'playing' | 'stalled' | 'unreachable' | 'ended';
 
 export interface ViewerOptions {
-  /** The upload budget for relaying, in kbit/s. Default 2,000. With 0 the viewer does not relay. */
+  /** The upload budget for relaying, in kbit/s. Default 2,200. With 0 the viewer does not relay. */
   readonly uploadKbps?: number;
   /**
    * Receives the frames of each track in order, and a picture only after the one it depends on. After a

@@ -4,7 +4,9 @@ import { TICK_MS } from './limits.ts';
 import type { Address, Message, MessageOf } from './messages.ts';
 import type { Link } from './network.ts';
 import type { Position } from './position.ts';
+import type { RateMeter } from './rate-meter.ts';
 import { References } from './references.ts';
+import type { UploadWindow } from './upload-window.ts';
 
 /** Behind a longer queue nothing is sent. */
 const QUEUE_MS_MAX = 2_000;
@@ -13,6 +15,9 @@ const QUEUE_MS_MAX = 2_000;
 const SAVED_MS_MAX = 600;
 /** How far each layer may overdraw the share, so that upper layers are dropped first. The base layer of a group that fits the share always passes. */
 const OVERDRAFT_MS = [1_400, 450, 300] as const;
+
+/** A base frame or audio waits this long for room in the node's budget. Upper layers do not wait. */
+const HOLD_MS_MAX = 600;
 
 const STATUS_MS = 1_000;
 /** While the pipe has a queue, more statuses let the child measure it. */
@@ -28,7 +33,13 @@ export interface Caller {
   readonly isLocal: boolean;
 }
 
-/** One child of a node. It decides which frames the child gets; no other child depends on that. */
+/** What the edges of one node count their bytes in. */
+export interface Upload {
+  readonly window: UploadWindow;
+  readonly meter: RateMeter;
+}
+
+/** One child of a node. It decides which frames the child gets, and when. */
 export class Edge implements Caller {
   readonly link: Link;
   readonly address: Address;
@@ -47,6 +58,10 @@ export class Edge implements Caller {
 
   readonly #loop: LevelLoop;
   readonly #references: References;
+  /** Null within a browser. */
+  readonly #upload: Upload | null;
+  /** The packets that wait for room in the budget, oldest first. */
+  #held: { readonly packet: Packet; readonly untilMs: number }[] | null = null;
   #sequence: number;
   #sentAtMs: number;
   #savedMs = SAVED_MS_MAX;
@@ -55,7 +70,8 @@ export class Edge implements Caller {
   #statusAtMs = 0;
   #loweredAtMs = 0;
 
-  constructor(caller: Caller, attach: MessageOf<'attach'>, nowMs: number) {
+  constructor(caller: Caller, attach: MessageOf<'attach'>, upload: Upload, nowMs: number) {
+    this.#upload = caller.isLocal ? null : upload;
     this.link = caller.link;
     this.address = caller.address;
     this.isLocal = caller.isLocal;
@@ -81,25 +97,16 @@ export class Edge implements Caller {
     return this.level > 0 && this.heardAtMs > this.#loweredAtMs;
   }
 
-  /** Sends what the child can take of the packet, which has `bytes`. Returns the bytes sent. */
-  forward(packet: Packet, bytes: number, nowMs: number): number {
-    if (packet.sequence <= this.#sequence || this.link.queuedMs > QUEUE_MS_MAX) return 0;
-    this.#savedMs = Math.min(SAVED_MS_MAX, this.#savedMs + nowMs - this.#savedAtMs);
-    this.#savedAtMs = nowMs;
-    const { video } = packet;
-    if (!video) return this.#send(packet, bytes, nowMs);
-    if (this.#takes(video)) {
-      this.#references.add(video);
-      return this.#send(packet, bytes, nowMs);
-    }
-    // An empty packet still tells the child that the source is there.
-    if (packet.audio.length === 0 && nowMs - this.#sentAtMs < TICK_MS / 2) return 0;
-    const rest = { ...packet, video: null };
-    return this.#send(rest, packetBytes(rest), nowMs);
+  /** Sends what the child can take of the packet, which has `bytes`. */
+  forward(packet: Packet, bytes: number, nowMs: number): void {
+    this.#release(nowMs);
+    if (!this.#held && this.#offer(packet, bytes, nowMs, true)) return;
+    (this.#held ??= []).push({ packet, untilMs: nowMs + HOLD_MS_MAX });
   }
 
   /** Runs the edge loop, and keeps the child informed. */
   tick(position: Position, nowMs: number): void {
+    this.#release(nowMs);
     const before = this.level;
     this.#loop.update(this.link.queuedMs, nowMs);
     if (before === 0 && this.level > 0) this.#loweredAtMs = nowMs;
@@ -133,16 +140,47 @@ export class Edge implements Caller {
     if (this.link.queuedMs <= QUEUE_MS_MAX) this.link.send(message);
   }
 
-  #takes(video: EncodedVideo): boolean {
-    if (this.#loop.isOverflowing || this.#savedMs < -OVERDRAFT_MS[video.layer]) return false;
-    return includes(this.level, video) && this.#references.allows(video);
+  #release(nowMs: number): void {
+    if (!this.#held) return;
+    const waiting = this.#held.findIndex(
+      ({ packet, untilMs }) => !this.#offer(packet, packetBytes(packet), nowMs, nowMs < untilMs),
+    );
+    this.#held = waiting < 0 ? null : this.#held.slice(waiting);
   }
 
-  #send(packet: Packet, bytes: number, nowMs: number): number {
+  /** Sends the packet, or its audio, or nothing. Returns false if the packet should wait instead. */
+  #offer(packet: Packet, bytes: number, nowMs: number, canWait: boolean): boolean {
+    if (packet.sequence <= this.#sequence || this.link.queuedMs > QUEUE_MS_MAX) return true;
+    this.#savedMs = Math.min(SAVED_MS_MAX, this.#savedMs + nowMs - this.#savedAtMs);
+    this.#savedAtMs = nowMs;
+    const { video } = packet;
+    if (!video) return this.#send(packet, bytes, nowMs) || !canWait;
+    if (this.#takes(video, bytes, nowMs)) {
+      if (this.#send(packet, bytes, nowMs)) return true;
+      if (video.layer === 0 && canWait) return false;
+    }
+    // An empty packet still tells the child that the source is there.
+    if (packet.audio.length === 0 && nowMs - this.#sentAtMs < TICK_MS / 2) return true;
+    const rest = { ...packet, video: null };
+    return this.#send(rest, packetBytes(rest), nowMs) || !canWait;
+  }
+
+  #takes(video: EncodedVideo, bytes: number, nowMs: number): boolean {
+    if (this.#loop.isOverflowing || this.#savedMs < -OVERDRAFT_MS[video.layer]) return false;
+    if (!includes(this.level, video) || !this.#references.allows(video)) return false;
+    return video.layer === 0 || (this.#upload?.window.hasSpare(bytes, nowMs) ?? true);
+  }
+
+  /** Returns false if the budget has no room for the packet. */
+  #send(packet: Packet, bytes: number, nowMs: number): boolean {
+    if (this.#upload?.window.fits(bytes, nowMs) === false) return false;
+    this.#upload?.window.add(bytes, nowMs);
+    this.#upload?.meter.add(bytes);
+    if (packet.video) this.#references.add(packet.video);
     this.#sequence = packet.sequence;
     this.#sentAtMs = nowMs;
     this.#savedMs -= (bytes * 8) / this.shareKbps;
     this.link.send(packet);
-    return bytes;
+    return true;
   }
 }

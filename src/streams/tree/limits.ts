@@ -4,6 +4,9 @@ export const TICK_MS = 100;
 /** The most viewers of other browsers that one node feeds, and separately of its own browser. */
 export const PLACES_MAX = 8;
 
+/** A node may exceed its budget's places for this long. */
+export const EXTRA_MS_MAX = 5_000;
+
 /** A longer path is refused, which bounds the size of messages. */
 export const PATH_LENGTH_MAX = 48;
 
@@ -17,9 +20,17 @@ export const KBPS_FLOOR = 150;
 export const RAISE_FACTOR = 1.1;
 
 /** What a stream needs besides its video: Opus at 32 kbit/s, headers and control messages. */
-export const OVERHEAD_KBPS = 48;
+const OVERHEAD_KBPS = 48;
+
+/** The budget holds for any 5 s. Those can have three key frames, and so more than the mean bitrate. */
+const KEY_FRAMES_RATIO = 0.1;
+
+/** The upload that one child needs at a video bitrate. */
+export function copyKbps(kbps: number): number {
+  return Math.round(kbps * (1 + KEY_FRAMES_RATIO)) + OVERHEAD_KBPS;
+}
 
 /** The number of children that an upload budget can feed at a video bitrate. */
 export function placesFor(uploadKbps: number, kbps: number): number {
-  return Math.min(PLACES_MAX, Math.floor(uploadKbps / (kbps + OVERHEAD_KBPS)));
+  return Math.min(PLACES_MAX, Math.floor(uploadKbps / copyKbps(kbps)));
 }

@@ -159,7 +159,7 @@ export class Member implements UpstreamHost {
     totals.levels[profile.level] = (totals.levels[profile.level] ?? 0) + 1;
     totals.delayMsSum += profile.delayMs;
     totals.delayMsMax = Math.max(totals.delayMsMax, profile.delayMs);
-    totals.depthMax = Math.max(totals.depthMax, this.position.depth);
+    this.position.height = totals.height;
     const offers = bestOffers(relay.offers(), () => this.#network.random());
     const climber = bestClimber(relay.children);
     const isNews = relay.hasNews;

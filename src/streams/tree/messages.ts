@@ -30,7 +30,7 @@ const offer = v.object({ address, depth, free: places, weakest: places });
 const offers = listOf(offer, LIST_LENGTH_MAX);
 export type Offer = v.InferOutput<typeof offer>;
 
-/** A viewer that could move up. `strength` is its proved places, `reach` the depth of its subtree's end. */
+/** A viewer that could move up. `strength` is its proved places, `reach` the hops from the reporting node to its subtree's end. */
 const climber = v.object({ address, strength: places, reach: count });
 export type Climber = v.InferOutput<typeof climber>;
 
@@ -40,7 +40,8 @@ const totals = v.object({
   levels: v.pipe(v.array(count), v.length(LEVELS.length)),
   delayMsSum: amount,
   delayMsMax: amount,
-  depthMax: count,
+  /** The hops from the subtree's root to its end. Unlike a depth, a move of the root does not outdate it. */
+  height: count,
   /** Places minus children: now, after a raise of the bitrate, and at the lowest bitrate. */
   room: amount,
   roomIfRaised: amount,

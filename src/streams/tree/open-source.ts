@@ -11,14 +11,13 @@ import type {
   VideoInput,
 } from './contract.ts';
 import { guarded } from './guarded.ts';
-import { OVERHEAD_KBPS } from './limits.ts';
+import { copyKbps } from './limits.ts';
 import { RingNetwork } from './ring-network.ts';
 import { SourceNode } from './source-node.ts';
 import type { Claim } from './viewer-node.ts';
 
 const DEFAULT_KBPS = 600;
-/** Four copies, with a margin for an encoder that overshoots. */
-const DEFAULT_COPIES = 4.4;
+const DEFAULT_COPIES = 4;
 
 /**
  * Claims the name and starts the root of its tree. Rejects with `taken` if another source of that
@@ -62,7 +61,7 @@ function checkRates({ kbps, uploadKbps }: SourceRates, current: Rates): Rates {
 }
 
 function uploadOf({ kbps, uploadKbps }: Rates): number {
-  return uploadKbps ?? DEFAULT_COPIES * (kbps + OVERHEAD_KBPS);
+  return uploadKbps ?? DEFAULT_COPIES * copyKbps(kbps);
 }
 
 class RingSource implements StreamSource {

@@ -7,7 +7,7 @@ import { guarded } from './guarded.ts';
 import { RingNetwork } from './ring-network.ts';
 import { ViewerNode } from './viewer-node.ts';
 
-const DEFAULT_UPLOAD_KBPS = 2_000;
+const DEFAULT_UPLOAD_KBPS = 2_200;
 
 /** Joins the tree of the name's current source, and of each later one. Throws `invalid-argument`. */
 export function openViewer(ring: Tabring, name: string, options: ViewerOptions): StreamViewer {

@@ -1,5 +1,6 @@
 import type { Edge } from './edge.ts';
-import { OVERHEAD_KBPS, PLACES_MAX, placesFor } from './limits.ts';
+import { copyKbps, PLACES_MAX, placesFor } from './limits.ts';
+import { UploadWindow } from './upload-window.ts';
 
 /** A child counts as fed well after this time at the top level. */
 const PROOF_MS = 3_000;
@@ -15,6 +16,8 @@ const RETRY_MS_MAX = 600_000;
  */
 export class PlaceLoop {
   budgetKbps: number;
+  /** What the node has sent lately, in this epoch or an earlier one. */
+  readonly sent = new UploadWindow();
   readonly #placesMin: number;
   #limitKbps = Infinity;
   #changedAtMs = -Infinity;
@@ -44,16 +47,15 @@ export class PlaceLoop {
     const well = judged.filter(child => child.level === 0 && nowMs - child.sinceMs >= PROOF_MS);
     this.#proved = Math.max(this.#proved, well.length);
     const behind = judged.filter(child => child.isBehind).length;
-    const copyKbps = kbps + OVERHEAD_KBPS;
     const waitedMs = nowMs - this.#changedAtMs;
     if (behind > judged.length / 2 && behind > this.#placesMin) {
-      const limitKbps = (children.length - 1) * copyKbps;
+      const limitKbps = (children.length - 1) * copyKbps(kbps);
       if (waitedMs < SETTLE_MS || limitKbps >= this.#limitKbps) return;
       if (this.#wasRaised) this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
       this.#proved = 0;
       this.#change(limitKbps, nowMs);
     } else if (this.#limitKbps < this.budgetKbps && waitedMs >= this.#retryMs) {
-      this.#change(this.#limitKbps + copyKbps, nowMs);
+      this.#change(this.#limitKbps + copyKbps(kbps), nowMs);
     }
   }
 

@@ -26,6 +26,8 @@ export class Position {
   kbps = 0;
   /** The source knows free places well above this depth, so deeper viewers should move up. */
   depthGoal = PATH_LENGTH_MAX;
+  /** The hops from this node to the end of its subtree. */
+  height = 0;
   delayMs = 0;
   /** The source's clock minus this node's. */
   clockOffsetMs = 0;
@@ -38,6 +40,14 @@ export class Position {
 
   get depth(): number {
     return this.path.length - 1;
+  }
+
+  /**
+   * The depth of the lowest acceptable parent. A move may cost the subtree one hop. It may cost more
+   * if the subtree then ends at most `1 + slack` hops below the goal.
+   */
+  parentDepthMax(slack: number): number {
+    return Math.max(this.depth, this.depthGoal - this.height + slack);
   }
 
   isFed(nowMs: number): boolean {

@@ -19,6 +19,7 @@ export class Probe {
   /** The shortest time that the node has taken to answer. */
   roundTripMs = Infinity;
   readonly #network: Network;
+  readonly #epoch: number;
   #link: Link | null = null;
   #askedAtMs: number | null = null;
   #isClosed = false;
@@ -28,7 +29,8 @@ export class Probe {
     this.sinceMs = network.now();
     this.listener = listener;
     this.#network = network;
-    network.connect(to.address, link => this.#onLink(link, to.epoch));
+    this.#epoch = to.epoch;
+    network.connect(to.address, link => this.#onLink(link));
   }
 
   send(message: Message): void {
@@ -41,12 +43,16 @@ export class Probe {
     this.send(message);
   }
 
+  askForInfo(): void {
+    this.ask({ type: 'probe', epoch: this.#epoch, address: this.#network.address });
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#link?.close();
   }
 
-  #onLink(link: Link | null, epoch: number): void {
+  #onLink(link: Link | null): void {
     if (this.#isClosed) return link?.close();
     if (!link) return this.listener.onClose(this);
     this.#link = link;
@@ -54,7 +60,7 @@ export class Probe {
       onMessage: message => this.#onMessage(message),
       onClose: () => this.listener.onClose(this),
     };
-    this.ask({ type: 'probe', epoch, address: this.#network.address });
+    this.askForInfo();
   }
 
   #onMessage(message: Message): void {

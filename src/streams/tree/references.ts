@@ -2,31 +2,38 @@ import type { EncodedVideo } from '../frame.ts';
 
 /** The latest picture of each layer that a receiver has. Later pictures can depend only on these. */
 export class References {
-  readonly #numbers = [-1, -1, -1];
+  /** The latest picture of layer 0, of layers 0 and 1, and of all layers; -1 for none. */
+  #base: number;
+  #middle: number;
+  #top: number;
 
   /** Takes the `numbers` of another instance. */
-  constructor(numbers: readonly number[] = []) {
-    for (const [layer, number] of numbers.entries()) this.#numbers[layer] = number;
+  constructor([base = -1, middle = -1, top = -1]: readonly number[] = []) {
+    this.#base = base;
+    this.#middle = middle;
+    this.#top = top;
   }
 
   get numbers(): number[] {
-    return this.#numbers.filter(number => number >= 0);
+    return [this.#base, this.#middle, this.#top].filter(number => number >= 0);
   }
 
   /** Whether the picture is new, and the receiver has the one that it depends on. */
   allows({ number, dependsOn }: EncodedVideo): boolean {
-    if (number <= (this.#numbers[2] ?? -1)) return false;
-    return dependsOn === null || this.#numbers.includes(dependsOn);
+    if (number <= this.#top) return false;
+    if (dependsOn === null) return true;
+    return dependsOn === this.#base || dependsOn === this.#middle || dependsOn === this.#top;
   }
 
   /** The picture that a new one of this layer depends on: the latest of a lower layer, or of layer 0. */
   referenceFor(layer: number): number | null {
-    const number = this.#numbers[Math.max(0, layer - 1)] ?? -1;
+    const number = layer === 2 ? this.#middle : this.#base;
     return number < 0 ? null : number;
   }
 
   add({ number, layer }: EncodedVideo): void {
-    // Entry i holds the latest picture of layers 0 to i.
-    for (let i = layer; i < 3; i++) this.#numbers[i] = number;
+    if (layer === 0) this.#base = number;
+    if (layer <= 1) this.#middle = number;
+    this.#top = number;
   }
 }

@@ -1,9 +1,10 @@
 import { packetBytes, type Packet } from '../frame.ts';
 import { Cache } from './cache.ts';
-import { Edge, type Caller } from './edge.ts';
+import { Edge, type Caller, type Upload } from './edge.ts';
 import {
+  copyKbps,
+  EXTRA_MS_MAX,
   KBPS_FLOOR,
-  OVERHEAD_KBPS,
   PATH_LENGTH_MAX,
   PLACES_MAX,
   placesFor,
@@ -25,8 +26,6 @@ import { isOnPath, type Position } from './position.ts';
 import { RateMeter } from './rate-meter.ts';
 import { addTotals, bestOffers, betterClimber, emptyTotals, suits } from './subtree.ts';
 
-/** A node may exceed its budget's places for this long. */
-const EXTRA_MS_MAX = 5_000;
 /** A child that has not reported for this long is dropped. */
 const CHILD_TIMEOUT_MS = 4_000;
 const INVITE_PERIOD_MS = 2_000;
@@ -48,11 +47,12 @@ export interface RelayOptions {
  * 2. It admits at most one child beyond its places: an orphan, or a relay that is stronger than one
  *    of its children. It then asks the weakest child to move, and drops it after `EXTRA_MS_MAX`.
  * 3. It invites the strongest viewer of its subtree into a free place, or that of a weaker child.
+ * 4. Its packets of any 5 s fit the upload budget, plus one copy if the extra place was in use.
  */
 export class Relay implements LobbyHost {
   readonly epoch: number;
   readonly position: Position;
-  readonly upload: RateMeter;
+  readonly upload: Upload;
   /** Whether the offers of this subtree have changed. The owner clears it. */
   hasNews = false;
   readonly #network: Network;
@@ -63,6 +63,8 @@ export class Relay implements LobbyHost {
   /** The children in other browsers, which take places. */
   #remote: readonly Edge[] = [];
   #knownPlaces = 0;
+  /** The upload budget. A lowered one takes effect when the surplus children have gone. */
+  #budgetKbps = 0;
   #overBudgetSinceMs: number | null = null;
   #updatedAtMs: number;
   #invitedAtMs = -Infinity;
@@ -75,7 +77,7 @@ export class Relay implements LobbyHost {
     this.#placeLoop = placeLoop;
     this.#lobby = new Lobby(network, this);
     this.#updatedAtMs = network.now();
-    this.upload = new RateMeter(network.now());
+    this.upload = { window: placeLoop.sent, meter: new RateMeter(network.now()) };
   }
 
   get children(): readonly Edge[] {
@@ -94,13 +96,13 @@ export class Relay implements LobbyHost {
 
   /** Sends a new packet to the children, and keeps it for later ones. */
   forward(packet: Packet, bytes: number, nowMs: number): void {
-    for (const child of this.#children) this.#feed(child, packet, bytes, nowMs);
+    for (const child of this.#children) child.forward(packet, bytes, nowMs);
     this.#cache.add(packet, bytes);
   }
 
   tick(nowMs: number): void {
     for (const child of this.#children) child.tick(this.position, nowMs);
-    this.upload.tick(nowMs);
+    this.upload.meter.tick(nowMs);
     if (this.places !== this.#knownPlaces) this.#rebalance(nowMs);
     if (nowMs - this.#updatedAtMs >= 1_000) this.#update(nowMs);
   }
@@ -194,7 +196,11 @@ export class Relay implements LobbyHost {
     const earlier = this.#children.find(({ address }) => address === caller.address);
     if (earlier) this.#drop(earlier);
     if (!this.#canAdmit(caller, attach, nowMs)) return false;
-    const child = new Edge(caller, attach, nowMs);
+    // There is only one extra place. If it is in use, the orphan gets that of a failed child.
+    const isOver = !caller.isLocal && this.#remote.length > this.places;
+    const failed = isOver ? this.#remote.find(child => child.isSuspected) : undefined;
+    if (failed) this.#drop(failed);
+    const child = new Edge(caller, attach, this.upload, nowMs);
     child.link.listener = {
       onMessage: message => this.#onMessage(child, message),
       onClose: () => this.#drop(child),
@@ -205,7 +211,7 @@ export class Relay implements LobbyHost {
     for (const packet of this.#cache.since(attach.after)) {
       // A burst of pictures would hold up the audio of a child that is already behind.
       const missed = attach.level > 0 ? { ...packet, video: null } : packet;
-      this.#feed(child, missed, packetBytes(missed), nowMs);
+      child.forward(missed, packetBytes(missed), nowMs);
     }
     return true;
   }
@@ -233,11 +239,6 @@ export class Relay implements LobbyHost {
     return { address: this.#network.address, depth, free: Math.max(0, free), weakest };
   }
 
-  #feed(child: Edge, packet: Packet, bytes: number, nowMs: number): void {
-    const sent = child.forward(packet, bytes, nowMs);
-    if (!child.isLocal) this.upload.add(sent);
-  }
-
   #onMessage(child: Edge, message: Message): void {
     if (message.type !== 'report') return this.#drop(child);
     child.report = message;
@@ -261,17 +262,20 @@ export class Relay implements LobbyHost {
   #rebalance(nowMs: number): void {
     this.#knownPlaces = this.places;
     this.hasNews = true;
-    this.#share();
+    this.#share(nowMs);
     this.#shed(nowMs);
   }
 
   /** Divides the budget. The extra place comes on top of it. */
-  #share(): void {
+  #share(nowMs: number): void {
     const { budgetKbps } = this.#placeLoop;
     const { kbps } = this.position;
     const count = Math.max(1, Math.min(this.#remote.length, placesFor(budgetKbps, kbps)));
-    const shareKbps = Math.max(budgetKbps / count, kbps + OVERHEAD_KBPS);
+    const shareKbps = Math.max(budgetKbps / count, copyKbps(kbps));
     for (const child of this.#remote) child.shareKbps = shareKbps;
+    this.#budgetKbps = Math.max(budgetKbps, this.#excessOverBudget() > 0 ? this.#budgetKbps : 0);
+    const hasExtra = this.#remote.length > placesFor(this.#budgetKbps, kbps);
+    this.upload.window.setLimit(this.#budgetKbps + (hasExtra ? copyKbps(kbps) : 0), nowMs);
   }
 
   /** Asks the children beyond the places to move, weakest first. Returns them. */
@@ -305,7 +309,7 @@ export class Relay implements LobbyHost {
     }
     this.#lobby.update(nowMs);
     this.#placeLoop.update(this.#remote, this.position.kbps, nowMs);
-    this.#share();
+    this.#share(nowMs);
     const surplus = this.#shed(nowMs);
     // The next update would be too late.
     if (nowMs - (this.#overBudgetSinceMs ?? nowMs) > EXTRA_MS_MAX - 1_100) {

@@ -1,7 +1,7 @@
 import type { Address, Offer } from './messages.ts';
 
 /** A round gives up after this many nodes, and asks the source again. */
-const ROUND_PROBES_MAX = 9;
+const ROUND_PROBES_MAX = 12;
 
 /** The candidates of one round of a search. */
 export class Round {

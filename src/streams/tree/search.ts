@@ -6,7 +6,9 @@ import { Round } from './round.ts';
 import { suits } from './subtree.ts';
 
 const PARALLEL_PROBES = 3;
-const OPEN_PROBES_MAX = 12;
+/** An orphan that has searched for this long probes more nodes at a time: many may have gone together. */
+const WIDE = { afterMs: 500, probes: 6 };
+const OPEN_PROBES_MAX = 16;
 /** A slower probe stays open, but no longer holds up others. */
 const PROBE_SLOW_MS = 1_000;
 const PROBE_MS_MAX = 12_000;
@@ -20,6 +22,10 @@ const ATTACH_SLOW_MS = 200;
 const ATTACH_MS_MAX = 600;
 /** An orphan may use the extra place of a node for this long. */
 const ORPHAN_MS = 3_000;
+/** A search refuses deep parents. It accepts one more hop after each step, and in the end any. */
+const SHALLOW = { stepMs: 1_000, steps: 3 };
+/** A node that is cut off from the source is usually fed again soon. An orphan keeps asking a few. */
+const STARVED = { probesMax: 4, askMs: 200 };
 const OFFERS_STALE_MS = 800;
 /** Before this time, offers that lead nowhere more likely name tabs that have gone. */
 const UNREACHABLE_MS = 5_000;
@@ -37,6 +43,8 @@ export interface Goal {
   readonly only?: 'hints' | 'local';
   /** Accepts only nodes at this depth or higher up. */
   readonly depthMax?: number;
+  /** When the first search for the same move began. */
+  readonly sinceMs?: number;
 }
 
 /** What a search needs of its viewer. */
@@ -48,6 +56,7 @@ export interface SearchHost {
   /** Whether the search must go on until it succeeds. Otherwise it ends after one round. */
   readonly needsParent: boolean;
   readonly strength: number;
+  parentDepthMax(slack: number): number;
   attachment(failed: Address | null): MessageOf<'attach'>;
   /** A node has admitted the viewer. The search has ended, and the host owns the probe. */
   onAdmitted(probe: Probe, status: MessageOf<'status'>): void;
@@ -66,9 +75,13 @@ export class Search implements ProbeListener {
   readonly #goal: Goal;
   readonly #sinceMs: number;
   readonly #probes = new Set<Probe>();
+  /** The probes of starved nodes with free places, and when to ask each again. */
+  readonly #starved = new Map<Probe, number>();
   #round: Round;
   #attaching: { readonly probe: Probe; readonly sinceMs: number } | null = null;
   #attachMsMax = ATTACH_MS_MAX;
+  /** Two hops below the source's offers. */
+  #offeredDepthMax = Infinity;
   #firstUsableMs: number | null = null;
   #isWaitingForLocal = false;
   #isOver = false;
@@ -94,6 +107,7 @@ export class Search implements ProbeListener {
   advance(): void {
     const nowMs = this.#network.now();
     this.#expire(nowMs);
+    this.#askStarved(nowMs);
     const best = this.#attaching ? null : this.#choose(nowMs);
     if (best) this.#attach(best);
     if (this.#attaching && nowMs - this.#attaching.sinceMs < ATTACH_SLOW_MS) return;
@@ -135,18 +149,40 @@ export class Search implements ProbeListener {
     return isRecent ? (this.#goal.failed ?? null) : null;
   }
 
+  get #depthMax(): number {
+    const { depthMax, sinceMs = this.#sinceMs } = this.#goal;
+    if (depthMax !== undefined) return depthMax;
+    const slack = Math.floor((this.#network.now() - sinceMs) / SHALLOW.stepMs);
+    if (slack >= SHALLOW.steps) return Infinity;
+    return Math.min(this.#host.parentDepthMax(slack), this.#offeredDepthMax + slack);
+  }
+
   #onInfo(probe: Probe, { path, offer, isFed, isLocal, below }: MessageOf<'info'>): void {
     const { only } = this.#goal;
     const { parent } = this.#host;
     if (isOnPath(path, this.#network.address)) return this.#discard(probe);
     if (isLocal && !isFed && parent === null && !this.isRescue) this.#isWaitingForLocal = true;
     if (!only) this.#round.add(below.filter(other => this.#suits(other)));
-    const hasPlace = only !== 'local' && (this.#suits(offer) || this.#failed !== null);
-    if (!isFed || !(isLocal || hasPlace)) this.#discard(probe);
+    const hasExtra = this.#failed !== null && offer.depth <= this.#depthMax;
+    const hasPlace = only !== 'local' && (this.#suits(offer) || hasExtra);
+    this.#starved.delete(probe);
+    if (isFed && (isLocal || hasPlace)) return;
+    const isWorthWaiting = !isFed && offer.free > 0 && this.isRescue && this.#host.needsParent;
+    if (!isWorthWaiting || this.#starved.size >= STARVED.probesMax) return this.#discard(probe);
+    probe.info = null;
+    this.#starved.set(probe, this.#network.now() + STARVED.askMs);
+  }
+
+  #askStarved(nowMs: number): void {
+    for (const [probe, dueMs] of this.#starved) {
+      if (nowMs < dueMs) continue;
+      this.#starved.set(probe, Infinity);
+      probe.askForInfo();
+    }
   }
 
   #suits(offer: Offer): boolean {
-    return suits(offer, this.#host.strength) && offer.depth <= (this.#goal.depthMax ?? Infinity);
+    return suits(offer, this.#host.strength) && offer.depth <= this.#depthMax;
   }
 
   /** The best node that has answered, once it is not worth waiting for others. */
@@ -185,7 +221,8 @@ export class Search implements ProbeListener {
   #probeMore(nowMs: number): boolean {
     const open = [...this.#probes];
     let active = open.filter(probe => probe.info ?? nowMs - probe.sinceMs < PROBE_SLOW_MS).length;
-    while (active < PARALLEL_PROBES) {
+    const isWide = this.isRescue && nowMs - this.#sinceMs >= WIDE.afterMs;
+    while (active < (isWide ? WIDE.probes : PARALLEL_PROBES)) {
       const address = this.#round.next();
       if (address === null) break;
       if (this.#probe(address)) active++;
@@ -220,6 +257,9 @@ export class Search implements ProbeListener {
     round.retryMs = retryMs;
     round.staleAtMs = this.#network.now() + Math.max(retryMs, OFFERS_STALE_MS);
     round.hasReached ||= offers.length === 0;
+    if (offers.length > 0 && !this.isRescue) {
+      this.#offeredDepthMax = Math.max(...offers.map(({ depth }) => depth)) + 2;
+    }
     for (const address of local) this.#probe(address);
     if (this.#goal.only !== 'local') round.add(offers.filter(offer => this.#suits(offer)));
   }
@@ -246,6 +286,7 @@ export class Search implements ProbeListener {
   #discard(probe: Probe): void {
     probe.close();
     this.#probes.delete(probe);
+    this.#starved.delete(probe);
     if (this.#attaching?.probe === probe) this.#attaching = null;
   }
 }

@@ -58,7 +58,7 @@ export class SourceNode {
   }
 
   get stats(): SourceStats {
-    const { viewers, levels, delayMsSum, delayMsMax, depthMax, room } = this.#relay.totals();
+    const { viewers, levels, delayMsSum, delayMsMax, height, room } = this.#relay.totals();
     const counts = LEVELS.map((level, i) => [level, levels[i] ?? 0]);
     return {
       viewers,
@@ -66,11 +66,11 @@ export class SourceNode {
       levels: Object.fromEntries(counts) as SourceStats['levels'],
       delayMs: viewers === 0 ? 0 : Math.round(delayMsSum / viewers),
       delayMsMax,
-      depth: depthMax,
+      depth: height,
       children: this.#relay.children.length,
       freePlaces: Math.max(0, room),
       targetKbps: this.targetKbps,
-      uploadKbps: this.#relay.upload.kbps,
+      uploadKbps: this.#relay.upload.meter.kbps,
     };
   }
 

@@ -19,11 +19,14 @@ export class Spare implements ProbeListener {
   readonly #epoch: number;
   #probe: Probe | null = null;
   #isStanding = false;
+  #depth = 0;
   #askedAtMs = 0;
   #candidates: Address[] = [];
   readonly #tried = new Set<Address>();
   #pauseMs = PAUSE_MS;
   #pausedUntilMs = 0;
+  /** Grows each time all candidates have failed, because a deep spare is better than none. */
+  #depthSlack = 0;
 
   constructor(network: Network, position: Position, epoch: number) {
     this.#network = network;
@@ -49,12 +52,15 @@ export class Spare implements ProbeListener {
     this.#tried.clear();
     this.#pauseMs = PAUSE_MS;
     this.#pausedUntilMs = 0;
+    this.#depthSlack = 0;
     if (this.#probe?.info && this.#probe.address !== this.#position.parent) this.#askToStand();
     else this.close();
   }
 
   /** Call it at each tick while the viewer has a parent. */
   tick(nowMs: number): void {
+    // The viewer's own depth and the height of its subtree change too.
+    if (this.#isStanding && this.#isDeep) this.close();
     if (this.#isStanding || nowMs < this.#pausedUntilMs) return;
     if (this.#probe && nowMs - this.#askedAtMs < ANSWER_MS_MAX) return;
     this.close();
@@ -63,6 +69,7 @@ export class Spare implements ProbeListener {
     if (address === undefined || this.#tried.size >= TRIES_MAX) {
       // Without any candidate there was no cost, and the parent may name some soon.
       this.#pausedUntilMs = nowMs + (this.#tried.size === 0 ? PAUSE_MS / 4 : this.#pauseMs);
+      if (this.#tried.size > 0) this.#depthSlack++;
       if (this.#tried.size > 0) this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
       return this.#tried.clear();
     }
@@ -80,6 +87,8 @@ export class Spare implements ProbeListener {
   onMessage(_: Probe, message: Message): void {
     const isExpected = message.type === 'info' || message.type === 'standing';
     if (!isExpected || !this.#isApart(message.path)) return this.close();
+    this.#depth = message.path.length - 1;
+    if (this.#isDeep) return this.close();
     if (message.type === 'standing') {
       this.#isStanding = true;
       return;
@@ -90,6 +99,10 @@ export class Spare implements ProbeListener {
 
   onClose(): void {
     this.close();
+  }
+
+  get #isDeep(): boolean {
+    return this.#depth > this.#position.parentDepthMax(this.#depthSlack);
   }
 
   #askToStand(): void {

@@ -51,8 +51,9 @@ export function bestClimber(children: readonly Edge[]): Climber | null {
   for (const { address, report } of children) {
     if (!report) continue;
     const { strength } = report.profile;
-    const own = strength === null ? null : { address, strength, reach: report.totals.depthMax };
-    best = betterClimber(betterClimber(best, own), report.climber);
+    const own = strength === null ? null : { address, strength, reach: report.totals.height + 1 };
+    const below = report.climber && { ...report.climber, reach: report.climber.reach + 1 };
+    best = betterClimber(betterClimber(best, own), below);
   }
   return best;
 }
@@ -61,10 +62,10 @@ export function bestClimber(children: readonly Edge[]): Climber | null {
 export function emptyTotals(): Totals {
   const levels = LEVELS.map(() => 0);
   const room = { room: 0, roomIfRaised: 0, roomAtFloor: 0 };
-  return { viewers: 0, levels, delayMsSum: 0, delayMsMax: 0, depthMax: 0, ...room };
+  return { viewers: 0, levels, delayMsSum: 0, delayMsMax: 0, height: 0, ...room };
 }
 
-/** Adds `part` to `sum`. */
+/** Adds the totals of a child's subtree to `sum`. */
 export function addTotals(sum: Totals, part: Totals): void {
   sum.viewers += part.viewers;
   for (let i = 0; i < LEVELS.length; i++) {
@@ -72,7 +73,7 @@ export function addTotals(sum: Totals, part: Totals): void {
   }
   sum.delayMsSum += part.delayMsSum;
   sum.delayMsMax = Math.max(sum.delayMsMax, part.delayMsMax);
-  sum.depthMax = Math.max(sum.depthMax, part.depthMax);
+  sum.height = Math.max(sum.height, part.height + 1);
   sum.room += part.room;
   sum.roomIfRaised += part.roomIfRaised;
   sum.roomAtFloor += part.roomAtFloor;

@@ -1,5 +1,5 @@
 import type { Packet } from '../frame.ts';
-import { PATH_LENGTH_MAX } from './limits.ts';
+import { EXTRA_MS_MAX, PATH_LENGTH_MAX } from './limits.ts';
 import type { Address, Message, MessageOf } from './messages.ts';
 import type { Network } from './network.ts';
 import { ParentClock } from './parent-clock.ts';
@@ -19,7 +19,7 @@ const BEHIND_MS_MAX = 600_000;
 const CLIMB_PAUSE_MS = 10_000;
 /** How much longer a viewer that is too deep waits than its parent. */
 const DEEP_MS = 500;
-/** The pause between its searches. */
+/** The pause between its searches, divided by the hops that it is too deep. */
 const DEEP_PAUSE_MS = 3_000;
 /** Tabs that were fed by a closed tab of their browser find parents first, and then share one place again. */
 const REGROUP_MS = 2_000;
@@ -57,6 +57,7 @@ export class Upstream implements ProbeListener, SearchHost {
   #isParentSilent = false;
   #attachedAtMs = 0;
   #climbedAtMs = -Infinity;
+  #askedToMoveAtMs = -Infinity;
   #deepSinceMs = 0;
   #regroupAtMs = Infinity;
   #behindSinceMs: number | null = null;
@@ -106,6 +107,10 @@ export class Upstream implements ProbeListener, SearchHost {
     return hasRested && !this.#search && !isLocal && !isBehind;
   }
 
+  parentDepthMax(slack: number): number {
+    return this.#position.parentDepthMax(slack);
+  }
+
   start(): void {
     this.#look({});
   }
@@ -140,6 +145,7 @@ export class Upstream implements ProbeListener, SearchHost {
     this.#search = null;
     this.moves++;
     this.#isParentSilent = false;
+    this.#askedToMoveAtMs = -Infinity;
     this.#attachedAtMs = this.#network.now();
     this.#silence.reset(this.#attachedAtMs);
     this.#clock = new ParentClock();
@@ -168,7 +174,7 @@ export class Upstream implements ProbeListener, SearchHost {
         this.#position.uncles = message.uncles;
         return;
       case 'move':
-        return this.#onMove(message);
+        return this.#onMove(message, nowMs);
       case 'invite':
         return this.#onInvite(message, nowMs);
       case 'end':
@@ -210,7 +216,9 @@ export class Upstream implements ProbeListener, SearchHost {
     this.#host.onPosition(isNewParent);
   }
 
-  #onMove({ offers, isUrgent }: MessageOf<'move'>): void {
+  #onMove({ offers, isUrgent }: MessageOf<'move'>, nowMs: number): void {
+    // The parent repeats the request each second.
+    if (nowMs - this.#askedToMoveAtMs > EXTRA_MS_MAX) this.#askedToMoveAtMs = nowMs;
     if (this.#search) return;
     // The source may know better places than those that are more than one hop lower.
     const near = offers.filter(
@@ -218,7 +226,7 @@ export class Upstream implements ProbeListener, SearchHost {
     );
     const hints = near.slice(0, 2).map(({ address }) => address);
     if (isUrgent && this.parent !== null && this.spare !== null) this.#rescue(this.parent);
-    else this.#look({ hints });
+    else this.#look({ hints, sinceMs: this.#askedToMoveAtMs });
   }
 
   #onInvite(invite: MessageOf<'invite'>, nowMs: number): void {
@@ -257,7 +265,7 @@ export class Upstream implements ProbeListener, SearchHost {
     if (depth <= depthGoal || isLocal || isBehind) {
       this.#deepSinceMs = Math.max(this.#deepSinceMs, nowMs);
     } else if (nowMs - this.#deepSinceMs > (depth - depthGoal - 1) * DEEP_MS) {
-      this.#deepSinceMs = nowMs + DEEP_PAUSE_MS;
+      this.#deepSinceMs = nowMs + DEEP_PAUSE_MS / (depth - depthGoal);
       this.#look({ depthMax: depth - 2 });
     }
   }
@@ -265,7 +273,7 @@ export class Upstream implements ProbeListener, SearchHost {
   #rescue(failed: Address): void {
     // A silent parent is closed later, which is no news.
     if (this.#search?.isRescue) return;
-    const hints = this.#position.uncles.slice(0, 3);
+    const hints = this.#position.uncles;
     this.#look({ failed, spare: this.#spare.take(), hints });
   }
 

@@ -51,7 +51,7 @@ export class ViewerNode {
       children: member?.relay.children.length ?? 0,
       places: member?.relay.places ?? 0,
       moves: Math.max(0, member?.upstream.moves ?? 0),
-      uploadKbps: member?.relay.upload.kbps ?? 0,
+      uploadKbps: member?.relay.upload.meter.kbps ?? 0,
       downloadKbps: member?.download.kbps ?? 0,
     };
   }

@@ -9,7 +9,7 @@ describe('a crowd of viewers', () => {
     const result = isLong ? runCrowd(1, 1_000) : runCrowd(1, 100, 15_000);
     expect(result.departures).to.be.above(5);
     expect(missedTargets(result)).to.eql([]);
-    expect(result.uploadRatioMax).to.be.within(0.5, 1.2);
+    expect(result.uploadRatioMax).to.be.within(0.9, 1);
   });
 
   it('comes to rest in a steady network', () => {

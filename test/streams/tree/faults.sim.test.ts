@@ -8,7 +8,7 @@ import { isLong, seedsTo } from '../../scale.ts';
 /** Twelve viewers with three places each, after the tree has settled. */
 function settled(seed: number, line: Partial<Line> = {}): Audience {
   const audience = new Audience(seed);
-  audience.gather(12, 3_000, { uploadKbps: 2_000, ...line });
+  audience.gather(12, 3_000, { uploadKbps: 2_200, ...line });
   audience.run(9_000);
   expect(audience.playing()).to.have.length(12);
   audience.run(audience.random.between(0, 2_000));
@@ -32,8 +32,8 @@ const fewestPictures = (viewers: Iterable<Viewer>): number =>
 describe('a path', () => {
   it('keeps a viewer from attaching below itself', () => {
     // In a chain, the only free place is at the end of the first viewer's own subtree.
-    const audience = new Audience(1, { sourceUploadKbps: 700 });
-    audience.gather(3, 6_000, { uploadKbps: 700 });
+    const audience = new Audience(1, { sourceUploadKbps: 750 });
+    audience.gather(3, 6_000, { uploadKbps: 750 });
     expect(audience.depth).to.equal(3);
     audience.source.node.setUpload(0);
     audience.run(3_500);
@@ -123,7 +123,7 @@ for (const seed of seedsTo(isLong ? 10 : 1)) {
       audience.run(3_000);
       audience.resetScreens();
       const early = [...audience.viewers];
-      const relay = audience.join({ uploadKbps: 2_000 });
+      const relay = audience.join({ uploadKbps: 2_200 });
       audience.run(8_000);
       expect(relay.node.stats).to.include({ depth: 1, children: 1 });
       expect(longestFreeze(early)).to.be.below(300);
@@ -131,8 +131,8 @@ for (const seed of seedsTo(isLong ? 10 : 1)) {
 
     it('promotes a relay that has proved more places', () => {
       const audience = new Audience(seed);
-      audience.gather(8, 4_000, { uploadKbps: 700 });
-      const strong = audience.join({ uploadKbps: 5_500 });
+      audience.gather(8, 4_000, { uploadKbps: 750 });
+      const strong = audience.join({ uploadKbps: 5_700 });
       audience.run(2_000);
       expect(strong.node.stats.depth).to.be.above(1);
       audience.gather(8, 4_000, { uploadKbps: 0 });

@@ -35,7 +35,7 @@ export async function broadcast(ring: Tabring, options?: SourceOptions): Promise
 }
 
 /** Watches on a screen that fails the simulation if a frame is out of order. */
-export function watchOn(simulation: Simulation, ring: Tabring, uploadKbps = 2_000): Watcher {
+export function watchOn(simulation: Simulation, ring: Tabring, uploadKbps = 2_200): Watcher {
   const screen = new Screen(simulation.nowMs);
   const states: string[] = [];
   const viewer = openViewer(ring, NAME, {

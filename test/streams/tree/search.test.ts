@@ -1,0 +1,135 @@
+import { expect } from 'chai';
+import type { Address, Message } from '../../../src/streams/tree/messages.ts';
+import type { Link, Network } from '../../../src/streams/tree/network.ts';
+import { Position } from '../../../src/streams/tree/position.ts';
+import { Search, type Goal } from '../../../src/streams/tree/search.ts';
+import { Spare } from '../../../src/streams/tree/spare.ts';
+
+/* A viewer's choice of parents and spares. The test plays the other nodes. */
+
+/** A network in which each dialled node stays silent until the test answers for it. */
+class Script implements Network {
+  readonly address = 'viewer';
+  readonly browser = 'browser';
+  /** The types of the messages that each dialled node has got, and `close`. */
+  readonly received = new Map<Address, string[]>();
+  nowMs = 0;
+  readonly #links = new Map<Address, Link>();
+
+  now(): number {
+    return this.nowMs;
+  }
+
+  random(): number {
+    return 0;
+  }
+
+  ask(): void {}
+
+  connect(to: Address, done: (link: Link) => void): void {
+    const types: string[] = [];
+    const send = ({ type }: { type: string }): void => void types.push(type);
+    const close = (): void => send({ type: 'close' });
+    const link = { listener: null, isLocal: false, queuedMs: 0, send, close };
+    this.received.set(to, types);
+    this.#links.set(to, link);
+    done(link);
+  }
+
+  reply(from: Address, message: Message): void {
+    this.#links.get(from)!.listener!.onMessage(message);
+  }
+
+  /** Answers for a node with one free place. */
+  info(address: Address, depth: number, isFed = true): void {
+    const offer = { address, depth, free: 1, weakest: 8 };
+    const rest = { isLocal: false, delayMs: 0, below: [], relays: [] };
+    this.reply(address, { type: 'info', path: pathOf(address, depth), offer, isFed, ...rest });
+  }
+}
+
+function pathOf(address: Address, depth: number): Address[] {
+  return [...Array.from({ length: depth }, (_, i) => `ancestor-${i}`), address];
+}
+
+/** A viewer at depth 2 whose subtree ends at the goal. */
+function highRelay(): Position {
+  const path = ['source', 'parent', 'viewer'];
+  return Object.assign(new Position('viewer'), { path, parent: 'parent', depthGoal: 5, height: 3 });
+}
+
+function searchOn(script: Script, goal: Goal): Search {
+  const position = highRelay();
+  const attach = { places: 3, strength: 3, level: 0, after: null, references: [] };
+  const search = new Search(
+    script,
+    {
+      epoch: 0,
+      source: 'source',
+      parent: null,
+      needsParent: true,
+      strength: 3,
+      parentDepthMax: slack => position.parentDepthMax(slack),
+      attachment: failed => ({ type: 'attach', failed, ...attach }),
+      onAdmitted: () => {},
+      onGivenUp: () => {},
+    },
+    goal,
+  );
+  search.advance();
+  return search;
+}
+
+describe('the search of an orphan', () => {
+  it('probes twice as many nodes when the first ones stay silent', () => {
+    const script = new Script();
+    const search = searchOn(script, { failed: 'parent', hints: 'a b c d e f g h'.split(' ') });
+    expect(script.received.size).to.equal(3);
+    script.nowMs = 500;
+    search.advance();
+    expect(script.received.size).to.equal(6);
+  });
+
+  it('keeps asking a starved node, and attaches once that is fed', () => {
+    const script = new Script();
+    const search = searchOn(script, { failed: 'parent', hints: ['uncle'] });
+    script.info('uncle', 1, false);
+    script.nowMs = 200;
+    search.advance();
+    script.info('uncle', 1);
+    expect(script.received.get('uncle')).to.eql(['probe', 'probe', 'attach']);
+  });
+
+  for (const [depth, afterMs, answer] of [
+    [2, 0, 'attach'],
+    [3, 0, 'close'],
+    [3, 1_000, 'attach'],
+    [9, 2_900, 'close'],
+    [9, 3_000, 'attach'],
+  ] as const) {
+    it(`answers a node at depth ${depth} with ${answer} after ${afterMs} ms`, () => {
+      const script = new Script();
+      searchOn(script, { failed: 'parent', hints: ['node'] });
+      script.nowMs = afterMs;
+      script.info('node', depth);
+      expect(script.received.get('node')).to.eql(['probe', answer]);
+    });
+  }
+});
+
+describe('a spare', () => {
+  it('is replaced when the subtree has grown too tall for its depth', () => {
+    const script = new Script();
+    const position = Object.assign(highRelay(), { height: 0, uncles: ['deep', 'high'] });
+    const spare = new Spare(script, position, 0);
+    spare.tick(0);
+    script.info('deep', 4);
+    script.reply('deep', { type: 'standing', path: pathOf('deep', 4) });
+    spare.tick(100);
+    expect(spare.address).to.equal('deep');
+    position.height = 3;
+    spare.tick(200);
+    expect(script.received.get('deep')).to.eql(['probe', 'standby', 'close']);
+    expect(script.received.get('high')).to.eql(['probe']);
+  });
+});
