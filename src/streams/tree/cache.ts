@@ -6,6 +6,8 @@ const PACKETS_MAX = 400;
 
 /** A viewer that has missed more than this starts again from a key frame. */
 const RESUME_MS_MAX = 2_000;
+/** A longer burst of pictures would hold up the audio of a viewer that is already behind. */
+const SLOW_RESUME_MS_MAX = 500;
 const KEY_AGE_MS_MAX = 5_000;
 
 /** The packets of the last two groups of pictures, for new children. */
@@ -30,12 +32,15 @@ export class Cache {
 
   /**
    * What a child needs that has the packets up to `after`: all later ones if it has missed little,
-   * otherwise the last key frame and the base layer since.
+   * otherwise the last key frame and the base layer since. A slow child gets pictures only if it has
+   * missed very little.
    */
-  since(after: number | null): Packet[] {
+  since(after: number | null, isSlow: boolean): Packet[] {
     const missed = this.#packets.filter(({ sequence }) => sequence > (after ?? -1));
     const missedMs = (missed.at(-1)?.sentMs ?? 0) - (missed[0]?.sentMs ?? 0);
-    if (after !== null && missedMs <= RESUME_MS_MAX) return missed;
+    const canResume = after !== null && missedMs <= RESUME_MS_MAX;
+    if (canResume && (!isSlow || missedMs <= SLOW_RESUME_MS_MAX)) return missed;
+    if (isSlow) return canResume ? missed.map(packet => ({ ...packet, video: null })) : [];
     // The last key frame is of no use if the pictures have stopped long ago.
     const sinceMs = (missed.at(-1)?.sentMs ?? 0) - KEY_AGE_MS_MAX;
     return missed

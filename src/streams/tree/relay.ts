@@ -208,10 +208,8 @@ export class Relay implements LobbyHost {
     this.#setChildren([...this.#children, child]);
     child.tellStatus(this.position, nowMs);
     this.#tellRelays(child);
-    for (const packet of this.#cache.since(attach.after)) {
-      // A burst of pictures would hold up the audio of a child that is already behind.
-      const missed = attach.level > 0 ? { ...packet, video: null } : packet;
-      child.forward(missed, packetBytes(missed), nowMs);
+    for (const packet of this.#cache.since(attach.after, attach.level > 0)) {
+      child.forward(packet, packetBytes(packet), nowMs);
     }
     return true;
   }

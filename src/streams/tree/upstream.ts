@@ -108,7 +108,8 @@ export class Upstream implements ProbeListener, SearchHost {
   }
 
   parentDepthMax(slack: number): number {
-    return this.#position.parentDepthMax(slack);
+    const isUrgent = this.needsParent || this.#search?.isRescue;
+    return isUrgent ? this.#position.parentDepthMax(slack) : this.#position.moveDepthMax(slack);
   }
 
   start(): void {

@@ -117,6 +117,18 @@ describe('the search of an orphan', () => {
   }
 });
 
+describe('a move that can wait', () => {
+  it('costs a hop only if the subtree then ends at most two hops below the goal, later three', () => {
+    const limits = (height: number): number[] =>
+      [0, 1, 2].map(slack => Object.assign(highRelay(), { height }).moveDepthMax(slack));
+    expect([4, 5, 6].map(limits)).to.eql([
+      [2, 2, 3],
+      [1, 2, 2],
+      [1, 1, 1],
+    ]);
+  });
+});
+
 describe('a spare', () => {
   it('is replaced when the subtree has grown too tall for its depth', () => {
     const script = new Script();
