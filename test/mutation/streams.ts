@@ -40,8 +40,8 @@ export const streamsArea: Area = {
     {
       name: 'no-reserve-for-base-layer',
       file: 'src/streams/tree/upload-window.ts',
-      source: `const RESERVED_RATIO = 0.75;`,
-      replacement: `const RESERVED_RATIO = 0;`,
+      source: `if (sum + reserve > bytesPerMs * WINDOW_MS) return false;`,
+      replacement: `if (sum > bytesPerMs * WINDOW_MS) return false;`,
       why: 'Upper layers use up the budget after a burst, and base frames and sound must wait.',
     },
   ],

@@ -98,6 +98,7 @@ export class Relay implements LobbyHost {
   forward(packet: Packet, bytes: number, nowMs: number): void {
     for (const child of this.#children) child.forward(packet, bytes, nowMs);
     this.#cache.add(packet, bytes);
+    if (packet.video?.config) this.upload.window.onKeyFrame(bytes, nowMs);
   }
 
   tick(nowMs: number): void {
@@ -273,6 +274,7 @@ export class Relay implements LobbyHost {
     for (const child of this.#remote) child.shareKbps = shareKbps;
     this.#budgetKbps = Math.max(budgetKbps, this.#excessOverBudget() > 0 ? this.#budgetKbps : 0);
     const hasExtra = this.#remote.length > placesFor(this.#budgetKbps, kbps);
+    this.upload.window.copies = this.#remote.length;
     this.upload.window.setLimit(this.#budgetKbps + (hasExtra ? copyKbps(kbps) : 0), nowMs);
   }
 

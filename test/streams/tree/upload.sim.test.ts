@@ -27,6 +27,16 @@ describe('an upload budget', () => {
     expect(audience.uploadRatioMax).to.be.within(0.95, 1);
   });
 
+  it('keeps room for the next key frame', () => {
+    const window = new UploadWindow();
+    window.setLimit(copyKbps(KBPS), 0);
+    window.copies = 1;
+    window.add(400_000, 0);
+    expect(window.hasSpare(1_000, 4_700)).to.equal(true);
+    window.onKeyFrame(40_000, 2_800);
+    expect(window.hasSpare(1_000, 4_700)).to.equal(false);
+  });
+
   it('pays for a burst with upper layers, so that every base frame fits', () => {
     const window = new UploadWindow();
     window.setLimit(copyKbps(KBPS), 0);
