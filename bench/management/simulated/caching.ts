@@ -70,12 +70,10 @@ export function runCaching(run: CachingRun) {
     };
     await Promise.all(PATTERNS.map((_, i) => write(`key ${i}`)));
     const startBytes = sim.messageBytes;
-    const calls: Promise<void>[] = [];
-    for (const { atMs, key, isWrite } of accesses(run)) {
-      if (isWrite || run.policy) {
-        sim.after(atMs, () => calls.push(isWrite ? write(key) : read(key)));
-      }
-    }
+    // After `sim.after`, promises would settle only with a page's next event, which would add a delay to each hit.
+    const calls = accesses(run)
+      .filter(({ isWrite }) => isWrite || run.policy)
+      .map(({ atMs, key, isWrite }) => sim.sleep(atMs).then(() => (isWrite ? write : read)(key)));
     await sim.sleep(run.phaseCount * run.phaseMs + 1_000);
     await Promise.all(calls);
     const bytes = sim.messageBytes - startBytes;

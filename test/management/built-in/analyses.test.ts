@@ -62,10 +62,23 @@ describe('the replay of a key’s trace', () => {
 
   it('follows a key from one pattern to the next', () => {
     const feed = feeder(new Chooser(SETTINGS));
-    expect(feed(15, 100, 0)).to.equal('read');
-    expect(feed(2_000, 100, 0)).to.equal('keep-60s');
+    expect(feed(3, 100, 0)).to.equal('read');
+    expect(feed(64, 10_000, 0)).to.equal('keep-60s');
     expect(feed(64, 100, 0.2)).to.equal('observe');
     expect(feed(64, 2_000, 10)).to.equal('read');
+  });
+
+  it('leaves a strategy after a few reads if they are very costly', () => {
+    const feed = feeder(new Chooser(SETTINGS));
+    expect(feed(200, 100, 0.2)).to.equal('observe');
+    expect(feed(3, 1_000, 20)).to.equal('read');
+  });
+
+  it('observes a much read key between rare writes, and does not keep it blindly', () => {
+    const feed = feeder(new Chooser(SETTINGS));
+    feed(16, 250, 0);
+    const choices = range(10).flatMap(() => [feed(1, 250, 1), feed(100, 250, 0)]);
+    expect(new Set(choices)).to.eql(new Set(['observe']));
   });
 
   it('does not switch for a small gain', () => {

@@ -74,37 +74,41 @@ describe('the placement loop', () => {
 });
 
 describe('the caching loop', () => {
-  it('keeps a quiet key, observes a changing one, and never exceeds the bound', () => {
-    const world = new World({ seed: 1 }, { caching: {} });
+  it('observes a quiet key, keeps a changing one, and never exceeds the bound', () => {
+    const world = new World({ seed: 1 }, { caching: { staleWeight: 0 } });
     return world.run(async () => {
       const [writer] = await world.openAll(2);
       const { ring, manager } = await world.open({ join: { role: 'guest' } });
       const read = (key: string, staleMsMax = 5_000) =>
         manager.cache.get<number[]>(key, { staleMsMax, timeoutMs: 1_000 });
-      await writer!.ring.put('quiet', [1]);
-      await world.timeCalls({ everyMs: 100, forMs: 15_000 }, i =>
+      await world.timeCalls({ everyMs: 100, forMs: 6_000 }, i =>
         Promise.all([
           read('quiet'),
           read('changing'),
-          i % 10 === 0 && writer!.ring.put('changing', [i]),
+          writer!.ring.put('changing', Array<number>(200).fill(i)),
         ]),
       );
-      expect(manager.cache.strategyOf('quiet')).to.match(/^keep/);
-      expect(manager.cache.strategyOf('changing')).to.equal('observe');
+      expect(manager.cache.strategyOf('quiet')).to.equal('observe');
+      expect(manager.cache.strategyOf('changing')).to.match(/^keep/);
 
-      (await read('quiet', 0))!.push(2);
-      await Promise.all([writer!.ring.put('quiet', [3]), writer!.ring.put('changing', [-1])]);
+      await writer!.ring.put('changing', [1]);
+      (await read('changing', 0))!.push(2);
+      await Promise.all([writer!.ring.put('changing', [3]), writer!.ring.put('quiet', [-1])]);
       await world.sim.sleep(500);
-      expect([await read('quiet'), await read('quiet', 100), await read('changing')]).to.eql([
+      expect([await read('changing'), await read('changing', 100), await read('quiet')]).to.eql([
         [1],
         [3],
         [-1],
       ]);
 
+      await writer!.ring.put('changing', [4]);
+      for (let i = 0; i < 16; i++) expect(await read('changing')).to.eql([3]);
+      expect(await read('changing'), 'a burst of reads checks the copy').to.eql([4]);
+
       world.sim.partition([[ring.id]]);
       await world.sim.sleep(5_000);
       expect(
-        await didSucceed(read('changing')),
+        await didSucceed(read('quiet')),
         'an observer that is cut off must not answer',
       ).to.equal(false);
       expect(await codeOf(read('quiet', -1))).to.equal('invalid-argument');

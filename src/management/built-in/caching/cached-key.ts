@@ -5,6 +5,7 @@ import {
   type Value,
   type Versioned,
 } from '../../../index.ts';
+import { clamp } from '../../loop/rules.ts';
 import { BLOCK_READS, Chooser, type ChooserSettings } from './chooser.ts';
 import { isFresh, type Prices, type Read, type Strategy } from './replay.ts';
 
@@ -45,6 +46,8 @@ export class CachedKey {
   #prices: Prices | null = null;
   #observation: { readonly stop: () => void; unreadCount: number } | null = null;
   #readMs = 0;
+  /** A kept copy is checked after this many reads. More reads than before may mean more writes, which it cannot see. */
+  #untracedMax = BLOCK_READS;
 
   constructor(key: string, settings: ChooserSettings, ports: KeyPorts) {
     this.chooser = new Chooser(settings);
@@ -74,12 +77,13 @@ export class CachedKey {
     if (observation) observation.unreadCount = 0;
     const mustObserve = this.#strategy === 'observe' && !observation;
     const isHit = copy && !mustObserve && isFresh(this.#strategy, copy.currentMs, read);
-    if (isHit && this.#untraced.length < UNTRACED_MAX) {
+    if (isHit && this.#untraced.length < this.#untracedMax) {
       this.#untraced.push(read);
       if (observation) this.#trace(read.atMs, copy.counter);
       return structuredClone(copy.value);
     }
     if (mustObserve) this.#observe();
+    this.#untracedMax = clamp(2 * this.#untraced.length, BLOCK_READS, UNTRACED_MAX);
     const { value, version } = await this.#ports.fetch(this.#key, options);
     // A report of a later change may have overtaken this read. A lower counter otherwise means a new lineage.
     const latest = this.#copy;

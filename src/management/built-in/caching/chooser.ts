@@ -1,7 +1,10 @@
-import { Replay, type Prices, type Strategy, type TracedRead } from './replay.ts';
+import { isBlind, Replay, type Prices, type Strategy, type TracedRead } from './replay.ts';
 
-/** The trace is kept as the costs of blocks of this many reads. Trace lengths are multiples of it. */
+/** The trace is kept as the costs of blocks of at most this many reads. Trace lengths are multiples of it. */
 export const BLOCK_READS = 16;
+
+/** A block ends early once the chosen strategy has cost this many fetches more than the best one. */
+const LOSS_FETCHES_MAX = 3;
 
 /** The share of a trace length's past regret that remains after each block. */
 const REGRET_DECAY = 0.9;
@@ -27,6 +30,7 @@ export class Chooser {
   readonly #advisers: readonly Adviser[];
   /** The cost of each strategy in each finished block, newest first. */
   readonly #blocks: number[][] = [];
+  #leader: Adviser;
   #open: number[];
   #openCount = 0;
 
@@ -37,6 +41,7 @@ export class Chooser {
     this.#advisers = [...settings.traceLengths]
       .sort((a, b) => a - b)
       .map(length => ({ blockCount: Math.ceil(length / BLOCK_READS), choice: 0, regret: 0 }));
+    this.#leader = leastRegret(this.#advisers);
   }
 
   get choice(): Strategy {
@@ -48,14 +53,14 @@ export class Chooser {
     return this.#leader.blockCount * BLOCK_READS;
   }
 
-  /** The adviser with the least regret; of equals, the one with the shortest trace. */
-  get #leader(): Adviser {
-    return this.#advisers.reduce((best, one) => (one.regret < best.regret ? one : best));
-  }
-
   add(read: TracedRead, prices: Prices): void {
     this.#open = this.#replays.map((replay, i) => (this.#open[i] ?? 0) + replay.next(read, prices));
-    if (++this.#openCount < BLOCK_READS) return;
+    const loss = (this.#open[this.#leader.choice] ?? 0) - Math.min(...this.#open);
+    const isFull = ++this.#openCount === BLOCK_READS;
+    if (isFull || loss > LOSS_FETCHES_MAX * prices.fetch) this.#endBlock(prices);
+  }
+
+  #endBlock(prices: Prices): void {
     const block = this.#open;
     this.#open = block.map(() => 0);
     this.#openCount = 0;
@@ -64,15 +69,27 @@ export class Chooser {
     for (const adviser of this.#advisers) {
       const regret = (block[adviser.choice] ?? 0) - Math.min(...block);
       adviser.regret = REGRET_DECAY * adviser.regret + regret;
-      const costs = this.#costs(adviser.blockCount);
+      const costs = this.#costs(adviser.blockCount, prices);
       const least = Math.min(...costs);
       const isWorthIt = least < (1 - this.#settings.gainMin) * (costs[adviser.choice] ?? 0);
       if (isWorthIt) adviser.choice = costs.indexOf(least);
     }
+    // A switch costs about a fetch. Without this margin, two equally good lengths would take turns.
+    const rival = leastRegret(this.#advisers);
+    const isCheaper = rival.regret + prices.fetch < this.#leader.regret;
+    if (isCheaper || rival.choice === this.#leader.choice) this.#leader = rival;
   }
 
-  #costs(blockCount: number): number[] {
+  /** A kept copy hides writes until the next fetch, so keeping must save a fetch more than the other strategies. */
+  #costs(blockCount: number, prices: Prices): number[] {
     const blocks = this.#blocks.slice(0, blockCount);
-    return this.#replays.map((_, i) => blocks.reduce((sum, block) => sum + (block[i] ?? 0), 0));
+    return this.#replays.map(({ strategy }, i) =>
+      blocks.reduce((sum, block) => sum + (block[i] ?? 0), isBlind(strategy) ? prices.fetch : 0),
+    );
   }
+}
+
+/** Of advisers with equal regret, returns the first, which has the shortest trace. */
+function leastRegret(advisers: readonly Adviser[]): Adviser {
+  return advisers.reduce((best, one) => (one.regret < best.regret ? one : best));
 }

@@ -34,6 +34,11 @@ export interface Prices {
   readonly stale: number;
 }
 
+/** Whether the strategy answers from a copy without learning of writes. */
+export function isBlind(strategy: Strategy): boolean {
+  return strategy !== 'read' && strategy !== 'observe';
+}
+
 /** Whether a copy that was current at `copyMs` may answer the read. */
 export function isFresh(strategy: Strategy, copyMs: number, read: Read): boolean {
   return read.atMs - copyMs < Math.min(KEEP_MS[strategy], read.staleMsMax);
