@@ -26,7 +26,8 @@ async function runSeeds(
       console.log(`${(simMs / 1_000).toFixed(1)} s ${loop} ${kind} ${tab ?? ''}: ${text}`);
     }
     if (violations.length > 0) failedSeeds.push(seed);
-    for (const text of violations.slice(0, 3)) console.log(`seed ${seed}: ${text}`);
+    const results = violations.length > 0 ? violations.slice(0, 3) : [JSON.stringify(counts)];
+    for (const text of results) console.log(`seed ${seed}: ${text}`);
   }
   console.log(JSON.stringify({ runs: count, ...sums, failedSeeds }));
   return failedSeeds.length === 0;

@@ -204,8 +204,9 @@ class Storm {
           `${loop} acted ${Math.round(simMs - settledMs)} ms too late: ${text}`,
         );
       }
-      const isHonestCutOff = !text.startsWith(`${this.#flooder} `) || text.includes(' more');
-      if (loop === 'protection' && text.includes('cut it off') && isHonestCutOff) {
+      const named = text.includes('cut it off') ? text.split(' ')[0] : this.#flooder;
+      const hasCutOthers = /cut off \d+ more/.test(text);
+      if (loop === 'protection' && (named !== this.#flooder || hasCutOthers)) {
         this.#violations.push(`an honest peer was cut off: ${text}`);
       }
     }

@@ -52,7 +52,7 @@ export function startProtection(kit: Kit, witness: Witness): void {
       return { value: due.length, detail: due.slice(0, Math.min(64, guard.room)) };
     },
     analyse: ({ detail: [first, ...others] }) =>
-      first ? { command: [first, ...others], why: describe(first, others.length) } : null,
+      first ? { command: [first, ...others], why: describe(first, others) } : null,
     actuator: {
       name: 'budgets',
       settleMs: 1_000,
@@ -68,9 +68,12 @@ export function startProtection(kit: Kit, witness: Witness): void {
   whenStopped(kit, 'protection', () => guard.liftAll());
 }
 
-function describe({ peer, share, forMs, reason }: Verdict, otherCount: number): string {
+function describe({ peer, share, forMs, reason }: Verdict, others: readonly Verdict[]): string {
   const action = share === 0 ? `cut it off for ${forMs / 1_000} s` : 'slow it down';
-  return `${peer} ${reason}: ${action}${otherCount > 0 ? `, and limit ${otherCount} more` : ''}`;
+  const cutCount = others.filter(other => other.share === 0).length;
+  const cut = cutCount > 0 ? `, and cut off ${cutCount} more` : '';
+  const slowed = others.length > cutCount ? `, and slow ${others.length - cutCount} more` : '';
+  return `${peer} ${reason}: ${action}${cut}${slowed}`;
 }
 
 type PeerRecord = {

@@ -35,12 +35,12 @@ export interface VerdictLimits {
   readonly cutOffMs: number;
 }
 
-/** The limits that must be set or lowered. */
+/** The limits that must be set or lowered, the strictest first. */
 export function verdicts(all: readonly Conduct[], limits: VerdictLimits): Verdict[] {
   const crowdShare = fairShare(all.filter(({ isNewcomer, share }) => isNewcomer && share !== 0));
-  return all.flatMap(conduct =>
-    conduct.share === 0 ? [] : (verdictOf(conduct, crowdShare, limits) ?? []),
-  );
+  return all
+    .flatMap(conduct => (conduct.share === 0 ? [] : (verdictOf(conduct, crowdShare, limits) ?? [])))
+    .sort((a, b) => a.share - b.share);
 }
 
 function verdictOf(conduct: Conduct, crowdShare: number, limits: VerdictLimits): Verdict | null {
