@@ -6,7 +6,9 @@ import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Tab } from '../../scripts/lab/lab.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { median, ms } from '../quantile.ts';
+import type { Mode } from './policy.ts';
 import {
+  importSlowly,
   openManaged,
   requestReports,
   runRealBalance,
@@ -16,9 +18,11 @@ import {
   timePuts,
 } from './real-tabs.ts';
 import { ratioRow, times, type Row } from './row.ts';
+import { mean } from './simulated/world.ts';
 
 const PAGE = 'bench/management/pages/managed.html';
 const RECORD_COUNT = 3_000;
+const LOAD_MS = 15_000;
 
 async function inTabs(count: number, measure: (tabs: Tab[]) => Promise<Row[]>): Promise<Row[]> {
   const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
@@ -33,12 +37,12 @@ async function inTabs(count: number, measure: (tabs: Tab[]) => Promise<Row[]>): 
 }
 
 async function balance(tabs: Tab[]): Promise<Row[]> {
-  const { off, on, callCount, errors } = await runRealBalance(tabs);
+  const { off, on, moveCount, callCount, errors } = await runRealBalance(tabs);
   return [
     {
       line: `Balance, real tabs: largest share after half of ${tabs.length} have left`,
       off: times(off),
-      on: `${times(on)}; ${errors.length} of ${callCount} calls failed`,
+      on: `${times(on)} after ${moveCount} moves; ${errors.length} of ${callCount} calls failed`,
       target: '≤ 1.5 × the mean; no failed write',
       isMet: on <= 1.5 && errors.length === 0,
     },
@@ -59,19 +63,12 @@ async function rejuvenation(tabs: Tab[]): Promise<Row[]> {
 }
 
 /** An import is measured three times, to tell the effect of its priority from that of the loop. */
-async function overload([server, client]: Tab[]): Promise<Row[]> {
-  const timeWithReports = async (): Promise<number> => {
-    const stop = await requestReports(client!, server!);
-    const timesMs = await timePuts(server!, 12_000);
-    await stop();
-    return timesMs.reduce((sum, timeMs) => sum + timeMs) / timesMs.length;
-  };
-  const plain = await timeImport(server!, { count: RECORD_COUNT, priority: 'normal' });
-  const background = await timeImport(server!, { count: RECORD_COUNT, priority: 'background' });
-  const reportsOff = await timeWithReports();
-  await setPolicy(server!, { overload: { mode: 'on', optionalHandlers: ['report/1'] } });
-  const on = await timeImport(server!, { count: RECORD_COUNT, priority: 'background' });
-  const reportsOn = await timeWithReports();
+async function importRows(tab: Tab): Promise<Row[]> {
+  await timeImport(tab, { count: RECORD_COUNT / 3, priority: 'normal' }); // Warms up all pages.
+  const plain = await timeImport(tab, { count: RECORD_COUNT, priority: 'normal' });
+  const background = await timeImport(tab, { count: RECORD_COUNT, priority: 'background' });
+  await setPolicy(tab, { overload: { mode: 'on' } });
+  const on = await timeImport(tab, { count: RECORD_COUNT, priority: 'background' });
   const put = ratioRow(
     'Overload, real tabs: slowest `put` during an import of 3,000 records',
     { off: Math.max(...plain.putsMs), on: Math.max(...on.putsMs), ratioMax: 0.1 },
@@ -89,16 +86,43 @@ async function overload([server, client]: Tab[]): Promise<Row[]> {
       on: `${put.on}; median ${ms(median(on.putsMs))}`,
     },
     { ...whole, off: `${whole.off}; ${ms(background.importMs)} with background priority alone` },
-    ratioRow(
-      'Overload, real tabs: mean `put` while optional requests block the page',
-      { off: reportsOff, on: reportsOn, ratioMax: 0.5 },
-      ms,
-    ),
+  ];
+}
+
+/** Times `put` beside a load, with the loop off and on. `start` returns a function that ends the load and describes it. */
+async function loadRow(
+  tab: Tab,
+  load: string,
+  start: () => Promise<() => Promise<string>>,
+): Promise<Row> {
+  const measure = async (mode: Mode) => {
+    await setPolicy(tab, { overload: { mode, optionalHandlers: ['report/1'] } });
+    const stop = await start();
+    const meanMs = mean(await timePuts(tab, LOAD_MS));
+    return { meanMs, done: await stop() };
+  };
+  const [off, on] = [await measure('off'), await measure('on')];
+  const figures = { off: off.meanMs, on: on.meanMs, ratioMax: 0.5 };
+  const row = ratioRow(`Overload, real tabs: mean \`put\` while ${load}`, figures, ms);
+  return { ...row, off: `${row.off}; ${off.done}`, on: `${row.on}; ${on.done}` };
+}
+
+async function overload([server, client]: Tab[]): Promise<Row[]> {
+  return [
+    ...(await importRows(server!)),
+    await loadRow(server!, 'a background import blocks the page for 20 ms a record', async () => {
+      const stop = await importSlowly(server!, 20);
+      return async () => `${await stop()} records`;
+    }),
+    await loadRow(server!, 'optional requests block the page for 80 ms each', async () => {
+      const stop = await requestReports(client!, server!);
+      return async () => `${(await stop())['served'] ?? 0} served`;
+    }),
   ];
 }
 
 export const REAL_TAB_LINES = {
   realBalance: () => inTabs(12, balance),
-  overload: () => inTabs(8, overload),
+  overload: () => inTabs(4, overload),
   rejuvenation: () => inTabs(8, rejuvenation),
 };

@@ -5,6 +5,15 @@ import type { PolicyPatch } from '../../src/management/index.ts';
 import type {} from './pages/managed.ts';
 import { spreadOf } from './policy.ts';
 
+/** The time for a page to load and join. */
+const LOAD_MS_MAX = 60_000;
+
+/** Cells spread to new tabs in several steps, with shorter pauses than this between them. */
+const SPREAD_MS = 3_000;
+
+/** Longer than the balance loop takes from one move to the next. */
+const EVEN_MS = 20_000;
+
 /** Waits for a condition that spans several tabs. */
 async function until(what: string, isDone: () => Promise<boolean>): Promise<void> {
   for (const endMs = performance.now() + 120_000; !(await isDone()); await sleep(250)) {
@@ -20,23 +29,26 @@ export async function openManaged(
   const tabs: Tab[] = [];
   while (tabs.length < count) {
     const tab = await browser.openTab(path);
-    await tab.waitFor(() => window.managed !== undefined, { timeoutMs: 60_000 });
+    await tab.waitFor(() => window.managed !== undefined, { timeoutMs: LOAD_MS_MAX });
     tabs.push(tab);
   }
-  await untilServing(tabs);
+  await untilServing(tabs, SPREAD_MS);
   return tabs;
 }
 
-/** Waits until the tabs together hold all 4,096 cells, and none of them moves. */
-export async function untilServing(tabs: readonly Tab[]): Promise<void> {
+/** Waits until the tabs together hold all 4,096 cells, and no cell has moved for `forMs`. A tab may hold none. */
+async function untilServing(tabs: readonly Tab[], forMs = 0): Promise<void> {
   const cellsOf = (tab: Tab): Promise<number> =>
     tab.evaluate(() => {
       const { activeCells, learningCells, frozenCells } = window.managed!.ring.snapshot().replicas;
-      return activeCells > 0 && learningCells + frozenCells === 0 ? activeCells : NaN;
+      return learningCells + frozenCells === 0 ? activeCells : NaN;
     });
-  const isServing = async (): Promise<boolean> =>
-    (await Promise.all(tabs.map(cellsOf))).reduce((a, b) => a + b) === 4_096;
-  await until('all replicas serve', isServing);
+  let last = { cells: '', sinceMs: 0 };
+  await until('all replicas serve', async () => {
+    const cells = await Promise.all(tabs.map(cellsOf));
+    if (cells.join() !== last.cells) last = { cells: cells.join(), sinceMs: performance.now() };
+    return cells.reduce((a, b) => a + b) === 4_096 && performance.now() - last.sinceMs >= forMs;
+  });
 }
 
 export async function setPolicy(tab: Tab, patch: PolicyPatch): Promise<void> {
@@ -86,14 +98,22 @@ export async function runRealBalance(all: readonly Tab[]) {
       ),
     );
   };
+  await untilServing(tabs, SPREAD_MS);
   const off = await spread();
   const calls = await whileCalling(tabs, async () => {
     // A watched ring takes a sample every two seconds, which keeps the benchmark short.
     await tabs[0]!.evaluate(() => void window.managed!.manager.watch(() => {}));
     await setPolicy(tabs[0]!, { balance: { mode: 'on', quietMs: 0 } });
-    await until('the load is even', async () => (await spread()) <= 1.4);
+    // The load can be even for a moment between two moves.
+    let unevenMs = performance.now();
+    await until('the load stays even', async () => {
+      if ((await spread()) > 1.4) unevenMs = performance.now();
+      return performance.now() - unevenMs > EVEN_MS;
+    });
   });
-  return { off, on: await spread(), ...calls };
+  const journal = await tabs[0]!.evaluate(() => window.managed!.manager.journal());
+  const moveCount = journal.filter(({ kind }) => kind === 'action').length;
+  return { off, on: await spread(), moveCount, ...calls };
 }
 
 /** One tab loads a new version. Resolves when the loop has restarted all others. */
@@ -101,7 +121,7 @@ export async function runRealRejuvenation([first, ...others]: readonly Tab[]) {
   const isNew = (): boolean => window.managed?.version === '2';
   await first!.evaluate(() => localStorage.setItem('version', '2'));
   await first!.page.reload();
-  await first!.waitFor(isNew);
+  await first!.waitFor(isNew, { timeoutMs: LOAD_MS_MAX });
   await untilServing([first!, ...others]);
   const startMs = performance.now();
   const calls = await whileCalling([first!, ...others], async () => {
@@ -168,6 +188,31 @@ export async function requestReports(
       state.isOver = true;
       await Promise.all(callers);
       return state.outcomes;
+    });
+}
+
+/**
+ * Imports records in the background, and blocks the page for `recordMs` after each. The returned function ends the
+ * import, and resolves to the number of records.
+ */
+export async function importSlowly(tab: Tab, recordMs: number): Promise<() => Promise<number>> {
+  const running = await tab.page.evaluateHandle(blockMs => {
+    const state = { isOver: false, count: 0 };
+    const writers = Array.from({ length: 64 }, async (_, i) => {
+      while (!state.isOver) {
+        await window.managed!.ring.put(`slow ${i}`, state.count, { priority: 'background' });
+        if (state.isOver) return;
+        window.managed!.block(blockMs);
+        state.count += 1;
+      }
+    });
+    return { state, writers };
+  }, recordMs);
+  return () =>
+    running.evaluate(async ({ state, writers }) => {
+      state.isOver = true;
+      await Promise.all(writers);
+      return state.count;
     });
 }
 

@@ -15,7 +15,9 @@ export interface ManagedPage {
   readonly ring: Tabring;
   readonly manager: Manager;
   readonly version: string;
-  /** Starts a `put` and a call of a shared object four times a second. They continue after a reload. */
+  /** Keeps the page busy. */
+  block(forMs: number): void;
+  /** Starts a `put` and a call of a shared object once a second. They continue after a reload. */
   startCalls(): void;
   /** Resolves to the outcomes of all these calls: `ok`, or the error. */
   stopCalls(): Promise<Record<string, number>>;
@@ -35,12 +37,14 @@ const manager = manage(ring, {
 });
 manager.onDecision(({ loop, kind, text }) => console.log(`${loop} ${kind}: ${text}`));
 
-ring.handle('report/1', () => {
-  const endMs = performance.now() + REPORT_MS;
+function block(forMs: number): number {
+  const endMs = performance.now() + forMs;
   let rounds = 0;
   while (performance.now() < endMs) rounds += 1;
   return rounds;
-});
+}
+
+ring.handle('report/1', () => block(REPORT_MS));
 
 let isRestarting = false;
 const open = new Set<Promise<void>>();
@@ -75,7 +79,7 @@ function call(): void {
       .finally(() => open.delete(done));
     open.add(done);
   }
-  ring.after(250, call);
+  ring.after(1_000, call);
 }
 
 call();
@@ -83,6 +87,7 @@ window.managed = {
   ring,
   manager,
   version,
+  block,
   startCalls() {
     sessionStorage.setItem('isCalling', 'yes');
     call();
