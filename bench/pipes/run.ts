@@ -111,11 +111,12 @@ async function throughSlowLine(folder: string, { slowLineMs }: Size): Promise<Ro
   const script = [join(ROOT, 'bench/pipes/slow-line.ts'), folder, String(slowLineMs)];
   const command = ['--net', '--mount', process.execPath, ...process.execArgv, ...script];
   const { stdout } = await promisify(execFile)('unshare', command);
-  const { idleMs, fullMs, kbps, suspicions } = JSON.parse(stdout) as SlowLineFigures;
+  const { idleMs, fullMs, kbps, suspicions, lossRatio } = JSON.parse(stdout) as SlowLineFigures;
   const times = (all: readonly number[]): string =>
     `${ms(median(all))}, ${ms(quantile(all, 0.95))}, ${ms(Math.max(...all))}`;
   return [
     [`${what}: its rate`, `${Math.round(kbps)} kbit/s`, ''],
+    ['packets that the line dropped', `${(100 * lossRatio).toFixed(2)} %`, ''],
     ['suspicions meanwhile, in all four tabs', String(suspicions), '0'],
     ['`get` of the sender meanwhile: median, 95 %, slowest', times(fullMs), '95 % < 300 ms'],
     ['the same without the pipe', times(idleMs), ''],

@@ -15,6 +15,8 @@ export type SlowLineFigures = {
   readonly fullMs: readonly number[];
   readonly kbps: number;
   readonly suspicions: number;
+  /** The share of the sender's packets for which the line's queue had no room. */
+  readonly lossRatio: number;
 };
 
 /** The range is reserved for tests. */
@@ -38,9 +40,9 @@ const SLOW_UPLINK = 'tc -n sender qdisc add dev line root tbf rate 2mbit burst 3
 const [folder = '', duration] = process.argv.slice(2);
 const durationMs = Number(duration);
 
-function run(line: string): void {
+function run(line: string): string {
   const [program = '', ...args] = line.split(' ');
-  execFileSync(program, args);
+  return execFileSync(program, args, { encoding: 'utf8' });
 }
 
 async function launchSender(args: readonly string[]): Promise<Browser> {
@@ -69,7 +71,9 @@ async function fill(sender: Member, others: readonly Member[]): Promise<SlowLine
   for (const { tab } of all) {
     suspicions += await tab.evaluate(() => window.pipeBench.seen.suspicions);
   }
-  return { idleMs, fullMs, kbps, suspicions };
+  const statistics = run('tc -n sender -json -statistics qdisc show dev line');
+  const [{ drops, packets }] = JSON.parse(statistics) as [{ drops: number; packets: number }];
+  return { idleMs, fullMs, kbps, suspicions, lossRatio: drops / (drops + packets) };
 }
 
 async function measure(lab: Lab): Promise<SlowLineFigures> {

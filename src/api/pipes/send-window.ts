@@ -8,10 +8,13 @@ type WindowConfig = {
   readonly bytesMin: number;
 };
 
-/** Live pipes tolerate longer queues, so bulk pipes yield to them on a shared line. */
+/**
+ * Live pipes tolerate longer queues, so bulk pipes yield to them on a shared line. Bulk data must not fill a router's
+ * queue of 50 ms: each dropped packet can hold a message of the ring up for a retransmission timeout.
+ */
 const CONFIGS: Readonly<Record<PipePriority, WindowConfig>> = {
   live: { targetMs: 200, firstBytes: 32 * 1024, bytesMin: 16 * 1024 },
-  bulk: { targetMs: 50, firstBytes: 16 * 1024, bytesMin: 2 * 1024 },
+  bulk: { targetMs: 25, firstBytes: 16 * 1024, bytesMin: 2 * 1024 },
 };
 
 /** A data channel gets no faster with a deeper buffer, and loses the first burst of a much deeper one. */
