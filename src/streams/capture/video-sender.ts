@@ -93,13 +93,10 @@ export class VideoSender {
   }
 
   #encode(picture: VideoFrame, captureMs: number): void {
-    const size = encodedSize(
-      { width: picture.displayWidth, height: picture.displayHeight },
-      this.#settings,
-    );
+    const size = this.#sizeFor(picture);
     const isResized = size.width !== this.#config?.width || size.height !== this.#config.height;
     const keyFrame = isResized || captureMs >= this.#nextKeyMs;
-    if (keyFrame) this.#startGroup(size, captureMs);
+    if (keyFrame) this.#startGroup(picture, captureMs);
     if (!this.#encoder || !this.#config) return;
     const timestamp = Math.round(captureMs * 1_000);
     // The encoder shares the bitrate out by durations.
@@ -107,7 +104,8 @@ export class VideoSender {
     const init = { timestamp, duration: Math.round(durationMs * 1_000) };
     const input = new VideoFrame(this.#turnUpright(picture), init);
     this.#lastMs = captureMs;
-    this.#pending.push({ timestamp, config: { ...size, codec: this.#config.codec } });
+    const { codec, width, height } = this.#config;
+    this.#pending.push({ timestamp, config: { codec, width, height } });
     try {
       this.#encoder.encode(input, { keyFrame });
     } finally {
@@ -115,11 +113,15 @@ export class VideoSender {
     }
   }
 
+  #sizeFor({ displayWidth: width, displayHeight: height }: VideoFrame): Size {
+    return encodedSize({ width, height }, this.#settings, this.#correction.scale);
+  }
+
   /** Settings change only here, because Firefox makes a key frame after each `configure`. */
-  #startGroup(size: Size, captureMs: number): void {
+  #startGroup(picture: VideoFrame, captureMs: number): void {
     this.#nextKeyMs = captureMs + GROUP_MS;
     const kbps = this.#correction.startGroup(captureMs, this.#options.source.targetKbps);
-    const config = encoderConfig(this.#settings, size, kbps);
+    const config = encoderConfig(this.#settings, this.#sizeFor(picture), kbps);
     this.#encoder ??= new VideoEncoder({
       output: (chunk, metadata) => this.#onChunk(chunk, metadata?.svc?.temporalLayerId ?? 0),
       error: error => this.#fail(error),

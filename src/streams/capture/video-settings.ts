@@ -33,9 +33,12 @@ export function changeSettings(old: VideoSettings, changes: Partial<VideoSetting
   };
 }
 
-/** Scales a picture down to the settings. Sides are even, as the colour planes have half the size. */
-export function encodedSize({ width, height }: Size, settings: VideoSettings): Size {
-  const scale = Math.min(1, settings.height / Math.min(width, height));
+/**
+ * Scales a picture down to the settings, and then to a share of that. Sides are even, as the colour
+ * planes have half the size.
+ */
+export function encodedSize({ width, height }: Size, settings: VideoSettings, share = 1): Size {
+  const scale = share * Math.min(1, settings.height / Math.min(width, height));
   const even = (side: number): number => Math.max(2, 2 * Math.floor((side * scale + 0.5) / 2));
   return { width: even(width), height: even(height) };
 }

@@ -29,6 +29,38 @@ describe('BitrateCorrection', () => {
     const kbps = outputs(12, (setting, group) => (group < 2 ? 2 : 1) * setting);
     expect(kbps.at(-1)).to.be.within(540, 600);
   });
+
+  describe('with an encoder that needs 400 kbit/s at the full size', () => {
+    /** The scale and the output of each group, for these targets. */
+    function run(targetsKbps: readonly number[]): [scale: number, kbps: number][] {
+      const correction = new BitrateCorrection();
+      return targetsKbps.map((targetKbps, group) => {
+        const setting = correction.startGroup(group * 2_000, targetKbps);
+        const kbps = Math.max(setting, 400 * correction.scale ** 2);
+        correction.add((kbps * 2_000) / 8);
+        return [correction.scale, kbps];
+      });
+    }
+    const groups = (count: number, kbps: number): number[] => Array<number>(count).fill(kbps);
+
+    it('shrinks the picture until it fits, and then uses the whole target', () => {
+      expect(run(groups(4, 250)).at(-1)).to.deep.equal([0.75, 250]);
+      expect(run(groups(7, 150)).at(-1)).to.deep.equal([0.5, 150]);
+    });
+
+    it('stops at a quarter of the size', () => {
+      expect(run(groups(30, 10)).at(-1)).to.deep.equal([0.25, 25]);
+    });
+
+    it('returns to the full size when the target allows it', () => {
+      expect(run([...groups(7, 150), ...groups(2, 400)]).at(-1)).to.deep.equal([1, 400]);
+    });
+
+    it('tries the larger size again after two minutes', () => {
+      const fullAt = run(groups(70, 250)).flatMap(([scale], group) => (scale === 1 ? group : []));
+      expect(fullAt).to.deep.equal([0, 1, 2, 63, 64, 65]);
+    });
+  });
 });
 
 describe('encodedSize', () => {
