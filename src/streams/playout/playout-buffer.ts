@@ -4,6 +4,8 @@ export const BUFFER_MS_MIN = 150;
 export const BUFFER_MS_MAX = 1_000;
 /** The limit on a line that exceeds the usual one again and again: there each key frame holds up the sound. */
 const SLOW_LINE_MS_MAX = 3_000;
+/** A delay that grows in smaller steps shows a line that has become slow, not a stall. */
+const STEP_MS_MAX = BUFFER_MS_MAX - BUFFER_MS_MIN;
 /** Covers decoding, and the way to the audio worklet. */
 const MARGIN_MS = 40;
 const WINDOW_MS = 10_000;
@@ -26,7 +28,7 @@ interface Arrival {
  * 1. The buffer covers the 95th percentile of transit above the base.
  * 2. It grows at once for a frame that would be late, and shrinks slowly.
  * 3. A burst of old frames, after a join or a long stall, does not grow it. Long stalls that
- *    recur do, because skipping to the present each time would lose much of the sound.
+ *    recur do, and so does a growing delay: skipping to the present would lose much of the sound.
  */
 export class PlayoutBuffer {
   /** The least size of the buffer. */
@@ -50,9 +52,10 @@ export class PlayoutBuffer {
   /** Records the arrival of a frame of either track. */
   add(captureMs: number, nowMs: number, hasSound: boolean): void {
     const transitMs = nowMs - captureMs;
-    const isSlowLine = nowMs - this.#overflowAtMs < WINDOW_MS;
-    const bufferMsMax = Math.max(isSlowLine ? SLOW_LINE_MS_MAX : BUFFER_MS_MAX, this.bufferMsMin);
     const lateMs = transitMs - (this.#last?.baseMs ?? transitMs);
+    const isFallingBehind = lateMs > BUFFER_MS_MAX && lateMs < this.bufferMs + STEP_MS_MAX;
+    const isSlowLine = isFallingBehind || nowMs - this.#overflowAtMs < WINDOW_MS;
+    const bufferMsMax = Math.max(isSlowLine ? SLOW_LINE_MS_MAX : BUFFER_MS_MAX, this.bufferMsMin);
     // No buffer bridges this delay: start again from this frame.
     if (lateMs > bufferMsMax) this.reset();
     if (lateMs > BUFFER_MS_MAX) this.#overflowAtMs = nowMs;

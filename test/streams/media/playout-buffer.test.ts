@@ -86,6 +86,16 @@ describe('PlayoutBuffer', () => {
     expect(line.buffer.bufferMs).to.be.at.most(1_000);
   });
 
+  it('skips no sound when a line becomes too slow, and is ready for its next key frame', () => {
+    line.run(1_000, () => 30);
+    line.run(1_000, sinceMs => 30 + 1.25 * sinceMs);
+    expect(line.buffer.bufferMs).to.be.above(1_250);
+    const { lateCount } = line;
+    line.run(3_000, () => 30);
+    line.run(2_000, stall(1_030));
+    expect(line.lateCount).to.equal(lateCount);
+  });
+
   it('moves a lasting delay out of the buffer', () => {
     line.run(10_000, () => 30);
     line.run(15_000, () => 330);
