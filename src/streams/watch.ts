@@ -8,13 +8,13 @@ import { Playout } from './playout/playout.ts';
 import type { StreamViewer, ViewerState, ViewerStats } from './tree/contract.ts';
 import { openViewer } from './tree/open-viewer.ts';
 
-export const UPLOAD_KBPS = 2_000;
+export const UPLOAD_KBPS = 2_200;
 
 /** The settings of a player. All of them can change while it runs. */
 export interface WatchOptions {
   /** The least size of the playout buffer, 50 to 5,000 ms. Jitter enlarges it. Default `'auto'`: 150. */
   readonly latencyMs?: number | 'auto';
-  /** The upload budget for relaying, in kbit/s. Default 2,000, or 0 if the user saves data. */
+  /** The upload budget for relaying, in kbit/s. Default 2,200, or 0 if the user saves data. */
   readonly uploadKbps?: number;
 }
 

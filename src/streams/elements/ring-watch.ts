@@ -33,7 +33,7 @@ export class RingWatch extends StreamElement {
 
   /** The least size of the playout buffer in ms. Default 150. */
   @property({ type: Number, attribute: 'latency-ms' }) latencyMs: number | undefined;
-  /** The upload budget for relaying, in kbit/s. Default 2,000. */
+  /** The upload budget for relaying, in kbit/s. Default 2,200. */
   @property({ type: Number, attribute: 'upload-kbps' }) uploadKbps: number | undefined;
   /** Whether the sound is off. */
   @property({ attribute: false }) muted = true;
