@@ -17,8 +17,9 @@ export class Line {
   readonly #sockets = new Set<Socket>();
   #freeAtMs = 0;
 
-  /** Serves the page's `useRelay`. */
+  /** Serves the page's `useRelay` until the page closes. */
   async serve(page: Page): Promise<void> {
+    page.once('close', () => this.close());
     await page.exposeFunction('relayPortFor', (address: string, port: number) =>
       this.#open(address, port),
     );

@@ -1,15 +1,17 @@
 /* One viewer for ten minutes: sound against picture, and memory. */
 import { readFileSync } from 'node:fs';
 import { median, ms, quantile } from '../quantile.ts';
-import { delayMsOf, skewsMs } from './records.ts';
+import { delayMsOf, heardShare, skewsMs } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
 import { percent, type Row, type Studio } from './studio.ts';
 
 const MINUTES = 10;
+/** Drift and leaks do not depend on the size, and a small stream leaves the machine usable. */
+const SETTINGS = { height: 180, frameRate: 15, kbps: 200 };
 
 export async function* measureLongRun(studio: Studio): AsyncGenerator<Row> {
   const viewer = await studio.addTab();
-  await studio.source.call('publish', {});
+  await studio.source.call('publish', SETTINGS);
   await viewer.call('watch', { mode: 'draw', hasSound: true });
   for (let minute = 1; minute <= MINUTES; minute++) {
     const { pictures, sounds } = (await studio.record([viewer], 60_000)).viewers[0]!;
@@ -18,7 +20,7 @@ export async function* measureLongRun(studio: Studio): AsyncGenerator<Row> {
     const memory = await Promise.all([studio.source, viewer].map(tab => memoryOf(studio, tab)));
     const figures = [
       `sound ${median(skews).toFixed(0)} ms after the picture (95 % of ${skews.length} beeps within ${ms(worstMs)})`,
-      `silent ${percent(sounds.filter(({ hz }) => hz === 0).length / sounds.length)}`,
+      `silent ${percent(1 - heardShare(sounds))}`,
       `delay ${ms(median(pictures.map(delayMsOf)))}`,
       `source ${memory[0]}`,
       `viewer ${memory[1]}`,

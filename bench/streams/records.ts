@@ -39,6 +39,10 @@ export function longestGapMs(pictures: readonly Pick<Picture, 'atMs'>[]): number
   );
 }
 
+export function heardShare(sounds: readonly Sound[]): number {
+  return sounds.filter(({ hz }) => hz > 0).length / sounds.length;
+}
+
 /** The player changes its speed by up to 1.5 %. */
 const isNear = (hz: number, wanted: number): boolean => Math.abs(hz / wanted - 1) < 0.03;
 

@@ -6,17 +6,30 @@ import { build } from 'vite';
 import { withLab } from '../../scripts/lab/lab.ts';
 import { ROOT } from '../../scripts/root.ts';
 import viteConfig from '../../vite.config.ts';
-import { measureAudience } from './audience.ts';
+import { AUDIENCES, measureAudience } from './audience.ts';
+import { measureLoss, measureLowBitrate, measureSlowLine } from './bad-lines.ts';
 import { measureFaults } from './faults.ts';
 import { measureLongRun } from './long-run.ts';
+import { measureSourceLoad } from './source-load.ts';
 import { PAGE, Studio, type Row } from './studio.ts';
 
-const PARTS = { audience: measureAudience, faults: measureFaults, 'ten-minutes': measureLongRun };
+const PARTS = {
+  six: studio => measureAudience(studio, AUDIENCES.six),
+  twelve: studio => measureAudience(studio, AUDIENCES.twelve),
+  source: measureSourceLoad,
+  faults: measureFaults,
+  loss: measureLoss,
+  'slow-line': measureSlowLine,
+  'low-bitrate': measureLowBitrate,
+  'ten-minutes': measureLongRun,
+} satisfies Record<string, (studio: Studio) => AsyncIterable<Row>>;
 
 type Part = keyof typeof PARTS;
 
+const DEFAULT_PARTS: readonly Part[] = ['six', 'source', 'faults', 'loss', 'slow-line'];
+
 /** Measures live streams in real browsers. Linux only. Returns a Markdown table. */
-export async function measure(parts: readonly Part[] = ['audience', 'faults']): Promise<string> {
+export async function measure(parts: readonly Part[] = DEFAULT_PARTS): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
   const rows: Row[] = [
     ['Figure', 'Measured', 'Target'],

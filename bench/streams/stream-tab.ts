@@ -35,6 +35,11 @@ export class StreamPage {
     return this;
   }
 
+  /** Connects to another page without the ring: by mesh WebRTC, or by a bare data channel. */
+  async connect(child: StreamPage, kind: 'mesh' | 'bare'): Promise<void> {
+    await this.call('accept', await child.call('answer', await this.call('offer', kind)));
+  }
+
   /** Waits until the viewer's state and figures meet a condition, and returns them. */
   async untilViewer(isMet: (viewer: Result<'viewer'>) => boolean): Promise<Result<'viewer'>> {
     const viewer = await untilTrue(

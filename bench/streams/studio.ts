@@ -1,14 +1,18 @@
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab, TabBrowser } from '../../scripts/lab/lab.ts';
+import type { WatchOptions } from '../../src/streams/index.ts';
 import { processorMs } from '../processor-time.ts';
 import type { Line } from './line.ts';
+import type { Recording } from './page/recorder.ts';
 import type { Records } from './records.ts';
 import { StreamTab } from './stream-tab.ts';
 
 export const PAGE = '/bench/streams/page/index.html';
 
-/** With `TABRING_TRIAL=1` the benchmark is small and short, to check that it works. */
-export const IS_TRIAL = process.env['TABRING_TRIAL'] === '1';
+/** Long enough to find a spare parent. */
+export const SETTLE_MS = 2_500;
+export const SPAN_MS = 10_000;
 
 export type Row = readonly [figure: string, measured: string, target: string];
 
@@ -20,6 +24,8 @@ export interface Span {
   readonly sourceLoad: number;
   /** The same for the viewers' browser. */
   readonly viewersLoad: number;
+  /** The same for all other processes, except those of low priority. */
+  readonly otherLoad: number;
   readonly source: Records;
   readonly viewers: readonly Records[];
 }
@@ -53,6 +59,24 @@ export class Studio {
     return viewer.join(this.lab, 'guest');
   }
 
+  /** Opens a tab that watches, and waits until frames arrive there. */
+  async addViewer(options: WatchOptions & Recording, line?: Line): Promise<StreamTab> {
+    const viewer = await this.addTab(line);
+    await viewer.call('watch', options);
+    await viewer.untilViewer(({ state }) => state === 'playing');
+    return viewer;
+  }
+
+  /** Stops all sending and playing. The tabs stay on the ring. */
+  async stop(viewers: readonly StreamTab[]): Promise<void> {
+    await Promise.all([this.source, ...viewers].map(tab => tab.call('stop')));
+  }
+
+  async recordSettled(viewers: readonly StreamTab[]): Promise<Span> {
+    await sleep(SETTLE_MS);
+    return this.record(viewers, SPAN_MS);
+  }
+
   /** Records for a time. `event` runs half a second after the start. */
   async record(
     viewers: readonly StreamTab[],
@@ -60,17 +84,29 @@ export class Studio {
     event?: () => Promise<unknown>,
   ): Promise<Span> {
     const take = (): Promise<Records[]> => Promise.all(viewers.map(viewer => viewer.call('take')));
-    const used = (): number[] =>
-      [this.#sourceBrowser, this.#viewerBrowser].map(({ pid }) => processorMs(pid));
+    const used = (): number[] => [
+      ...[this.#sourceBrowser, this.#viewerBrowser].map(({ pid }) => processorMs(pid)),
+      machineMs(),
+    ];
     await Promise.all([take(), this.source.call('take')]);
     const [before, startMs] = [used(), performance.now()];
     await Promise.all([sleep(spanMs), sleep(500).then(event)]);
-    const [sourceLoad = NaN, viewersLoad = NaN] = used().map(
+    const [sourceLoad = NaN, viewersLoad = NaN, machineLoad = NaN] = used().map(
       (ms, i) => (ms - before[i]!) / (performance.now() - startMs),
     );
     const source = await this.source.call('take');
-    return { sourceLoad, viewersLoad, source, viewers: await take() };
+    const otherLoad = machineLoad - sourceLoad - viewersLoad;
+    return { sourceLoad, viewersLoad, otherLoad, source, viewers: await take() };
   }
+}
+
+/** The processor time of the whole machine so far, without idling and processes of low priority. */
+function machineMs(): number {
+  const [user = 0, , system = 0, , , ...interruptsAndSteal] = readFileSync('/proc/stat', 'utf8')
+    .split(/\s+/)
+    .slice(1, 9)
+    .map(Number);
+  return 10 * interruptsAndSteal.reduce((sum, ticks) => sum + ticks, user + system);
 }
 
 /** The time from the encoder to a viewer, for each frame that was encoded and has arrived in the span. */

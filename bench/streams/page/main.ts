@@ -16,6 +16,7 @@ const NAME = 'talk';
 
 let ring: Tabring;
 let media: MediaStream | undefined;
+let nextMedia: MediaStream | undefined;
 let broadcast: Broadcast | undefined;
 let player: Player | undefined;
 const recorder = new Recorder();
@@ -46,13 +47,18 @@ const calls = {
     return atMs;
   },
 
-  /** Switches both tracks to a new test picture, and stops the old ones. */
+  /** Starts a second test picture. That blocks the page for a moment, which a camera does not. */
+  prepareTracks(): void {
+    nextMedia ??= testPicture(ring);
+  },
+
+  /** Switches both tracks to the second test picture, and stops the old ones. */
   replaceTracks(settings: BroadcastSettings): void {
-    const next = testPicture(ring);
+    const next = nextMedia ?? testPicture(ring);
     broadcast!.configure(settings);
     for (const track of next.getTracks()) broadcast!.replaceTrack(track);
     stopMedia();
-    media = next;
+    [media, nextMedia] = [next, undefined];
   },
 
   /** Returns the time of the call. */
@@ -79,7 +85,7 @@ const calls = {
   offer: (kind: 'mesh' | 'bare') => rivals.offer(kind === 'mesh' ? media! : null),
   answer: (offer: string) => rivals.answer(offer),
   accept: (answer: string) => rivals.accept(answer),
-  sendBare: () => rivals.sendBare(ring.environment, media!),
+  sendBare: (settings: BroadcastSettings) => rivals.sendBare(ring.environment, media!, settings),
   watchBare: (recording: Recording) => rivals.watchBare(ring.environment, recording),
   meshFrames: () => rivals.meshFrames(),
 };

@@ -38,18 +38,22 @@ export async function readPicture(given: VideoFrame, isCompared: boolean): Promi
 
 /** Reads the number of each picture that a `<video>` presents. */
 export function followVideo(video: HTMLVideoElement, onPicture: (picture: Picture) => void): void {
-  const context = new OffscreenCanvas(WIDTH, 1).getContext('2d', { willReadFrequently: true })!;
   video.requestVideoFrameCallback(function read() {
     video.requestVideoFrameCallback(read);
-    const [atMs, width] = [wallMs(), video.videoWidth];
-    context.drawImage(video, 0, Math.floor(CELL_ROW * video.videoHeight), width, 1, 0, 0, WIDTH, 1);
-    const { data } = context.getImageData(0, 0, WIDTH, 1);
-    onPicture({
-      atMs,
-      width,
-      number: readFrameNumber(share => data[4 * Math.floor(share * WIDTH) + 1]!),
-    });
+    const picture = currentPicture(video);
+    if (picture) void readPicture(picture, false).then(onPicture);
+    picture?.close();
   });
+}
+
+/** Null while the element starts or stops. Such a picture counts as not shown. */
+function currentPicture(video: HTMLVideoElement): VideoFrame | null {
+  try {
+    return new VideoFrame(video, { timestamp: 0 });
+  } catch (error) {
+    if (error instanceof DOMException && error.name === 'InvalidStateError') return null;
+    throw error;
+  }
 }
 
 /** One row of the luma plane, or of the green channel where a browser decodes to RGB. */

@@ -2,9 +2,9 @@
 import type { Environment } from '../../../src/index.ts';
 import { AudioSender } from '../../../src/streams/capture/audio-sender.ts';
 import { VideoSender, type SenderOptions } from '../../../src/streams/capture/video-sender.ts';
-import { DEFAULT_SETTINGS } from '../../../src/streams/capture/video-settings.ts';
+import { changeSettings, DEFAULT_SETTINGS } from '../../../src/streams/capture/video-settings.ts';
 import { decodePacket, encodePacket, type EncodedAudio } from '../../../src/streams/frame.ts';
-import type { PictureListener } from '../../../src/streams/index.ts';
+import type { BroadcastSettings, PictureListener } from '../../../src/streams/index.ts';
 import { openPictureTrack } from '../../../src/streams/picture-track.ts';
 import { Playout } from '../../../src/streams/playout/playout.ts';
 import type { Recorder, Recording } from './recorder.ts';
@@ -61,11 +61,11 @@ export class Rivals {
   }
 
   /** Sends the output of the library's encoders down the bare channels, one message for each picture. */
-  sendBare(environment: Environment, media: MediaStream): void {
+  sendBare(environment: Environment, media: MediaStream, settings: BroadcastSettings): void {
     let [number, audio]: [number, EncodedAudio[]] = [0, []];
     const lastOfLayer = [0, 0, 0];
     const source: SenderOptions['source'] = {
-      targetKbps: KBPS,
+      targetKbps: settings.kbps ?? KBPS,
       pushAudio: frame => audio.push({ ...frame, kind: 'audio', epoch: 1, number }),
       pushVideo: frame => {
         const dependsOn = frame.config ? null : Math.max(...lastOfLayer.slice(0, frame.layer || 1));
@@ -78,7 +78,10 @@ export class Rivals {
       },
     };
     const options: SenderOptions = { environment, source, onError: report };
-    const senders = [new VideoSender(DEFAULT_SETTINGS, options), new AudioSender(options)] as const;
+    const senders = [
+      new VideoSender(changeSettings(DEFAULT_SETTINGS, settings), options),
+      new AudioSender(options),
+    ] as const;
     senders[0].setTrack(media.getVideoTracks()[0]!);
     senders[1].setTrack(media.getAudioTracks()[0]!);
     this.#running.push(...senders);
