@@ -1,2 +1,17 @@
-// Encrypted backups, kept by other browsers.
-export const ENTRY = 'backup';
+export {
+  createBackup,
+  openBackup,
+  type CreateBackupOptions,
+  type OpenBackupOptions,
+} from './account.ts';
+export type { Backup } from './backup.ts';
+export { BackupError, type BackupErrorCode } from './errors.ts';
+export type {
+  BackupFolder,
+  BackupItem,
+  RestoredItem,
+  RestoreOptions,
+  SaveOptions,
+  SaveProgress,
+  Snapshot,
+} from './types.ts';

@@ -1,2 +1,16 @@
-// Folders, versions and a trash on top of files.
-export const ENTRY = 'drive';
+export { drive, type Drive } from './drive.ts';
+export { DriveError, type DriveErrorCode } from './errors.ts';
+export type {
+  Entry,
+  FileEntry,
+  Folder,
+  FolderEntry,
+  FolderItem,
+  FolderObserver,
+  ObserveFolderOptions,
+  TrashEntry,
+  Version,
+  WriteOptions,
+} from './types.ts';
+export type { WriteAllOptions, WriteAllResult, WriteProgress } from './write-all.ts';
+export { zip } from './zip.ts';

@@ -1,2 +1,10 @@
-// Signed permissions that can be delegated and revoked.
-export const ENTRY = 'grants';
+export { GrantError, type GrantErrorCode } from './errors.ts';
+export {
+  openGrants,
+  type Decision,
+  type Grants,
+  type GrantsOptions,
+  type GrantTerms,
+} from './grants.ts';
+export { forgetKeys, generateKeys, storedKeys } from './keys.ts';
+export type { Denial, Grant } from './rules.ts';
