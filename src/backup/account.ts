@@ -53,7 +53,7 @@ export async function openBackup(files: Files, options: OpenBackupOptions): Prom
   const account = accountOf(files, options);
   const passphrase = readPassphrase(options.passphrase);
   const partition = files.ring.partition(partitionOf(account));
-  const { entries } = await partition.range(SEALED_KEYS, callOf(options));
+  const { entries } = await partition.range({ ...SEALED_KEYS, ...callOf(options) });
   if (entries.length === 0) {
     throw new BackupError('not-found', `the account "${account}" does not exist in this network`);
   }

@@ -16,7 +16,7 @@ export function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
 export async function hashOf(
   environment: Environment,
   bytes: Uint8Array<ArrayBuffer>,
-): Promise<Uint8Array> {
+): Promise<Uint8Array<ArrayBuffer>> {
   return new Uint8Array(await environment.external(crypto.subtle.digest('SHA-256', bytes)));
 }
 

@@ -51,7 +51,7 @@ export class Records {
     const records: SnapshotRecord[] = [];
     for (let after: string | null | undefined; after !== null; ) {
       const range = { prefix: sortKeyOf(''), ...(after !== undefined && { after }) };
-      const page = await partition.range(range, call);
+      const page = await partition.range({ ...range, ...call });
       for (const [sortKey, sealed] of page.entries) {
         const record = await this.#open(sortKey, sealed);
         if (record) records.push(record);

@@ -1,5 +1,5 @@
+import type { StoreCallOptions } from '../collections/index.ts';
 import type { FileData, Files, ReadOptions } from '../files/index.ts';
-import type { CallOptions } from '../index.ts';
 import { edit, type Edit } from './edit.ts';
 import { DriveError, pathError } from './errors.ts';
 import { parseEntryPath, parsePath } from './names.ts';
@@ -56,14 +56,14 @@ export class Drive {
   }
 
   /** The entry at a path, or undefined. */
-  async stat(path: string, options: CallOptions = {}): Promise<Entry | undefined> {
+  async stat(path: string, options: StoreCallOptions = {}): Promise<Entry | undefined> {
     const names = parsePath(path);
     const row = await this.#tree.find(names, options);
     return row && toEntry(row, names.slice(0, -1));
   }
 
   /** The entries of a folder, in the order of their names' code points. */
-  async list(path = '', options: CallOptions = {}): Promise<Entry[]> {
+  async list(path = '', options: StoreCallOptions = {}): Promise<Entry[]> {
     const names = parsePath(path);
     const { id } = await this.#tree.require(names, 'folder', options);
     return (await this.#tree.children(id, options)).map(row => toEntry(row, names));
@@ -80,7 +80,7 @@ export class Drive {
   }
 
   /** All entries below a folder, each folder before its contents. It is not a snapshot. */
-  async *walk(path = '', options: CallOptions = {}): AsyncGenerator<Entry> {
+  async *walk(path = '', options: StoreCallOptions = {}): AsyncGenerator<Entry> {
     const names = parsePath(path);
     const { id } = await this.#tree.require(names, 'folder', options);
     // A folder that moves during the walk could be met again.
@@ -106,7 +106,7 @@ export class Drive {
   }
 
   /** The contents of a folder, for `zip`, `writeAll` or a backup. A file is fetched when its `data` is read. */
-  async *readAll(path = '', options: CallOptions = {}): AsyncGenerator<FolderItem> {
+  async *readAll(path = '', options: StoreCallOptions = {}): AsyncGenerator<FolderItem> {
     const folder = parsePath(path).join('/');
     const fetching = options.signal ? { signal: options.signal } : {};
     for await (const entry of this.walk(folder, options)) {
@@ -154,14 +154,14 @@ export class Drive {
   }
 
   /** Creates a folder and the missing ones above it. An existing folder is not an error. */
-  async mkdir(path: string, options: CallOptions = {}): Promise<Entry> {
+  async mkdir(path: string, options: StoreCallOptions = {}): Promise<Entry> {
     const names = parsePath(path);
     const row = await this.#edit(options, tx => tx.folder(names, { create: true }));
     return toEntry(row, names.slice(0, -1));
   }
 
   /** Moves or renames an entry, with all that it contains. `to` is its new path, which must be free. */
-  async move(from: string, to: string, options: CallOptions = {}): Promise<Entry> {
+  async move(from: string, to: string, options: StoreCallOptions = {}): Promise<Entry> {
     const [source, target] = [parseEntryPath(from), parseEntryPath(to)];
     const moved = await this.#edit(options, async tx => {
       const row = await tx.entry(source.folder, source.name);
@@ -176,7 +176,7 @@ export class Drive {
   }
 
   /** Moves an entry to the trash, where it stays for 30 days. */
-  async remove(path: string, options: CallOptions = {}): Promise<TrashEntry> {
+  async remove(path: string, options: StoreCallOptions = {}): Promise<TrashEntry> {
     const { folder, name } = parseEntryPath(path);
     const removed = { at: this.#wallMs(), from: folder };
     return toTrashEntry(
@@ -185,13 +185,13 @@ export class Drive {
   }
 
   /** The last 20 versions of a file, the current one first. */
-  async versions(path: string, options: CallOptions = {}): Promise<[Version, ...Version[]]> {
+  async versions(path: string, options: StoreCallOptions = {}): Promise<[Version, ...Version[]]> {
     const { versions } = await this.#tree.require(parsePath(path), 'file', options);
     return versions as [Version, ...Version[]];
   }
 
   /** Adds a new version that has the content of an older one. */
-  async restore(path: string, version: string, options: CallOptions = {}): Promise<FileEntry> {
+  async restore(path: string, version: string, options: StoreCallOptions = {}): Promise<FileEntry> {
     const { folder, name, names } = parseEntryPath(path);
     const restored = await this.#edit(options, async tx => {
       const row = await tx.entry(folder, name);
@@ -205,13 +205,13 @@ export class Drive {
   }
 
   /** The removed entries, the latest first. */
-  async trash(options: CallOptions = {}): Promise<TrashEntry[]> {
+  async trash(options: StoreCallOptions = {}): Promise<TrashEntry[]> {
     const rows = await this.#tree.children(TRASH, options);
     return rows.map(toTrashEntry).sort((a, b) => b.removedAt - a.removedAt);
   }
 
   /** Moves an entry of the trash back to its folder, or to the folder `to`. If its name is taken, it gets a number. */
-  async undelete(id: string, options: CallOptions & { readonly to?: string } = {}): Promise<Entry> {
+  async undelete(id: string, options: StoreCallOptions & { readonly to?: string } = {}): Promise<Entry> {
     const { to, ...call } = options;
     return this.#edit(call, async tx => {
       const row = await tx.get(id);
@@ -224,7 +224,7 @@ export class Drive {
   }
 
   /** Deletes the entries of the trash for good, and returns their number. */
-  async emptyTrash(options: CallOptions = {}): Promise<number> {
+  async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
     await this.#upkeep.beforeWrite(options);
     return emptyTrash(this.#tree, Infinity, options);
   }
@@ -235,7 +235,7 @@ export class Drive {
     this.#tree.rows.close();
   }
 
-  async #edit<T>(options: CallOptions, work: (tx: Edit) => Promise<T>): Promise<T> {
+  async #edit<T>(options: StoreCallOptions, work: (tx: Edit) => Promise<T>): Promise<T> {
     await this.#upkeep.beforeWrite(options);
     return edit(this.#tree, work, options);
   }

@@ -1,6 +1,6 @@
-import type { RowOperations } from '../collections/index.ts';
+import type { RowOperations, StoreCallOptions } from '../collections/index.ts';
 import type { FileId, Pins } from '../files/index.ts';
-import type { CallOptions, Transaction } from '../index.ts';
+import type { Transaction } from '../index.ts';
 import { codeOf, DriveError, pathError } from './errors.ts';
 import { numbered } from './names.ts';
 import { isFolder, isRow, placed, placeOf, ROOT_ROW, type Row } from './rows.ts';
@@ -17,7 +17,7 @@ class Moved extends Error {}
 export async function edit<T>(
   tree: Tree,
   work: (edit: Edit) => Promise<T>,
-  options: CallOptions,
+  options: StoreCallOptions,
 ): Promise<T> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     try {
@@ -39,9 +39,9 @@ export class Edit {
   readonly #tree: Tree;
   readonly #rows: RowOperations<Row, Row>;
   readonly #pins: Pins;
-  readonly #options: CallOptions;
+  readonly #options: StoreCallOptions;
 
-  constructor(tree: Tree, tx: Transaction, options: CallOptions) {
+  constructor(tree: Tree, tx: Transaction, options: StoreCallOptions) {
     this.#tree = tree;
     this.#rows = tree.rows.in(tx);
     this.#pins = tree.files.in(tx);

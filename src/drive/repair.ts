@@ -1,4 +1,4 @@
-import type { CallOptions } from '../index.ts';
+import type { StoreCallOptions } from '../collections/index.ts';
 import { edit, type Edit } from './edit.ts';
 import { codeOf } from './errors.ts';
 import { numbered } from './names.ts';
@@ -23,7 +23,7 @@ export function straysOf(rows: readonly Row[]): string[] {
 }
 
 /** Gives a stray row a path: a free name in its folder, or in `found/` if that folder is gone or inside the row. */
-export function adopt(tree: Tree, id: string, call: CallOptions): Promise<void> {
+export function adopt(tree: Tree, id: string, call: StoreCallOptions): Promise<void> {
   const work = async (tx: Edit): Promise<void> => {
     const row = await tx.get(id);
     if (!row) return;
@@ -56,7 +56,7 @@ async function foundFolder(tx: Edit): Promise<Row> {
 }
 
 /** Pins a row's versions again: one network may have deleted the row and its pins while the other changed it. */
-export function pinAgain(tree: Tree, id: string, call: CallOptions): Promise<void> {
+export function pinAgain(tree: Tree, id: string, call: StoreCallOptions): Promise<void> {
   const work = async (tx: Edit): Promise<void> => {
     const row = await tx.get(id);
     if (!row) return;

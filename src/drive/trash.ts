@@ -1,4 +1,4 @@
-import type { CallOptions } from '../index.ts';
+import type { StoreCallOptions } from '../collections/index.ts';
 import { edit } from './edit.ts';
 import { isFolder, PURGE, TRASH, type Row } from './rows.ts';
 import type { Tree } from './tree.ts';
@@ -15,7 +15,7 @@ export function trashed(row: Row, removed: NonNullable<Row['removed']>): Row {
  * Deletes the entries that were removed up to this time, and returns their number. Each is first moved to `PURGE`,
  * where `undelete` cannot reach it. Children are deleted before their folder, so any tab can finish an interrupted run.
  */
-export async function emptyTrash(tree: Tree, untilMs: number, call: CallOptions): Promise<number> {
+export async function emptyTrash(tree: Tree, untilMs: number, call: StoreCallOptions): Promise<number> {
   const isDue = (row: Row): boolean => row.parent === TRASH && (row.removed?.at ?? 0) <= untilMs;
   let count = 0;
   for (const { id } of (await tree.children(TRASH, call)).filter(isDue)) {
@@ -35,7 +35,7 @@ export async function emptyTrash(tree: Tree, untilMs: number, call: CallOptions)
   return count;
 }
 
-async function deleteChildren(tree: Tree, parent: string, call: CallOptions): Promise<void> {
+async function deleteChildren(tree: Tree, parent: string, call: StoreCallOptions): Promise<void> {
   const children = await tree.children(parent, call);
   for (const folder of children.filter(isFolder)) await deleteChildren(tree, folder.id, call);
   for (let at = 0; at < children.length; at += BATCH_SIZE) {

@@ -1,7 +1,6 @@
 import { bytesToHex } from '@noble/hashes/utils.js';
-import { collection, type Collection, type Query } from '../collections/index.ts';
+import { collection, type Collection, type Query, type StoreCallOptions } from '../collections/index.ts';
 import type { Files } from '../files/index.ts';
-import type { CallOptions } from '../index.ts';
 import { pathError } from './errors.ts';
 import { isFolder, isRow, placeOf, ROOT_ROW, Row } from './rows.ts';
 
@@ -32,15 +31,15 @@ export class Tree {
     return this.rows.where({ place: { from, to: `${parent}0` } });
   }
 
-  async child(parent: string, name: string, options: CallOptions): Promise<Row | undefined> {
+  async child(parent: string, name: string, options: StoreCallOptions): Promise<Row | undefined> {
     return (await this.at(parent, name).all(options)).find(isRow);
   }
 
-  async children(parent: string, options: CallOptions): Promise<Row[]> {
+  async children(parent: string, options: StoreCallOptions): Promise<Row[]> {
     return (await this.under(parent).all(options)).filter(isRow);
   }
 
-  async find(names: readonly string[], options: CallOptions): Promise<Row | undefined> {
+  async find(names: readonly string[], options: StoreCallOptions): Promise<Row | undefined> {
     let row: Row | undefined = ROOT_ROW;
     for (const name of names) row &&= await this.child(row.id, name, options);
     return row;
@@ -49,7 +48,7 @@ export class Tree {
   async require(
     names: readonly string[],
     kind: 'file' | 'folder',
-    options: CallOptions,
+    options: StoreCallOptions,
   ): Promise<Row> {
     const row = await this.find(names, options);
     if (!row) throw pathError('not-found', names);

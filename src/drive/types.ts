@@ -1,5 +1,5 @@
+import type { StoreCallOptions } from '../collections/index.ts';
 import type { FileId } from '../files/index.ts';
-import type { CallOptions } from '../index.ts';
 
 /** One version of a file. */
 export interface Version {
@@ -54,7 +54,7 @@ export interface FolderItem {
 export type Folder = Iterable<FolderItem> | AsyncIterable<FolderItem>;
 
 /** Options of `Drive.write`. */
-export interface WriteOptions extends CallOptions {
+export interface WriteOptions extends StoreCallOptions {
   /** Rejects with `changed` unless the file has this version. Null means that it must not exist. */
   readonly ifVersion?: string | null;
   /** Instead of rejecting with `changed` or `not-a-file`, writes to a free name such as `a (2).txt`. */

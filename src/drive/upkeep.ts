@@ -1,4 +1,5 @@
-import { TabringError, type CallOptions, type Partition, type Tabring } from '../index.ts';
+import type { StoreCallOptions } from '../collections/index.ts';
+import { TabringError, type Partition, type Tabring } from '../index.ts';
 import { codeOf } from './errors.ts';
 import { adopt, pinAgain, straysOf } from './repair.ts';
 import { isFolder, isRow } from './rows.ts';
@@ -22,10 +23,12 @@ export class Upkeep {
   readonly #ring: Tabring;
   readonly #lineages: Partition;
   readonly #closing = new AbortController();
-  readonly #call: CallOptions = { signal: this.#closing.signal, priority: 'background' };
+  readonly #call: StoreCallOptions = { signal: this.#closing.signal, priority: 'background' };
   readonly #stops = new Set<() => void>();
   #recorded: string | undefined;
   #isRepairing = false;
+  /** Whether a merge has been noticed since the current round began. */
+  #isDue = false;
   /** The result of the previous scan of a repair. */
   #scan: { readonly rowCount: number; readonly strays: ReadonlySet<string> } | undefined;
 
@@ -48,7 +51,7 @@ export class Upkeep {
     });
   }
 
-  async beforeWrite(options: CallOptions): Promise<void> {
+  async beforeWrite(options: StoreCallOptions): Promise<void> {
     const { id } = this.#ring.lineage;
     if (id === this.#recorded) return;
     await this.#lineages.put(id, true, options);
@@ -62,16 +65,21 @@ export class Upkeep {
 
   #startRepair(): void {
     this.#scan = undefined;
+    this.#isDue = true;
     if (this.#isRepairing) return;
     this.#isRepairing = true;
-    this.#repeat(SCAN_MS, SCAN_MS, async () => (this.#isRepairing = await this.#repair()));
+    this.#repeat(SCAN_MS, SCAN_MS, async () => {
+      this.#isDue = false;
+      this.#isRepairing = (await this.#repair()) || this.#isDue;
+      return this.#isRepairing;
+    });
   }
 
   /** One round of a repair. Returns whether another one is needed. */
   async #repair(): Promise<boolean> {
     const { lineage } = this.#ring;
     if (lineage.isContinuation) return false; // The repair comes after its merge.
-    const { entries } = await this.#lineages.range({}, this.#call);
+    const { entries } = await this.#lineages.range(this.#call);
     const others = entries.map(([id]) => id).filter(id => id !== lineage.id);
     if (others.length === 0) return false;
     for (const id of others) if (!(await lineage.hasMerged(id, this.#call))) return true;

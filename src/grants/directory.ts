@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { collection, type Collection } from '../collections/index.ts';
-import type { CallOptions, Tabring } from '../index.ts';
+import { collection, type Collection, type StoreCallOptions } from '../collections/index.ts';
+import type { Tabring } from '../index.ts';
 import { DEPTH_MAX, GrantClaims, Hash, type Grant } from './rules.ts';
 import type { Tokens } from './tokens.ts';
 
@@ -29,24 +29,24 @@ export class Directory {
     });
   }
 
-  async add({ id, to, expires }: Grant, token: string, options: CallOptions): Promise<void> {
+  async add({ id, to, expires }: Grant, token: string, options: StoreCallOptions): Promise<void> {
     await this.#rows.put({ id, to, expires, token }, options);
   }
 
-  async get(id: string, options: CallOptions): Promise<Grant | null> {
+  async get(id: string, options: StoreCallOptions): Promise<Grant | null> {
     const grant = await this.#verify(await this.#rows.get(id, options));
     return grant?.id === id ? grant : null;
   }
 
   /** The grants listed for a key. A row that is not a validly signed grant to that key gives null. */
-  async listFor(key: string, options: CallOptions): Promise<(Grant | null)[]> {
+  async listFor(key: string, options: StoreCallOptions): Promise<(Grant | null)[]> {
     const rows = await this.#rows.where({ to: key }).all(options);
     const grants = await Promise.all(rows.map(row => this.#verify(row)));
     return grants.map(grant => (grant?.to === key ? grant : null));
   }
 
   /** A grant's ancestors and then the grant. It stops at a missing parent, and one step past the limit. */
-  async chainOf(grant: Grant, options: CallOptions): Promise<Grant[]> {
+  async chainOf(grant: Grant, options: StoreCallOptions): Promise<Grant[]> {
     const chain = [grant];
     for (let id = grant.parent; id !== null && chain.length <= DEPTH_MAX; ) {
       const parent = await this.get(id, options);
@@ -56,7 +56,7 @@ export class Directory {
     return chain;
   }
 
-  async revoke({ id, expires }: Grant, options: CallOptions): Promise<void> {
+  async revoke({ id, expires }: Grant, options: StoreCallOptions): Promise<void> {
     const signing = this.#tokens.sign('tabring-revocation', { grant: id });
     const { token } = await this.#ring.environment.external(signing);
     await this.#ring.put(revocationKey(id), token, options);
@@ -64,7 +64,7 @@ export class Directory {
   }
 
   /** Whether a grant of a valid chain has been revoked by its issuer, or by an issuer before it. */
-  async hasRevoked(chain: readonly Grant[], options: CallOptions): Promise<boolean> {
+  async hasRevoked(chain: readonly Grant[], options: StoreCallOptions): Promise<boolean> {
     const isRevoked = ({ id }: Grant): boolean => this.#revoked.has(id);
     if (chain.some(isRevoked)) return true;
     await Promise.all(
@@ -80,7 +80,7 @@ export class Directory {
   }
 
   /** Deletes the grants that expired before this time, with their revocations. */
-  async prune(beforeMs: number, options: CallOptions): Promise<number> {
+  async prune(beforeMs: number, options: StoreCallOptions): Promise<number> {
     const rows = await this.#rows.where({ expires: { to: beforeMs } }).all(options);
     for (const { id } of rows) {
       await this.#ring.transaction(async tx => {

@@ -1,7 +1,8 @@
+import type { StoreCallOptions } from '../collections/index.ts';
 import { base64url } from 'jose';
 import * as v from 'valibot';
 import type { Challenge, FileId, SharingOptions } from '../files/index.ts';
-import type { CallOptions, Tabring } from '../index.ts';
+import type { Tabring } from '../index.ts';
 import { Directory, toGrant } from './directory.ts';
 import { GrantError } from './errors.ts';
 import { storedKeys } from './keys.ts';
@@ -87,7 +88,7 @@ export class Grants {
   }
 
   /** Signs and stores a grant. Rejects with `not-allowed` if `check` would not accept it. */
-  async issue(terms: GrantTerms, options: CallOptions = {}): Promise<Grant> {
+  async issue(terms: GrantTerms, options: StoreCallOptions = {}): Promise<Grant> {
     const { environment } = this.#ring;
     const claims = claimsOf(terms, environment.wallMs());
     // Without a random `jti`, equal terms would repeat the id of a revoked grant.
@@ -104,7 +105,7 @@ export class Grants {
   }
 
   /** Revokes a grant, and so all that were delegated from it. Any issuer of its chain may do this. */
-  async revoke(grant: Grant | string, options: CallOptions = {}): Promise<void> {
+  async revoke(grant: Grant | string, options: StoreCallOptions = {}): Promise<void> {
     const id = idOf('grant', grant);
     const stored = await this.#directory.get(id, options);
     if (!stored) throw new GrantError('not-found', `no grant has the id ${id}`);
@@ -120,7 +121,7 @@ export class Grants {
     key: string,
     action: string,
     resource: string,
-    options: CallOptions = {},
+    options: StoreCallOptions = {},
   ): Promise<Decision> {
     checkArgument('key', Hash, key);
     checkArgument('action', Action, action);
@@ -143,7 +144,7 @@ export class Grants {
   }
 
   /** The grants to a key that are valid now; by default those to the own key. */
-  async list(key: string = this.key, options: CallOptions = {}): Promise<Grant[]> {
+  async list(key: string = this.key, options: StoreCallOptions = {}): Promise<Grant[]> {
     checkArgument('key', Hash, key);
     const grants = (await this.#directory.listFor(key, options)).filter(grant => grant !== null);
     const decisions = await Promise.all(grants.map(grant => this.#judge(grant, options)));
@@ -194,7 +195,7 @@ export class Grants {
   }
 
   /** Deletes the grants that expired more than a day ago, and returns their number. */
-  prune(options: CallOptions = {}): Promise<number> {
+  prune(options: StoreCallOptions = {}): Promise<number> {
     return this.#directory.prune(this.#ring.environment.wallMs() - EXPIRED_KEPT_MS, options);
   }
 
@@ -205,7 +206,7 @@ export class Grants {
 
   async #judge(
     grant: Grant,
-    options: CallOptions,
+    options: StoreCallOptions,
   ): Promise<Exclude<Decision, { status: 'unknown' }>> {
     const chain = await this.#directory.chainOf(grant, options);
     const fault = faultOf(chain, this.#ring.environment.wallMs());

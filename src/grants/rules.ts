@@ -86,7 +86,7 @@ const EXPECTED = new Map<unknown, string>([
 ]);
 
 export function checkArgument(name: string, schema: v.GenericSchema, value: unknown): void {
-  if (v.is(schema, value)) return;
+  if (v.safeParse(schema, value).success) return;
   const given = typeof value === 'string' ? JSON.stringify(value.slice(0, 100)) : typeof value;
   throw new GrantError('invalid-argument', `${name} must be ${EXPECTED.get(schema)}, got ${given}`);
 }

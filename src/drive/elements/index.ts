@@ -1,2 +1,5 @@
-// Defines `<ring-drive>`.
-export const ENTRY = 'drive/elements';
+export type { FolderAction } from './commands.ts';
+export { saveStream } from './download.ts';
+export type { ReactDriveElements } from './react.ts';
+export { RingDrive } from './ring-drive.ts';
+export { describeError, formatSize } from './words.ts';

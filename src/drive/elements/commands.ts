@@ -1,0 +1,73 @@
+import type { Drive } from '../drive.ts';
+import { joinPath } from '../names.ts';
+import type { Entry } from '../types.ts';
+import { zip } from '../zip.ts';
+import type { Job, Notice } from './activity.ts';
+import { saveStream } from './download.ts';
+import type { PickedItem } from './picked.ts';
+import { count, describeError, formatSize } from './words.ts';
+
+/** An extra button of `<ring-drive>`, for folders. */
+export interface FolderAction {
+  readonly label: string;
+  /** Gets the folder's path. The element shows an error that it throws. */
+  run(path: string): void | Promise<void>;
+}
+
+export async function upload(
+  drive: Drive,
+  path: string,
+  picking: PickedItem[] | Promise<PickedItem[]>,
+  job: Job,
+): Promise<Notice> {
+  job.report('Reading the list of files');
+  const items = await picking;
+  const sizes = items.flatMap(({ data }) => data?.size ?? []);
+  const total = sizes.reduce((sum, size) => sum + size, 0);
+  const { fileCount, renamed, failures } = await drive.writeAll(path, items, {
+    signal: job.signal,
+    onProgress: ({ fileCount: done, bytes }) =>
+      job.report(
+        `Added ${done} of ${count(sizes.length, 'file')}, ${formatSize(bytes)} of ${formatSize(total)}`,
+        (done / sizes.length + (total === 0 ? 1 : bytes / total)) / 2,
+      ),
+  });
+  const both = renamed.length === 1 ? `“${renamed[0]?.name}”` : count(renamed.length, 'file');
+  const kept = renamed.length > 0 ? ` A name was taken, so both are kept: see ${both}.` : '';
+  return {
+    text: `Added ${count(fileCount, 'file')}.${kept}`,
+    problems: failures.map(each => `“${each.path}” was not added. ${describeError(each.error)}`),
+  };
+}
+
+/** Downloads a file, or a folder as a zip. */
+export async function download(drive: Drive, entry: Entry, job: Job): Promise<Notice> {
+  const { signal } = job;
+  const isFile = entry.kind === 'file';
+  const name = isFile ? entry.name : `${entry.name || drive.name}.zip`;
+  const onProgress = (bytes: number): void =>
+    job.report(`Fetching “${name}”: ${formatSize(bytes)}`, isFile ? bytes / entry.size || 0 : undefined);
+  onProgress(0);
+  const stream = isFile
+    ? drive.files.read(entry.file, { signal })
+    : zip(drive.readAll(entry.path, { signal }));
+  await saveStream(stream, name, { signal, onProgress });
+  return { text: `Downloaded “${name}”.` };
+}
+
+export async function remove(drive: Drive, { path, name }: Entry): Promise<Notice> {
+  const { id } = await drive.remove(path);
+  return { text: `Moved “${name}” to the trash.`, undo: () => undelete(drive, id) };
+}
+
+export async function undelete(drive: Drive, id: string): Promise<Notice> {
+  return { text: `Restored “${(await drive.undelete(id)).path}”.` };
+}
+
+export async function moveInto(drive: Drive, { path, name }: Entry, folder: string): Promise<Notice> {
+  const moved = await drive.move(path, joinPath(folder, name));
+  return {
+    text: `Moved “${name}” to “${folder || drive.name}”.`,
+    undo: async () => ({ text: `Moved “${(await drive.move(moved.path, path)).name}” back.` }),
+  };
+}
