@@ -17,6 +17,7 @@ export const PAGES: readonly DemoPage[] = [
   { path: 'demo/shop/', name: 'Shop', isLive: true },
   { path: 'demo/meters/', name: 'Meters', isLive: true },
   { path: 'demo/live/', name: 'Live', isLive: true },
+  { path: 'demo/drive/', name: 'Drive', isLive: true },
   { path: 'demo/control/', name: 'Control room', isLive: true },
   { path: 'demo/simulation/', name: 'Simulation', isLive: false },
 ];

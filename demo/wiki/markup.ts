@@ -11,6 +11,7 @@ export interface PageLink {
 export type Inline =
   | { readonly type: 'text' | 'code' | 'address'; readonly text: string }
   | { readonly type: 'strong' | 'emphasis'; readonly content: readonly Inline[] }
+  | { readonly type: 'picture'; readonly file: string; readonly description: string }
   | PageLink;
 
 export type Block =
@@ -31,6 +32,9 @@ const LINKS_MAX = 60;
  */
 const INLINE =
   /\[\[([^[\]\n]{1,400})\]\]|\*\*(?=\S)(.{1,500}?)(?<=\S)\*\*|\*(?=[^\s*])(.{1,500}?)(?<=\S)\*|`([^`\n]{1,500})`|(https?:\/\/[^\s<>"]{1,500}[^\s<>"'.,;:!?)\]])/g;
+
+/** Between double brackets: `picture:`, the id of a file, and optionally `|` and a description. */
+const PICTURE = /^picture:([\da-f]{64})(?:\|(.*))?$/;
 
 const HEADING = /^(#{1,3})\s+(.*)$/;
 const BULLET = /^\s*[-*]\s+(.*)$/;
@@ -92,6 +96,8 @@ function inlineOf([all, link, strong, emphasis, code, address]: RegExpMatchArray
   if (emphasis !== undefined) return { type: 'emphasis', content: parseInline(emphasis) };
   if (code !== undefined) return { type: 'code', text: code };
   if (address !== undefined) return { type: 'address', text: address };
+  const [, file, description = ''] = PICTURE.exec(link ?? '') ?? [];
+  if (file !== undefined) return { type: 'picture', file, description };
   return parseLink(link ?? '') ?? { type: 'text', text: all };
 }
 

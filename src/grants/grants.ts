@@ -35,7 +35,7 @@ const ISSUE_FAULTS: Readonly<Record<Denial, string>> = {
 
 /** Options of `openGrants`. */
 export interface GrantsOptions {
-  /** An Ed25519 key pair. Default: `storedKeys()`, which all tabs of this browser and origin share. */
+  /** An Ed25519 key pair. By default all tabs of a browser share one for the network, in IndexedDB. */
   readonly keys?: CryptoKeyPair;
 }
 
@@ -64,7 +64,7 @@ export async function openGrants(ring: Tabring, { keys }: GrantsOptions = {}): P
   if (typeof ring?.transaction !== 'function') {
     throw new GrantError('invalid-argument', 'the first argument of openGrants must be a ring');
   }
-  const pair = keys ?? (await ring.environment.external(storedKeys()));
+  const pair = keys ?? (await ring.environment.external(storedKeys(ring.storagePrefix)));
   if (pair.privateKey?.algorithm?.name !== 'Ed25519' || !pair.publicKey) {
     throw new GrantError('invalid-argument', 'keys must be an Ed25519 CryptoKeyPair');
   }

@@ -6,5 +6,5 @@ export {
   type GrantsOptions,
   type GrantTerms,
 } from './grants.ts';
-export { forgetKeys, generateKeys, storedKeys } from './keys.ts';
+export { generateKeys } from './keys.ts';
 export type { Denial, Grant } from './rules.ts';

@@ -1,7 +1,7 @@
-import { openDB, type IDBPDatabase } from 'idb';
+import { openDB } from 'idb';
 import { GrantError } from './errors.ts';
 
-const [DATABASE, STORE] = ['tabring-grants', 'keys'];
+const [STORE, KEY] = ['keys', 'own'];
 
 /** Creates an Ed25519 key pair. Scripts can sign with its private key, but cannot export it. */
 export async function generateKeys(): Promise<CryptoKeyPair> {
@@ -13,28 +13,20 @@ export async function generateKeys(): Promise<CryptoKeyPair> {
   }
 }
 
-/** This browser's key pair of this name. The first call creates it and stores it in IndexedDB. */
-export async function storedKeys(name = 'default'): Promise<CryptoKeyPair> {
+/** This browser's key pair for a network, stored by the first call. Without a storage prefix nothing is stored. */
+export async function storedKeys(storagePrefix: string | null): Promise<CryptoKeyPair> {
   // A transaction of IndexedDB cannot wait for WebCrypto, so the candidate is generated first.
   const candidate = await generateKeys();
-  return withDatabase(async database => {
+  if (storagePrefix === null) return candidate;
+  const database = await openDB(`${storagePrefix}grants`, 1, {
+    upgrade: created => void created.createObjectStore(STORE),
+  });
+  try {
     const tx = database.transaction(STORE, 'readwrite', { durability: 'strict' });
-    const stored = (await tx.store.get(name)) as CryptoKeyPair | undefined;
-    if (!stored) await tx.store.put(candidate, name);
+    const stored = (await tx.store.get(KEY)) as CryptoKeyPair | undefined;
+    if (!stored) await tx.store.put(candidate, KEY);
     await tx.done;
     return stored ?? candidate;
-  });
-}
-
-/** Deletes this browser's key pair of this name. It cannot be recovered. */
-export function forgetKeys(name = 'default'): Promise<void> {
-  return withDatabase(database => database.delete(STORE, name));
-}
-
-async function withDatabase<T>(work: (database: IDBPDatabase) => Promise<T>): Promise<T> {
-  const database = await openDB(DATABASE, 1, { upgrade: db => void db.createObjectStore(STORE) });
-  try {
-    return await work(database);
   } finally {
     database.close();
   }

@@ -4,6 +4,7 @@ import { RowsController } from 'tabring/collections';
 import { authorName, readAuthor, writeAuthor } from '../author.ts';
 import type { PageRow } from '../collections.ts';
 import { forgetDraft, keepDraft, readDraft, type Unsaved } from '../drafts.ts';
+import { PictureInput } from '../pictures/picture-input.ts';
 import { addressOf } from '../routes.ts';
 import { savePage, type Draft, type Outcome } from '../save.ts';
 import { idOf, isTitle, TITLE_RULE } from '../titles.ts';
@@ -39,6 +40,12 @@ export class WikiEditor extends WikiElement {
       (this.said = 'Shared editing has ended: other tabs started again from a newer revision.'),
   });
 
+  readonly #pictures = new PictureInput(this, {
+    ring: () => this.wiki.ring,
+    onText: text => this.#change(text),
+    say: text => (this.said = text),
+  });
+
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('page')) this.draft = readDraft(this.page);
     const { rows, isLoading, error } = this.#page.state;
@@ -71,6 +78,8 @@ export class WikiEditor extends WikiElement {
           .value=${text}
           ?readonly=${this.isSaving}
           @input=${this.#onInput}
+          @paste=${this.#pictures.onPaste}
+          @drop=${this.#pictures.onDrop}
         ></textarea>
       </label>
       ${renderHelp()}
@@ -100,6 +109,7 @@ export class WikiEditor extends WikiElement {
       >
         Write together
       </button>
+      ${this.#pictures.renderButton()}
       <button class="action" type="button" @click=${this.#giveUp}>Cancel</button>
     </div>`;
   }
@@ -173,6 +183,7 @@ export class WikiEditor extends WikiElement {
   #onSubmit(event: SubmitEvent): void {
     event.preventDefault();
     if (this.isSaving || this.draft === null || !(event.target instanceof HTMLFormElement)) return;
+    if (this.#pictures.isBusy) return void (this.said = 'Not saved yet: a picture is being added.');
     const fields = new FormData(event.target);
     const valueOf = (name: string): string => {
       const value = fields.get(name);
@@ -235,6 +246,7 @@ function renderHelp(): TemplateResult {
       <li><code>- item</code> or <code>1. item</code>, each on its own line</li>
       <li><code>[[Page]]</code> or <code>[[Page|other words]]</code></li>
       <li><code>[[category:Plants]]</code> puts the page into a category</li>
+      <li>Paste or drop a picture into the text, or select “Add picture”</li>
       <li>An empty line begins a new paragraph</li>
     </ul>
   </details>`;

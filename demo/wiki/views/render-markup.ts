@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { parseMarkup, type Block, type Inline } from '../markup.ts';
+import { renderPicture } from '../pictures/on-demand.ts';
 import { addressOf } from '../routes.ts';
 import { idOf } from '../titles.ts';
 
@@ -53,6 +54,8 @@ function renderInline(part: Inline, missing: ReadonlySet<string>, inline: Render
       return html`<strong>${inline(part.content)}</strong>`;
     case 'emphasis':
       return html`<em>${inline(part.content)}</em>`;
+    case 'picture':
+      return renderPicture(part.file, part.description);
     case 'category':
       return nothing;
     case 'link': {

@@ -118,7 +118,7 @@ export class RingDrive extends LitElement {
   #renderFolder(): TemplateResult {
     const { entries, next, error } = this.#folder.listing;
     const { pages } = this;
-    let content = html`<p class="empty">Reading the folder…</p>`;
+    let content: TemplateResult = html`<p class="empty">Reading the folder…</p>`;
     if (entries === null) content = html`<p class="empty">This folder does not exist. It may have been moved or deleted.</p>`;
     else if (entries?.length === 0) content = html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
     else if (entries) content = renderEntries(entries, this.#list);
