@@ -23,8 +23,18 @@ const SECTIONS: readonly { page?: string; heading: string; type: string; file: s
     file: 'src/queues/errors.ts',
   },
   { page: 'docs/drive.md', heading: 'Errors', type: 'DriveErrorCode', file: 'src/drive/errors.ts' },
-  { page: 'docs/backup.md', heading: 'Errors', type: 'BackupErrorCode', file: 'src/backup/errors.ts' },
-  { page: 'docs/grants.md', heading: 'Errors', type: 'GrantErrorCode', file: 'src/grants/errors.ts' },
+  {
+    page: 'docs/backup.md',
+    heading: 'Errors',
+    type: 'BackupErrorCode',
+    file: 'src/backup/errors.ts',
+  },
+  {
+    page: 'docs/grants.md',
+    heading: 'Errors',
+    type: 'GrantErrorCode',
+    file: 'src/grants/errors.ts',
+  },
   {
     page: 'docs/streams.md',
     heading: 'Errors',

@@ -23,7 +23,8 @@ export class BackupPanel extends Panel {
   }
 
   protected override render(): TemplateResult {
-    return html`${this.backup ? this.#renderAccount(this.backup) : this.#renderForm()} ${this.renderJob()}`;
+    return html`${this.backup ? this.#renderAccount(this.backup) : this.#renderForm()}
+    ${this.renderJob()}`;
   }
 
   #renderForm(): TemplateResult {
@@ -32,11 +33,18 @@ export class BackupPanel extends Panel {
         browser of this network.
       </p>
       <form @submit=${this.#onSubmit}>
-        <label>Account <input name="account" required maxlength="100" autocomplete="username" /></label>
-        <label>Passphrase, to open an account <input name="passphrase" type="password" autocomplete="current-password" /></label>
+        <label
+          >Account <input name="account" required maxlength="100" autocomplete="username"
+        /></label>
+        <label
+          >Passphrase, to open an account
+          <input name="passphrase" type="password" autocomplete="current-password"
+        /></label>
         <div class="buttons">
           <button class="button quiet" ?disabled=${!this.drive}>Open account</button>
-          <button class="button quiet" name="create" ?disabled=${!this.drive}>Create account</button>
+          <button class="button quiet" name="create" ?disabled=${!this.drive}>
+            Create account
+          </button>
         </div>
       </form>`;
   }
@@ -66,17 +74,25 @@ export class BackupPanel extends Panel {
       if (picked[0]) this.#save(picked[0].webkitRelativePath.split('/')[0] ?? '', picked);
     };
     return html`<div class="buttons">
-        <span class="grows">Account <b><bdi>${backup.account}</bdi></b></span>
-        <button class="button quiet" @click=${() => this.querySelector('input')?.click()}>Back up a local folder</button>
+        <span class="grows"
+          >Account <b><bdi>${backup.account}</bdi></b></span
+        >
+        <button class="button quiet" @click=${() => this.querySelector('input')?.click()}>
+          Back up a local folder
+        </button>
         <input type="file" webkitdirectory hidden @change=${onPicked} />
       </div>
-      ${this.passphrase
-        ? html`<div class="advice">
-            Write this passphrase down. It is shown only now, and nothing else opens the backup.
-            <code id="passphrase">${this.passphrase}</code>
-          </div>`
-        : nothing}
-      <ul>${this.snapshots.map(snapshot => this.#renderSnapshot(backup, snapshot))}</ul>`;
+      ${
+        this.passphrase
+          ? html`<div class="advice">
+              Write this passphrase down. It is shown only now, and nothing else opens the backup.
+              <code id="passphrase">${this.passphrase}</code>
+            </div>`
+          : nothing
+      }
+      <ul>
+        ${this.snapshots.map(snapshot => this.#renderSnapshot(backup, snapshot))}
+      </ul>`;
   }
 
   #renderSnapshot(backup: Backup, snapshot: Snapshot): TemplateResult {
@@ -88,7 +104,8 @@ export class BackupPanel extends Panel {
         const path = `Restored/${name.replaceAll('/', '_')}`;
         const result = await drive.writeAll(path, backup.restore(id, { signal }), {
           signal,
-          onProgress: done => (this.said = `Restored ${done.fileCount} of ${countFiles(fileCount)}…`),
+          onProgress: done =>
+            (this.said = `Restored ${done.fileCount} of ${countFiles(fileCount)}…`),
         });
         if (result.failures[0]) throw result.failures[0].error;
         return `Restored ${countFiles(result.fileCount)} to “${path}”.`;
@@ -107,10 +124,19 @@ export class BackupPanel extends Panel {
       });
     const isDoomed = this.doomed === id;
     return html`<li class="buttons">
-      <span class="grows"><bdi>${name}</bdi><small>${formatTime(savedAt)} · ${countFiles(fileCount)} · ${formatSize(size)}</small></span>
+      <span class="grows"
+        ><bdi>${name}</bdi
+        ><small
+          >${formatTime(savedAt)} · ${countFiles(fileCount)} · ${formatSize(size)}</small
+        ></span
+      >
       <button class="button quiet" @click=${restore}>Restore to drive</button>
       <button class="button quiet" @click=${download}>Zip</button>
-      <button class="button quiet ${isDoomed ? 'danger' : ''}" @click=${() => (isDoomed ? forget() : (this.doomed = id))} @blur=${() => (this.doomed = '')}>
+      <button
+        class="button quiet ${isDoomed ? 'danger' : ''}"
+        @click=${() => (isDoomed ? forget() : (this.doomed = id))}
+        @blur=${() => (this.doomed = '')}
+      >
         ${isDoomed ? 'Delete for good' : 'Delete'}
       </button>
     </li>`;

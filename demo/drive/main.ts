@@ -20,7 +20,10 @@ const sites = find('drive-sites', SitesPanel);
 const samples = find('#samples', HTMLButtonElement);
 
 function showProblem(error: unknown): void {
-  Object.assign(find('#problem', HTMLElement), { hidden: false, textContent: describeError(error) });
+  Object.assign(find('#problem', HTMLElement), {
+    hidden: false,
+    textContent: describeError(error),
+  });
 }
 
 function readPath(): void {

@@ -36,12 +36,16 @@ export abstract class Panel extends LitElement {
   }
 
   protected renderJob(): TemplateResult {
-    const cancel = html`<button class="button quiet" @click=${() => this.job?.abort()}>Cancel</button>`;
+    const cancel = html`<button class="button quiet" @click=${() => this.job?.abort()}>
+      Cancel
+    </button>`;
     return html`<div class="job">
         <p class="said" role="status" tabindex="-1">${this.said}</p>
         ${this.job && this.said ? cancel : nothing}
       </div>
-      <div role="alert">${this.problem ? html`<p class="advice blocking">${this.problem}</p>` : nothing}</div>`;
+      <div role="alert">
+        ${this.problem ? html`<p class="advice blocking">${this.problem}</p>` : nothing}
+      </div>`;
   }
 
   /** The last name of a path, or the drive's name for its root. */

@@ -23,7 +23,9 @@ export class SitesPanel extends Panel {
         throw new Error(`“${name}” needs a file index.html to be a site`);
       }
       this.said = 'Publishing…';
-      const { fileCount } = await openSites(drive.files).publish(name, filesIn(drive, path), { signal });
+      const { fileCount } = await openSites(drive.files).publish(name, filesIn(drive, path), {
+        signal,
+      });
       this.shown = name;
       await this.#announce(drive);
       this.querySelector('ring-site')?.reload();
@@ -46,7 +48,8 @@ export class SitesPanel extends Panel {
       Select “Publish” for a folder that has an <code>index.html</code>. It then runs here for
       everyone in this network, on an origin of its own.
     </p>`;
-    return html`${drive && shown !== undefined ? this.#renderSite(drive, shown) : hint} ${this.renderJob()}`;
+    return html`${drive && shown !== undefined ? this.#renderSite(drive, shown) : hint}
+    ${this.renderJob()}`;
   }
 
   #renderSite(drive: Drive, shown: string): TemplateResult {
@@ -56,7 +59,8 @@ export class SitesPanel extends Panel {
         await this.#announce(drive);
         return `“${shown}” is no longer published.`;
       });
-    const onChange = ({ target }: Event): void => void (this.shown = (target as HTMLSelectElement).value);
+    const onChange = ({ target }: Event): void =>
+      void (this.shown = (target as HTMLSelectElement).value);
     return html`<div class="buttons">
         <select class="grows" aria-label="Site" @change=${onChange}>
           ${this.names.map(name => html`<option value=${name} .selected=${name === shown}>${name}</option>`)}
@@ -77,7 +81,10 @@ export class SitesPanel extends Panel {
 }
 
 /** The drive has added these files already, so a site needs only their ids. */
-async function* filesIn(drive: Drive, folder: string): AsyncGenerator<{ path: string; id: string }> {
+async function* filesIn(
+  drive: Drive,
+  folder: string,
+): AsyncGenerator<{ path: string; id: string }> {
   for await (const entry of drive.walk(folder)) {
     const path = folder === '' ? entry.path : entry.path.slice(folder.length + 1);
     if (entry.kind === 'file') yield { path, id: entry.file };

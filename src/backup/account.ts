@@ -62,7 +62,10 @@ export async function openBackup(files: Files, options: OpenBackupOptions): Prom
     const keys = await Keys.unseal(files.ring.environment, sealed, passphrase);
     if (keys) return new Backup(files, account, keys);
   }
-  throw new BackupError('wrong-passphrase', `the passphrase does not open the account "${account}"`);
+  throw new BackupError(
+    'wrong-passphrase',
+    `the passphrase does not open the account "${account}"`,
+  );
 }
 
 function accountOf(files: Files, options: CreateBackupOptions): string {

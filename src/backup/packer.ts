@@ -57,7 +57,8 @@ export class Packer {
   async learn(label: string): Promise<void> {
     for (const record of new Set([this.#earlier[0], this.#earlier.find(s => s.label === label)])) {
       const bytes =
-        record && (await ifAvailable(readStored(this.#files, this.#keys, record.index, this.#call)));
+        record &&
+        (await ifAvailable(readStored(this.#files, this.#keys, record.index, this.#call)));
       if (!bytes) continue;
       const index = decodeIndex(bytes);
       const packs = index.packs.map(id => this.#knownPack(id));

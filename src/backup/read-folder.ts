@@ -41,14 +41,20 @@ async function* slicesOf(
   blob: Blob,
 ): AsyncGenerator<Uint8Array<ArrayBuffer>> {
   for (let at = 0; at < blob.size; at += CHUNK_BYTES) {
-    yield new Uint8Array(await environment.external(blob.slice(at, at + CHUNK_BYTES).arrayBuffer()));
+    yield new Uint8Array(
+      await environment.external(blob.slice(at, at + CHUNK_BYTES).arrayBuffer()),
+    );
   }
 }
 
 function itemOf(given: BackupItem | File): BackupItem {
   const item =
     given instanceof File
-      ? { path: given.webkitRelativePath || given.name, data: given, modifiedAt: given.lastModified }
+      ? {
+          path: given.webkitRelativePath || given.name,
+          data: given,
+          modifiedAt: given.lastModified,
+        }
       : given;
   if (typeof item?.path !== 'string' || !Number.isFinite(item.modifiedAt ?? 0)) {
     throw invalid('an item must be a File, or { path, data, modifiedAt } with a time in ms');

@@ -49,7 +49,7 @@ export class Records {
   async all(call: CallOptions): Promise<SnapshotRecord[]> {
     const partition = this.#ring.partition(this.#partition);
     const records: SnapshotRecord[] = [];
-    for (let after: string | null | undefined; after !== null; ) {
+    for (let after: string | null | undefined; after !== null;) {
       const range = { prefix: sortKeyOf(''), ...(after !== undefined && { after }) };
       const page = await partition.range({ ...range, ...call });
       for (const [sortKey, sealed] of page.entries) {
@@ -99,7 +99,8 @@ export class Records {
     const records = await this.all(call);
     for (const { id, state, savedAt } of records) {
       const isOld = this.#ring.environment.wallMs() - savedAt > ABANDONED_MS;
-      if (state === 'forgotten' || (state === 'saving' && isOld)) await this.forget(id, state, call);
+      if (state === 'forgotten' || (state === 'saving' && isOld))
+        await this.forget(id, state, call);
     }
     return records.filter(({ state }) => state === 'saved');
   }

@@ -30,6 +30,10 @@ export async function* restoreItems(
   for (const [path, modifiedAt, chunks] of items.toSorted((a, b) => firstPack(a) - firstPack(b))) {
     const parts: Blob[] = [];
     for (const chunk of chunks ?? []) parts.push(await read(chunk, path));
-    yield { path, ...(modifiedAt !== null && { modifiedAt }), ...(chunks && { data: new Blob(parts) }) };
+    yield {
+      path,
+      ...(modifiedAt !== null && { modifiedAt }),
+      ...(chunks && { data: new Blob(parts) }),
+    };
   }
 }

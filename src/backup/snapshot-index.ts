@@ -8,7 +8,12 @@ import type { Keys } from './keys.ts';
 const Count = v.pipe(v.number(), v.integer(), v.minValue(0));
 
 /** A chunk's hash, its pack as a position in `packs`, and its offset and length there. */
-const Chunk = v.tuple([v.custom<Uint8Array>(hash => hash instanceof Uint8Array), Count, Count, Count]);
+const Chunk = v.tuple([
+  v.custom<Uint8Array>(hash => hash instanceof Uint8Array),
+  Count,
+  Count,
+  Count,
+]);
 export type Chunk = v.InferOutput<typeof Chunk>;
 
 /** A path, its time of modification, and its chunks. A folder has null instead of chunks. */

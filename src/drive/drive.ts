@@ -127,7 +127,10 @@ export class Drive {
       const text = 'modifiedAt must be a time in ms, and ifVersion a version string or null';
       throw new DriveError('invalid-argument', text);
     }
-    const adding = { ...(call.signal && { signal: call.signal }), ...(onProgress && { onProgress }) };
+    const adding = {
+      ...(call.signal && { signal: call.signal }),
+      ...(onProgress && { onProgress }),
+    };
     const { id: file, size } = await this.files.add(data, adding);
     const row = await this.#edit(call, async tx => {
       const parent = await tx.folder(folder, { create: true });
@@ -211,7 +214,10 @@ export class Drive {
   }
 
   /** Moves an entry of the trash back to its folder, or to the folder `to`. If its name is taken, it gets a number. */
-  async undelete(id: string, options: StoreCallOptions & { readonly to?: string } = {}): Promise<Entry> {
+  async undelete(
+    id: string,
+    options: StoreCallOptions & { readonly to?: string } = {},
+  ): Promise<Entry> {
     const { to, ...call } = options;
     return this.#edit(call, async tx => {
       const row = await tx.get(id);

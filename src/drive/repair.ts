@@ -37,7 +37,7 @@ export function adopt(tree: Tree, id: string, call: StoreCallOptions): Promise<v
 
 async function isDetached(tx: Edit, row: Row): Promise<boolean> {
   const seen = new Set<string>();
-  for (let id = row.parent; !TOPS.has(id) && !seen.has(id); ) {
+  for (let id = row.parent; !TOPS.has(id) && !seen.has(id);) {
     if (id === row.id) return true;
     seen.add(id);
     const ancestor = await tx.get(id);

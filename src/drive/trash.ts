@@ -15,7 +15,11 @@ export function trashed(row: Row, removed: NonNullable<Row['removed']>): Row {
  * Deletes the entries that were removed up to this time, and returns their number. Each is first moved to `PURGE`,
  * where `undelete` cannot reach it. Children are deleted before their folder, so any tab can finish an interrupted run.
  */
-export async function emptyTrash(tree: Tree, untilMs: number, call: StoreCallOptions): Promise<number> {
+export async function emptyTrash(
+  tree: Tree,
+  untilMs: number,
+  call: StoreCallOptions,
+): Promise<number> {
   const isDue = (row: Row): boolean => row.parent === TRASH && (row.removed?.at ?? 0) <= untilMs;
   let count = 0;
   for (const { id } of (await tree.children(TRASH, call)).filter(isDue)) {

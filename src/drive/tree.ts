@@ -1,5 +1,10 @@
 import { bytesToHex } from '@noble/hashes/utils.js';
-import { collection, type Collection, type Query, type StoreCallOptions } from '../collections/index.ts';
+import {
+  collection,
+  type Collection,
+  type Query,
+  type StoreCallOptions,
+} from '../collections/index.ts';
 import type { Files } from '../files/index.ts';
 import { pathError } from './errors.ts';
 import { isFolder, isRow, placeOf, ROOT_ROW, Row } from './rows.ts';

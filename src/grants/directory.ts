@@ -48,7 +48,7 @@ export class Directory {
   /** A grant's ancestors and then the grant. It stops at a missing parent, and one step past the limit. */
   async chainOf(grant: Grant, options: StoreCallOptions): Promise<Grant[]> {
     const chain = [grant];
-    for (let id = grant.parent; id !== null && chain.length <= DEPTH_MAX; ) {
+    for (let id = grant.parent; id !== null && chain.length <= DEPTH_MAX;) {
       const parent = await this.get(id, options);
       if (parent) chain.unshift(parent);
       id = parent?.parent ?? null;

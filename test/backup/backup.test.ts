@@ -4,7 +4,13 @@ import { chunksOf } from '../../src/backup/chunks.ts';
 import { createBackup, openBackup, type Backup, type Snapshot } from '../../src/backup/index.ts';
 import type { Simulation } from '../../src/simulation/index.ts';
 import { collect, dataOf, ODD_NAMES } from '../drive/world.ts';
-import { isSame, sample, simulateFiles, type FilesWorld, type WorldOptions } from '../files/world.ts';
+import {
+  isSame,
+  sample,
+  simulateFiles,
+  type FilesWorld,
+  type WorldOptions,
+} from '../files/world.ts';
 import { codeOf } from '../queues/world.ts';
 
 /** Contents by path. A folder has null. */
@@ -36,7 +42,8 @@ const scenario =
   (): Promise<string> =>
     simulateFiles(
       2,
-      async world => test({ ...world, ...(await createBackup(world.files[0]!, { account: 'ann' })) }),
+      async world =>
+        test({ ...world, ...(await createBackup(world.files[0]!, { account: 'ann' })) }),
       { files: { copies: 1 }, simulation: { slotCount: 4, hasCodec: false }, ...options },
     );
 
@@ -48,7 +55,9 @@ describe('a backup', () => {
     'restores odd names, empty files and folders, and a file of several packs, in a new browser',
     scenario(async ({ simulation, files, open, backup, passphrase }) => {
       const contents = new Map<string, Uint8Array | null>([
-        ...[...ODD_NAMES, 'Cafe\u0301.txt'].map((name, i) => [`${name}/${name}`, sample(50, i)] as const),
+        ...[...ODD_NAMES, 'Cafe\u0301.txt'].map(
+          (name, i) => [`${name}/${name}`, sample(50, i)] as const,
+        ),
         ['empty file', new Uint8Array()],
         ['empty/folder', null],
         ['large', sample(8_500_000, 99)],
@@ -64,10 +73,15 @@ describe('a backup', () => {
 
       await files[0]!.close();
       const typed = ` ${passphrase.toUpperCase().replaceAll(' ', ',\n')} `;
-      const again = await openBackup(await open({ space: 0 }), { account: 'ann', passphrase: typed });
+      const again = await openBackup(await open({ space: 0 }), {
+        account: 'ann',
+        passphrase: typed,
+      });
       expect(await again.snapshots()).to.deep.equal([second]);
       await expectRestores(simulation, again, second, changed);
-      expect(await collect(again.restore(second, { path: 'empty' }))).to.eql([{ path: 'empty/folder' }]);
+      expect(await collect(again.restore(second, { path: 'empty' }))).to.eql([
+        { path: 'empty/folder' },
+      ]);
     }),
   );
 
@@ -81,7 +95,9 @@ describe('a backup', () => {
         const opening = openBackup(files!, { account: 'ann', passphrase: each.join(' ') });
         expect(await codeOf(opening)).to.equal('wrong-passphrase');
       }
-      expect(await codeOf(openBackup(files!, { account: 'bob', passphrase }))).to.equal('not-found');
+      expect(await codeOf(openBackup(files!, { account: 'bob', passphrase }))).to.equal(
+        'not-found',
+      );
       expect(await codeOf(createBackup(files!, { account: 'ann' }))).to.equal('exists');
       for (const paths of [['../a'], ['/a'], ['a//b'], ['a/.'], [''], ['a', 'a']]) {
         const saving = backup.save(paths.map(path => ({ path })));
@@ -122,7 +138,8 @@ describe('a backup', () => {
     'stays within the space that its browser offers',
     scenario(
       async ({ backup }) => {
-        const save = (seed: number) => backup.save(folderOf(new Map([['a', sample(60_000, seed)]])));
+        const save = (seed: number) =>
+          backup.save(folderOf(new Map([['a', sample(60_000, seed)]])));
         const first = await save(1);
         expect(await codeOf(save(2))).to.equal('over-quota');
         await backup.forget(first.id);

@@ -13,8 +13,16 @@ function withPins(files: Files): { team: Drive; pinned: () => Promise<string[]> 
       const member = target[name];
       if (name !== 'in') return typeof member === 'function' ? member.bind(target) : member;
       return (tx => ({
-        pin: (id, by) => target.in(tx).pin(id, by).then(() => tx.set(pins).add(`${id} ${by}`)),
-        unpin: (id, by) => target.in(tx).unpin(id, by).then(() => tx.set(pins).remove(`${id} ${by}`)),
+        pin: (id, by) =>
+          target
+            .in(tx)
+            .pin(id, by)
+            .then(() => tx.set(pins).add(`${id} ${by}`)),
+        unpin: (id, by) =>
+          target
+            .in(tx)
+            .unpin(id, by)
+            .then(() => tx.set(pins).remove(`${id} ${by}`)),
       })) satisfies Files['in'];
     },
   });
@@ -31,7 +39,9 @@ describe('a drive', () => {
       await bob.mkdir('docs/none/');
       expect(await textOf(bob, 'docs/empty.txt')).to.equal('');
       await bob.move('docs/2027', 'archive');
-      expect(isSame(await bytesOf(await bob.read('archive/plan.bin')), sample(300_000))).to.equal(true);
+      expect(isSame(await bytesOf(await bob.read('archive/plan.bin')), sample(300_000))).to.equal(
+        true,
+      );
       const paths = ['archive/', 'archive/plan.bin', 'docs/', 'docs/empty.txt', 'docs/none/'];
       const refused: [string, () => Promise<unknown>][] = [
         ['exists', () => ann.move('archive', 'docs')],
@@ -59,7 +69,16 @@ describe('a drive', () => {
       for (const name of ODD_NAMES) expect(await textOf(team, `${name}/${name}`)).to.equal(name);
       expect(await textOf(team, 'Cafe\u0301.txt/Cafe\u0301.txt')).to.equal('Caf\u00e9.txt');
       const deep = 'a/'.repeat(48);
-      for (const path of ['..', 'a/../b', 'a//b', './a', 'a\0', '\ud800', 'x'.repeat(256), `${deep}a`]) {
+      for (const path of [
+        '..',
+        'a/../b',
+        'a//b',
+        './a',
+        'a\0',
+        '\ud800',
+        'x'.repeat(256),
+        `${deep}a`,
+      ]) {
         expect(await codeOf(team.write(path, 'x')), path).to.equal('invalid-name');
       }
       await team.write(deep, 'deepest');
@@ -71,7 +90,9 @@ describe('a drive', () => {
   it('rejects a stale version, or keeps both', () =>
     withDrives(2, async ([ann, bob]) => {
       const { version: ifVersion } = await ann.write('a.txt', 'first', { ifVersion: null });
-      const writes = [ann, bob].map((team, i) => codeOf(team.write('a.txt', `${i}`, { ifVersion })));
+      const writes = [ann, bob].map((team, i) =>
+        codeOf(team.write('a.txt', `${i}`, { ifVersion })),
+      );
       expect(await Promise.all(writes)).to.have.members(['no error', 'changed']);
       const kept = await bob.write('a.txt', 'late', { ifVersion, keepBoth: true });
       expect(kept.path).to.equal('a (2).txt');
@@ -111,7 +132,10 @@ describe('a drive', () => {
 
       const { environment } = team.files.ring;
       const { wallMs } = environment;
-      for (const [path, days] of [['a/n.txt', 31], ['a', 29]] as const) {
+      for (const [path, days] of [
+        ['a/n.txt', 31],
+        ['a', 29],
+      ] as const) {
         Object.assign(environment, { wallMs: () => wallMs() - days * 86_400_000 });
         await team.remove(path);
       }
@@ -130,7 +154,8 @@ describe('a drive', () => {
       const follow = (key: string, options: object) =>
         team.observe(
           'a/b',
-          (entries, { hasMore }) => (seen[key] = `${entries?.map(({ name }) => name).join()} ${hasMore}`),
+          (entries, { hasMore }) =>
+            (seen[key] = `${entries?.map(({ name }) => name).join()} ${hasMore}`),
           options,
         );
       follow('first', { size: 1 });

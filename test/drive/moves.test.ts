@@ -9,7 +9,16 @@ import { collect, expectTree, pathsOf, rowsOf, textOf, withDrives } from './worl
  * ring and on two that merge. The stored rows are then checked without the drive's own code.
  */
 
-const EXPECTED = ['no error', 'not-found', 'cycle', 'exists', 'conflict', 'timeout', 'outcome-unknown', 'no-majority'];
+const EXPECTED = [
+  'no error',
+  'not-found',
+  'cycle',
+  'exists',
+  'conflict',
+  'timeout',
+  'outcome-unknown',
+  'no-majority',
+];
 
 async function foldersOf(team: Drive): Promise<{ path: string; name: string }[]> {
   return (await collect(team.walk())).filter(({ kind }) => kind === 'folder');
@@ -106,7 +115,11 @@ describe('drives of networks that were founded apart', () => {
         await expectTree(young);
         expect(await rowsOf(old)).to.have.length(7);
         const paths = ['docs/a.txt', 'docs (2)/a.txt', 'only/deep/b.txt'];
-        expect(await Promise.all(paths.map(path => textOf(old, path)))).to.eql(['old', 'young', 'b']);
+        expect(await Promise.all(paths.map(path => textOf(old, path)))).to.eql([
+          'old',
+          'young',
+          'b',
+        ]);
       },
       { simulation: { hasManyFounders: true } },
     ));

@@ -6,7 +6,21 @@ import { parsePath } from '../../src/drive/names.ts';
 import { bytesOf } from '../files/world.ts';
 import { dataOf, ODD_NAMES, unzip } from './world.ts';
 
-const PIECES = ['/', '/', '.', '..', '\\', ' ', 'a', 'A', 'e\u0301', '\u00e9', '\0', '\ud800', 'lpt1'];
+const PIECES = [
+  '/',
+  '/',
+  '.',
+  '..',
+  '\\',
+  ' ',
+  'a',
+  'A',
+  'e\u0301',
+  '\u00e9',
+  '\0',
+  '\ud800',
+  'lpt1',
+];
 const anyPath = fc
   .array(fc.constantFrom(...PIECES, ...ODD_NAMES), { minLength: 1, maxLength: 6 })
   .map(pieces => pieces.join(''));
@@ -58,7 +72,9 @@ describe('a zip', () => {
   it('fails with the error of a file, and cancels the file when it is cancelled', async () => {
     const problem = new Error('away');
     const failing = { stream: () => new ReadableStream({ pull: each => each.error(problem) }) };
-    const result = await bytesOf(zip([{ path: 'a', data: failing }])).catch((error: unknown) => error);
+    const result = await bytesOf(zip([{ path: 'a', data: failing }])).catch(
+      (error: unknown) => error,
+    );
     expect(result).to.equal(problem);
 
     await new Promise(resolve => {

@@ -92,7 +92,10 @@ export function unzip(bytes: Uint8Array): Map<string, Buffer> {
   for (let left = zip.readUInt16LE(zip.length - 12); left > 0; left--) {
     const [size, nameLength] = [zip.readUInt32LE(at + 20), zip.readUInt16LE(at + 28)];
     const start = zip.readUInt32LE(at + 42) + 30 + nameLength;
-    entries.set(zip.toString('utf8', at + 46, at + 46 + nameLength), zip.subarray(start, start + size));
+    entries.set(
+      zip.toString('utf8', at + 46, at + 46 + nameLength),
+      zip.subarray(start, start + size),
+    );
     at += 46 + nameLength + zip.readUInt16LE(at + 30);
   }
   return entries;

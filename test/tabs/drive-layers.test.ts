@@ -33,7 +33,11 @@ describe('in real browsers', () => {
   const optionsOf = (role: 'member' | 'guest', space: number) =>
     ({ network: 'drive', signaling: lab.signaling.url, role, space }) as const;
 
-  async function open(role: 'member' | 'guest', space: number, context?: BrowserContext): Promise<Tab> {
+  async function open(
+    role: 'member' | 'guest',
+    space: number,
+    context?: BrowserContext,
+  ): Promise<Tab> {
     const tab = await browser.openTab(PAGE, context);
     await tab.evaluate(options => window.openDrive(options), optionsOf(role, space));
     return tab;
@@ -108,7 +112,11 @@ describe('in real browsers', () => {
     });
     const read = (file: string): Promise<unknown> =>
       reader.evaluate(
-        id => window.opened.files.blob(id).then(({ size }) => size, (error: { code: string }) => error.code),
+        id =>
+          window.opened.files.blob(id).then(
+            ({ size }) => size,
+            (error: { code: string }) => error.code,
+          ),
         file,
       );
     assert.equal(await read(first), 'denied');
@@ -131,9 +139,13 @@ describe('in real browsers', () => {
     await fox.evaluate(`openDrive(${JSON.stringify(optionsOf('guest', 1e8))})`);
     const chromium = { evaluate: (code: string) => keeper.page.evaluate(code) };
     const names = JSON.stringify(ODD_NAMES.slice(0, 3));
-    const hashesIn = (folder: string): string => `opened.hashesOf(opened.team.readAll('${folder}'))`;
+    const hashesIn = (folder: string): string =>
+      `opened.hashesOf(opened.team.readAll('${folder}'))`;
 
-    for (const [writer, reader, folder] of [[fox, chromium, 'fox'], [chromium, fox, 'chromium']] as const) {
+    for (const [writer, reader, folder] of [
+      [fox, chromium, 'fox'],
+      [chromium, fox, 'chromium'],
+    ] as const) {
       const written = await writer.evaluate(`(async () => {
         const items = ${names}.map((path, i) => ({ path, data: opened.blobOf('', i * 400000) }));
         await opened.team.writeAll('new', [...items, { path: 'none' }]);

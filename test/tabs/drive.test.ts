@@ -80,7 +80,10 @@ describe('the demo', () => {
     await button(bob, HTML_NAME).click();
     await dialogOf(bob).getByText('<script>alert(1)</script>').waitFor();
     await assertAccessible(bob, 'a preview');
-    assert.deepEqual(await downloaded(bob, bob.getByRole('link', { name: 'Download' })), TRIP[HTML_NAME]);
+    assert.deepEqual(
+      await downloaded(bob, bob.getByRole('link', { name: 'Download' })),
+      TRIP[HTML_NAME],
+    );
     await bob.keyboard.press('Escape');
 
     const entries = unzip(await downloaded(bob, button(bob, 'Download zip')));
@@ -189,7 +192,10 @@ describe('the demo', () => {
       writer.locator('input[type=file]').setInputFiles({ name, mimeType: 'image/png', buffer });
     await pick('text.png', Buffer.from('no picture'));
     await writer.getByText('“text.png” was not added. A picture must be').waitFor();
-    await pick('<b>[rose].png', await writer.screenshot({ clip: { x: 0, y: 0, width: 600, height: 300 } }));
+    await pick(
+      '<b>[rose].png',
+      await writer.screenshot({ clip: { x: 0, y: 0, width: 600, height: 300 } }),
+    );
     await writer.getByText('Added “<b>[rose].png”.').waitFor();
     await text.press('Control+Enter');
     const width = await reader

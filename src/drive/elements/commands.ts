@@ -46,7 +46,10 @@ export async function download(drive: Drive, entry: Entry, job: Job): Promise<No
   const isFile = entry.kind === 'file';
   const name = isFile ? entry.name : `${entry.name || drive.name}.zip`;
   const onProgress = (bytes: number): void =>
-    job.report(`Fetching “${name}”: ${formatSize(bytes)}`, isFile ? bytes / entry.size || 0 : undefined);
+    job.report(
+      `Fetching “${name}”: ${formatSize(bytes)}`,
+      isFile ? bytes / entry.size || 0 : undefined,
+    );
   onProgress(0);
   const stream = isFile
     ? drive.files.read(entry.file, { signal })
@@ -64,7 +67,11 @@ export async function undelete(drive: Drive, id: string): Promise<Notice> {
   return { text: `Restored “${(await drive.undelete(id)).path}”.` };
 }
 
-export async function moveInto(drive: Drive, { path, name }: Entry, folder: string): Promise<Notice> {
+export async function moveInto(
+  drive: Drive,
+  { path, name }: Entry,
+  folder: string,
+): Promise<Notice> {
   const moved = await drive.move(path, joinPath(folder, name));
   return {
     text: `Moved “${name}” to “${folder || drive.name}”.`,

@@ -65,7 +65,9 @@ export class EntryDialog extends LitElement {
       @close=${() => this.context.onClose()}
     >
       <div class="head">
-        <h2 id="title" tabindex=${mode === 'details' && entry ? -1 : nothing}><bdi>${title}</bdi></h2>
+        <h2 id="title" tabindex=${mode === 'details' && entry ? -1 : nothing}>
+          <bdi>${title}</bdi>
+        </h2>
         <button @click=${() => this.dialog.close()}>Close</button>
       </div>
       ${this.#renderBody()}
@@ -79,19 +81,29 @@ export class EntryDialog extends LitElement {
     if (mode === 'move') return this.#renderMoveForm(entry);
     const { drive, streaming, actions, path } = this.context;
     const isFile = entry.kind === 'file';
-    return html`${isFile
-        ? html`<ring-drive-preview .files=${drive.files} .entry=${entry} ?streaming=${streaming}></ring-drive-preview>
-            <p class="facts">${formatSize(entry.size)} · ${formatTime(entry.modifiedAt)}</p>`
-        : nothing}
+    return html`${
+        isFile
+          ? html`<ring-drive-preview
+                .files=${drive.files}
+                .entry=${entry}
+                ?streaming=${streaming}
+              ></ring-drive-preview>
+              <p class="facts">${formatSize(entry.size)} · ${formatTime(entry.modifiedAt)}</p>`
+          : nothing
+      }
       <div class="buttons">
         ${this.#renderDownload(entry)}
         <button @click=${() => this.#show('rename')}>Rename</button>
         <button @click=${() => this.#show('move', path)}>Move</button>
         ${(isFile ? [] : actions).map(
           action =>
-            html`<button @click=${() => this.#leave(() => action.run(entry.path))}>${action.label}</button>`,
+            html`<button @click=${() => this.#leave(() => action.run(entry.path))}>
+              ${action.label}
+            </button>`,
         )}
-        <button class="danger" @click=${() => this.#leave(() => remove(drive, entry))}>Delete</button>
+        <button class="danger" @click=${() => this.#leave(() => remove(drive, entry))}>
+          Delete
+        </button>
       </div>
       ${isFile && this.versions.length > 1 ? this.#renderVersions(entry) : nothing}`;
   }
@@ -99,7 +111,9 @@ export class EntryDialog extends LitElement {
   #renderDownload(entry: Entry): TemplateResult {
     const { drive, streaming } = this.context;
     if (entry.kind === 'file' && streaming) {
-      return html`<a class="button" href=${drive.files.url(entry.file, { download: entry.name })}>Download</a>`;
+      return html`<a class="button" href=${drive.files.url(entry.file, { download: entry.name })}
+        >Download</a
+      >`;
     }
     return html`<button @click=${() => this.#leave(job => download(drive, entry, job))}>
       ${entry.kind === 'file' ? 'Download' : 'Download zip'}
@@ -117,8 +131,12 @@ export class EntryDialog extends LitElement {
         ${this.versions.slice(1).map(
           (version, i) =>
             html`<li>
-              <span id="version-${i}">${formatTime(version.modifiedAt)} · ${formatSize(version.size)}</span>
-              <button aria-describedby="version-${i}" @click=${() => restore(version)}>Restore</button>
+              <span id="version-${i}"
+                >${formatTime(version.modifiedAt)} · ${formatSize(version.size)}</span
+              >
+              <button aria-describedby="version-${i}" @click=${() => restore(version)}>
+                Restore
+              </button>
             </li>`,
         )}
       </ul>`;
@@ -157,7 +175,9 @@ export class EntryDialog extends LitElement {
         ${folders.map(
           folder =>
             html`<li>
-              <button class="name" @click=${() => go(folder.path)}>${icon('folder')}<bdi>${folder.name}</bdi></button>
+              <button class="name" @click=${() => go(folder.path)}>
+                ${icon('folder')}<bdi>${folder.name}</bdi>
+              </button>
             </li>`,
         )}
         ${entries && folders.length === 0 ? html`<li class="facts">No folders here.</li>` : nothing}

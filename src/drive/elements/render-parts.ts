@@ -7,13 +7,16 @@ import type { Safety } from './status-controller.ts';
 import { formatSize, formatTime } from './words.ts';
 
 const ICONS = {
-  folder: 'M2 5.5A1.5 1.5 0 0 1 3.5 4H8l2 2h6.5A1.5 1.5 0 0 1 18 7.5v7a1.5 1.5 0 0 1-1.5 1.5h-13A1.5 1.5 0 0 1 2 14.5z',
+  folder:
+    'M2 5.5A1.5 1.5 0 0 1 3.5 4H8l2 2h6.5A1.5 1.5 0 0 1 18 7.5v7a1.5 1.5 0 0 1-1.5 1.5h-13A1.5 1.5 0 0 1 2 14.5z',
   file: 'M5 2.5h6.5l4 4v11H5zM11.5 2.5v4h4',
   more: 'M4 10h.01M10 10h.01M16 10h.01',
 } as const;
 
 export function icon(name: keyof typeof ICONS): TemplateResult {
-  return html`<svg class=${name} viewBox="0 0 20 20" aria-hidden="true"><path d=${ICONS[name]} /></svg>`;
+  return html`<svg class=${name} viewBox="0 0 20 20" aria-hidden="true">
+    <path d=${ICONS[name]} />
+  </svg>`;
 }
 
 /** The path as buttons. Each has its path in `data-folder`, which makes it a target for drops. */
@@ -28,7 +31,11 @@ export function renderCrumbs(
     const folder = names.slice(0, i).join('/');
     const isCurrent = i === names.length && extra === undefined;
     return html`<li>
-      <button data-folder=${folder} aria-current=${isCurrent ? 'location' : nothing} @click=${() => go(folder)}>
+      <button
+        data-folder=${folder}
+        aria-current=${isCurrent ? 'location' : nothing}
+        @click=${() => go(folder)}
+      >
         <bdi>${name}</bdi>
       </button>
     </li>`;
@@ -60,11 +67,17 @@ export function renderEntries(entries: readonly Entry[], context: ListContext): 
         <th class="more"><span class="visually-hidden">Actions</span></th>
       </tr>
     </thead>
-    <tbody>${repeat(entries, ({ id }) => id, row)}</tbody>
+    <tbody>
+      ${repeat(entries, ({ id }) => id, row)}
+    </tbody>
   </table>`;
 }
 
-function renderEntry(entry: Entry, safety: Safety | undefined, context: ListContext): TemplateResult {
+function renderEntry(
+  entry: Entry,
+  safety: Safety | undefined,
+  context: ListContext,
+): TemplateResult {
   const file = entry.kind === 'file' ? entry : undefined;
   return html`<tr
     data-file=${file?.file ?? nothing}
@@ -73,13 +86,17 @@ function renderEntry(entry: Entry, safety: Safety | undefined, context: ListCont
     @dragstart=${(event: DragEvent) => context.onDragStart(event, entry)}
   >
     <td>
-      <button class="name" title=${entry.name} @click=${() => context.open(entry)}>${icon(entry.kind)}<bdi>${entry.name}</bdi></button>
+      <button class="name" title=${entry.name} @click=${() => context.open(entry)}>
+        ${icon(entry.kind)}<bdi>${entry.name}</bdi>
+      </button>
     </td>
     <td class="size">${file && formatSize(file.size)}</td>
     <td class="time">${file && formatTime(file.modifiedAt)}</td>
     <td class="safety" data-state=${safety?.state ?? nothing}>${safety?.text}</td>
     <td class="more">
-      <button aria-label="Actions for ${entry.name}" @click=${() => context.showDetails(entry)}>${icon('more')}</button>
+      <button aria-label="Actions for ${entry.name}" @click=${() => context.showDetails(entry)}>
+        ${icon('more')}
+      </button>
     </td>
   </tr>`;
 }
@@ -90,7 +107,9 @@ export function renderTrash(
 ): TemplateResult {
   const row = (entry: TrashEntry): TemplateResult =>
     html`<tr>
-      <td><span class="name" title=${entry.path}>${icon(entry.kind)}<bdi>${entry.path}</bdi></span></td>
+      <td>
+        <span class="name" title=${entry.path}>${icon(entry.kind)}<bdi>${entry.path}</bdi></span>
+      </td>
       <td class="time">${formatTime(entry.removedAt)}</td>
       <td class="undelete">
         <button aria-label="Restore ${entry.path}" @click=${() => undelete(entry)}>Restore</button>
@@ -104,7 +123,9 @@ export function renderTrash(
         <th class="undelete"><span class="visually-hidden">Actions</span></th>
       </tr>
     </thead>
-    <tbody>${repeat(entries, ({ id }) => id, row)}</tbody>
+    <tbody>
+      ${repeat(entries, ({ id }) => id, row)}
+    </tbody>
   </table>`;
 }
 

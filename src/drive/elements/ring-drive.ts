@@ -85,7 +85,9 @@ export class RingDrive extends LitElement {
       >
         <div class="toolbar" part="toolbar">
           ${renderCrumbs(drive.name, trash ? '' : this.path, go, trash && 'Trash')}
-          <div class="buttons">${trash ? this.#renderTrashButtons(drive) : this.#renderButtons(drive)}</div>
+          <div class="buttons">
+            ${trash ? this.#renderTrashButtons(drive) : this.#renderButtons(drive)}
+          </div>
         </div>
         ${trash ? this.#renderTrash(drive, trash.entries) : this.#renderFolder()}
         ${this.#activity.render()}
@@ -106,9 +108,14 @@ export class RingDrive extends LitElement {
     return html`<button class="primary" @click=${pick('#files')}>Add files</button>
       <button @click=${pick('#folder')}>Add folder</button>
       <button @click=${() => this.#openDialog(undefined)}>New folder</button>
-      <button @click=${() => this.#activity.run(job => download(drive, here, job))}>Download zip</button>
+      <button @click=${() => this.#activity.run(job => download(drive, here, job))}>
+        Download zip
+      </button>
       ${this.actions.map(
-        action => html`<button @click=${() => this.#activity.run(() => action.run(path))}>${action.label}</button>`,
+        action =>
+          html`<button @click=${() => this.#activity.run(() => action.run(path))}>
+            ${action.label}
+          </button>`,
       )}
       <button @click=${() => this.#inTrash(drive)}>Trash</button>
       <input id="files" type="file" multiple hidden @change=${onPicked} />
@@ -119,17 +126,33 @@ export class RingDrive extends LitElement {
     const { entries, next, error } = this.#folder.listing;
     const { pages } = this;
     let content: TemplateResult = html`<p class="empty">Reading the folder…</p>`;
-    if (entries === null) content = html`<p class="empty">This folder does not exist. It may have been moved or deleted.</p>`;
-    else if (entries?.length === 0) content = html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
+    if (entries === null)
+      content = html`<p class="empty">
+        This folder does not exist. It may have been moved or deleted.
+      </p>`;
+    else if (entries?.length === 0)
+      content = html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
     else if (entries) content = renderEntries(entries, this.#list);
     return html`${error ? html`<p class="error" role="alert">${describeError(error)}</p>` : nothing}
     ${content}
-    ${next === undefined && pages.length === 0
-      ? nothing
-      : html`<div class="buttons pages">
-          <button ?disabled=${pages.length === 0} @click=${() => (this.pages = pages.slice(0, -1))}>Previous page</button>
-          <button ?disabled=${next === undefined} @click=${() => (this.pages = [...pages, next ?? ''])}>Next page</button>
-        </div>`}`;
+    ${
+      next === undefined && pages.length === 0
+        ? nothing
+        : html`<div class="buttons pages">
+            <button
+              ?disabled=${pages.length === 0}
+              @click=${() => (this.pages = pages.slice(0, -1))}
+            >
+              Previous page
+            </button>
+            <button
+              ?disabled=${next === undefined}
+              @click=${() => (this.pages = [...pages, next ?? ''])}
+            >
+              Next page
+            </button>
+          </div>`
+    }`;
   }
 
   #renderTrashButtons(drive: Drive): TemplateResult | typeof nothing {
@@ -155,7 +178,10 @@ export class RingDrive extends LitElement {
     if (!this.dialog) return nothing;
     const { entry, context } = this.dialog;
     const current = this.#folder.listing.entries?.find(({ id }) => id === entry?.id) ?? entry;
-    return keyed(context, html`<ring-drive-dialog .context=${context} .entry=${current}></ring-drive-dialog>`);
+    return keyed(
+      context,
+      html`<ring-drive-dialog .context=${context} .entry=${current}></ring-drive-dialog>`,
+    );
   }
 
   /** Runs a command, if there is one, and shows the trash as it is afterwards. */
@@ -209,7 +235,8 @@ export class RingDrive extends LitElement {
     if (!dataTransfer) return;
     event.preventDefault();
     this.#markTarget(undefined);
-    const path = (target as Element).closest<HTMLElement>('[data-folder]')?.dataset['folder'] ?? this.path;
+    const path =
+      (target as Element).closest<HTMLElement>('[data-folder]')?.dataset['folder'] ?? this.path;
     const id = dataTransfer.getData(ENTRY_TYPE);
     const entry = this.#folder.listing.entries?.find(each => each.id === id);
     if (dataTransfer.types.includes('Files')) {
