@@ -31,7 +31,8 @@ export async function readFolder(
       size += bytes.length;
       onProgress?.({ phase: 'reading', fileCount, bytes: size });
     }
-    onProgress?.({ phase: 'reading', fileCount: ++fileCount, bytes: size });
+    fileCount += 1;
+    onProgress?.({ phase: 'reading', fileCount, bytes: size });
   }
   return { items: [...items.values()], fileCount, size };
 }

@@ -12,6 +12,10 @@ import {
   type WorldOptions,
 } from '../files/world.ts';
 import { codeOf } from '../queues/world.ts';
+import { isLong } from '../scale.ts';
+
+/** Several chunks, or with `--long` several packs. */
+const LARGE = isLong ? 20_000_000 : 1_100_000;
 
 /** Contents by path. A folder has null. */
 type Contents = ReadonlyMap<string, Uint8Array | null>;
@@ -52,7 +56,7 @@ const rowCountOf = async ({ rings }: World): Promise<number> =>
 
 describe('a backup', () => {
   it(
-    'restores odd names, empty files and folders, and a file of several packs, in a new browser',
+    'restores odd names, empty files and folders, and a large file, in a new browser',
     scenario(async ({ simulation, files, open, backup, passphrase }) => {
       const contents = new Map<string, Uint8Array | null>([
         ...[...ODD_NAMES, 'Cafe\u0301.txt'].map(
@@ -60,14 +64,14 @@ describe('a backup', () => {
         ),
         ['empty file', new Uint8Array()],
         ['empty/folder', null],
-        ['large', sample(8_500_000, 99)],
+        ['large', sample(LARGE, 99)],
       ]);
       const first = await backup.save(folderOf(contents), { label: 'Home' });
-      expect(first).to.include({ label: 'Home', fileCount: 16, size: 8_500_700 });
+      expect(first).to.include({ label: 'Home', fileCount: 16, size: LARGE + 700 });
 
       const changed = new Map(contents).set('new', sample(3_000, 77));
       const second = await backup.save(folderOf(changed), { label: 'Home' });
-      expect(second.addedBytes).to.be.within(3_000, first.addedBytes / 500);
+      expect(second.addedBytes).to.be.within(3_000, 6_000);
       await backup.forget(first);
       expect(await codeOf(collect(backup.restore(first)))).to.equal('not-found');
 

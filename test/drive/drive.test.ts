@@ -1,35 +1,8 @@
 import { expect } from 'chai';
-import { drive, zip, type Drive } from '../../src/drive/index.ts';
-import type { Files } from '../../src/files/index.ts';
+import { zip } from '../../src/drive/index.ts';
 import { bytesOf, isSame, sample } from '../files/world.ts';
 import { codeOf, range, until } from '../queues/world.ts';
-import { dataOf, ODD_NAMES, pathsOf, rowsOf, textOf, unzip, withDrives } from './world.ts';
-
-/** A drive whose committed pins are recorded, by file. */
-function withPins(files: Files): { team: Drive; pinned: () => Promise<string[]> } {
-  const pins = 'recorded pins';
-  const recording = new Proxy(files, {
-    get(target, name: keyof Files) {
-      const member = target[name];
-      if (name !== 'in') return typeof member === 'function' ? member.bind(target) : member;
-      return (tx => ({
-        pin: (id, by) =>
-          target
-            .in(tx)
-            .pin(id, by)
-            .then(() => tx.set(pins).add(`${id} ${by}`)),
-        unpin: (id, by) =>
-          target
-            .in(tx)
-            .unpin(id, by)
-            .then(() => tx.set(pins).remove(`${id} ${by}`)),
-      })) satisfies Files['in'];
-    },
-  });
-  const pinned = async (): Promise<string[]> =>
-    (await files.ring.set<string>(pins).values()).map(pin => pin.slice(0, 64));
-  return { team: drive(recording, 'pinned'), pinned };
-}
+import { dataOf, ODD_NAMES, pathsOf, rowsOf, textOf, unzip, withDrives, withPins } from './world.ts';
 
 describe('a drive', () => {
   it('shares folders and files, also empty ones, and refuses what would lose data', () =>

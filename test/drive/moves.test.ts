@@ -1,8 +1,9 @@
 import { expect } from 'chai';
 import { drive, type Drive } from '../../src/drive/index.ts';
+import { Tree } from '../../src/drive/tree.ts';
 import { codeOf, range, until } from '../queues/world.ts';
 import { isLong, seedsTo } from '../scale.ts';
-import { collect, expectTree, pathsOf, rowsOf, textOf, withDrives } from './world.ts';
+import { collect, expectTree, pathsOf, rowsOf, textOf, withDrives, withPins } from './world.ts';
 
 /*
  * Goal: the rows of a drive always form a tree. Method: tabs move folders into each other at the same moment, on one
@@ -56,11 +57,14 @@ describe('crossing moves', () => {
       ));
   }
 
-  for (const seed of isLong ? range(10) : [0]) {
+  for (const seed of isLong ? range(10) : []) {
     it(`of a network that continued apart end in found/ (seed ${seed})`, () =>
       withDrives(
         4,
-        async ([alone, ann, ...others], { simulation }) => {
+        async (_, { simulation, files }) => {
+          const { team: alone } = withPins(files[0]!);
+          const { team: ann, pinned } = withPins(files[1]!);
+          await ann.write('draft.txt', 'draft');
           for (const name of ['a', 'b', 'gone']) await ann.write(`${name}/${name}.txt`, name);
           await simulation.sleep(3_000);
           simulation.partition([[alone.files.ring.id]]);
@@ -72,26 +76,32 @@ describe('crossing moves', () => {
           await ann.remove('gone');
           await ann.emptyTrash();
           await alone.write('gone/orphan.txt', 'orphan');
+          await ann.move('draft.txt', 'final.txt');
+          await alone.remove('draft.txt');
+          await alone.emptyTrash();
           await ann.write('same.txt', 'majority');
           await alone.write('same.txt', 'minority');
           // The repair must not depend on the tab that saw the merge.
-          for (const each of [alone, ...others]) each.close();
+          alone.close();
 
           simulation.heal();
           await new Promise(resolve => alone.files.ring.on('lineagechange', resolve));
           await until(simulation, async () => (await ann.stat('same (2).txt')) !== undefined);
-          await simulation.sleep(25_000);
+          const lineages = ann.files.ring.partition(`tabring/drive-lineages/${ann.name}`);
+          await until(simulation, async () => (await lineages.size()).rows === 1);
           await expectTree(ann);
           const paths = await pathsOf(ann);
           const [top, inner] = paths.includes('found/a/') ? ['a', 'b'] : ['b', 'a'];
           expect(paths).to.have.members([
-            ...['found/', 'found/orphan.txt', 'same.txt', 'same (2).txt'],
+            ...['found/', 'found/orphan.txt', 'same.txt', 'same (2).txt', 'final.txt'],
             ...[`found/${top}/`, `found/${top}/${top}.txt`],
             ...[`found/${top}/${inner}/`, `found/${top}/${inner}/${inner}.txt`],
           ]);
           const texts = [await textOf(ann, 'same.txt'), await textOf(ann, 'same (2).txt')];
           expect(texts).to.have.members(['majority', 'minority']);
           expect(await textOf(ann, 'found/orphan.txt')).to.equal('orphan');
+          const needed = (await rowsOf(ann)).flatMap(row => row.versions.map(({ file }) => file));
+          expect(await pinned()).to.have.members(needed);
         },
         { simulation: { seed } },
       ));
@@ -99,7 +109,7 @@ describe('crossing moves', () => {
 });
 
 describe('drives of networks that were founded apart', () => {
-  it('keep the folders of both after the merge', () =>
+  it('keep the folders of both after the merge, and move a cycle to found/', () =>
     withDrives(
       1,
       async ([old], { simulation, open }) => {
@@ -108,12 +118,19 @@ describe('drives of networks that were founded apart', () => {
         await old.write('docs/a.txt', 'old');
         await young.write('docs/a.txt', 'young');
         await young.write('only/deep/b.txt', 'b');
+        await young.write('x/y/c.txt', 'c');
+        // What crossing moves leave after a merge; the long tests above produce it for real.
+        const [x, y] = [await young.stat('x'), await young.stat('x/y')];
+        const { rows } = new Tree(young.files, 'team');
+        await rows.update(x!.id, { parent: y!.id, place: `${y!.id}/x` });
 
         simulation.heal();
         await young.files.ring.merge(old.files.ring.snapshot().self!);
         await until(simulation, async () => (await old.stat('docs (2)')) !== undefined);
+        await simulation.sleep(2_000);
         await expectTree(young);
-        expect(await rowsOf(old)).to.have.length(7);
+        expect(await pathsOf(old)).to.have.length(11);
+        expect((await pathsOf(old)).join()).to.match(/found\/(x\/)?y\/c\.txt/);
         const paths = ['docs/a.txt', 'docs (2)/a.txt', 'only/deep/b.txt'];
         expect(await Promise.all(paths.map(path => textOf(old, path)))).to.eql([
           'old',

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { drive, type Drive } from '../../src/drive/index.ts';
 import type { Row } from '../../src/drive/rows.ts';
 import { Tree } from '../../src/drive/tree.ts';
+import type { Files } from '../../src/files/index.ts';
 import { bytesOf, simulateFiles, type FilesWorld, type WorldOptions } from '../files/world.ts';
 
 /** Names that must stay text: both Unicode forms are tested apart, because a drive makes them one. */
@@ -33,6 +34,32 @@ export function withDrives(
     world => test(world.files.map(files => drive(files, 'team')) as unknown as Drives, world),
     { ...options, simulation: { slotCount: 4, hasCodec: false, ...simulation } },
   );
+}
+
+/** A drive whose committed pins are recorded, by file. */
+export function withPins(files: Files): { team: Drive; pinned: () => Promise<string[]> } {
+  const pins = 'recorded pins';
+  const recording = new Proxy(files, {
+    get(target, name: keyof Files) {
+      const member = target[name];
+      if (name !== 'in') return typeof member === 'function' ? member.bind(target) : member;
+      return (tx => ({
+        pin: (id, by) =>
+          target
+            .in(tx)
+            .pin(id, by)
+            .then(() => tx.set(pins).add(`${id} ${by}`)),
+        unpin: (id, by) =>
+          target
+            .in(tx)
+            .unpin(id, by)
+            .then(() => tx.set(pins).remove(`${id} ${by}`)),
+      })) satisfies Files['in'];
+    },
+  });
+  const pinned = async (): Promise<string[]> =>
+    (await files.ring.set<string>(pins).values()).map(pin => pin.slice(0, 64));
+  return { team: drive(recording, 'pinned'), pinned };
 }
 
 export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {

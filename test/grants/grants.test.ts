@@ -34,7 +34,9 @@ async function setUp(ring: Tabring, sim: Simulation) {
   const expires = ring.environment.wallMs() + HOUR_MS;
   const terms = { resource: photos, actions: ['read', 'write'], expires };
   const root = await ann.grants.issue({ ...terms, to: bob.key });
-  const rows = collection(ring, 'tabring-grants', { row: v.looseObject({ id: v.string() }) });
+  const rows = collection(ring, 'tabring-grants', {
+    row: v.object({ id: v.string(), to: v.string(), expires: v.number(), token: v.string() }),
+  });
   const store = (id: string, token: string, to = cat.key) => rows.put({ id, to, expires, token });
   const claims = { sub: cat.key, resource: photos, actions: ['read'], exp: expires / 1_000 };
   return {
@@ -108,7 +110,7 @@ describe('grants', () => {
       const [header, , signature] = genuine.token.split('.');
       const [, payload] = (await forge(cat.tokens, {})).token.split('.');
       const none = Buffer.from('{"alg":"none","typ":"tabring-grant"}').toString('base64url');
-      const bobs = (await rows.get(root.id))!['token'] as string;
+      const bobs = (await rows.get(root.id))!.token;
       for (const token of [`${header}.${payload}.${signature}`, `${none}.${payload}.`, bobs]) {
         await store(genuine.id, token);
         await isDenied();

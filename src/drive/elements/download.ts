@@ -13,7 +13,8 @@ export async function saveStream(
   const sink = new WritableStream<Uint8Array<ArrayBuffer>>({
     write(chunk) {
       parts.push(new Blob([chunk]));
-      onProgress?.((bytes += chunk.length));
+      bytes += chunk.length;
+      onProgress?.(bytes);
     },
   });
   await stream.pipeTo(sink, signal && { signal });

@@ -61,6 +61,7 @@ export class RingDrive extends LitElement {
   protected override willUpdate(changed: PropertyValues<this>): void {
     this.#focused = this.shadowRoot?.activeElement;
     if (!changed.has('path') && !changed.has('drive')) return;
+    this.path = (this.path ?? '').replace(/^\/|\/$/g, ''); // Null after the attribute is removed.
     this.pages = [];
     this.trash = this.dialog = undefined;
   }
