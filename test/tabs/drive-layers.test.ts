@@ -57,14 +57,14 @@ describe('in real browsers', () => {
       async ([count, names]) => {
         const { files, backups, blobOf, hashesOf } = window.opened;
         const folder = Array.from({ length: count }, (_, i) => ({
-          path: `SECRET-NAME-${i % 10}/${names[i] ?? `SECRET-NAME-${i}.bin`}`,
-          data: blobOf('SECRET-CONTENT', (i * 7_919) % 60_000),
+          path: `PRIVATE-NAME-${i % 10}/${names[i] ?? `PRIVATE-NAME-${i}.bin`}`,
+          data: blobOf('PRIVATE-CONTENT', (i * 7_919) % 60_000),
         }));
         const { backup, passphrase } = await backups.createBackup(files, { account: 'ann' });
-        const label = 'SECRET-LABEL';
+        const label = 'PRIVATE-LABEL';
         const first = await backup.save(folder, { label });
         const sent = files.metrics().bytesOut;
-        folder[20]!.data = blobOf('SECRET-CHANGE', 3_000);
+        folder[20]!.data = blobOf('PRIVATE-CHANGE', 3_000);
         const changed = [...folder, { path: 'empty folder' }];
         const second = await backup.save(changed, { label });
         const sentAgain = files.metrics().bytesOut - sent;
@@ -87,15 +87,16 @@ describe('in real browsers', () => {
     assert.equal(Object.keys(restored).length, FILE_COUNT + 1);
     assert.deepEqual(restored, hashes);
 
-    // The control: a drive's names and contents are not encrypted, and the search finds them.
+    // The control: the search finds a name and a content that are not encrypted.
     await fresh.evaluate(async () => {
       const { files, team, blobOf } = window.opened;
-      await files.kept((await team.write('PLAIN-NAME', blobOf('PLAIN-CONTENT', 600_000))).file);
+      await team.mkdir('PLAIN-NAME');
+      await files.kept((await files.add(blobOf('PLAIN-CONTENT', 600_000), { elsewhere: true })).id);
     });
     await fresh.close();
-    const texts = ['PLAIN-NAME', 'PLAIN-CONTENT', 'age-encryption.org/v1', 'SECRET-', passphrase];
+    const texts = ['PLAIN-NAME', 'PLAIN-CONTENT', 'age-encryption.org/v1', 'PRIVATE-NAME', 'PRIVATE-C', 'PRIVATE-LABEL', passphrase];
     const found = texts.map(text => isOnDisk(browser.profile!, text));
-    assert.deepEqual(found, [true, true, true, false, false]);
+    assert.deepEqual(found, [true, true, true, false, false, false, false]);
   });
 
   it('a key outlasts a reload, and a holder serves it only with a grant', async () => {
