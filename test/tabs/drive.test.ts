@@ -153,7 +153,7 @@ describe('the demo', () => {
 
   it('backs a folder up, and restores it in a new browser', async () => {
     const owner = await visitDrive();
-    await owner.getByLabel('Account').fill('cat');
+    await owner.getByLabel('Account', { exact: true }).fill('cat');
     await button(owner, 'Create account').click();
     const passphrase = await owner.locator('#passphrase').innerText();
     await button(owner, 'Actions for Trip').click();
@@ -163,7 +163,7 @@ describe('the demo', () => {
     await owner.context().close();
 
     const fresh = await visitDrive();
-    await fresh.getByLabel('Account').fill('cat');
+    await fresh.getByLabel('Account', { exact: true }).fill('cat');
     await fresh.getByLabel('Passphrase').fill(passphrase);
     await fresh.keyboard.press('Enter');
     await button(fresh, 'Restore to drive').click();
