@@ -11,6 +11,7 @@ const AFTER_MAX = 140;
 /** Some of a text around the first word that was searched for; else its beginning. */
 export function excerptOf(text: string, query: string): Excerpt {
   const line = text
+    .replace(/\[\[picture:[\da-f]{64}\|?/g, '')
     .replace(/[#*`[\]]+/g, '')
     .replace(/\s+/g, ' ')
     .trim(); // Without the markup.

@@ -2,6 +2,7 @@ import type { Tabring } from 'tabring';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
 import { openWiki } from './collections.ts';
+import { followPictures } from './pictures/on-demand.ts';
 import { addSamplePages } from './sample-pages.ts';
 import { WikiAll } from './views/all-pages.ts';
 import { WikiCategories } from './views/categories-view.ts';
@@ -32,6 +33,7 @@ const ELEMENTS: Readonly<Record<string, CustomElementConstructor>> = {
 };
 
 async function showWiki(app: WikiApp, ring: Tabring): Promise<void> {
+  followPictures(ring);
   const wiki = openWiki(ring);
   if (!new URLSearchParams(location.search).has('empty')) {
     const adding = addSamplePages(wiki).catch((error: unknown) => {

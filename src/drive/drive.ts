@@ -134,7 +134,7 @@ export class Drive {
     const { id: file, size } = await this.files.add(data, adding);
     const row = await this.#edit(call, async tx => {
       const parent = await tx.folder(folder, { create: true });
-      let target = await tx.child(parent, name);
+      let target = await tx.child(parent, name, { isLikelyFree: typeof ifVersion !== 'string' });
       const current = target?.versions[0];
       const isStale = ifVersion !== undefined && ifVersion !== (current?.version ?? null);
       if (target && current?.file === file && (keepBoth || !isStale)) return target;

@@ -21,7 +21,7 @@ export async function edit<T>(
 ): Promise<T> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     try {
-      return await tree.files.ring.transaction(tx => work(new Edit(tree, tx, options)), options);
+      return await tree.files.ring.transaction(tx => work(new Edit(tree, tx, options, attempt > 0)), options);
     } catch (error) {
       if (!(error instanceof Moved) && codeOf(error) !== 'duplicate') throw error;
     }
@@ -40,12 +40,16 @@ export class Edit {
   readonly #rows: RowOperations<Row, Row>;
   readonly #pins: Pins;
   readonly #options: StoreCallOptions;
+  readonly #isRetry: boolean;
+  /** The ids of this transaction's new rows, which have no stored children. */
+  readonly #created = new Set<string>();
 
-  constructor(tree: Tree, tx: Transaction, options: StoreCallOptions) {
+  constructor(tree: Tree, tx: Transaction, options: StoreCallOptions, isRetry: boolean) {
     this.#tree = tree;
     this.#rows = tree.rows.in(tx);
     this.#pins = tree.files.in(tx);
     this.#options = options;
+    this.#isRetry = isRetry;
   }
 
   async get(id: string): Promise<Row | undefined> {
@@ -53,16 +57,34 @@ export class Edit {
     return isRow(row) ? row : undefined;
   }
 
-  async child(parent: Row, name: string): Promise<Row | undefined> {
+  /**
+   * The row of this name in a folder. With `isLikelyFree` the first attempt does not query the index: the caller must
+   * then store a row there, so that the unique index objects if the name is taken.
+   */
+  async child(parent: Row, name: string, { isLikelyFree = false } = {}): Promise<Row | undefined> {
+    if (this.#created.has(parent.id)) return undefined;
+    const place = placeOf(parent.id, name);
+    const hint = this.#tree.hint(parent.id, name);
+    const hinted = hint === undefined ? undefined : await this.get(hint);
+    if (hinted?.place === place) return hinted;
+    if (isLikelyFree && !this.#isRetry) return undefined;
     const listed = await this.#tree.child(parent.id, name, this.#options);
     if (!listed) return undefined;
     const row = await this.get(listed.id);
-    if (row?.place !== placeOf(parent.id, name)) throw new Moved();
+    if (row?.place !== place) throw new Moved();
     return row;
   }
 
   /** The rows along a path of folders, without the root. With `create`, missing folders are added. */
   async folders(names: readonly string[], { create = false } = {}): Promise<Row[]> {
+    // A transaction reads nothing twice, so the walk below finds the hinted rows without further round trips.
+    const hinted: string[] = [];
+    for (const name of names) {
+      const id = this.#tree.hint(hinted.at(-1) ?? ROOT_ROW.id, name);
+      if (id === undefined) break;
+      hinted.push(id);
+    }
+    await Promise.all(hinted.map(id => this.get(id)));
     const rows: Row[] = [];
     for (const [i, name] of names.entries()) {
       const parent = rows.at(-1) ?? ROOT_ROW;
@@ -95,22 +117,26 @@ export class Edit {
   }
 
   newRow(parent: Row, name: string): Row {
-    return placed({ ...ROOT_ROW, id: this.#tree.newId() }, parent.id, name);
+    const id = this.#tree.newId();
+    this.#created.add(id);
+    return placed({ ...ROOT_ROW, id }, parent.id, name);
   }
 
-  put(row: Row): Promise<Row> {
-    return this.#rows.put(row);
+  async put(row: Row): Promise<Row> {
+    await this.#rows.put(row);
+    this.#tree.remember(row);
+    return row;
   }
 
   /** Stores the row with a new current version, and releases the content of a version that drops out. */
   async addVersion(row: Row, content: Omit<Version, 'version'>): Promise<Row> {
     const all = [{ ...content, version: this.#tree.newId() }, ...row.versions];
     const versions = all.slice(0, VERSIONS_MAX);
-    await this.pin(row, content.file);
     for (const { file } of all.slice(VERSIONS_MAX)) {
       if (!versions.some(kept => kept.file === file)) await this.#unpin(row, file);
     }
-    return this.put({ ...row, versions });
+    const [stored] = await Promise.all([this.put({ ...row, versions }), this.pin(row, content.file)]);
+    return stored;
   }
 
   async delete(row: Row): Promise<void> {

@@ -9,11 +9,15 @@ import type { Files } from '../files/index.ts';
 import { pathError } from './errors.ts';
 import { isFolder, isRow, placeOf, ROOT_ROW, Row } from './rows.ts';
 
+const HINTS_MAX = 10_000;
+
 /** The rows of a drive, and reads outside a transaction. */
 export class Tree {
   readonly files: Files;
   readonly name: string;
   readonly rows: Collection<Row>;
+  /** The id last seen at each place. A read by id takes one round trip, a query of the index several. */
+  readonly #hints = new Map<string, string>();
 
   constructor(files: Files, name: string) {
     this.files = files;
@@ -23,6 +27,16 @@ export class Tree {
 
   newId(): string {
     return bytesToHex(this.files.ring.environment.randomBytes(new Uint8Array(10)));
+  }
+
+  /** The id that may be at this place. The caller must check the row. */
+  hint(parent: string, name: string): string | undefined {
+    return this.#hints.get(placeOf(parent, name));
+  }
+
+  remember({ id, place }: Row): void {
+    if (this.#hints.size >= HINTS_MAX) this.#hints.clear();
+    if (place !== undefined) this.#hints.set(place, id);
   }
 
   at(parent: string, name: string): Query<Row> {
@@ -37,16 +51,21 @@ export class Tree {
   }
 
   async child(parent: string, name: string, options: StoreCallOptions): Promise<Row | undefined> {
-    return (await this.at(parent, name).all(options)).find(isRow);
+    const row = (await this.at(parent, name).all(options)).find(isRow);
+    if (row) this.remember(row);
+    else this.#hints.delete(placeOf(parent, name));
+    return row;
   }
 
   async children(parent: string, options: StoreCallOptions): Promise<Row[]> {
-    return (await this.under(parent).all(options)).filter(isRow);
+    const rows = (await this.under(parent).all(options)).filter(isRow);
+    for (const row of rows) this.remember(row);
+    return rows;
   }
 
   async find(names: readonly string[], options: StoreCallOptions): Promise<Row | undefined> {
     let row: Row | undefined = ROOT_ROW;
-    for (const name of names) row &&= await this.child(row.id, name, options);
+    for (const name of names) row &&= await this.#hintedChild(row.id, name, options);
     return row;
   }
 
@@ -59,5 +78,11 @@ export class Tree {
     if (!row) throw pathError('not-found', names);
     if (isFolder(row) !== (kind === 'folder')) throw pathError(`not-a-${kind}`, names);
     return row;
+  }
+
+  async #hintedChild(parent: string, name: string, options: StoreCallOptions): Promise<Row | undefined> {
+    const id = this.hint(parent, name);
+    const row = id === undefined ? undefined : await this.rows.get(id, options);
+    return isRow(row) && row.place === placeOf(parent, name) ? row : this.child(parent, name, options);
   }
 }

@@ -29,7 +29,7 @@ export interface WriteAllResult extends WriteProgress {
 }
 
 interface Target {
-  stat(path: string, options: WriteAllOptions): Promise<Entry | undefined>;
+  list(path: string, options: WriteAllOptions): Promise<Entry[]>;
   mkdir(path: string, options: WriteAllOptions): Promise<unknown>;
   write(path: string, data: FileData, options: WriteOptions): Promise<FileEntry>;
 }
@@ -57,6 +57,8 @@ export class FolderWriter {
   readonly #failures: { path: string; error: unknown }[] = [];
   /** The latest write to each path. Two items can have one path, such as a name in both Unicode forms. */
   readonly #writes = new Map<string, Promise<unknown>>();
+  /** The versions that the files of each folder had when the call first came to it, by name. */
+  readonly #folders = new Map<string, Promise<ReadonlyMap<string, string>>>();
   #progress: WriteProgress = { fileCount: 0, bytes: 0 };
 
   constructor(target: Target, folder: readonly string[], options: WriteAllOptions) {
@@ -91,12 +93,13 @@ export class FolderWriter {
   }
 
   async #add({ path: relative, data, modifiedAt }: FolderItem): Promise<unknown> {
-    const path = [...this.#folder, ...parsePath(relative)].join('/');
-    if (!data) return this.#target.mkdir(path, this.#call);
+    const names = [...this.#folder, ...parsePath(relative)];
+    if (!data) return this.#open(names);
+    const path = names.join('/');
     const earlier = this.#writes.get(path);
     const write = async (): Promise<void> => {
       await Promise.allSettled([earlier]);
-      const seen = earlier ? undefined : await this.#target.stat(path, this.#call);
+      const versions = await this.#open(names.slice(0, -1));
       let counted = 0;
       const onProgress = (bytes: number, fileCount = 0): void => {
         this.#count(fileCount, bytes - counted);
@@ -104,7 +107,7 @@ export class FolderWriter {
       };
       const entry = await this.#target.write(path, data instanceof Blob ? data : data.stream(), {
         ...this.#call,
-        ifVersion: seen?.kind === 'file' ? seen.version : null,
+        ifVersion: earlier ? null : (versions.get(names.at(-1) ?? '') ?? null),
         keepBoth: true,
         modifiedAt,
         onProgress,
@@ -115,6 +118,20 @@ export class FolderWriter {
     const writing = write();
     this.#writes.set(path, writing);
     return writing;
+  }
+
+  /** Creates each folder once and after its parent, so that the concurrent writes do not conflict over it. */
+  #open(names: readonly string[]): Promise<ReadonlyMap<string, string>> {
+    const path = names.join('/');
+    const open = async (): Promise<ReadonlyMap<string, string>> => {
+      if (names.length > this.#folder.length) await this.#open(names.slice(0, -1));
+      await this.#target.mkdir(path, this.#call);
+      const files = (await this.#target.list(path, this.#call)).filter(each => each.kind === 'file');
+      return new Map(files.map(({ name, version }) => [name, version]));
+    };
+    const opening = this.#folders.get(path) ?? open();
+    this.#folders.set(path, opening);
+    return opening;
   }
 
   #count(fileCount: number, bytes: number): void {

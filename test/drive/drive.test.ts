@@ -167,6 +167,21 @@ describe('a drive', () => {
       expect(texts).to.deep.equal(['composed', 'decomposed', '', '', '11']);
     }));
 
+  it('writes into new folders without conflicts between its own transactions', () =>
+    withDrives(3, async ([team]) => {
+      const { ring } = team.files;
+      await team.mkdir('');
+      let runCount = 0;
+      const transaction = ring.transaction.bind(ring);
+      const counting: typeof transaction = (work, options) =>
+        transaction(tx => ((runCount += 1), work(tx)), options);
+      Object.assign(ring, { transaction: counting });
+      const items = range(20).map(n => ({ path: `x/y/${n % 3}/${n}`, data: dataOf(`${n}`) }));
+      expect((await team.writeAll('', items)).fileCount).to.equal(20);
+      // One for each content and each row, and a few for the folders.
+      expect(runCount).to.be.at.most(2 * 20 + 8);
+    }));
+
   it('stops writing a folder when the disk is full, and keeps what it wrote', () =>
     withDrives(
       1,
