@@ -71,7 +71,7 @@ describe('a backup', () => {
 
       const changed = new Map(contents).set('new', sample(3_000, 77));
       const second = await backup.save(folderOf(changed), { label: 'Home' });
-      expect(second.addedBytes).to.be.within(3_000, 6_000);
+      expect(second.addedBytes).to.be.within(3_000, first.addedBytes / 100);
       await backup.forget(first);
       expect(await codeOf(collect(backup.restore(first)))).to.equal('not-found');
 

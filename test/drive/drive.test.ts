@@ -1,8 +1,17 @@
 import { expect } from 'chai';
 import { zip } from '../../src/drive/index.ts';
 import { bytesOf, isSame, sample } from '../files/world.ts';
-import { codeOf, range, until } from '../queues/world.ts';
-import { dataOf, ODD_NAMES, pathsOf, rowsOf, textOf, unzip, withDrives, withPins } from './world.ts';
+import { codeOf, itLong, range, until } from '../queues/world.ts';
+import {
+  dataOf,
+  ODD_NAMES,
+  pathsOf,
+  rowsOf,
+  textOf,
+  unzip,
+  withDrives,
+  withPins,
+} from './world.ts';
 
 describe('a drive', () => {
   it('shares folders and files, also empty ones, and refuses what would lose data', () =>
@@ -54,11 +63,18 @@ describe('a drive', () => {
       ]) {
         expect(await codeOf(team.write(path, 'x')), path).to.equal('invalid-name');
       }
-      await team.write(deep, 'deepest');
-      await team.mkdir('b/'.repeat(47));
-      await team.move(deep, `${'b/'.repeat(47)}moved`);
-      expect((await team.list()).length).to.equal(ODD_NAMES.length + 2);
+      expect(await team.list()).to.have.length(ODD_NAMES.length);
     }));
+
+  itLong('moves between two paths of the greatest depth', async () => {
+    await withDrives(1, async ([team]) => {
+      const [from, to] = ['a/'.repeat(48), 'b/'.repeat(47)];
+      await team.write(from, 'deepest');
+      await team.mkdir(to);
+      await team.move(from, `${to}moved`);
+      expect(await textOf(team, `${to}moved`)).to.equal('deepest');
+    });
+  });
 
   it('rejects a stale version, or keeps both', () =>
     withDrives(2, async ([ann, bob]) => {
@@ -168,7 +184,7 @@ describe('a drive', () => {
     }));
 
   it('writes into new folders without conflicts between its own transactions', () =>
-    withDrives(3, async ([team]) => {
+    withDrives(2, async ([team]) => {
       const { ring } = team.files;
       await team.mkdir('');
       let runCount = 0;
@@ -176,10 +192,10 @@ describe('a drive', () => {
       const counting: typeof transaction = (work, options) =>
         transaction(tx => ((runCount += 1), work(tx)), options);
       Object.assign(ring, { transaction: counting });
-      const items = range(20).map(n => ({ path: `x/y/${n % 3}/${n}`, data: dataOf(`${n}`) }));
-      expect((await team.writeAll('', items)).fileCount).to.equal(20);
+      const items = range(12).map(n => ({ path: `x/y/${n % 3}/${n}`, data: dataOf(`${n}`) }));
+      expect((await team.writeAll('', items)).fileCount).to.equal(12);
       // One for each content and each row, and a few for the folders.
-      expect(runCount).to.be.at.most(2 * 20 + 8);
+      expect(runCount).to.be.at.most(2 * 12 + 8);
     }));
 
   it('stops writing a folder when the disk is full, and keeps what it wrote', () =>

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { DriveError, zip } from '../../src/drive/index.ts';
 import { parsePath } from '../../src/drive/names.ts';
 import { bytesOf } from '../files/world.ts';
+import { isLong } from '../scale.ts';
 import { dataOf, ODD_NAMES, unzip } from './world.ts';
 
 const PIECES = [
@@ -60,7 +61,7 @@ describe('a zip', () => {
         expect(Buffer.byteLength(name)).to.be.within(1, 255);
       }
     });
-    await fc.assert(property, { seed: 1, numRuns: 25 });
+    await fc.assert(property, { seed: 1, numRuns: isLong ? 500 : 10 });
   });
 
   it('leaves ordinary names alone', async () => {

@@ -10,6 +10,7 @@ import type { Tabring } from '../../src/index.ts';
 import type { Simulation } from '../../src/simulation/index.ts';
 import { bytesOf, isSame, sample, simulateFiles } from '../files/world.ts';
 import { codeOf, withTabs } from '../queues/world.ts';
+import { isLong } from '../scale.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -263,6 +264,6 @@ describe('grants', () => {
     const property = fc.asyncProperty(fc.oneof(changed, fc.constant(`${token}==`)), async text => {
       expect((await tokens.verify('tabring-grant', GrantClaims, text))?.id ?? id).to.equal(id);
     });
-    await fc.assert(property, { seed: 1, numRuns: 150 });
+    await fc.assert(property, { seed: 1, numRuns: isLong ? 2_000 : 50 });
   });
 });
