@@ -17,10 +17,11 @@ customElements.define('drive-sites', SitesPanel);
 const browser = find('ring-drive', RingDrive);
 const backup = find('drive-backup', BackupPanel);
 const sites = find('drive-sites', SitesPanel);
+const problem = find('#problem', HTMLElement);
 const samples = find('#samples', HTMLButtonElement);
 
 function showProblem(error: unknown): void {
-  Object.assign(find('#problem', HTMLElement), {
+  Object.assign(problem, {
     hidden: false,
     textContent: describeError(error),
   });
@@ -31,6 +32,7 @@ function readPath(): void {
 }
 
 async function addSamples(drive: Drive): Promise<void> {
+  problem.hidden = true;
   samples.textContent = 'Adding sample files…';
   try {
     const { sampleFiles } = await import('./samples.ts');

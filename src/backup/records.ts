@@ -99,8 +99,9 @@ export class Records {
     const records = await this.all(call);
     for (const { id, state, savedAt } of records) {
       const isOld = this.#ring.environment.wallMs() - savedAt > ABANDONED_MS;
-      if (state === 'forgotten' || (state === 'saving' && isOld))
+      if (state === 'forgotten' || (state === 'saving' && isOld)) {
         await this.forget(id, state, call);
+      }
     }
     return records.filter(({ state }) => state === 'saved');
   }

@@ -21,7 +21,10 @@ export async function edit<T>(
 ): Promise<T> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     try {
-      return await tree.files.ring.transaction(tx => work(new Edit(tree, tx, options, attempt > 0)), options);
+      return await tree.files.ring.transaction(
+        tx => work(new Edit(tree, tx, options, attempt > 0)),
+        options,
+      );
     } catch (error) {
       if (!(error instanceof Moved) && codeOf(error) !== 'duplicate') throw error;
     }
@@ -135,7 +138,10 @@ export class Edit {
     for (const { file } of all.slice(VERSIONS_MAX)) {
       if (!versions.some(kept => kept.file === file)) await this.#unpin(row, file);
     }
-    const [stored] = await Promise.all([this.put({ ...row, versions }), this.pin(row, content.file)]);
+    const [stored] = await Promise.all([
+      this.put({ ...row, versions }),
+      this.pin(row, content.file),
+    ]);
     return stored;
   }
 

@@ -80,9 +80,15 @@ export class Tree {
     return row;
   }
 
-  async #hintedChild(parent: string, name: string, options: StoreCallOptions): Promise<Row | undefined> {
+  async #hintedChild(
+    parent: string,
+    name: string,
+    options: StoreCallOptions,
+  ): Promise<Row | undefined> {
     const id = this.hint(parent, name);
     const row = id === undefined ? undefined : await this.rows.get(id, options);
-    return isRow(row) && row.place === placeOf(parent, name) ? row : this.child(parent, name, options);
+    return isRow(row) && row.place === placeOf(parent, name)
+      ? row
+      : this.child(parent, name, options);
   }
 }

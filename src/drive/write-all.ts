@@ -126,7 +126,9 @@ export class FolderWriter {
     const open = async (): Promise<ReadonlyMap<string, string>> => {
       if (names.length > this.#folder.length) await this.#open(names.slice(0, -1));
       await this.#target.mkdir(path, this.#call);
-      const files = (await this.#target.list(path, this.#call)).filter(each => each.kind === 'file');
+      const files = (await this.#target.list(path, this.#call)).filter(
+        each => each.kind === 'file',
+      );
       return new Map(files.map(({ name, version }) => [name, version]));
     };
     const opening = this.#folders.get(path) ?? open();

@@ -179,8 +179,9 @@ describe('grants', () => {
     'form chains of at most 8',
     scenario(async ({ bob, cat, terms, root, forge, verdict }) => {
       let parent: Grant = root;
-      for (let i = 2; i <= 8; i++)
+      for (let i = 2; i <= 8; i++) {
         parent = await bob.grants.issue({ ...terms, to: bob.key, parent });
+      }
       const ninth = bob.grants.issue({ ...terms, to: cat.key, parent });
       expect(await codeOf(ninth)).to.equal('not-allowed');
       await forge(bob.tokens, { parent: parent.id });

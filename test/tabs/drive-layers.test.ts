@@ -94,7 +94,15 @@ describe('in real browsers', () => {
       await files.kept((await files.add(blobOf('PLAIN-CONTENT', 600_000), { elsewhere: true })).id);
     });
     await fresh.close();
-    const texts = ['PLAIN-NAME', 'PLAIN-CONTENT', 'age-encryption.org/v1', 'PRIVATE-NAME', 'PRIVATE-C', 'PRIVATE-LABEL', passphrase];
+    const texts = [
+      'PLAIN-NAME',
+      'PLAIN-CONTENT',
+      'age-encryption.org/v1',
+      'PRIVATE-NAME',
+      'PRIVATE-C',
+      'PRIVATE-LABEL',
+      passphrase,
+    ];
     const found = texts.map(text => isOnDisk(browser.profile!, text));
     assert.deepEqual(found, [true, true, true, false, false, false, false]);
   });

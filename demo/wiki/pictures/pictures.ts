@@ -11,7 +11,12 @@ const RETRY_MS = 5_000;
 const opened = new WeakMap<Tabring, Promise<Files>>();
 
 export function filesOf(ring: Tabring): Promise<Files> {
-  const opening = opened.get(ring) ?? openFiles(ring, { space: SPACE });
+  const opening =
+    opened.get(ring) ??
+    openFiles(ring, { space: SPACE }).catch((error: unknown) => {
+      opened.delete(ring); // The next picture tries again.
+      throw error;
+    });
   opened.set(ring, opening);
   return opening;
 }

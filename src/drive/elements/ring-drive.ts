@@ -9,7 +9,7 @@ import { download, moveInto, undelete, upload, type FolderAction } from './comma
 // oxlint-disable-next-line import/no-unassigned-import -- It defines an element.
 import './entry-dialog.ts';
 import type { DialogContext } from './entry-dialog.ts';
-import { FolderController } from './folder-controller.ts';
+import { FolderController, type Listing } from './folder-controller.ts';
 import { itemOfFile, readDropped } from './picked.ts';
 import { renderCrumbs, renderEntries, renderTrash, type ListContext } from './render-parts.ts';
 import { StatusController } from './status-controller.ts';
@@ -126,16 +126,8 @@ export class RingDrive extends LitElement {
   #renderFolder(): TemplateResult {
     const { entries, next, error } = this.#folder.listing;
     const { pages } = this;
-    let content: TemplateResult = html`<p class="empty">Reading the folder…</p>`;
-    if (entries === null)
-      content = html`<p class="empty">
-        This folder does not exist. It may have been moved or deleted.
-      </p>`;
-    else if (entries?.length === 0)
-      content = html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
-    else if (entries) content = renderEntries(entries, this.#list);
     return html`${error ? html`<p class="error" role="alert">${describeError(error)}</p>` : nothing}
-    ${content}
+    ${this.#renderEntries(entries)}
     ${
       next === undefined && pages.length === 0
         ? nothing
@@ -154,6 +146,17 @@ export class RingDrive extends LitElement {
             </button>
           </div>`
     }`;
+  }
+
+  #renderEntries(entries: Listing['entries']): TemplateResult {
+    if (entries === undefined) return html`<p class="empty">Reading the folder…</p>`;
+    if (entries === null) {
+      return html`<p class="empty">
+        <b>This folder does not exist</b>It may have been moved or deleted.
+      </p>`;
+    }
+    if (entries.length > 0) return renderEntries(entries, this.#list);
+    return html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
   }
 
   #renderTrashButtons(drive: Drive): TemplateResult | typeof nothing {
