@@ -4,7 +4,10 @@ import { PIECE_BYTES } from './disk/disk.ts';
 import type { Bytes } from './manifest.ts';
 import type { FileData } from './types.ts';
 
-/** The data of `add`, cut into pieces. Each piece is a copy, and only the last one is short. */
+/** Each read of a `Blob` is a call to another process, so one read takes several pieces. */
+const SLICE_BYTES = 8 * PIECE_BYTES;
+
+/** The data of `add`, cut into pieces. The pieces are copies, and only the last one is short. */
 export interface Pieces extends AsyncIterable<Bytes> {
   /** Undefined for a stream. */
   readonly size: number | undefined;
@@ -31,7 +34,12 @@ export function split(data: FileData, environment: Environment, signal: AbortSig
 
 function bySlices(size: number, slice: (from: number, to: number) => Promise<Bytes>): Pieces {
   async function* pieces(): AsyncGenerator<Bytes> {
-    for (let from = 0; from < size; from += PIECE_BYTES) yield slice(from, from + PIECE_BYTES);
+    for (let from = 0; from < size; from += SLICE_BYTES) {
+      const bytes = await slice(from, from + SLICE_BYTES);
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+        yield bytes.subarray(at, at + PIECE_BYTES);
+      }
+    }
   }
   return { size, [Symbol.asyncIterator]: pieces };
 }

@@ -1,15 +1,18 @@
 import { expect } from 'chai';
 import { FilesError } from '../../src/files/index.ts';
 import { LIAR, mockHolder, type Tamper } from './mock-holder.ts';
-import { bytesOf, codeOf, isSame, PIECE_BYTES, sample, simulateFiles } from './world.ts';
+import {
+  ALONE,
+  bytesOf,
+  codeOf,
+  isSame,
+  itLong,
+  PIECE_BYTES,
+  sample,
+  simulateFiles,
+} from './world.ts';
 
-const CONTENT = sample(12 * PIECE_BYTES - 5);
-
-/** No tab keeps another's files, so every transfer is one that the test has asked for. */
-const ALONE = { files: { space: 0, copies: 1 } };
-
-/** For scenarios without records. */
-const NO_STORE = { simulation: { hasCodec: false } };
+const CONTENT = sample(8 * PIECE_BYTES - 5);
 
 /** Reads until the stream ends or fails. Whatever it has yielded must be right. */
 async function readChecked(stream: ReadableStream<Uint8Array>): Promise<string> {
@@ -39,10 +42,11 @@ const MISDEEDS: Record<string, readonly [Tamper, alone: string]> = {
 
 describe('a reader of a file', () => {
   for (const [misdeed, [tamper, alone]] of Object.entries(MISDEEDS)) {
-    it(`gets only right bytes from a holder that ${misdeed}, and all from a second`, async () => {
-      await simulateFiles(
-        3,
-        async ({ simulation, files: [honest, first, second] }) => {
+    const declare = tamper === LIAR || misdeed.includes('manifest') ? it : itLong;
+    declare(
+      `gets only right bytes from a holder that ${misdeed}, and all from a second`,
+      async () => {
+        await simulateFiles(3, async ({ simulation, files: [honest, first, second] }) => {
           const { id, peer } = await mockHolder(simulation, CONTENT, tamper);
           expect(await readChecked(first!.read(id, { holders: [peer] }))).to.equal(alone);
 
@@ -52,13 +56,12 @@ describe('a reader of a file', () => {
           expect(await readChecked(second!.read(id, { holders }))).to.equal('ok');
           expect(simulation.nowMs - beganMs).to.be.below(5_000);
           expect(second!.metrics().badPieces).to.be.within(tamper === LIAR ? 1 : 0, 4);
-        },
-        NO_STORE,
-      );
-    });
+        });
+      },
+    );
   }
 
-  it('cancels a late block when a second holder has delivered it', async () => {
+  itLong('cancels a late block when a second holder has delivered it', async () => {
     await simulateFiles(1, async ({ simulation, files: [reader] }) => {
       const mute = await mockHolder(simulation, CONTENT, m => (m.type === 'block' ? null : m));
       const { id, peer } = await mockHolder(simulation, CONTENT, m => m);
@@ -119,7 +122,7 @@ describe('a reader of a file', () => {
     );
   });
 
-  it('resumes after its tab was killed', async () => {
+  itLong('resumes after its tab was killed', async () => {
     await simulateFiles(
       4,
       async ({ simulation, files: [alice, bob], volumes, open, crash }) => {
@@ -138,7 +141,7 @@ describe('a reader of a file', () => {
     );
   });
 
-  it('goes on with another reader when the keeper dies', async () => {
+  itLong('goes on with another reader when the keeper dies', async () => {
     await simulateFiles(
       4,
       async ({ simulation, files: [alice, bob, carol], crash }) => {
@@ -174,7 +177,7 @@ describe('a reader of a file', () => {
     );
   });
 
-  it('shares its work with another tab of its browser', async () => {
+  itLong('shares its work with another tab of its browser', async () => {
     await simulateFiles(
       2,
       async ({ files: [alice, bob], volumes, open }) => {

@@ -1,12 +1,18 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'chai';
 import { MemoryDisk, MemoryVolume, openFiles, type AccessRequest } from '../../src/files/index.ts';
-import { bytesOf, codeOf, isSame, PIECE_BYTES, sample, simulateFiles } from './world.ts';
+import {
+  ALONE,
+  bytesOf,
+  codeOf,
+  isSame,
+  itLong,
+  PIECE_BYTES,
+  sample,
+  simulateFiles,
+} from './world.ts';
 
 const NO_FILE = '0'.repeat(64);
-
-/** No tab keeps another's files, so every transfer is one that the test has asked for. */
-const ALONE = { files: { space: 0, copies: 1 } };
 
 const sha256 = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes).digest();
 
@@ -116,27 +122,32 @@ describe('files', () => {
     );
   });
 
-  it('are fetched only a little ahead of a slow reader, and no further after a cancel', async () => {
-    await simulateFiles(
-      2,
-      async ({ simulation, files: [alice, bob] }) => {
-        const { id } = await alice!.add(sample(32 * PIECE_BYTES));
-        const reader = bob!.read(id, { from: 8 * PIECE_BYTES }).getReader();
-        (await reader.read()).value!.fill(0);
-        await simulation.sleep(15_000);
-        expect(bob!.metrics()).to.include({ bytesIn: 4 * PIECE_BYTES, pipes: 0 });
-        for (let i = 0; i < 4; i++) await reader.read();
-        await reader.cancel();
-        await simulation.sleep(5_000);
-        expect(bob!.metrics().bytesIn).to.be.below(12 * PIECE_BYTES);
-        const again = await bytesOf(bob!.read(id, { from: 8 * PIECE_BYTES, to: 9 * PIECE_BYTES }));
-        expect(isSame(again, sample(9 * PIECE_BYTES).subarray(8 * PIECE_BYTES))).to.equal(true);
-      },
-      ALONE,
-    );
-  });
+  itLong(
+    'are fetched only a little ahead of a slow reader, and no further after a cancel',
+    async () => {
+      await simulateFiles(
+        2,
+        async ({ simulation, files: [alice, bob] }) => {
+          const { id } = await alice!.add(sample(32 * PIECE_BYTES));
+          const reader = bob!.read(id, { from: 8 * PIECE_BYTES }).getReader();
+          (await reader.read()).value!.fill(0);
+          await simulation.sleep(15_000);
+          expect(bob!.metrics()).to.include({ bytesIn: 4 * PIECE_BYTES, pipes: 0 });
+          for (let i = 0; i < 4; i++) await reader.read();
+          await reader.cancel();
+          await simulation.sleep(5_000);
+          expect(bob!.metrics().bytesIn).to.be.below(12 * PIECE_BYTES);
+          const again = await bytesOf(
+            bob!.read(id, { from: 8 * PIECE_BYTES, to: 9 * PIECE_BYTES }),
+          );
+          expect(isSame(again, sample(9 * PIECE_BYTES).subarray(8 * PIECE_BYTES))).to.equal(true);
+        },
+        ALONE,
+      );
+    },
+  );
 
-  it('share one pipe, also in their hundreds', async () => {
+  itLong('share one pipe, also in their hundreds', async () => {
     await simulateFiles(2, async ({ files: [alice, bob] }) => {
       const contents = Array.from({ length: 200 }, (_, i) => sample(100, i));
       const added = await Promise.all(contents.map(bytes => alice!.add(bytes, { cache: true })));

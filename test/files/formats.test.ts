@@ -63,7 +63,12 @@ const anyMessage: fc.Arbitrary<Message> = fc.oneof(
   fc.record({ type: of('hello'), disk: fc.string() }),
   fc.record({ type: of('choke'), isChoked: fc.boolean() }),
   fc.record({ type: of('want'), id, isRepair: fc.boolean() }),
-  fc.record({ type: of('proof'), id, proof: fc.option(fc.string({ unit: 'grapheme' })) }),
+  fc.record({
+    type: of('proof'),
+    id,
+    nonce: fc.string(),
+    proof: fc.option(fc.string({ unit: 'grapheme' })),
+  }),
   fc.record({ type: of('askManifest'), id, offset: index }),
   fc.record({ type: of('request', 'cancel'), id, block: index }),
   fc.record({ type: of('leave'), id }),

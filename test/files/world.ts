@@ -9,8 +9,18 @@ import {
 } from '../../src/files/index.ts';
 import type { Tabring } from '../../src/index.ts';
 import { Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
+import { isLong } from '../scale.ts';
 
+export { sample } from '../../bench/files/sample.ts';
 export { PIECE_BYTES };
+
+/** Options with which no tab keeps another's files, so that every transfer is one that the test has asked for. */
+export const ALONE = { files: { space: 0, copies: 1 } };
+
+/** Declares a test that runs only with `--long`. */
+export function itLong(title: string, test: Mocha.AsyncFunc): void {
+  if (isLong) it(title, test);
+}
 
 export const JOIN = { network: 'files', role: 'member' } as const;
 
@@ -82,13 +92,6 @@ export async function simulateFiles(
   };
   await simulation.drive(run, { withinMs });
   return simulation.traceHash;
-}
-
-/** Bytes that depend only on the seed, and in which no two pieces are alike. */
-export function sample(size: number, seed = 1): Uint8Array<ArrayBuffer> {
-  const words = new Uint32Array(Math.ceil(size / 4));
-  for (let i = 0; i < words.length; i++) words[i] = Math.imul(i + 1 + (seed << 20), 0x9e3779b1);
-  return new Uint8Array(words.buffer, 0, size);
 }
 
 export async function bytesOf(stream: ReadableStream<Uint8Array>): Promise<Uint8Array> {

@@ -1,6 +1,7 @@
 import { broadcastsArea } from './broadcasts.ts';
 import { continuationArea } from './continuation.ts';
 import { detectorArea } from './detector.ts';
+import { filesArea } from './files.ts';
 import { formerTransactionsArea } from './former-transactions.ts';
 import { lastWordsArea } from './last-words.ts';
 import { linksArea } from './links.ts';
@@ -41,4 +42,5 @@ export const AREAS: readonly Area[] = [
   queuesArea,
   managementArea,
   streamsArea,
+  filesArea,
 ];

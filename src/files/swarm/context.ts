@@ -4,9 +4,12 @@ import type { Bytes } from '../manifest.ts';
 import type { SharingOptions } from '../types.ts';
 import type { Recent } from './recent.ts';
 
+/** The part of a ring that a swarm uses. */
+export type Network = Pick<Tabring, 'id' | 'environment' | 'accept' | 'connect'>;
+
 /** What all files of one tab's swarm share. */
 export interface Context extends Pick<SharingOptions, 'authorize' | 'prove'> {
-  readonly ring: Tabring;
+  readonly ring: Network;
   readonly disk: Disk;
   /** A disk in RAM, for reading a file that `disk` cannot store. */
   readonly spareDisk: Disk;

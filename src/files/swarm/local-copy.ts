@@ -63,7 +63,7 @@ export class LocalCopy {
     if (!manifest || this.manifest) return manifest !== null;
     this.manifest = manifest;
     this.pieces = new Bitmap(manifest.pieceCount);
-    this.refresh();
+    this.#refresh();
     return true;
   }
 
@@ -75,11 +75,17 @@ export class LocalCopy {
     } catch (error) {
       await this.#useSpareDisk(error);
     }
-    this.refresh();
+    this.#refresh();
   }
 
-  /** Takes over the disk's state, which other tabs change too. */
-  refresh(): void {
+  /** Other tabs of the browser change the disk too, and so does `add`. */
+  onDiskChange(): void {
+    if (this.manifest) this.#refresh();
+    else this.#context.background(this.load());
+  }
+
+  /** Takes over the disk's state. */
+  #refresh(): void {
     const former = this.pieces;
     this.pieces = new Bitmap(former.length, this.#disk.file(this.id)?.bitmap);
     for (const index of this.#unwritten.keys()) this.pieces.set(index, true);
@@ -94,7 +100,7 @@ export class LocalCopy {
     this.#context.cache.set(this.#keyOf(index), Promise.resolve(piece));
     this.#context.background(this.#write(index, piece));
     this.damaged.delete(index);
-    this.refresh();
+    this.#refresh();
     return true;
   }
 
@@ -136,7 +142,7 @@ export class LocalCopy {
 
   async #readDisk(disk: Disk, index: number): Promise<Bytes | null> {
     if (!hasPiece(disk.file(this.id), index)) {
-      this.refresh();
+      this.#refresh();
       return null;
     }
     const piece = await disk.read(this.id, index);
@@ -146,7 +152,7 @@ export class LocalCopy {
       this.damaged.add(index);
     }
     await disk.discard(this.id, index);
-    this.refresh();
+    this.#refresh();
     return null;
   }
 
@@ -158,7 +164,7 @@ export class LocalCopy {
       await this.#context.spareDisk.write(this.id, index, piece);
     } finally {
       this.#unwritten.delete(index);
-      this.refresh();
+      this.#refresh();
     }
   }
 

@@ -61,6 +61,8 @@ export class Neighbour {
   readonly #events: NeighbourEvents;
   #jobs: Job[] = [];
   #isSending = false;
+  /** Bytes given to the pipe that `takeSentBytes` has not reported yet. */
+  #unreportedBytes = 0;
 
   constructor(pipe: Pipe, context: Context, events: NeighbourEvents) {
     this.pipe = pipe;
@@ -94,11 +96,19 @@ export class Neighbour {
 
   send(message: Message): void {
     try {
-      this.pipe.send(encode(message));
+      const bytes = encode(message);
+      if (this.pipe.send(bytes)) this.#unreportedBytes += bytes.length;
     } catch (error) {
       if (!(error instanceof TabringError && error.code === 'busy')) throw error;
       this.pipe.abort(); // Blocks wait for `ready`, so the queue overflows only if the peer does not read.
     }
+  }
+
+  /** The bytes that have left the pipe's queue since the last call. */
+  takeSentBytes(): number {
+    const sentBytes = this.#unreportedBytes - this.pipe.queuedBytes;
+    this.#unreportedBytes = this.pipe.queuedBytes;
+    return sentBytes;
   }
 
   /** Queues the answer to a request. */

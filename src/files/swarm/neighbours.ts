@@ -32,7 +32,7 @@ export class Neighbours {
   readonly #merits = new Recent<string, number>(256);
   readonly #offences = new Recent<PeerId, { count: number; atMs: number }>(1_024);
   #isClosed = false;
-  #round = { beganMs: 0, bytesOut: 0, tickCount: 0, backlogCount: 0 };
+  #round = { beganMs: 0, tickCount: 0, backlogCount: 0 };
 
   constructor(
     context: Context,
@@ -122,7 +122,7 @@ export class Neighbours {
   }
 
   #endRound(remote: readonly Neighbour[], nowMs: number): void {
-    const { bytesOut } = this.#context.counters;
+    const sentBytes = remote.reduce((sum, neighbour) => sum + neighbour.takeSentBytes(), 0);
     // A choked peer cannot ask. It counts as an applicant until it has had its turn.
     const applicants = remote
       .filter(n => n.outgoing.size > 0 && (n.didRequest || n.isChoked || n.jobCount > 0))
@@ -133,7 +133,7 @@ export class Neighbours {
       }));
     const choked = this.#choker.decide({
       applicants,
-      bytesPerMs: (bytesOut - this.#round.bytesOut) / (nowMs - this.#round.beganMs),
+      bytesPerMs: sentBytes / (nowMs - this.#round.beganMs),
       wasBacklogged: this.#round.backlogCount > this.#round.tickCount / 2,
     });
     for (const neighbour of remote) {
@@ -144,7 +144,7 @@ export class Neighbours {
       if (merit < 1_024) this.#merits.delete(disk);
       else this.#merits.set(disk, merit * MERIT_DECAY);
     }
-    this.#round = { beganMs: nowMs, bytesOut, tickCount: 0, backlogCount: 0 };
+    this.#round = { beganMs: nowMs, tickCount: 0, backlogCount: 0 };
   }
 
   #offenceCount(peer: PeerId): number {

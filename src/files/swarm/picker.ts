@@ -64,7 +64,8 @@ export interface Situation<S> {
  * 2. the rest of begun pieces;
  * 3. the pieces ahead of readers, in order;
  * 4. the rarest wanted piece;
- * 5. the blocks of other suppliers' pieces, again if they are late (the endgame).
+ * 5. the open blocks of other suppliers' pieces;
+ * 6. late blocks again, once every piece has been begun (the endgame).
  */
 export class Picker<S extends Supplier> {
   readonly #size: number;
@@ -93,7 +94,11 @@ export class Picker<S extends Supplier> {
     const index = this.#nextInOrder(supplier, situation) ?? this.#rarest(supplier, situation);
     if (index !== null) return this.#take(this.#begin(index), supplier, nowMs);
     for (const piece of begun) {
-      const block = this.#take(piece, supplier, nowMs) ?? this.#takeLate(piece, supplier, nowMs);
+      const block = this.#take(piece, supplier, nowMs);
+      if (block !== null) return block;
+    }
+    for (const piece of begun.length > 0 && this.#isEndgame(situation) ? begun : []) {
+      const block = this.#takeLate(piece, supplier, nowMs);
       if (block !== null) return block;
     }
     return null;
@@ -182,16 +187,27 @@ export class Picker<S extends Supplier> {
 
   #takeLate(piece: Begun<S>, supplier: S, nowMs: number): number | null {
     if (piece.isSolo) return null;
-    const isLate = ({ askers, askedMs }: Slot<S>): boolean =>
-      askers.length > 0 &&
-      !askers.includes(supplier) &&
-      nowMs - askedMs > LATE_MS + 2 * supplier.latencyMs;
+    const isLate = ({ askers, askedMs }: Slot<S>): boolean => {
+      const [first] = askers;
+      if (!first || askers.includes(supplier)) return false;
+      // A supplier that has delivered nothing yet is assumed to be as slow as the first one.
+      return nowMs - askedMs > LATE_MS + 2 * (supplier.latencyMs || first.latencyMs);
+    };
     const at = piece.slots.findIndex(isLate);
     const slot = piece.slots[at];
     if (!slot) return null;
     slot.askers.push(supplier);
     slot.askedMs = nowMs;
     return piece.index * BLOCKS_PER_PIECE + at;
+  }
+
+  /** Whether every missing piece of the calls that take any order has been begun. Streams have no endgame. */
+  #isEndgame({ windows, held }: Situation<S>): boolean {
+    const unordered = windows.filter(({ isOrdered }) => !isOrdered);
+    for (const { from, to } of unordered) {
+      for (let i = from; i < to; i++) if (!held.has(i) && !this.#begun.has(i)) return false;
+    }
+    return unordered.length > 0;
   }
 
   #isFree(index: number, supplier: S, held: Bitmap): boolean {

@@ -165,7 +165,7 @@ export class Source implements Incoming, Supplier {
       }
       proof = given;
     } finally {
-      this.neighbour.send({ type: 'proof', id, proof });
+      this.neighbour.send({ type: 'proof', id, nonce, proof });
     }
   }
 

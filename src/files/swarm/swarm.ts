@@ -1,9 +1,9 @@
-import type { PeerId, Tabring } from '../../index.ts';
+import type { PeerId } from '../../index.ts';
 import { MemoryDisk, MemoryVolume, type Disk } from '../disk/index.ts';
 import type { FilesError } from '../errors.ts';
 import type { FileId, FilesMetrics, SharingOptions } from '../types.ts';
 import { Choker, type ChokePolicy } from './choker.ts';
-import type { Context } from './context.ts';
+import type { Context, Network } from './context.ts';
 import { Fetch, type FetchRequest } from './fetch.ts';
 import type { Neighbour } from './neighbour.ts';
 import { Neighbours } from './neighbours.ts';
@@ -27,7 +27,7 @@ const UPLOAD_COUNT_MAX = 128;
 const REFERRAL = { fileCount: 256, readerCount: 64, ageMs: 5 * 60_000 } as const;
 
 export interface SwarmOptions extends Pick<SharingOptions, 'authorize' | 'prove'> {
-  readonly ring: Tabring;
+  readonly ring: Network;
   readonly disk: Disk;
   /** Default: tit-for-tat. */
   readonly choker?: ChokePolicy<Neighbour>;
@@ -72,7 +72,7 @@ export class Swarm {
     );
     this.#stops = [
       ring.accept(PIPE_NAME, pipe => void this.#neighbours.add(pipe)),
-      disk.watch(id => this.#shares.get(id)?.share.copy.refresh()),
+      disk.watch(id => this.#shares.get(id)?.share.copy.onDiskChange()),
     ];
   }
 

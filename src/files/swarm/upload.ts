@@ -82,7 +82,7 @@ export class Upload implements Outgoing {
   onMessage(message: HolderMessage): void {
     if (message.type === 'leave') this.onEnd();
     else if (message.type === 'want') this.isRepair = message.isRepair;
-    else if (message.type === 'proof') this.#ports.context.background(this.#decide(message.proof));
+    else if (message.type === 'proof') this.#ports.context.background(this.#decide(message));
     else if (!this.isAdmitted) return;
     else if (message.type === 'askManifest') this.#sendManifest(message.offset);
     else if (message.type === 'request') this.#onRequest(message.block);
@@ -136,9 +136,10 @@ export class Upload implements Outgoing {
     this.#neighbour.send({ type: 'challenge', id: copy.id, nonce });
   }
 
-  async #decide(proof: string | null): Promise<void> {
-    if (this.#access.type !== 'challenged') return;
-    const { nonce, untilMs } = this.#access;
+  /** A proof with another nonce belongs to an earlier subscription. */
+  async #decide({ nonce, proof }: Extract<Message, { type: 'proof' }>): Promise<void> {
+    if (this.#access.type !== 'challenged' || this.#access.nonce !== nonce) return;
+    const { untilMs } = this.#access;
     const { context, copy } = this.#ports;
     const { authorize, ring } = context;
     this.#access = { type: 'deciding', untilMs };

@@ -35,7 +35,12 @@ const TO_HOLDER = [
   /** Subscribes to a file. The holder answers with `offer` or `refuse`, possibly after a `challenge`. */
   v.object({ type: v.literal('want'), id, isRepair: v.boolean() }),
   /** Answers a `challenge`. */
-  v.object({ type: v.literal('proof'), id, proof: v.nullable(text(PROOF_LENGTH_MAX)) }),
+  v.object({
+    type: v.literal('proof'),
+    id,
+    nonce: text(64),
+    proof: v.nullable(text(PROOF_LENGTH_MAX)),
+  }),
   /** Asks for the part of the manifest that begins at this offset. */
   v.object({ type: v.literal('askManifest'), id, offset }),
   v.object({ type: v.literal('request'), id, block }),
