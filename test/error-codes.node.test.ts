@@ -8,6 +8,7 @@ const SECTIONS: readonly { page?: string; heading: string; type: string; file: s
   { heading: 'TabringError', type: 'TabringErrorCode', file: 'src/kernel/errors.ts' },
   { heading: 'CollectionError', type: 'CollectionErrorCode', file: 'src/collections/errors.ts' },
   { heading: 'Signaling server', type: 'RefusalCode', file: 'signaling/protocol.ts' },
+  { page: 'docs/files.md', heading: 'Errors', type: 'FilesErrorCode', file: 'src/files/errors.ts' },
   { page: 'docs/sites.md', heading: 'Errors', type: 'SitesErrorCode', file: 'src/sites/errors.ts' },
   { page: 'docs/cache.md', heading: 'Errors', type: 'CacheErrorCode', file: 'src/cache/errors.ts' },
   {
