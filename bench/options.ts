@@ -3,7 +3,7 @@ import { ARITY_MAX, ARITY_MIN } from '../src/routing/ideals.ts';
 import { chosen, integer, integers, parseArguments } from '../scripts/arguments.ts';
 
 /** Each has a folder whose `run.ts` exports `measure`. */
-export const LAYERS = ['objects', 'queues', 'pipes', 'streams', 'management'] as const;
+export const LAYERS = ['objects', 'queues', 'pipes', 'streams', 'files', 'management'] as const;
 
 export const PARTS = [
   'tabs',
@@ -55,7 +55,7 @@ Measures tabring, and prints tables.
                            bare data channel and a bare IndexedDB put (some minutes)
                   collections  a collection of rows in real tabs, next to put and get of the same run
                            (some minutes)
-                  objects, queues, pipes, streams, management
+                  objects, queues, pipes, streams, files, management
                            each layer against its targets (some minutes each; pipes needs root)
                   overlay  simulated rings of growing size: hops, tables, messages, joins, churn,
                            broadcasts, crashes, merges (minutes: a ring of 10,000 takes most of them)

@@ -144,6 +144,7 @@ const LAYER_BENCHMARKS = {
   queues: () => import('./queues/run.ts'),
   pipes: () => import('./pipes/run.ts'),
   streams: () => import('./streams/run.ts'),
+  files: () => import('./files/run.ts'),
   management: () => import('./management/run.ts'),
 };
 

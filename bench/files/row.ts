@@ -1,0 +1,1 @@
+export type Row = readonly [what: string, result: string, target: string];

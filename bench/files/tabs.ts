@@ -1,0 +1,79 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { BrowserContext } from 'playwright-core';
+import { build } from 'vite';
+import { inBuild } from '../../scripts/build/config.ts';
+import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
+import { ROOT } from '../../scripts/root.ts';
+import type { Content } from './page.ts';
+
+const SWARM_PAGE = 'bench/files/page.html';
+
+export const MIB = 2 ** 20;
+
+/** Builds the page of files, and any further ones, into a folder that is removed after the work. */
+export async function withPages<T>(
+  further: readonly string[],
+  work: (folder: string) => Promise<T>,
+): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
+  try {
+    const input = [SWARM_PAGE, ...further].map(page => join(ROOT, page));
+    await build(inBuild(folder, { build: { rolldownOptions: { input } } }));
+    return await work(folder);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+export async function openSwarm(
+  lab: Lab,
+  browser: TabBrowser,
+  context?: BrowserContext,
+): Promise<Tab> {
+  const query = new URLSearchParams({ signaling: lab.signaling.url });
+  const tab = await browser.openTab(`/${SWARM_PAGE}?${query}`, context);
+  await tab.waitFor(() => 'swarm' in window, { timeoutMs: 60_000 });
+  return tab;
+}
+
+/** Waits until the replicas have stopped moving, so that they do not compete with the pieces. */
+export async function untilSettled(tabs: readonly Tab[]): Promise<void> {
+  const isSettled = (): boolean => {
+    const { activeCells, learningCells, frozenCells } = window.swarm.ring.snapshot().replicas;
+    return activeCells > 0 && learningCells + frozenCells === 0;
+  };
+  for (const tab of [...tabs, ...tabs]) await tab.waitFor(isSettled, { timeoutMs: 60_000 });
+}
+
+export function addTo(tab: Tab, content: Content): Promise<string> {
+  return tab.evaluate(given => window.swarm.add(given), content);
+}
+
+export function hasContent(tab: Tab, id: string, content: Content): Promise<boolean> {
+  return tab.evaluate(given => window.swarm.hasContent(...given), [id, content] as const);
+}
+
+/**
+ * Kills a reader's tab when half of a file has arrived, and reads the file in a new tab of its browser. Resolves to
+ * that tab, and to the share of the file that the seed has sent twice.
+ */
+export async function killHalfWay(
+  { seed, reader, reopen }: { seed: Tab; reader: Tab; reopen: () => Promise<Tab> },
+  content: Content,
+): Promise<{ readonly next: Tab; readonly id: string; readonly twiceRatio: number }> {
+  const sentBytes = (): Promise<number> =>
+    seed.evaluate(() => window.swarm.files.metrics().bytesOut);
+  const [id, before] = [await addTo(seed, content), await sentBytes()];
+  await reader.evaluate(file => void window.swarm.files.prefetch(file), id);
+  const half = { arg: before + content.size / 2, timeoutMs: 120_000 };
+  await seed.waitFor(bytes => window.swarm.files.metrics().bytesOut >= bytes, half);
+  await reader.kill();
+  const next = await reopen();
+  if (await next.evaluate(file => window.swarm.files.has(file), id)) {
+    throw new Error('the tab was killed only after its transfer');
+  }
+  await next.evaluate(file => window.swarm.files.prefetch(file), id);
+  return { next, id, twiceRatio: ((await sentBytes()) - before) / content.size - 1 };
+}
