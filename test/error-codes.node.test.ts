@@ -12,6 +12,12 @@ const SECTIONS: readonly { page?: string; heading: string; type: string; file: s
   { page: 'docs/sites.md', heading: 'Errors', type: 'SitesErrorCode', file: 'src/sites/errors.ts' },
   { page: 'docs/cache.md', heading: 'Errors', type: 'CacheErrorCode', file: 'src/cache/errors.ts' },
   {
+    page: 'docs/offline.md',
+    heading: 'Errors',
+    type: 'OutboxErrorCode',
+    file: 'src/collections/offline/errors.ts',
+  },
+  {
     page: 'docs/objects.md',
     heading: 'Errors',
     type: 'ObjectsErrorCode',

@@ -35,6 +35,7 @@ const ENTRIES = {
   'elements-simulation': 'src/elements/simulation.ts',
   simulation: 'src/simulation/index.ts',
   collections: 'src/collections/index.ts',
+  'collections-elements': 'src/collections/elements/index.ts',
   react: 'src/react/index.ts',
   objects: 'src/objects/index.ts',
   queues: 'src/queues/index.ts',

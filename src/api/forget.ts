@@ -7,6 +7,8 @@ export interface ForgetOptions {
   readonly network: string;
   /** The secret that was given to `join`, if any. Another secret is another network. */
   readonly secret?: string | Uint8Array | undefined;
+  /** Discards the pending actions of the outbox, instead of rejecting with `busy`. Default false. */
+  readonly force?: boolean | undefined;
 }
 
 /** Throws `unsupported` or `invalid-argument` unless `Tabring.forget` can be called here, with these options. */

@@ -57,11 +57,16 @@ export class LineageWatch {
 
   /** The peer is on a ring with these terms. Returns the event to fire if that is a change. */
   onReady(terms: RingTerms): LineageChangeEvent | null {
-    const [id, previous] = [lineageIdOf(terms), this.#current];
+    return this.set({ id: lineageIdOf(terms), isContinuation: terms.continues !== undefined });
+  }
+
+  /** Sets the current lineage. Returns the event to fire if that is a change. */
+  set({ id, isContinuation }: Omit<Lineage, 'hasMerged'>): LineageChangeEvent | null {
+    const previous = this.#current;
     if (id === previous?.id) return null;
     this.#current = {
       id,
-      isContinuation: terms.continues !== undefined,
+      isContinuation,
       hasMerged: (other, options = {}) => this.#hasMerged(other, options),
     };
     return previous && new LineageChangeEvent(this.#current, previous.id);

@@ -61,6 +61,8 @@ export type FirstJoin = {
   readonly signal: AbortSignal;
   readonly deadline: AbortSignal;
   readonly timeoutMs: number;
+  /** The join resolves as soon as the peer has its id, and continues in the background. */
+  readonly isEarly: boolean;
 };
 
 /**
@@ -79,6 +81,9 @@ export class Supervisor {
   #session: Session | null = null;
   /** The peer's identity in the last session, used until the next session has opened its store. */
   #formerSelf: PeerRef | null = null;
+  /** The peer whose store the tab has claimed, which is known before the peer runs. */
+  #claimedId: PeerId | null = null;
+  readonly #claimed = new Deferred<void>();
   /** Resolves to the session once it is on a ring; replaced when the peer restarts. */
   #ready = new Deferred<Session>();
   #isReadyAwaited = true;
@@ -151,6 +156,12 @@ export class Supervisor {
     return self;
   }
 
+  /** The peer's id. Throws `left` before it has one. */
+  get id(): PeerId {
+    const hasRun = this.#formerSelf !== null || this.#session?.driver;
+    return (hasRun ? null : this.#claimedId) ?? this.self.peer;
+  }
+
   /** The absent peers that keys wait for. */
   get awaited(): Absence | null {
     return this.#session?.driver?.peer.keeper?.awaited() ?? null;
@@ -218,10 +229,11 @@ export class Supervisor {
   }
 
   /** Starts the first session. Rejects as `Tabring.join` does; the peer has left then. */
-  async join({ loaded, signal, deadline, timeoutMs }: FirstJoin): Promise<void> {
+  async join({ loaded, signal, deadline, timeoutMs, isEarly }: FirstJoin): Promise<void> {
     try {
+      const begun = isEarly ? this.#beginEarly(signal) : this.#beginFirst(signal);
       // Other peers would wait in vain for a peer that cannot make links.
-      await Promise.all([this.#beginFirst(signal), unlessAborted(loaded, signal)]);
+      await Promise.all([begun, unlessAborted(loaded, signal)]);
     } catch (error) {
       this.#finish(null);
       const refusal = this.#session?.refusal;
@@ -273,6 +285,13 @@ export class Supervisor {
     }
   }
 
+  /** Joins as a returning peer does: it keeps its id, needs no signaling server, and never gives up. */
+  async #beginEarly(signal: AbortSignal): Promise<void> {
+    this.#hasJoined = true;
+    void this.#keepJoining(this.#turn);
+    await unlessAborted(Promise.race([this.#claimed.reached, this.ready]), signal);
+  }
+
   async #begin(signal: AbortSignal): Promise<void> {
     const session = this.#openSession();
     this.#formerSelf = this.#session?.driver?.peer.ring.state.self ?? this.#formerSelf;
@@ -300,6 +319,10 @@ export class Supervisor {
       onMedia: (from, bytes) => isCurrent() && onMedia(from, bytes),
       onPipeFrame: (link, frame) => isCurrent() && onPipeFrame(link, frame),
       onAdoption: (peer, phase) => dispatch(new AdoptionEvent(peer, phase)),
+      onClaimed: peer => {
+        this.#claimedId = peer;
+        this.#claimed.reach();
+      },
       onHostedChanged: () => this.changed(),
       onStoreProblem: error => isCurrent() && this.#onStoreProblem(error),
       onStoreRoom: () => isCurrent() && this.#onStoreRoom(),
@@ -327,7 +350,6 @@ export class Supervisor {
 
   /** Ends the session and starts the same peer again, as after a crash. `prepare` runs in between. */
   async #restart(why: string, prepare?: () => Promise<void>): Promise<void> {
-    const { environment } = this.#ports;
     const turn = ++this.#turn;
     this.trace('lifecycle', `restarts: ${why}`, { type: 'page.restarted', why });
     this.#awaitReady();
@@ -339,6 +361,12 @@ export class Supervisor {
     if (prepare && turn === this.#turn) {
       await prepare().catch((thrown: unknown) => this.#report(asTabringError(thrown)));
     }
+    await this.#keepJoining(turn);
+  }
+
+  /** Begins sessions until one is on a ring, or this generation is over. */
+  async #keepJoining(turn: number): Promise<void> {
+    const { environment } = this.#ports;
     for (let attempt = 0; turn === this.#turn; attempt++) {
       try {
         return await this.#begin(environment.timeout(JOIN_TIMEOUT_MS));

@@ -11,6 +11,7 @@ import { refusePipe } from '../runtime/link/pipe-link.ts';
 import { Part } from '../runtime/part.ts';
 import type { Session } from '../runtime/session-contract.ts';
 import { forgetNetwork } from '../runtime/store/forget-network.ts';
+import { readOfflineMark, writeOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import { pause } from '../runtime/wait.ts';
 import {
@@ -158,6 +159,8 @@ export class Tabring extends EventTarget {
   #pipes: PipeGate | null = null;
   readonly #wrongSuspicions = new Map<PeerId, number>();
   #meter: Meter | null = null;
+  /** Whether this browser has offline collections of the network. */
+  #isOffline = false;
   #members: readonly SurveyMember[] = [];
 
   static {
@@ -167,6 +170,9 @@ export class Tabring extends EventTarget {
   /**
    * Joins the ring of this network, or founds it if no other tab is online.
    *
+   * If this browser has offline collections of the network, the call resolves without waiting for a server or a peer.
+   * `status` is then `'joining'`, calls wait for the ring, and failures to reach it are `problem` events.
+   *
    * @throws TabringError `invalid-argument`; `signaling-unreachable` or `signaling-invalid` when the signaling server
    *   fails and no tab of this browser is on the ring; `store-failed` or `store-full`; `unreachable` or
    *   `timeout` (30 s by default) when there are other tabs, but none can be reached; `other-release` when their
@@ -175,7 +181,7 @@ export class Tabring extends EventTarget {
    */
   static async join(options: JoinOptions): Promise<Tabring> {
     const host = memberHost<Tabring>();
-    if (!host) return Tabring.#join(PAGE_PLATFORM, options);
+    if (!host) return Tabring.#join(PAGE_PLATFORM, options, { mayBeEarly: true });
     return host(options, async given => {
       const ring = await Tabring.#join(PAGE_PLATFORM, given);
       const hasOthers = () => hasOtherMembers(ring.#supervisor.session?.driver?.peer);
@@ -183,7 +189,11 @@ export class Tabring extends EventTarget {
     });
   }
 
-  static async #join(platform: Platform, options: JoinOptions): Promise<Tabring> {
+  static async #join(
+    platform: Platform,
+    options: JoinOptions,
+    { mayBeEarly = false } = {},
+  ): Promise<Tabring> {
     const checked = platform.check(options);
     const timeoutMs = checkTimeout(options.timeoutMs, JOIN_TIMEOUT_MS);
     const loaded = Promise.all([platform.load(checked), joinedPart.load()]);
@@ -192,7 +202,10 @@ export class Tabring extends EventTarget {
     const deadline = platform.environment.timeout(timeoutMs);
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
     const ring = new Tabring(checked, platform.environment, await openTab(signal));
-    await ring.#supervisor.join({ loaded, signal, deadline, timeoutMs });
+    const mark =
+      mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(ring.#tab.network) : null;
+    if (mark) ring.#lineage.set(mark);
+    await ring.#supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
     tellMemoryOnly(ring);
     return ring;
   }
@@ -221,13 +234,14 @@ export class Tabring extends EventTarget {
    * first, and get four seconds to hand their data over to other browsers. Data that no other browser has is lost.
    * Other networks, and the same name with another secret, are not affected.
    *
-   * @throws TabringError `invalid-argument`, `unsupported`; `store-failed` when the browser does not delete a store.
+   * @throws TabringError `invalid-argument`, `unsupported`; `busy` when the outbox has pending actions, unless `force`
+   *   is set; `store-failed` when the browser does not delete a store.
    */
   static async forget(options: ForgetOptions): Promise<void> {
     // Not a part that is loaded on demand: a logout must work offline, too.
     const { network, secret } = checkForget(options);
     const closed = await closedNetworkOf(network, secret);
-    await forgetNetwork(closed?.network ?? network);
+    await forgetNetwork(closed?.network ?? network, options.force === true);
   }
 
   private constructor(options: CheckedOptions, environment: Environment, tab: Tab) {
@@ -269,6 +283,7 @@ export class Tabring extends EventTarget {
         this.#observations.onReady();
         const terms = supervisor.session?.driver?.peer.ring.state.terms;
         const change = terms && this.#lineage.onReady(terms);
+        if (change && this.#isOffline) this.enableOffline();
         if (change) dispatch(change);
       },
       onInterrupted: () => {
@@ -304,7 +319,7 @@ export class Tabring extends EventTarget {
 
   /** This peer's permanent id. Throws `TabringError` `left` before the peer has one. */
   get id(): PeerId {
-    return this.#supervisor.self.peer;
+    return this.#supervisor.id;
   }
 
   /** This peer's position on the ring. Throws `TabringError` `left` before it has joined. */
@@ -825,6 +840,17 @@ export class Tabring extends EventTarget {
    */
   persist(): Promise<boolean> {
     return this.#tab.persist();
+  }
+
+  /**
+   * For layers that keep data for use without the network. Marks this browser, so that later calls of `join` do not wait
+   * for the ring. Does nothing if `storagePrefix` is null. Throws TabringError `left`.
+   */
+  enableOffline(): void {
+    this.#supervisor.checkNotLeft();
+    if (this.storagePrefix === null) return;
+    this.#isOffline = true;
+    writeOfflineMark(this.#tab.network, this.lineage);
   }
 
   /** The current values of the settings that `configure` changes. */

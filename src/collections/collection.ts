@@ -1,16 +1,32 @@
+import {
+  checkOptions,
+  declarations,
+  type CollectionOptions,
+  type Conditions,
+  type IndexField,
+  type ObserveSearchOptions,
+  type SearchOptions,
+  type SearchResult,
+  type UntypedOptions,
+  type WhereOptions,
+} from './collection-options.ts';
 import { sleep } from './environment.ts';
 import { CollectionError, invalid, kindOf } from './errors.ts';
 import { contexts } from './files/contexts.ts';
-import type { Folded } from './folded.ts';
 import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
 import { IndexUpkeep } from './index-upkeep.ts';
 import { Layout, type IndexDeclaration } from './layout.ts';
 import { insertInBatches, type InsertAllOptions } from './insert-all.ts';
 import { LiveSearch } from './live-search.ts';
-import { LocalCopy } from './local-copy.ts';
+import { LocalCopy, type RowCopy } from './local-copy.ts';
 import { observePart } from './observed-runs.ts';
+import type { RowCall } from './offline/contract.ts';
+import { isInDraft } from './offline/drafting.ts';
+import { OfflineLink } from './offline/on-demand.ts';
+import { PendingWrites } from './pending-writes.ts';
 import { Query, type QueryContext } from './query.ts';
-import { readConditions, type ValueRange } from './query-plan.ts';
+import { readConditions } from './query-plan.ts';
+import type { ReadOptions } from './query-types.ts';
 import type { OperationContext } from './operation-context.ts';
 import { Reunion } from './reunion.ts';
 import {
@@ -23,7 +39,7 @@ import {
   type RowStep,
   type RowUpdate,
 } from './row-operations.ts';
-import { checkId, RowValidator, type Versioning } from './row-validator.ts';
+import { checkId, RowValidator } from './row-validator.ts';
 import type { SearchIndex } from './search-index.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
 import type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
@@ -41,88 +57,6 @@ const HITS_MAX = 20;
 /** How long a search waits for what it has not read yet, before it answers with what is here. */
 const SEARCH_WAIT_MS = 5_000;
 const LOCAL_TIMEOUT_MS = 10_000;
-
-type FieldOf<Row> = keyof Row & string;
-type IndexField<Row> = FieldOf<Row> | Folded<FieldOf<Row>>;
-
-/** Options of `collection`. */
-export interface CollectionOptions<Schema extends StandardSchema> {
-  /** Validates each row before it is stored. Any Standard Schema validator works. */
-  readonly row: Schema;
-  /** The primary key field, whose values are strings or numbers. Default `id`. */
-  readonly key?: FieldOf<OutputOf<Schema>>;
-  /** Secondary indexes, by names of your choice. Each lists the fields that it sorts by, in order. */
-  readonly indexes?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
-  /**
-   * Unique indexes: no two rows may have the same values in these fields. Rows with a null or missing field are exempt.
-   */
-  readonly unique?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
-  /** The version of the rows that this page stores, a non-negative integer. Default 0. */
-  readonly version?: number;
-  /**
-   * Converts a row that was stored with a lower `version`. Returns the row as it is to be stored: the result does not
-   * pass through the validator. May be called more than once for a row.
-   */
-  upgrade?(stored: Record<string, unknown>, version: number): object | Promise<object>;
-  /** The fields that `search` looks in. */
-  readonly search?: readonly FieldOf<OutputOf<Schema>>[];
-  /**
-   * Resolves a conflict when two separately founded networks merge. `theirs` is a row of the network that stays; it has
-   * the same key as `mine`, or one of its unique values. Return the row to store under the key of `mine`. By default
-   * `theirs` wins a key, and `mine` loses a unique field. May be called more than once for a row.
-   */
-  readonly onConflict?: (
-    mine: OutputOf<Schema>,
-    theirs: OutputOf<Schema>,
-  ) => InputOf<Schema> | undefined | Promise<InputOf<Schema> | undefined>;
-}
-
-/** `CollectionOptions` without the types of the fields. */
-interface UntypedOptions extends Versioning {
-  readonly row: StandardSchema;
-  readonly key?: string;
-  readonly indexes?: Readonly<Record<string, readonly string[]>>;
-  readonly unique?: Readonly<Record<string, readonly string[]>>;
-  readonly search?: readonly string[];
-  readonly onConflict?: ((mine: never, theirs: never) => unknown) | undefined;
-}
-
-/** The conditions of a query: a value or a range for each field. */
-export type Conditions<Row> = {
-  readonly [Field in FieldOf<Row>]?:
-    | Extract<Row[Field], string | number | boolean | null>
-    | ValueRange;
-} & { readonly [Field in Folded<FieldOf<Row>>]?: string | null | ValueRange };
-
-/** Options of `Collection.where`. */
-export interface WhereOptions {
-  /** Reads all rows if no index serves the query, instead of rejecting with `no-index`. Default false. */
-  readonly scan?: boolean;
-}
-
-/** Options of `Collection.search`. */
-export interface SearchOptions {
-  /** The maximum number of hits. Default 20. */
-  readonly limit?: number;
-  /** How long to wait for the local copy to be complete, in ms. Default 5,000. */
-  readonly waitMs?: number;
-  /** Cancels the search. */
-  readonly signal?: AbortSignal;
-}
-
-/** Options of `Collection.observeSearch`. */
-export interface ObserveSearchOptions extends Pick<SearchOptions, 'limit'> {
-  /** Called when a search fails. The search is retried unless the error is permanent. Default `reportError`. */
-  readonly onError?: (error: unknown) => void;
-}
-
-/** The result of a search. */
-export interface SearchResult<Row> {
-  /** The matching rows, best first. */
-  readonly hits: readonly { readonly row: Row; readonly score: number }[];
-  /** False if the local copy was still loading, so that hits may be missing. */
-  readonly isComplete: boolean;
-}
 
 /** Opens a collection of rows in a ring. Nothing is read or written before it is used. */
 export function collection<Schema extends StandardSchema>(
@@ -148,6 +82,8 @@ export class Collection<Row, Input = Row> {
   readonly #searches = new Set<LiveSearch<SearchResult<Row>>>();
   readonly #upkeep: IndexUpkeep;
   readonly #queue: WriteQueue<RowStep>;
+  readonly #pending: PendingWrites;
+  readonly #offline: OfflineLink | null;
   readonly #takeOver: TakeOver;
   readonly #reunion: Reunion;
   /** Stops observing the stored schema. */
@@ -161,16 +97,8 @@ export class Collection<Row, Input = Row> {
     if (typeof ring?.partition !== 'function' || typeof ring.transaction !== 'function') {
       throw invalid(`the first argument of collection must be a ring, got ${kindOf(ring)}`);
     }
-    if (typeof options !== 'object' || options === null) {
-      throw invalid(`options must be an object such as { row: validator }, got ${kindOf(options)}`);
-    }
+    checkOptions(options);
     const { row, key = 'id', indexes, unique, search = [], onConflict } = options;
-    if (!Array.isArray(search)) {
-      throw invalid(`search must be an array of fields such as ['title'], got ${kindOf(search)}`);
-    }
-    if (onConflict !== undefined && typeof onConflict !== 'function') {
-      throw invalid(`onConflict must be a function, got ${kindOf(onConflict)}`);
-    }
     this.name = name;
     this.row = row;
     this.key = key;
@@ -183,17 +111,19 @@ export class Collection<Row, Input = Row> {
       validator: new RowValidator(row, key, options),
       key,
       open: () => this.#open({}),
-      onWrite: written => this.#copy?.onWrite(written),
+      onWrite: written => (this.#offline ?? this.#copy)?.onWrite(written),
     };
     contexts.set(this, this.#context);
     this.#upkeep = new IndexUpkeep(this.#context, this.#indexes);
     this.#queue = WriteQueue.of(ring, name);
     this.#takeOver = new TakeOver(this.#context, onConflict as OnRowConflict | undefined);
     this.#reunion = new Reunion(this.#layout, this.#takeOver);
+    this.#pending = new PendingWrites(this.#context);
+    this.#offline = options.offline ? this.#linkOffline() : null;
   }
 
   /** Returns the row with this key, or undefined. */
-  async get(id: RowId, options: StoreCallOptions = {}): Promise<Row | undefined> {
+  async get(id: RowId, options: ReadOptions = {}): Promise<Row | undefined> {
     const key = rowKey(checkId(id, this.#context.key));
     if (!this.#hasWarned && this.#layout.store.isInTransaction) {
       this.#hasWarned = true;
@@ -201,6 +131,10 @@ export class Collection<Row, Input = Row> {
       console.warn(
         `tabring: this get is not part of the enclosing transaction: use ${this.name}.in(tx).get`,
       );
+    }
+    if (this.#offline || options.optimistic) {
+      const query = this.where({ [this.key]: id } as Conditions<Row>);
+      return (await query.page({ ...options, size: 1 })).rows[0];
     }
     await this.#open(options);
     const stored = await this.#layout.rows.get(key, callOptions(options));
@@ -211,12 +145,12 @@ export class Collection<Row, Input = Row> {
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
   insert(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#write(() => insertStep(this.#context, row), options);
+    return this.#write({ type: 'insert' }, () => insertStep(this.#context, row), options);
   }
 
   /** Adds a row, or replaces the row with the same key. Returns the stored row. */
   put(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#write(() => putStep(this.#context, row), options);
+    return this.#write({ type: 'put' }, () => putStep(this.#context, row), options);
   }
 
   /**
@@ -233,17 +167,22 @@ export class Collection<Row, Input = Row> {
     const ids: unknown[] = Array.isArray(rows)
       ? rows.map((row: StoredRow | null) => row?.[this.key])
       : [];
-    return this.#queue.bulk(new Set(ids.map(id => JSON.stringify(id))), work, callOptions(options));
+    return this.#bulk(new Set(ids.map(id => JSON.stringify(id))), work, callOptions(options));
   }
 
   /** Changes the named fields of a row and returns the row. Rejects with `not-found` if it does not exist. */
   update(id: RowId, update: RowUpdate<Row, Input>, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#write(() => updateStep(this.#context, id, update), options, true);
+    const changes = typeof update === 'function' ? null : { ...update };
+    return this.#write(
+      { type: 'update', id, changes },
+      () => updateStep(this.#context, id, update),
+      options,
+    );
   }
 
   /** Deletes a row. Returns whether it existed. */
   delete(id: RowId, options: StoreCallOptions = {}): Promise<boolean> {
-    return this.#write(() => deleteStep(this.#context, id), options);
+    return this.#write({ type: 'delete', id }, () => deleteStep(this.#context, id), options);
   }
 
   /** Deletes all rows in several transactions, and returns their number. */
@@ -279,11 +218,13 @@ export class Collection<Row, Input = Row> {
     const context: QueryContext = {
       ...this.#context,
       indexes: this.#indexes,
+      pending: this.#pending,
+      offline: this.#offline?.use,
       open: (call = {}) => this.#open(call),
       catchUp: (index, call, onRun) => this.#upkeep.catchUp(index, call, onRun),
       inTurn: (work, call) => {
         this.#checkOutside();
-        return this.#queue.bulk(null, work, call);
+        return this.#bulk(null, work, call);
       },
     };
     const spec = readConditions(conditions);
@@ -306,9 +247,7 @@ export class Collection<Row, Input = Row> {
   async rebuild(): Promise<void> {
     await this.#open({});
     await this.#layout.beginAnew();
-    for (const founding of await this.#layout.otherFoundings()) {
-      while ((await this.#takeOver.run(founding)) > 0);
-    }
+    await this.#takeOver.runAll();
   }
 
   /**
@@ -325,7 +264,7 @@ export class Collection<Row, Input = Row> {
         `${this.name} has no searchable fields: add an option such as search: ['title']`,
       );
     }
-    const copy = this.#openCopy();
+    const copy = this.#offline ? await this.#offline.use(rows => rows.copy) : this.#openCopy();
     this.#searching ??= this.#layout.environment
       .external(loadSearch(copy, this.#searchFields))
       .catch((error: unknown) => {
@@ -375,7 +314,7 @@ export class Collection<Row, Input = Row> {
    */
   async localRows(options: StoreCallOptions = {}): Promise<readonly Row[]> {
     const { timeoutMs = LOCAL_TIMEOUT_MS, signal } = options;
-    const copy = this.#openCopy();
+    const copy = this.#offline ? await this.#offline.use(rows => rows.copy) : this.#openCopy();
     if (await within(this.#layout.environment, copy.refresh(), timeoutMs, signal)) {
       return copy.rows() as readonly Row[];
     }
@@ -392,31 +331,66 @@ export class Collection<Row, Input = Row> {
     this.#unfollow?.();
     this.#unfollow = undefined;
     this.#opening = undefined;
+    this.#offline?.close();
     this.#copy?.stop();
     this.#copy = undefined;
     this.#searching = undefined;
   }
 
   #openCopy(): LocalCopy {
-    this.#copy ??= new LocalCopy(this.#context, () => {
-      for (const search of this.#searches) void search.refresh();
-    });
+    this.#copy ??= new LocalCopy(this.#context, () => this.#refreshSearches());
     return this.#copy;
   }
 
+  #refreshSearches(): void {
+    for (const search of this.#searches) void search.refresh();
+  }
+
+  #linkOffline(): OfflineLink {
+    return new OfflineLink({
+      context: this.#context,
+      schema: this.row,
+      indexes: this.#indexes,
+      onChange: () => this.#refreshSearches(),
+      finishMerge: async () => {
+        this.#opening = undefined;
+        await this.#open({});
+        await this.#reunion.finish();
+      },
+    });
+  }
+
   async #write<Result>(
+    call: RowCall,
     prepare: () => Promise<RowStep>,
     options: StoreCallOptions,
-    isMergeable = false,
   ): Promise<Result> {
     this.#checkOutside();
-    const write = prepare().then(step => ({
-      key: JSON.stringify(step.id),
-      step,
-      commit: this.#commit,
-      isMergeable,
-    }));
-    return (await this.#queue.write(write, callOptions(options))) as Result;
+    const step = prepare();
+    const direct = (): Promise<unknown> => {
+      const write = step.then(prepared => ({
+        key: JSON.stringify(prepared.id),
+        step: prepared,
+        commit: this.#commit,
+        isMergeable: call.type === 'update',
+      }));
+      return this.#queue.write(write, callOptions(options));
+    };
+    step.catch(() => {}); // The write reports it.
+    const written =
+      this.#offline?.use(rows => rows.write({ call, step, direct }, options)) ?? direct();
+    this.#pending.add(call, step, written);
+    return (await written) as Result;
+  }
+
+  /** Runs a write of many rows after this tab's earlier writes. */
+  #bulk<T>(
+    keys: ReadonlySet<string> | null,
+    work: () => Promise<T>,
+    options: StoreCallOptions,
+  ): Promise<T> {
+    const direct = (): Promise<T> => this.#queue.bulk(keys, work, options);
+    return this.#offline?.use(rows => rows.bypass(direct, options)) ?? direct();
   }
 
   readonly #commit: RowWrite<RowStep>['commit'] = async (steps, options) => {
@@ -426,7 +400,7 @@ export class Collection<Row, Input = Row> {
 
   /** A write of its own would be repeated with each attempt of the transaction around it. */
   #checkOutside(): void {
-    if (!this.#layout.store.isInTransaction) return;
+    if (!this.#layout.store.isInTransaction && !isInDraft()) return;
     throw invalid(
       `inside a transaction, write with ${this.name}.in(tx): other writes are not part of it, and are repeated when it runs again`,
     );
@@ -453,36 +427,14 @@ export class Collection<Row, Input = Row> {
     const { store, name } = this.#layout;
     return observePart(store, { run: name, from: KEY_START, to: KEY_END }, () => {
       this.#opening = undefined;
-      for (const search of this.#searches) void search.refresh();
+      this.#offline?.onSchemaChange();
+      this.#refreshSearches();
     });
   }
 }
 
-function declarations(indexes: unknown, isUnique: boolean): IndexDeclaration[] {
-  if (indexes === undefined) return [];
-  if (typeof indexes !== 'object' || indexes === null || Array.isArray(indexes)) {
-    throw invalid(
-      `${isUnique ? 'unique' : 'indexes'} must be an object such as { agenda: ['owner', 'due'] }, got ${kindOf(indexes)}`,
-    );
-  }
-  return Object.entries(indexes).map(([name, fields]: [string, unknown]) => {
-    const isList = Array.isArray(fields) && fields.length > 0;
-    if (
-      !isList ||
-      !fields.every(field => typeof field === 'string') ||
-      new Set(fields).size < fields.length
-    ) {
-      throw new CollectionError(
-        'invalid-argument',
-        `the index ${name} must be a non-empty array of distinct field names`,
-      );
-    }
-    return { fields, isUnique };
-  });
-}
-
 /** Loads MiniSearch with the first search. */
-async function loadSearch(copy: LocalCopy, fields: readonly string[]): Promise<SearchIndex> {
+async function loadSearch(copy: RowCopy, fields: readonly string[]): Promise<SearchIndex> {
   const { SearchIndex } = await import('./search-index.ts');
   const index = new SearchIndex(fields);
   copy.listen(changes => index.apply(changes));

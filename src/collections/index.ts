@@ -1,18 +1,34 @@
-export {
-  collection,
-  type Collection,
-  type CollectionOptions,
-  type Conditions,
-  type ObserveSearchOptions,
-  type SearchOptions,
-  type SearchResult,
-  type WhereOptions,
-} from './collection.ts';
+export { collection, type Collection } from './collection.ts';
+export type {
+  CollectionOptions,
+  Conditions,
+  ObserveSearchOptions,
+  SearchOptions,
+  SearchResult,
+  WhereOptions,
+} from './collection-options.ts';
 export { CollectionError, type CollectionErrorCode } from './errors.ts';
 export type { Folded } from './folded.ts';
 export { keepIdentity } from './keep-identity.ts';
 export type { RowId } from './index-entry.ts';
-export type { ObserveRowsOptions, Page, PageOptions, Query } from './query.ts';
+export { actions, type ActionCall, type Actions, type ActionsOptions } from './offline/actions.ts';
+export type {
+  ActionFunction,
+  OutboxState,
+  OutboxStatus,
+  PendingAction,
+  RejectedAction,
+} from './offline/contract.ts';
+export { OutboxError, type OutboxErrorCode } from './offline/errors.ts';
+export { outbox, Outbox } from './offline/outbox.ts';
+export type { Query } from './query.ts';
+export type {
+  ObserveRowsOptions,
+  Page,
+  PageOptions,
+  ReadOptions,
+  RowsDetails,
+} from './query-types.ts';
 export type { ValueRange } from './query-plan.ts';
 export type { RowOperations, RowUpdate } from './row-operations.ts';
 export { decodeKey, encodeKey, type KeyPart } from './sort-key.ts';

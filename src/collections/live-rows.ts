@@ -18,8 +18,9 @@ export interface LiveRowsPorts<Rows> {
   readonly range: Pick<MapRange, 'from' | 'to'>;
   /** Reads the rows, and names the runs that they were looked for in, and those of the backlog. */
   read(onRun: OnRun, onBacklog: OnRun): Promise<Rows>;
+  /** Called with each steady reading, also if it has found the same rows. */
   tell(rows: Rows): void;
-  readonly onError?: ((error: unknown) => void) | undefined;
+  onError(error: unknown): void;
 }
 
 /**
@@ -41,15 +42,15 @@ export class LiveRows<Rows> {
     this.#ports = ports;
   }
 
-  start(signal?: AbortSignal): () => void {
-    const stop = (): void => {
-      signal?.removeEventListener('abort', stop);
-      this.#stop();
-    };
-    if (signal?.aborted) return stop;
-    signal?.addEventListener('abort', stop, { once: true });
+  /** Returns a function that stops it. */
+  start(): () => void {
     void this.#refresh();
-    return stop;
+    return () => this.#stop();
+  }
+
+  /** Reads the rows again. */
+  refresh(): void {
+    void this.#refresh();
   }
 
   #stop(): void {
@@ -110,25 +111,14 @@ export class LiveRows<Rows> {
       this.#observed.delete(name);
       stop();
     }
-    if (this.#told && isSameValue(rows, this.#told)) return;
     this.#told = rows;
-    this.#call(() => this.#ports.tell(rows));
+    this.#ports.tell(rows);
   }
 
   #fail(error: unknown): void {
-    if (this.#ports.onError) this.#call(() => this.#ports.onError?.(error));
-    else environmentOf(this.#store).reportError(error);
+    this.#ports.onError(error);
     if (isFinal(error)) this.#stop();
     else environmentOf(this.#store).after(RETRY_MS, () => void this.#refresh());
-  }
-
-  /** What an observer throws is its own: it goes on being told. */
-  #call(observer: () => void): void {
-    try {
-      observer();
-    } catch (error) {
-      environmentOf(this.#store).reportError(error);
-    }
   }
 }
 

@@ -33,6 +33,13 @@ interface Observed {
   readonly hasBegun: Promise<void>;
 }
 
+/** What searches and `localRows` use of a copy. */
+export type RowCopy = Pick<LocalCopy, 'listen' | 'isComplete' | 'rows' | 'get' | 'refresh'>;
+
+interface CopyContext extends Pick<OperationContext, 'layout' | 'open'> {
+  readonly validator: Pick<OperationContext['validator'], 'read'>;
+}
+
 /** What is known of a run. */
 interface Part extends Observed {
   run: RunEntry;
@@ -47,7 +54,7 @@ interface Part extends Observed {
 export class LocalCopy {
   readonly #layout: Layout;
   readonly #open: () => Promise<void>;
-  readonly #validator: OperationContext['validator'];
+  readonly #validator: CopyContext['validator'];
   readonly #onStale: () => void;
   readonly #listeners = new Set<(changes: CopyChanges) => void>();
   readonly #parts = new Map<string, Part>();
@@ -60,7 +67,7 @@ export class LocalCopy {
   #isStopped = false;
 
   /** `onStale` is called whenever there is something to read again. */
-  constructor({ layout, open, validator }: OperationContext, onStale: () => void) {
+  constructor({ layout, open, validator }: CopyContext, onStale: () => void) {
     this.#validator = validator;
     this.#layout = layout;
     this.#open = open;
@@ -90,6 +97,18 @@ export class LocalCopy {
   /** This tab is about to write the row, and wants to find what it has written. */
   onWrite(key: string): void {
     this.#ownWrites.set(key, this.#layout.environment.now() + OWN_WRITE_MS);
+  }
+
+  /** Whether this tab has written rows that no observer has reported yet. */
+  get hasOwnWrites(): boolean {
+    return this.#ownWrites.size > 0;
+  }
+
+  /** The next refresh reads these rows again, or all rows. */
+  suspect(keys?: readonly string[]): void {
+    for (const part of this.#parts.values()) {
+      if (keys?.some(key => isWithin(key, part.run)) ?? true) part.isStale = true;
+    }
   }
 
   /**
@@ -149,9 +168,7 @@ export class LocalCopy {
   #suspectOwnWrites(): void {
     for (const [key, untilMs] of this.#ownWrites) {
       if (untilMs < this.#layout.environment.now()) this.#ownWrites.delete(key);
-      for (const part of this.#parts.values()) {
-        if (isWithin(key, part.run)) part.isStale = true;
-      }
+      this.suspect([key]);
     }
   }
 

@@ -11,18 +11,23 @@ import {
   type StoredRow,
 } from './index-entry.ts';
 import { findIndex, type IndexDeclaration } from './layout.ts';
-import { LiveRows } from './live-rows.ts';
-import type { OperationContext } from './operation-context.ts';
 import {
-  intervalOf,
-  noIndex,
-  orderOf,
-  planQuery,
-  type Plan,
-  type QuerySpec,
-} from './query-plan.ts';
+  observeQuery,
+  type ObservedContext,
+  type QueryObserver,
+  type QueryObserverPorts,
+} from './observe-query.ts';
+import { noIndex, orderOf, planQuery, type Plan, type QuerySpec } from './query-plan.ts';
+import type {
+  ObserveRowsOptions,
+  Page,
+  PageOptions,
+  ReadOptions,
+  RowsDetails,
+} from './query-types.ts';
+import { meets, RowOrder, type RowPage, type RowWindow } from './row-order.ts';
 import type { NewRow } from './row-writer.ts';
-import { behind, compareKeys, encodeKey, type KeyPart } from './sort-key.ts';
+import { behind, compareKeys, encodeKey } from './sort-key.ts';
 import { WHOLE, type MapEntry, type OnRun, type SortedMap } from './sorted-map.ts';
 import { isSameValue } from './same-value.ts';
 import { bulkOptions, callOptions, type StoreCallOptions } from './store.ts';
@@ -30,35 +35,7 @@ import { bulkOptions, callOptions, type StoreCallOptions } from './store.ts';
 const PAGE_SIZE = 50;
 const PAGE_SIZE_MAX = 1_000;
 
-/** Options of `Query.page`. */
-export interface PageOptions extends StoreCallOptions {
-  /** The maximum number of rows, 1 to 1,000. Default 50. */
-  readonly size?: number;
-  /** The `end` of the previous page. Omit it for the first page; null gives an empty page. */
-  readonly after?: string | null;
-}
-
-/** One page of a query's rows. */
-export interface Page<Row> {
-  /** The rows, in the order of the query. */
-  readonly rows: readonly Row[];
-  /** The cursor to pass as `after` for the next page; null on the last page. */
-  readonly end: string | null;
-}
-
-/** Options of `Query.observe`. */
-export interface ObserveRowsOptions {
-  /** The maximum number of rows, 1 to 1,000. Default 50. */
-  readonly size?: number;
-  /** Also calls back when only `hasMore` has changed. Default false. */
-  readonly watchHasMore?: boolean;
-  /** Unsubscribes when it fires. */
-  readonly signal?: AbortSignal;
-  /** Called when a read fails. The read is retried unless the error is permanent. Default `reportError`. */
-  readonly onError?: (error: unknown) => void;
-}
-
-export interface QueryContext extends OperationContext {
+export interface QueryContext extends ObservedContext {
   readonly indexes: readonly IndexDeclaration[];
   /** Resolves when the collection is there, with the indexes that the code declares. */
   open(options?: StoreCallOptions): Promise<void>;
@@ -129,20 +106,18 @@ export class Query<Row> {
     const { size = PAGE_SIZE, after } = options;
     checkSize(size);
     if (after === null) return { rows: [], end: null };
-    const { found, end } = await this.#read(size, after, callOptions(options));
-    return { rows: await this.#present(found), end };
+    const { rows, end, isLocal } = await this.#find({ size, after }, options);
+    return { rows: rows as readonly Row[], end, ...(isLocal && { isLocal }) };
   }
 
   /** Reads all matching rows. */
-  async all(options: StoreCallOptions = {}): Promise<Row[]> {
-    const parts: (readonly Found[])[] = [];
-    for await (const found of this.#readAll(callOptions(options))) parts.push(found);
-    const rows = await this.#present(parts.flat());
-    return this.#options.isReversed ? rows.reverse() : rows;
+  async all(options: ReadOptions = {}): Promise<Row[]> {
+    return (await this.#find({ size: Infinity }, options)).rows as Row[];
   }
 
   /** Counts the matching rows by reading their index entries. */
-  async count(options: StoreCallOptions = {}): Promise<number> {
+  async count(options: ReadOptions = {}): Promise<number> {
+    if (this.#context.offline || options.optimistic) return (await this.all(options)).length;
     let count = 0;
     const plan = this.#plan();
     if (plan === null) {
@@ -174,7 +149,7 @@ export class Query<Row> {
    * Returns an unsubscribe function.
    */
   observe(
-    observer: (rows: readonly Row[], more: { readonly hasMore: boolean }) => void,
+    observer: (rows: readonly Row[], details: RowsDetails) => void,
     options: ObserveRowsOptions = {},
   ): () => void {
     const { size = PAGE_SIZE } = options;
@@ -183,22 +158,46 @@ export class Query<Row> {
       throw invalid(`observer must be a function, got ${kindOf(observer)}`);
     }
     const { from, to } = this.#plan() ?? WHOLE; // Throws what would fail each time.
-    let told: readonly Row[] | null = null;
-    const live = new LiveRows(this.#context.layout.store, {
-      schema: this.#context.layout.name,
+    const ports: QueryObserverPorts = {
+      context: this.#context,
+      order: this.#order(),
+      size,
       range: { from, to },
-      read: async (onRun, onBacklog) => {
-        const { found, end } = await this.#read(size, undefined, {}, { onRun, onBacklog });
-        return { rows: await this.#present(found), hasMore: end !== null };
-      },
-      tell: ({ rows, hasMore }) => {
-        if (!options.watchHasMore && isSameValue(rows, told)) return;
-        told = rows;
-        observer(rows, { hasMore });
-      },
-      onError: options.onError,
-    });
-    return live.start(options.signal);
+      read: async (onRun, onBacklog) =>
+        this.#present(await this.#read(size, undefined, {}, { onRun, onBacklog })),
+    };
+    return observeQuery(ports, observer as QueryObserver, options);
+  }
+
+  /** Reads from the ring or from the local copy, with or without pending writes. */
+  async #find(window: RowWindow, options: ReadOptions): Promise<RowPage> {
+    const { offline, pending } = this.#context;
+    const { size, after } = window;
+    const call = callOptions(options);
+    const read = async (): Promise<RowPage> =>
+      this.#present(
+        await (size === Infinity ? this.#readWhole(call) : this.#read(size, after, call)),
+      );
+    if (!offline && !options.optimistic) return read();
+    const [plan, order] = [this.#plan(), this.#order()];
+    if (plan && after !== undefined) cut(plan, after, order.isReversed); // Throws for another query's cursor.
+    if (offline) return offline(rows => rows.find({ order, window, read }, options));
+    const view = pending.open(order, window);
+    try {
+      return view.draw(await read());
+    } finally {
+      view.close();
+    }
+  }
+
+  #order(): RowOrder {
+    return new RowOrder(this.#options, this.#plan(), this.key);
+  }
+
+  async #readWhole(options: StoreCallOptions): Promise<FoundPage> {
+    const parts: (readonly Found[])[] = [];
+    for await (const found of this.#readAll(options)) parts.push(found);
+    return { found: this.#options.isReversed ? parts.flat().reverse() : parts.flat(), end: null };
   }
 
   async *#stored(options: StoreCallOptions): AsyncGenerator<readonly NewRow[]> {
@@ -207,9 +206,9 @@ export class Query<Row> {
     }
   }
 
-  async #present(found: readonly Found[]): Promise<Row[]> {
+  async #present({ found, end }: FoundPage): Promise<RowPage> {
     const rows = this.#eachOnce(found).map(row => this.#context.validator.read(row));
-    return (await Promise.all(rows)) as Row[];
+    return { rows: await Promise.all(rows), end };
   }
 
   /** A stored row with all that the conditions and the order refer to. */
@@ -354,19 +353,6 @@ function cut({ from, to }: Plan, after: string, reverse: boolean): Rest {
   }
   return reverse ? { from, to: after } : { from: after, to };
 }
-
-function meets(row: StoredRow, { equal, ranges }: QuerySpec): boolean {
-  for (const [field, value] of equal) if (!isSame(row[field] ?? null, value)) return false;
-  for (const [field, range] of ranges) {
-    const value = row[field] ?? null;
-    if (typeof value === 'object' && value !== null) return false;
-    const [key, [from, to]] = [encodeKey([value]), intervalOf(range)];
-    if (compareKeys(key, from) < 0 || compareKeys(key, to) >= 0) return false;
-  }
-  return true;
-}
-
-const isSame = (value: Value, expected: KeyPart): boolean => value === expected;
 
 function checkSize(size: number): void {
   if (Number.isInteger(size) && size >= 1 && size <= PAGE_SIZE_MAX) return;

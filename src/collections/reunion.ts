@@ -52,6 +52,12 @@ export class Reunion {
     this.#pauseMs = Infinity;
   }
 
+  /** Takes over and repairs now, for a caller that needs the rows of a network that has just been merged. */
+  async finish(): Promise<void> {
+    await this.#takeOver.runAll();
+    await this.#repair();
+  }
+
   #plan(): void {
     this.#cancel();
     if (!this.#unfollow || this.#pauseMs > PAUSE_MS_MAX) return;

@@ -2,7 +2,7 @@ import { CollectionError, invalid, kindOf } from './errors.ts';
 import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
 import type { OperationContext } from './operation-context.ts';
 import { checkId, visible } from './row-validator.ts';
-import { keepRoomFor, prepareRow, writeRow } from './row-writer.ts';
+import { keepRoomFor, prepareRow, writeRow, type NewRow } from './row-writer.ts';
 import type { StoreTransaction } from './store.ts';
 import { changesOf } from './undo/row-changes.ts';
 
@@ -20,11 +20,21 @@ export interface RowStep {
   change(before: StoredRow | undefined): Promise<StoredRow | undefined>;
 }
 
-export async function insertStep(
-  { validator, key }: OperationContext,
-  input: unknown,
-): Promise<RowStep> {
-  const { id, row } = await validator.validate(input);
+/** Stands in for a transaction while an action runs against local rows. */
+export interface Draft {
+  get(context: OperationContext, id: RowId): Promise<StoredRow | undefined>;
+  /** Resolves as `applyStep` does. */
+  apply(context: OperationContext, step: RowStep): Promise<unknown>;
+}
+
+/** The transactions that are drafts. */
+export const drafts = new WeakMap<StoreTransaction, Draft>();
+
+export async function insertStep(context: OperationContext, input: unknown): Promise<RowStep> {
+  return insertValidStep(context, await context.validator.validate(input));
+}
+
+export function insertValidStep({ key }: OperationContext, { id, row }: NewRow): RowStep {
   const change: RowStep['change'] = async before => {
     if (!before) return row;
     throw new CollectionError(
@@ -35,8 +45,11 @@ export async function insertStep(
   return { id, row, change };
 }
 
-export async function putStep({ validator }: OperationContext, input: unknown): Promise<RowStep> {
-  const { id, row } = await validator.validate(input);
+export async function putStep(context: OperationContext, input: unknown): Promise<RowStep> {
+  return putValidStep(context, await context.validator.validate(input));
+}
+
+export function putValidStep({ validator }: OperationContext, { id, row }: NewRow): RowStep {
   return { id, row, change: before => validator.replace(before, row) };
 }
 
@@ -106,6 +119,18 @@ export async function applySteps(
   return results;
 }
 
+/** Applies one step in a transaction or a draft, and returns its result. */
+export async function applyStep(
+  context: OperationContext,
+  tx: StoreTransaction,
+  step: RowStep,
+): Promise<unknown> {
+  const draft = drafts.get(tx);
+  if (draft) return draft.apply(context, step);
+  const [result] = await applySteps(context, tx, [step]);
+  return (result as PromiseFulfilledResult<unknown>).value;
+}
+
 /** Reads and writes rows inside a transaction. All its writes commit together or not at all. */
 export class RowOperations<Row, Input> {
   readonly #context: OperationContext;
@@ -121,6 +146,8 @@ export class RowOperations<Row, Input> {
   async get(id: RowId): Promise<Row | undefined> {
     const { layout, validator, key: field } = this.#context;
     const key = rowKey(checkId(id, field));
+    const draft = drafts.get(this.#tx);
+    if (draft) return (await draft.get(this.#context, id)) as Row | undefined;
     await this.#context.open();
     const { value } = await layout.rows.locate(this.#tx, key);
     return value === undefined ? undefined : ((await validator.read(value as StoredRow)) as Row);
@@ -147,7 +174,6 @@ export class RowOperations<Row, Input> {
   }
 
   async #apply<Result>(step: Promise<RowStep>): Promise<Result> {
-    const [result] = await applySteps(this.#context, this.#tx, [await step]);
-    return (result as PromiseFulfilledResult<Result>).value;
+    return (await applyStep(this.#context, this.#tx, await step)) as Result;
   }
 }

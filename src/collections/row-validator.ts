@@ -101,6 +101,24 @@ export class RowValidator {
     );
   }
 
+  /** The fields that a patch will probably give a row, without waiting. Invalid values are left out. */
+  preview(row: StoredRow, patch: Fields): Fields {
+    const parts = this.#parts;
+    const whole = parts ? undefined : this.#schema['~standard'].validate({ ...row, ...patch });
+    const fields = Object.entries(patch).flatMap(([field, input]) => {
+      const result = whole ?? parts?.field(field)?.['~standard'].validate(input);
+      if (result && !(result instanceof Promise)) {
+        return result.issues
+          ? []
+          : [[field, whole ? (result.value as Fields)[field] : result.value]];
+      }
+      result?.catch(() => {}); // The update itself reports it.
+      // Without the validator's answer, an input of the stored type is taken as it is.
+      return typeof input === typeof row[field] ? [[field, input]] : [];
+    });
+    return Object.fromEntries(fields) as Fields;
+  }
+
   /** The row to store in place of another. Fields that this version does not declare are kept. */
   async replace(stored: StoredRow | undefined, row: StoredRow): Promise<StoredRow> {
     if (!stored) return row;

@@ -9,7 +9,7 @@ import {
   type RowId,
   type StoredRow,
 } from './index-entry.ts';
-import type { IndexRecord, Layout } from './layout.ts';
+import type { IndexDeclaration, IndexRecord, Layout } from './layout.ts';
 import { RowTurns } from './row-turns.ts';
 import { isSameValue } from './same-value.ts';
 import type { StoreTransaction } from './store.ts';
@@ -189,14 +189,20 @@ async function planPut(
   }
   const { run, value } = await entries.locate(tx, key);
   const other = (value as IndexEntry | undefined)?.id ?? id;
-  if (other !== id) {
-    const fields = index.fields.map(field => `${field} ${JSON.stringify(row[field])}`).join(', ');
-    throw new CollectionError(
-      'duplicate',
-      `${fields} must be unique, but the row ${JSON.stringify(other)} already has it`,
-    );
-  }
+  if (other !== id) throw duplicateValue(index, row, other);
   return () => run.put(key, entry);
+}
+
+/** The error for a row whose unique value another row has. */
+export function duplicateValue(
+  index: IndexDeclaration,
+  row: StoredRow,
+  other: RowId,
+): CollectionError {
+  const folded = withFolded([index], row);
+  const fields = index.fields.map(field => `${field} ${JSON.stringify(folded[field])}`).join(', ');
+  const text = `${fields} must be unique, but the row ${JSON.stringify(other)} already has it`;
+  return new CollectionError('duplicate', text);
 }
 
 /** Reads what `writeRow` will read for a row that is known already, in one round trip instead of two. */

@@ -31,7 +31,7 @@ export class RowsController<Row> implements ReactiveController {
 
   /** The rows and their loading state. */
   get state(): RowsState<Row> {
-    return this.#source?.state ?? { rows: [], isLoading: true, hasMore: false, error: null };
+    return this.#source?.state ?? RowsSource.LOADING;
   }
 
   /** Shorthand for `state.rows`. */

@@ -49,6 +49,13 @@ export class TakeOver {
     return 0;
   }
 
+  /** Takes over all rows of other foundings that have arrived. */
+  async runAll(): Promise<void> {
+    for (const founding of await this.#layout.otherFoundings()) {
+      while ((await this.run(founding)) > 0);
+    }
+  }
+
   /** The partitions of a map's runs, as far as its directory is there. */
   async #runsOf(map: string): Promise<string[]> {
     const { store, name } = this.#layout;

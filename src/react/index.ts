@@ -1,8 +1,9 @@
 'use client';
 
 export { useObject } from './use-object.ts';
+export { useOutbox } from './use-outbox.ts';
 export { usePresence } from './use-presence.ts';
 export { useRing, type RingState } from './use-ring.ts';
 export { useRow, useRows, type RowState } from './use-rows.ts';
-export { useSearch } from './use-search.ts';
+export { useSearch, type SearchState } from './use-search.ts';
 export { useUndo } from './use-undo.ts';

@@ -7,8 +7,6 @@ import {
   type RowsState,
 } from '../collections/index.ts';
 
-const LOADING: RowsState<never> = { rows: [], isLoading: true, hasMore: false, error: null };
-
 /**
  * The first rows of a query; renders again when they change. The query may be created on each render. Pass null
  * while there is no ring:
@@ -31,14 +29,16 @@ export function useRows<Row>(
     (listener: () => void) => source?.listen(listener) ?? (() => {}),
     [source],
   );
-  const state = (): RowsState<Row> => source?.state ?? LOADING;
+  const state = (): RowsState<Row> => source?.state ?? RowsSource.LOADING;
   return useSyncExternalStore(listen, state, state);
 }
 
 /** The result of `useRow`. */
-export interface RowState<Row> extends Omit<RowsState<Row>, 'rows' | 'hasMore'> {
+export interface RowState<Row> extends Omit<RowsState<Row>, 'rows' | 'hasMore' | 'pending'> {
   /** The row; undefined while it is being read, and when there is none. */
   readonly row: Row | undefined;
+  /** Whether the row shows a write that is not committed yet. */
+  readonly isPending: boolean;
 }
 
 /**
@@ -51,6 +51,12 @@ export function useRow<Row, Input>(
 ): RowState<Row> {
   const hasId = id !== undefined && id !== null;
   const query = hasId ? collection?.where({ [collection.key]: id } as Conditions<Row>) : null;
-  const { rows, isLoading, error } = useRows(query ?? null, { size: 1 });
-  return { row: rows[0], isLoading: hasId && isLoading, error };
+  const { rows, isLoading, pending, isLocal, error } = useRows(query ?? null, { size: 1 });
+  return {
+    row: rows[0],
+    isLoading: hasId && isLoading,
+    isPending: pending.size > 0,
+    isLocal,
+    error,
+  };
 }

@@ -1,8 +1,11 @@
 import { useEffect, useState } from 'react';
 import { keepIdentity, type Collection, type RowsState } from '../collections/index.ts';
 
-const NOTHING: RowsState<never> = { rows: [], isLoading: false, hasMore: false, error: null };
-const LOADING: RowsState<never> = { ...NOTHING, isLoading: true };
+/** The result of `useSearch`. */
+export type SearchState<Row> = Omit<RowsState<Row>, 'pending' | 'isLocal'>;
+
+const NOTHING: SearchState<never> = { rows: [], isLoading: false, hasMore: false, error: null };
+const LOADING: SearchState<never> = { ...NOTHING, isLoading: true };
 
 const HITS_MAX = 20;
 
@@ -14,15 +17,15 @@ export function useSearch<Row, Input>(
   collection: Collection<Row, Input> | null,
   text: string,
   { limit = HITS_MAX }: { readonly limit?: number } = {},
-): RowsState<Row> {
+): SearchState<Row> {
   const [found, setFound] = useState<{
     readonly of: unknown;
-    readonly state: RowsState<Row>;
+    readonly state: SearchState<Row>;
   } | null>(null);
   const isBlank = text.trim() === '';
   useEffect(() => {
     if (!collection || isBlank) return setFound(null);
-    const change = (next: (state: RowsState<Row>) => RowsState<Row>): void =>
+    const change = (next: (state: SearchState<Row>) => SearchState<Row>): void =>
       setFound(former => ({
         of: collection,
         state: next(former?.of === collection ? former.state : LOADING),

@@ -52,6 +52,7 @@ export type EntryOptions = {
    * Null if it cannot be run.
    */
   bringBack(claim: LockedStoreClaim, own: HostedPeer): Promise<AdoptedPeer | null>;
+  onClaimed?(peer: PeerId): void;
   /** Another page has taken the store of the page's own peer. */
   onStoreTaken(): void;
   onTrace(topic: 'bootstrap' | 'store', text: string): void;
@@ -143,7 +144,10 @@ export class Entry {
       .acquire((former, held) => siblings.seek(former, held))
       .finally(() => signal.removeEventListener('abort', stopSeeking));
     signal.throwIfAborted();
-    if (claim.peer) siblings.keep(claim.peer);
+    if (claim.peer) {
+      siblings.keep(claim.peer);
+      this.#options.onClaimed?.(claim.peer);
+    }
     const image = await claim.store.open();
     signal.throwIfAborted();
     // The claim outlives this session, and must not keep it in memory.

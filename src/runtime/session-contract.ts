@@ -50,6 +50,8 @@ export type SessionListener = {
   onPipeFrame?(link: PipeLink, frame: Uint8Array): void;
   /** Reports what happened to the peer of a closed page. */
   onAdoption(peer: PeerId, phase: AdoptionPhase): void;
+  /** The page has claimed the store of this peer. */
+  onClaimed?(peer: PeerId): void;
   /** Called when `hosted` has changed. */
   onHostedChanged(): void;
   /** The store refuses writes. Called again at each attempt to write, until `onStoreRoom`. */

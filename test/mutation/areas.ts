@@ -11,6 +11,7 @@ import { mergeArea } from './merge.ts';
 import type { Area } from './mutant.ts';
 import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
+import { offlineArea } from './offline.ts';
 import { queuesArea } from './queues.ts';
 import { registersArea } from './registers.ts';
 import { ringArea } from './ring.ts';
@@ -40,6 +41,7 @@ export const AREAS: readonly Area[] = [
   loadArea,
   objectsArea,
   queuesArea,
+  offlineArea,
   managementArea,
   streamsArea,
   filesArea,

@@ -45,32 +45,39 @@ async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Prom
 }
 
 async function applyChange(tx: StoreTransaction, change: RowChange): Promise<void> {
-  const { context, id, before, after } = change;
+  const { context, id } = change;
   context.onWrite(rowKey(id));
+  await writeRow(context.layout, tx, id, stored => changedRow(change, stored));
+}
+
+/** What a recorded change makes of the row as it is now. Throws `changed`. */
+export async function changedRow(
+  change: RowChange,
+  stored: StoredRow | undefined,
+): Promise<StoredRow | undefined> {
+  const { context, id, before, after } = change;
   const changed = (why = ''): CollectionError =>
     new CollectionError(
       'changed',
       `the row ${JSON.stringify(id)} of ${context.name} has been changed since this step${why}`,
     );
-  await writeRow(context.layout, tx, id, async stored => {
-    const found = stored && (await context.validator.current(stored));
-    if (!found || !before || !after) {
-      if (isSameValue(found && visible(found), before && visible(before))) return after;
-      throw changed();
-    }
-    const fields = fieldsOf(change);
-    const isIntact = fields.every(field => isSameValue(found[field], before[field]));
-    if (!isIntact || versionOf(found) !== versionOf(before)) throw changed();
-    const row = Object.fromEntries([
-      ...Object.entries(found).filter(([field]) => !fields.includes(field)),
-      ...Object.entries(after).filter(([field]) => fields.includes(field)),
-    ]);
-    // Together with the fields that others have changed, the old values may break a rule of the whole row.
-    const isMixed = !isSameValue(visible(row), visible(after));
-    const objection = isMixed ? await context.validator.objection(row) : null;
-    if (objection !== null) throw changed(`: ${objection}`);
-    return row;
-  });
+  const found = stored && (await context.validator.current(stored));
+  if (!found || !before || !after) {
+    if (isSameValue(found && visible(found), before && visible(before))) return after;
+    throw changed();
+  }
+  const fields = fieldsOf(change);
+  const isIntact = fields.every(field => isSameValue(found[field], before[field]));
+  if (!isIntact || versionOf(found) !== versionOf(before)) throw changed();
+  const row = Object.fromEntries([
+    ...Object.entries(found).filter(([field]) => !fields.includes(field)),
+    ...Object.entries(after).filter(([field]) => fields.includes(field)),
+  ]);
+  // Together with the fields that others have changed, the old values may break a rule of the whole row.
+  const isMixed = !isSameValue(visible(row), visible(after));
+  const objection = isMixed ? await context.validator.objection(row) : null;
+  if (objection !== null) throw changed(`: ${objection}`);
+  return row;
 }
 
 function fieldsOf({ before = {}, after = {} }: RowChange): string[] {

@@ -1,4 +1,6 @@
 import { codeOf, invalid, kindOf } from '../errors.ts';
+import { changesOfCall, type ActionCall } from '../offline/actions.ts';
+import { withEngine } from '../offline/on-demand.ts';
 import { isSameValue } from '../same-value.ts';
 import {
   callOptions,
@@ -28,7 +30,11 @@ export interface UndoState {
   readonly canRedo: boolean;
 }
 
-type Step = readonly RowChange[];
+interface Step {
+  readonly changes: readonly RowChange[];
+  /** Whether an action has made the changes, so that undo and redo go through the outbox, too. */
+  readonly isAction: boolean;
+}
 
 /**
  * Undo and redo for this tab's changes to rows. One `transaction` is one step. An undo is an ordinary write, and keeps
@@ -71,9 +77,20 @@ export class UndoManager {
     work: (transaction: StoreTransaction) => Promise<T>,
     options: StoreCallOptions = {},
   ): Promise<T> {
-    const transaction = Promise.all([this.#moves, this.#transactions]).then(() =>
-      this.#record(work, callOptions(options)),
-    );
+    return this.#inTurn(() => this.#record(work, callOptions(options)));
+  }
+
+  /**
+   * Records the changes of an action as one step: `undo.action(board.move(card))`. Resolves when the action is saved.
+   * Undo and redo of the step go through the outbox. An action that could not run on local rows is no step.
+   */
+  async action(call: ActionCall): Promise<void> {
+    const changes = changesOfCall(call);
+    await this.#inTurn(async () => this.#add(await changes, true));
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const transaction = Promise.all([this.#moves, this.#transactions]).then(work);
     // Without their results, which would have those of all before in them.
     this.#transactions = Promise.allSettled([this.#transactions, transaction]).then(() => {});
     return transaction;
@@ -119,11 +136,11 @@ export class UndoManager {
   }
 
   /** What was written as it had been is nothing that a user could undo. */
-  #add(changes: readonly RowChange[]): void {
+  #add(changes: readonly RowChange[], isAction = false): void {
     const step = changes.filter(({ before, after }) => !isSameValue(before, after));
     if (step.length === 0) return;
     this.#undone.length = 0;
-    this.#done.push(step);
+    this.#done.push({ changes: step, isAction });
     if (this.#done.length > this.#stepCountMax) this.#done.shift();
     this.#tell();
   }
@@ -131,14 +148,16 @@ export class UndoManager {
   #move(
     from: Step[],
     to: Step[],
-    changesOf: (step: Step) => Step,
+    changesOf: (changes: Step['changes']) => Step['changes'],
     options: StoreCallOptions,
   ): Promise<boolean> {
     const move = async (): Promise<boolean> => {
       const step = from.at(-1);
       if (!step) return false;
       try {
-        await applyChanges(this.#store, changesOf(step), callOptions(options));
+        const changes = changesOf(step.changes);
+        if (step.isAction) await withEngine(this.#store, engine => engine.applyChanges(changes));
+        else await applyChanges(this.#store, changes, callOptions(options));
         to.push(step);
       } catch (error) {
         if (!FINAL_CODES.has(codeOf(error))) throw error;

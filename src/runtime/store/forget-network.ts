@@ -1,10 +1,12 @@
 import { deleteDB } from 'idb';
+import { TabringError } from '../../kernel/errors.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import { pageLocks } from '../page-locks.ts';
 import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
 import { deleteLayerStorage } from './layer-storage.ts';
+import { countPendingActions, offlineNameOf } from './offline-store.ts';
 import { clearFormer } from './own-store.ts';
 import { storeError } from './peer-database.ts';
 import { listStores } from './store-claims.ts';
@@ -18,12 +20,13 @@ const RELEASE_MS = 7_000;
 
 /**
  * Removes everything that this browser keeps of a network, after its open tabs have left. Rejects with `TabringError`
- * `store-failed`.
+ * `store-failed`, or with `busy` if the outbox has pending actions and the call is not forced.
  */
-export async function forgetNetwork(network: string): Promise<void> {
+export async function forgetNetwork(network: string, isForced: boolean): Promise<void> {
   if (isStorageRefused()) return announceForget(network);
   const locks = pageLocks();
   const forget = async (): Promise<void> => {
+    if (locks && !isForced) await checkOutbox(network);
     const patience = AbortSignal.timeout(RELEASE_MS);
     await announceForget(network);
     // A page without Web Locks has no stores on disk.
@@ -37,6 +40,13 @@ export async function forgetNetwork(network: string): Promise<void> {
   } catch (error) {
     throw storeError(error, 'the data of the network cannot be removed');
   }
+}
+
+async function checkOutbox(network: string): Promise<void> {
+  const count = await withinDeadline('reading the outbox', countPendingActions(network));
+  if (count === 0) return;
+  const text = `the outbox has pending actions (${count}): wait until they are committed, or pass force: true to discard them`;
+  throw new TabringError('busy', text);
 }
 
 /** Whether the browser keeps nothing for this page, as in a sandboxed frame: then only rings in memory can exist. */
@@ -82,11 +92,12 @@ async function deleteStore(locks: LockManager, name: string, patience: AbortSign
   }
 }
 
-/** Removes the browser's id, the marks of `setAside`, and the list of stores of browsers that cannot list them. */
+/** Removes the browser's id, its marks, and the list of stores of browsers that cannot list them. */
 function clearLocalStorage(network: string): void {
   for (const key of Object.keys(localStorage)) {
     const isAside = /^tabring\/aside\/[^/]+\/(.*)$/s.exec(key)?.[1] === network;
     const isStore = peerOfStoreName(key, network) !== null;
-    if (isAside || isStore || key === browserKey(network)) localStorage.removeItem(key);
+    const isOwn = key === browserKey(network) || key === offlineNameOf(network);
+    if (isAside || isStore || isOwn) localStorage.removeItem(key);
   }
 }

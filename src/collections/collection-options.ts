@@ -1,0 +1,134 @@
+import { CollectionError, invalid, kindOf } from './errors.ts';
+import type { Folded } from './folded.ts';
+import type { IndexDeclaration } from './layout.ts';
+import type { ValueRange } from './query-plan.ts';
+import type { Versioning } from './row-validator.ts';
+import type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
+
+type FieldOf<Row> = keyof Row & string;
+export type IndexField<Row> = FieldOf<Row> | Folded<FieldOf<Row>>;
+
+/** Options of `collection`. */
+export interface CollectionOptions<Schema extends StandardSchema> {
+  /** Validates each row before it is stored. Any Standard Schema validator works. */
+  readonly row: Schema;
+  /** The primary key field, whose values are strings or numbers. Default `id`. */
+  readonly key?: FieldOf<OutputOf<Schema>>;
+  /** Secondary indexes, by names of your choice. Each lists the fields that it sorts by, in order. */
+  readonly indexes?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
+  /**
+   * Unique indexes: no two rows may have the same values in these fields. Rows with a null or missing field are exempt.
+   */
+  readonly unique?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
+  /** The version of the rows that this page stores, a non-negative integer. Default 0. */
+  readonly version?: number;
+  /**
+   * Converts a row that was stored with a lower `version`. Returns the row as it is to be stored: the result does not
+   * pass through the validator. May be called more than once for a row.
+   */
+  upgrade?(stored: Record<string, unknown>, version: number): object | Promise<object>;
+  /** The fields that `search` looks in. */
+  readonly search?: readonly FieldOf<OutputOf<Schema>>[];
+  /**
+   * Keeps a copy of the rows in this browser, and sends `insert`, `put`, `delete` and `update` with a patch through the
+   * outbox. These calls then resolve when they are saved there, before they are committed. Default false.
+   */
+  readonly offline?: boolean;
+  /**
+   * Resolves a conflict when two separately founded networks merge. `theirs` is a row of the network that stays; it has
+   * the same key as `mine`, or one of its unique values. Return the row to store under the key of `mine`. By default
+   * `theirs` wins a key, and `mine` loses a unique field. May be called more than once for a row.
+   */
+  readonly onConflict?: (
+    mine: OutputOf<Schema>,
+    theirs: OutputOf<Schema>,
+  ) => InputOf<Schema> | undefined | Promise<InputOf<Schema> | undefined>;
+}
+
+/** `CollectionOptions` without the types of the fields. */
+export interface UntypedOptions extends Versioning {
+  readonly row: StandardSchema;
+  readonly key?: string;
+  readonly indexes?: Readonly<Record<string, readonly string[]>>;
+  readonly unique?: Readonly<Record<string, readonly string[]>>;
+  readonly search?: readonly string[];
+  readonly offline?: boolean;
+  readonly onConflict?: ((mine: never, theirs: never) => unknown) | undefined;
+}
+
+/** The conditions of a query: a value or a range for each field. */
+export type Conditions<Row> = {
+  readonly [Field in FieldOf<Row>]?:
+    | Extract<Row[Field], string | number | boolean | null>
+    | ValueRange;
+} & { readonly [Field in Folded<FieldOf<Row>>]?: string | null | ValueRange };
+
+/** Options of `Collection.where`. */
+export interface WhereOptions {
+  /** Reads all rows if no index serves the query, instead of rejecting with `no-index`. Default false. */
+  readonly scan?: boolean;
+}
+
+/** Options of `Collection.search`. */
+export interface SearchOptions {
+  /** The maximum number of hits. Default 20. */
+  readonly limit?: number;
+  /** How long to wait for the local copy to be complete, in ms. Default 5,000. */
+  readonly waitMs?: number;
+  /** Cancels the search. */
+  readonly signal?: AbortSignal;
+}
+
+/** Options of `Collection.observeSearch`. */
+export interface ObserveSearchOptions extends Pick<SearchOptions, 'limit'> {
+  /** Called when a search fails. The search is retried unless the error is permanent. Default `reportError`. */
+  readonly onError?: (error: unknown) => void;
+}
+
+/** The result of a search. */
+export interface SearchResult<Row> {
+  /** The matching rows, best first. */
+  readonly hits: readonly { readonly row: Row; readonly score: number }[];
+  /** False if the local copy was still loading, so that hits may be missing. */
+  readonly isComplete: boolean;
+}
+
+/** Throws `invalid-argument` for options of the wrong type. The validator and the indexes are checked where they are read. */
+export function checkOptions(options: UntypedOptions): void {
+  if (typeof options !== 'object' || options === null) {
+    throw invalid(`options must be an object such as { row: validator }, got ${kindOf(options)}`);
+  }
+  const { search = [], onConflict, offline = false } = options;
+  if (!Array.isArray(search)) {
+    throw invalid(`search must be an array of fields such as ['title'], got ${kindOf(search)}`);
+  }
+  if (onConflict !== undefined && typeof onConflict !== 'function') {
+    throw invalid(`onConflict must be a function, got ${kindOf(onConflict)}`);
+  }
+  if (typeof offline !== 'boolean') {
+    throw invalid(`offline must be a boolean, got ${kindOf(offline)}`);
+  }
+}
+
+export function declarations(indexes: unknown, isUnique: boolean): IndexDeclaration[] {
+  if (indexes === undefined) return [];
+  if (typeof indexes !== 'object' || indexes === null || Array.isArray(indexes)) {
+    throw invalid(
+      `${isUnique ? 'unique' : 'indexes'} must be an object such as { agenda: ['owner', 'due'] }, got ${kindOf(indexes)}`,
+    );
+  }
+  return Object.entries(indexes).map(([name, fields]: [string, unknown]) => {
+    const isList = Array.isArray(fields) && fields.length > 0;
+    if (
+      !isList ||
+      !fields.every(field => typeof field === 'string') ||
+      new Set(fields).size < fields.length
+    ) {
+      throw new CollectionError(
+        'invalid-argument',
+        `the index ${name} must be a non-empty array of distinct field names`,
+      );
+    }
+    return { fields, isUnique };
+  });
+}

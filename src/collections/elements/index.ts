@@ -1,0 +1,1 @@
+export { RingOutbox, type DescribeAction } from './ring-outbox/ring-outbox.ts';

@@ -1,0 +1,26 @@
+/**
+ * The code of an `OutboxError`.
+ * - `busy`: the outbox is full.
+ * - `cancelled`: the action was withdrawn, or it was rejected and then dismissed in another tab.
+ * - `outcome-unknown`: the action may have been committed, and the network cannot tell. It is not sent again.
+ * - `store-full`: the disk has no room for the action or for the local copy.
+ * - `store-failed`: the browser cannot read or write the outbox.
+ */
+export type OutboxErrorCode =
+  | 'busy'
+  | 'cancelled'
+  | 'outcome-unknown'
+  | 'store-full'
+  | 'store-failed';
+
+/** The error class of the outbox. Branch on `code`; `message` is for people and may change. */
+export class OutboxError extends Error {
+  /** The kind of error. */
+  readonly code: OutboxErrorCode;
+
+  constructor(code: OutboxErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = 'OutboxError';
+    this.code = code;
+  }
+}

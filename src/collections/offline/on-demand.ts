@@ -1,0 +1,60 @@
+import { environmentOf } from '../environment.ts';
+import { CollectionError } from '../errors.ts';
+import type { PartitionStore } from '../store.ts';
+import type { CollectionPort, OfflineRows, UseOffline } from './contract.ts';
+import { isInDraft } from './drafting.ts';
+import type { Engine } from './engine.ts';
+
+const engines = new WeakMap<PartitionStore, Promise<Engine>>();
+
+/** Calls `work` with the ring's offline engine, whose code loads with the first call. Calls keep their order. */
+export function withEngine<T>(
+  store: PartitionStore,
+  work: (engine: Engine) => T | Promise<T>,
+): Promise<T> {
+  let engine = engines.get(store);
+  if (!engine) {
+    engine = environmentOf(store)
+      .external(import('./engine.ts'))
+      .then(({ Engine }) => new Engine(store));
+    engines.set(store, engine);
+    engine.catch(() => engines.delete(store)); // The callers hear why, and the next call tries again.
+  }
+  return engine.then(work);
+}
+
+/** Connects a collection to the engine: at once, so that its copy is kept up to date, and again after `close`. */
+export class OfflineLink {
+  readonly #port: CollectionPort;
+  #rows: OfflineRows | undefined;
+
+  constructor(port: CollectionPort) {
+    this.#port = port;
+    this.use(() => {}).catch(() => {}); // The first call tries again, and reports it.
+  }
+
+  readonly use: UseOffline = async work => {
+    // The call would wait for the run that makes it.
+    if (isInDraft()) {
+      throw new CollectionError('incomplete', 'an action reads local rows only with in(tx)');
+    }
+    return withEngine(this.#port.context.layout.store, engine =>
+      work((this.#rows ??= engine.attach(this.#port))),
+    );
+  };
+
+  onWrite(key: string): void {
+    this.#rows?.onWrite(key);
+  }
+
+  onSchemaChange(): void {
+    this.#rows?.onSchemaChange();
+  }
+
+  close(): void {
+    withEngine(this.#port.context.layout.store, () => {
+      this.#rows?.close();
+      this.#rows = undefined;
+    }).catch(() => {}); // Without an engine there is nothing to close.
+  }
+}

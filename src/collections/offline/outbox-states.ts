@@ -1,0 +1,50 @@
+import type { OutboxState, PendingAction, RejectedAction } from './contract.ts';
+import { errorOf } from './failures.ts';
+import type { Mirror } from './mirror.ts';
+import { idOf, type Action, type Rejection } from './records.ts';
+
+/** Builds snapshots of the outbox on demand. What has not changed keeps its identity. */
+export class OutboxStates {
+  readonly #pending = new WeakMap<Action, PendingAction>();
+  #rejections: readonly Rejection[] | undefined;
+  #last: OutboxState | undefined;
+
+  of(
+    { actions, fresh, rejected }: Mirror,
+    others: Omit<OutboxState, 'pending' | 'rejected'>,
+  ): OutboxState {
+    const last = this.#last;
+    const pending = [...actions, ...fresh.keys()].map(action => this.#describe(action));
+    const isSame =
+      last?.pending.length === pending.length &&
+      pending.every((each, at) => each === last.pending[at]);
+    const next: OutboxState = {
+      ...others,
+      pending: isSame ? last.pending : pending,
+      rejected:
+        last && rejected === this.#rejections
+          ? last.rejected
+          : rejected.map(each => this.#describeRejected(each)),
+    };
+    this.#rejections = rejected;
+    const fields = Object.keys(next) as (keyof OutboxState)[];
+    this.#last = last && fields.every(field => next[field] === last[field]) ? last : next;
+    return this.#last;
+  }
+
+  #describe(action: Action): PendingAction {
+    const { group, name, args, atMs } = action;
+    const known = this.#pending.get(action) ?? {
+      id: idOf(action),
+      name: `${group}.${name}`,
+      args: structuredClone(args),
+      atMs,
+    };
+    this.#pending.set(action, known);
+    return known;
+  }
+
+  #describeRejected({ action, failure }: Rejection): RejectedAction {
+    return { ...this.#describe(action), error: errorOf(failure) };
+  }
+}

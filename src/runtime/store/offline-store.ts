@@ -1,0 +1,50 @@
+import { openDB } from 'idb';
+import * as v from 'valibot';
+import { storagePrefixOf } from './layer-storage.ts';
+
+/*
+ * What the core knows of offline collections: a mark in local storage, which lets `join` resolve without the network,
+ * and where their database has the pending actions, which `forget` asks for.
+ */
+
+const markSchema = v.object({ id: v.string(), isContinuation: v.boolean() });
+
+/** The lineage that this browser was last in. */
+export type OfflineMark = v.InferOutput<typeof markSchema>;
+
+/** The name of the database, and the key of the mark. */
+export function offlineNameOf(network: string): string {
+  return `${storagePrefixOf(network)}offline`;
+}
+
+export function readOfflineMark(network: string): OfflineMark | null {
+  try {
+    return v.parse(markSchema, JSON.parse(localStorage.getItem(offlineNameOf(network)) ?? ''));
+  } catch {
+    return null; // The mark is missing or damaged, or storage is blocked: `join` waits for the ring.
+  }
+}
+
+export function writeOfflineMark(network: string, { id, isContinuation }: OfflineMark): void {
+  try {
+    localStorage.setItem(offlineNameOf(network), JSON.stringify({ id, isContinuation }));
+  } catch {
+    // Storage is blocked or full: the next `join` waits for the ring.
+  }
+}
+
+/** The number of actions in the outbox. */
+export async function countPendingActions(network: string): Promise<number> {
+  const name = offlineNameOf(network);
+  // Opening a database creates it, which a full disk refuses. Some browsers cannot list theirs.
+  const isListed = (await indexedDB.databases?.())?.some(database => database.name === name);
+  if (!(isListed ?? readOfflineMark(network))) return 0;
+  const database = await openDB(name, undefined, {
+    upgrade: created => void created.createObjectStore('records'),
+  });
+  try {
+    return await database.count('records', IDBKeyRange.bound('action/', 'action0'));
+  } finally {
+    database.close();
+  }
+}
