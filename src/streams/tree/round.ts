@@ -8,6 +8,8 @@ export class Round {
   source: 'unasked' | 'asked' | 'answered';
   /** Whether the tree has answered, so that a failure means a lack of places. */
   hasReached = false;
+  /** Whether the round has passed over deep offers. */
+  isChoosy = false;
   retryMs = 1_000;
   /** When the next round starts; null while this one runs. */
   retryAtMs: number | null = null;

@@ -22,8 +22,11 @@ const ATTACH_SLOW_MS = 200;
 const ATTACH_MS_MAX = 600;
 /** An orphan may use the extra place of a node for this long. */
 const ORPHAN_MS = 3_000;
-/** A search refuses deep parents. It accepts one more hop after each step, and in the end any. */
-const SHALLOW = { stepMs: 1_000, steps: 3 };
+/**
+ * A search refuses deep parents. It accepts one more hop after each step, and in the end any. A freeze
+ * is worse than a deep place: an orphan soon takes any, and a surplus child long before it is dropped.
+ */
+const SHALLOW = { stepMs: 600, rescueStepMs: 400, steps: 3 };
 /** A node that is cut off from the source is usually fed again soon. An orphan keeps asking a few. */
 const STARVED = { probesMax: 4, askMs: 200 };
 const OFFERS_STALE_MS = 800;
@@ -43,7 +46,7 @@ export interface Goal {
   readonly only?: 'hints' | 'local';
   /** Accepts only nodes at this depth or higher up. */
   readonly depthMax?: number;
-  /** When the first search for the same move began. */
+  /** When the parent first asked the viewer to move. */
   readonly sinceMs?: number;
 }
 
@@ -152,7 +155,8 @@ export class Search implements ProbeListener {
   get #depthMax(): number {
     const { depthMax, sinceMs = this.#sinceMs } = this.#goal;
     if (depthMax !== undefined) return depthMax;
-    const slack = Math.floor((this.#network.now() - sinceMs) / SHALLOW.stepMs);
+    const stepMs = this.isRescue ? SHALLOW.rescueStepMs : SHALLOW.stepMs;
+    const slack = Math.floor((this.#network.now() - sinceMs) / stepMs);
     if (slack >= SHALLOW.steps) return Infinity;
     return Math.min(this.#host.parentDepthMax(slack), this.#offeredDepthMax + slack);
   }
@@ -260,6 +264,7 @@ export class Search implements ProbeListener {
     if (offers.length > 0 && !this.isRescue) {
       this.#offeredDepthMax = Math.max(...offers.map(({ depth }) => depth)) + 2;
     }
+    round.isChoosy = this.#depthMax < Infinity;
     for (const address of local) this.#probe(address);
     if (this.#goal.only !== 'local') round.add(offers.filter(offer => this.#suits(offer)));
   }
@@ -267,6 +272,11 @@ export class Search implements ProbeListener {
   #endRound(nowMs: number): void {
     const round = this.#round;
     if (!this.#host.needsParent) {
+      // A surplus child must also have tried the deep places.
+      if (round.isChoosy && this.#goal.sinceMs !== undefined) {
+        round.retryAtMs = nowMs + SHALLOW.stepMs / 2;
+        return;
+      }
       // A slow connection is not a reason to give up a move.
       if (this.#probes.size > 0 && nowMs - this.#sinceMs < ORPHAN_MS) return;
       this.cancel();

@@ -275,7 +275,11 @@ export class Upstream implements ProbeListener, SearchHost {
     // A silent parent is closed later, which is no news.
     if (this.#search?.isRescue) return;
     const hints = this.#position.uncles;
-    this.#look({ failed, spare: this.#spare.take(), hints });
+    // A child that was dropped for not moving has already looked for a good depth.
+    const nowMs = this.#network.now();
+    const wasAsked = nowMs - this.#askedToMoveAtMs <= EXTRA_MS_MAX + 1_000;
+    const depth = wasAsked ? { depthMax: Infinity } : {};
+    this.#look({ failed, spare: this.#spare.take(), hints, ...depth });
   }
 
   /** The parent was only slow to speak. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Address, Message } from '../../../src/streams/tree/messages.ts';
+import type { Address, Message, PlacesReply } from '../../../src/streams/tree/messages.ts';
 import type { Link, Network } from '../../../src/streams/tree/network.ts';
 import { Position } from '../../../src/streams/tree/position.ts';
 import { Search, type Goal } from '../../../src/streams/tree/search.ts';
@@ -24,7 +24,12 @@ class Script implements Network {
     return 0;
   }
 
-  ask(): void {}
+  /** The source's answer. Without one, the source stays silent. */
+  places: PlacesReply | null = null;
+
+  ask(_: Address, __: unknown, done: (reply: PlacesReply) => void): void {
+    if (this.places) done(this.places);
+  }
 
   connect(to: Address, done: (link: Link) => void): void {
     const types: string[] = [];
@@ -58,7 +63,7 @@ function highRelay(): Position {
   return Object.assign(new Position('viewer'), { path, parent: 'parent', depthGoal: 5, height: 3 });
 }
 
-function searchOn(script: Script, goal: Goal): Search {
+function searchOn(script: Script, goal: Goal, needsParent = true): Search {
   const position = highRelay();
   const attach = { places: 3, strength: 3, level: 0, after: null, references: [] };
   const search = new Search(
@@ -67,12 +72,12 @@ function searchOn(script: Script, goal: Goal): Search {
       epoch: 0,
       source: 'source',
       parent: null,
-      needsParent: true,
+      needsParent,
       strength: 3,
       parentDepthMax: slack => position.parentDepthMax(slack),
       attachment: failed => ({ type: 'attach', failed, ...attach }),
       onAdmitted: () => {},
-      onGivenUp: () => {},
+      onGivenUp: () => expect.fail('the search has given up'),
     },
     goal,
   );
@@ -103,9 +108,9 @@ describe('the search of an orphan', () => {
   for (const [depth, afterMs, answer] of [
     [2, 0, 'attach'],
     [3, 0, 'close'],
-    [3, 1_000, 'attach'],
-    [9, 2_900, 'close'],
-    [9, 3_000, 'attach'],
+    [3, 400, 'attach'],
+    [9, 1_100, 'close'],
+    [9, 1_200, 'attach'],
   ] as const) {
     it(`answers a node at depth ${depth} with ${answer} after ${afterMs} ms`, () => {
       const script = new Script();
@@ -118,6 +123,18 @@ describe('the search of an orphan', () => {
 });
 
 describe('a move that can wait', () => {
+  it('tries a deep place within 2.5 s of the request to move, before the parent drops the viewer', () => {
+    const script = new Script();
+    const offers = [{ address: 'deep', depth: 9, free: 1, weakest: 8 }];
+    script.places = { offers, local: [], retryMs: 300 };
+    const search = searchOn(script, { sinceMs: 0 }, false);
+    while (script.received.size === 0 && script.nowMs < 5_000) {
+      script.nowMs += 100;
+      search.advance();
+    }
+    expect(script.nowMs).to.be.within(1_800, 2_500);
+  });
+
   it('costs a hop only if the subtree then ends at most two hops below the goal, later three', () => {
     const limits = (height: number): number[] =>
       [0, 1, 2].map(slack => Object.assign(highRelay(), { height }).moveDepthMax(slack));
