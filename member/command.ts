@@ -34,7 +34,7 @@ export async function runCommand(installation: Installation): Promise<void> {
 }
 
 async function run(options: CommandOptions, installation: Installation): Promise<void> {
-  const { network, tabCount, data, degree, application } = options;
+  const { network, tabCount, data, degree, space, application } = options;
   const stopRequested = whenAskedToStop();
   const server = options.serve && (await serve(options.serve));
   try {
@@ -48,7 +48,7 @@ async function run(options: CommandOptions, installation: Installation): Promise
     ]);
     const secret = process.env['TABRING_SECRET'] || undefined;
     const settings = { network, signaling, defaultSignaling: DEFAULT_SIGNALING, secret, degree };
-    const site = new Site(pageFolder, application, settings);
+    const site = new Site(pageFolder, application, { ...settings, space });
     const member = await Member.start({ ...options, site, executable, report: console.log });
     console.log('  press Ctrl+C to stop');
     await stopRequested;

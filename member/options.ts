@@ -24,6 +24,7 @@ Runs an always-on peer: headless tabs that keep a network's data available.
   --data FOLDER         where the replicas are stored (default member-data/NAME in this folder)
   --tabs N              number of tabs, 1 to ${TAB_COUNT_MAX} (default 1); all of them are lost with this machine
   --degree N            replicas of each value, 1 to 8, if this peer founds the network (default 4)
+  --space SIZE          keeps copies of the application's files, up to this size, such as 500M or 50G
   --module FILE         an ES module whose default export is called with the ring
   --page URL|FILE       the application's own page; its Tabring.join becomes the always-on peer
   --leave-ms N          time to hand the replicas over at shutdown (default ${LEAVE_MS}); with 0 they
@@ -43,6 +44,8 @@ export interface CommandOptions {
   readonly data: string;
   readonly tabCount: number;
   readonly degree: number | undefined;
+  /** Bytes offered for files; undefined if the peer keeps none. */
+  readonly space: number | undefined;
   readonly application: Application | null;
   readonly leaveMs: number;
   readonly browserFlags: readonly string[];
@@ -68,6 +71,7 @@ function parse(args: readonly string[], home: string): CommandOptions | null {
       data: text,
       tabs: text,
       degree: text,
+      space: text,
       module: text,
       page: text,
       'leave-ms': text,
@@ -87,6 +91,7 @@ function parse(args: readonly string[], home: string): CommandOptions | null {
     data: resolve(values.data ?? join(home, 'member-data', folderName(network))),
     tabCount: integer('--tabs', values.tabs ?? '1', [1, TAB_COUNT_MAX]),
     degree: degree === undefined ? undefined : checkDegree(integer('--degree', degree, [1, 8])),
+    space: spaceOf(values),
     application: applicationOf(values),
     leaveMs: integer('--leave-ms', values['leave-ms'] ?? `${LEAVE_MS}`, [0, LEAVE_MS_MAX]),
     browserFlags: values['browser-flag'] ?? [],
@@ -100,6 +105,17 @@ function addressOf(text: string): { host: string; port: number } {
     host,
     port: integer('the port of --serve-signaling', text.slice(colon + 1), [0, 65_535]),
   };
+}
+
+function spaceOf({ space, page }: { space?: string; page?: string }): number | undefined {
+  if (space === undefined) return undefined;
+  if (page !== undefined) {
+    throw new Error('--space and --page cannot be combined: the page passes space to openFiles');
+  }
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([kmgt])b?$/i.exec(space) ?? [];
+  const bytes = Math.round(Number(amount) * 1000 ** (1 + 'kmgt'.indexOf(unit.toLowerCase())));
+  if (Number.isSafeInteger(bytes) && bytes > 0) return bytes;
+  throw new Error(`--space must be a size with K, M, G or T, such as 50G, got "${space}"`);
 }
 
 function applicationOf({ page, module }: { page?: string; module?: string }): Application | null {

@@ -89,6 +89,7 @@ function watch(one: Joined): Tabring {
 const control: Control = {
   network: tabringSettings.network,
   module: tabringSettings.module,
+  space: tabringSettings.space,
   report,
   hasOtherMembers: () => [...joined].some(one => one.hasOtherMembers()),
   async leave(timeoutMs) {

@@ -6,7 +6,7 @@ export type Report =
   | { readonly type: 'began' }
   | { readonly type: 'status'; readonly status: RingStatus; readonly id: string }
   /** A line for the log; the peer goes on. */
-  | { readonly type: 'problem'; readonly text: string }
+  | { readonly type: 'problem' | 'note'; readonly text: string }
   /** Joining failed; the page tries again. */
   | { readonly type: 'failed'; readonly text: string }
   /** The peer has ended for good: the page must be opened again. */
@@ -21,6 +21,8 @@ export type Settings = {
   readonly defaultSignaling: string;
   readonly secret: string | undefined;
   readonly degree: number | undefined;
+  /** Bytes offered for files; without it the peer keeps none. */
+  readonly space?: number | undefined;
   /** The URL of the application's module. */
   readonly module: string | null;
 };
@@ -29,6 +31,7 @@ export type Settings = {
 export interface Control {
   readonly network: string;
   readonly module: string | null;
+  readonly space: number | undefined;
   report(report: Report): void;
   /** Whether another browser is present that keeps replicas and is past its probation. */
   hasOtherMembers(): boolean;

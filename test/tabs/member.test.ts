@@ -14,6 +14,7 @@ import { buildPackage, DIST } from '../runner/package.ts';
 import { ONLY_LONG } from '../scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
 import { untilTrue, within } from '../../scripts/lab/processes.ts';
+import type {} from './pages/keeping.ts';
 import { get, put, ringPath, withServer } from './rings.ts';
 
 const START_MS = 90_000;
@@ -29,11 +30,12 @@ import 'tabring/objects';
 import 'tabring/queues';
 import 'tabring/streams';
 import 'tabring/management';
+import 'tabring/files';
 import { greeting } from './lib/greeting.js';
 export const options = { version: '7' };
-export default ring => {
+export default (ring, files) => {
   ring.accept('bye', pipe => pipe.close());
-  ring.handle(() => [greeting, ring.role, ring instanceof Tabring, Object.keys(collections).length > 0]);
+  ring.handle(() => [greeting, ring.role, ring instanceof Tabring, Object.keys(collections).length > 0, files.space]);
 };`;
 
 /** The output of a running member. */
@@ -91,6 +93,24 @@ async function visit(lab: Lab, signaling: string, role: 'member' | 'guest'): Pro
   return tab;
 }
 
+/** A person in another browser who has opened the files, and offers no space. */
+async function visitFiles(lab: Lab, signaling: string): Promise<Tab> {
+  const browser = lab.browsers[0] ?? (await lab.launch());
+  const tab = await browser.openTab('/test/tabs/pages/keeping.html', await browser.newContext());
+  const options = { network: 'test', signaling, secret: SECRET, role: 'guest' } as const;
+  await tab.evaluate(given => keeping.join(given).then(() => keeping.open({ space: 0 })), options);
+  return tab;
+}
+
+/** Resolves to the id of a new file when another disk keeps it. */
+function addElsewhere(tab: Tab): Promise<string> {
+  return tab.evaluate(async () => {
+    const { id } = await keeping.files.add(keeping.sample(700_000), { copies: 1, elsewhere: true });
+    await keeping.files.kept(id, { signal: AbortSignal.timeout(60_000) });
+    return id;
+  });
+}
+
 async function assertKeys(tab: Tab): Promise<void> {
   assert.deepEqual(await Promise.all(KEYS.map(key => get(tab, key))), KEYS);
 }
@@ -146,21 +166,43 @@ describe('tabring-member', () => {
     }),
   );
 
-  it('runs the signaling server and a module of the application', () =>
+  it('runs the signaling server and a module of the application, and keeps a file', () =>
     withLab({}, async lab => {
       const args = command('--serve-signaling', '0', '--module', 'app/my module.js', '--data', 'b');
-      await withMember(args, { cwd: folder, signal: 'SIGTERM' }, async ({ said }) => {
+      await withMember([...args, '--space', '1.5G'], { cwd: folder, signal: 'SIGTERM' }, async ({ said }) => {
         const [line] = await said(/^tabring signaling server: /);
         await said(/^tab 1: is on the ring/);
-        const guest = await visit(lab, /http:\S+/.exec(line!)![0], 'guest');
+        await said(/^tab 1: keeps up to 1.5 GB of files/);
+        const guest = await visitFiles(lab, /http:\S+/.exec(line!)![0]);
+        await addElsewhere(guest);
         const answer = await guest.evaluate(async () => {
-          const other = (await window.ring!.survey()).find(({ version }) => version === '7');
-          const pipe = await window.ring!.connect(other!.ref.peer, 'bye');
-          return [await window.ring!.request(other!.ref.peer, null), await pipe.closed];
+          const other = (await keeping.ring.survey()).find(({ version }) => version === '7');
+          const pipe = await keeping.ring.connect(other!.ref.peer, 'bye');
+          return [await keeping.ring.request(other!.ref.peer, null), await pipe.closed];
         });
-        assert.deepEqual(answer, [['hello', 'always-on', true, true], 'closed-by-peer']);
+        assert.deepEqual(answer, [['hello', 'always-on', true, true, 1.5e9], 'closed-by-peer']);
       });
     }));
+
+  it('keeps a file with --space, after its adder has gone and after a restart', ONLY_LONG, () =>
+    withLab(SIGNALING, async lab => {
+      const { url } = lab.signaling;
+      const args = command('--signaling', url, '--space', '50G', '--data', 'files');
+      const stop = { cwd: folder, signal: 'SIGTERM' } as const;
+      let id = '';
+      await withMember(args, stop, async ({ said }) => {
+        await said(/^tab 1: keeps up to 50 GB of files/);
+        const adder = await visitFiles(lab, url);
+        id = await addElsewhere(adder);
+        await adder.close();
+      });
+      await withMember(args, stop, async ({ said }) => {
+        await said(/^tab 1: keeps up to 50 GB of files/);
+        const reader = await visitFiles(lab, url);
+        assert.ok(await reader.evaluate(file => keeping.isSample(file, 700_000), id));
+      });
+    }),
+  );
 
   it(
     'makes the join of an unchanged page its peer, whatever dialogs the page opens',
@@ -237,6 +279,7 @@ describe('tabring-member', () => {
     { args: '--network a --tabs 0', reason: '--tabs must be an integer from 1', code: 2 },
     { args: '--network a --signaling ftp://a', reason: 'http or https', code: 2 },
     { args: '--network a --serve-signaling http', reason: 'port of --serve-signaling', code: 2 },
+    { args: '--network a --space 50', reason: '--space must be a size with K, M', code: 2 },
     { args: '--network a --module none.js', reason: 'file not found', code: 2 },
     { args: '--network a --module app.ts', reason: 'compile TypeScript first', code: 2 },
     { args: '--network a --page ftp://127.0.0.1/', reason: 'must be an https URL', code: 2 },

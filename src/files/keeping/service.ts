@@ -20,6 +20,9 @@ const HEARTBEAT_MS_MAX = HOUR_MS;
 const MERGE_WAIT_MS = 30_000;
 const MERGE_POLL_MS = 3_000;
 
+/** Refusals within this time share one write of the row. */
+const FULL_MS = 1_000;
+
 const AUDIT_RETRY_MS = 5 * MINUTE_MS;
 
 export interface ServiceParts {
@@ -34,6 +37,7 @@ export class Service {
   readonly #note: Note;
   readonly #keeper: Keeper;
   readonly #steward: Steward;
+  readonly #heartbeats: Routine;
   readonly #startMs: number;
   #announced: { readonly atMs: number; readonly free: number } | null = null;
   #isAttending = false;
@@ -45,17 +49,21 @@ export class Service {
     this.#keeper = new Keeper(context, { ...parts, note: this.#note });
     this.#steward = new Steward(context, { ...parts, note: this.#note });
     this.#startMs = port.environment.now();
-    const routines = [
-      new Routine(port.environment, signal, () => this.#heartbeat()),
-      new Routine(port.environment, signal, () => this.#audit()),
-    ];
-    const runAll = (): void => routines.forEach(routine => routine.runWithin(0));
+    this.#heartbeats = new Routine(port.environment, signal, () => this.#heartbeat());
+    const audits = new Routine(port.environment, signal, () => this.#audit());
+    const runAll = (): void => {
+      this.#heartbeats.runWithin(0);
+      audits.runWithin(0);
+    };
     port.watchLineage(runAll, signal);
     runAll();
   }
 
-  keep(id: FileId): Promise<Answer> {
-    return this.#keeper.keep(id);
+  async keep(id: FileId): Promise<Answer> {
+    const answer = await this.#keeper.keep(id);
+    // The disk's row has promised too much.
+    if (answer === 'full') this.#heartbeats.runWithin(FULL_MS);
+    return answer;
   }
 
   async #heartbeat(): Promise<number> {
