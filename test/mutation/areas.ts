@@ -3,6 +3,7 @@ import { continuationArea } from './continuation.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
 import { formerTransactionsArea } from './former-transactions.ts';
+import { keepingArea } from './keeping.ts';
 import { lastWordsArea } from './last-words.ts';
 import { linksArea } from './links.ts';
 import { loadArea } from './load.ts';
@@ -43,6 +44,7 @@ export const AREAS: readonly Area[] = [
   queuesArea,
   offlineArea,
   managementArea,
+  keepingArea,
   streamsArea,
   filesArea,
 ];

@@ -41,12 +41,8 @@ export interface RingPort {
 /** The part of a `Disk` that keeping uses. */
 export type KeepingDisk = Pick<
   Disk,
-  'id' | 'isDurable' | 'file' | 'files' | 'watch' | 'retain' | 'remove' | 'usage' | 'serve'
-> & {
-  exclusive<T>(name: string, work: () => Promise<T>): Promise<T>;
-  readNote(): Promise<unknown>;
-  writeNote(value: Value): Promise<void>;
-};
+  'id' | 'isDurable' | 'file' | 'files' | 'watch' | 'retain' | 'remove' | 'usage' | 'serve' | 'exclusive' | 'readNote' | 'writeNote'
+>;
 
 /** What keeping needs of the swarm. */
 export interface Transfer {

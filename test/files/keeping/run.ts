@@ -1,18 +1,20 @@
 import { integer, parseArguments, UsageError } from '../../../scripts/arguments.ts';
 import { runMonth } from './month.ts';
+import { runOnRing } from './on-ring.ts';
 
-const USAGE = `npm run sim:keeping -- [--seed N] [--count N]
+const USAGE = `npm run sim:keeping -- [--seed N] [--count N] [--ring]
 
 The keepers of files during a month of absences, wiped disks and merges, on a model of the ring.
   --seed N    the first seed (1)
   --count N   how many seeds (1)
+  --ring      a few minutes with short periods instead, on the simulated ring with the real swarm
   --help      this text
 Each line is JSON. The exit code is 1 if anything was violated.`;
 
 try {
   const text = { type: 'string' } as const;
   const { values } = parseArguments({
-    options: { seed: text, count: text, help: { type: 'boolean' } },
+    options: { seed: text, count: text, ring: { type: 'boolean' }, help: { type: 'boolean' } },
   });
   if (values.help) console.log(USAGE);
   else {
@@ -21,7 +23,7 @@ try {
     const failedSeeds: number[] = [];
     const sums: Record<string, number> = {};
     for (let seed = first; seed < first + count; seed++) {
-      const { violations, counts } = await runMonth(seed);
+      const { violations, counts } = await (values.ring ? runOnRing : runMonth)(seed);
       for (const [name, n] of Object.entries(counts)) sums[name] = n + (sums[name] ?? 0);
       if (violations.length === 0) continue;
       failedSeeds.push(seed);
