@@ -52,7 +52,7 @@ export class Keeping {
     this.#custodian = custodian;
     context.port.handle(payload => this.#answer(payload), signal);
     this.#stopServing = context.disk.serve(term => {
-      this.#service = new Service({ ...context, signal: term }, { roster, recruiter, custodian });
+      this.#service = new Service({ ...context, signal: term }, { roster, custodian });
     });
   }
 

@@ -44,7 +44,7 @@ export class Recruiter {
       try {
         return await this.#recruit(id, record, isUrgent);
       } catch (error) {
-        tolerate(this.#context.port.environment)(error);
+        if (!this.#context.signal.aborted) tolerate(this.#context.port.environment)(error);
         return 'failed';
       } finally {
         this.#listeners.delete(id);

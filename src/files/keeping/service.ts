@@ -5,7 +5,7 @@ import { Keeper } from './keeper.ts';
 import type { Answer } from './messages.ts';
 import { Note } from './note.ts';
 import type { Context } from './port.ts';
-import type { Recruiter } from './recruiter.ts';
+import { Recruiter } from './recruiter.ts';
 import type { Roster } from './roster.ts';
 import { Routine } from './routine.ts';
 import { scrub } from './scrub.ts';
@@ -27,7 +27,6 @@ const AUDIT_RETRY_MS = 5 * MINUTE_MS;
 
 export interface ServiceParts {
   readonly roster: Roster;
-  readonly recruiter: Recruiter;
   readonly custodian: Custodian;
 }
 
@@ -47,7 +46,9 @@ export class Service {
     this.#context = context;
     this.#note = new Note(context);
     this.#keeper = new Keeper(context, { ...parts, note: this.#note });
-    this.#steward = new Steward(context, { ...parts, note: this.#note });
+    // With a recruiter of its own, a long repair does not delay the files that this tab adds.
+    const recruiter = new Recruiter(context, parts.roster);
+    this.#steward = new Steward(context, { roster: parts.roster, recruiter, note: this.#note });
     this.#startMs = port.environment.now();
     this.#heartbeats = new Routine(port.environment, signal, () => this.#heartbeat());
     const audits = new Routine(port.environment, signal, () => this.#audit());

@@ -2,12 +2,14 @@ import { expect } from 'chai';
 import { keepersOf } from '../../../src/files/keeping/record.ts';
 import { checkTiming, DAY_MS, HOUR_MS, MINUTE_MS } from '../../../src/files/keeping/timing.ts';
 import type { FileStatus } from '../../../src/files/types.ts';
+import { isLong } from '../../scale.ts';
 import type { Store } from './model/store.ts';
 import type { Browser, Tab } from './model/tab.ts';
 import { recordIn, shardOf, World } from './model/world.ts';
 
 const ID = 'a'.repeat(64);
 const SIZE = 10_000;
+const FILE_COUNT = isLong ? 5_000 : 400;
 
 /** Hand-written scenarios on the model. `World` checks the invariants throughout. */
 class Scene {
@@ -207,9 +209,9 @@ describe('keeping files (on a model of the ring)', () => {
       expect([scene.holders.length, scene.keeperCount]).to.eql([2, 2]);
     });
 
-    it('reads no record one by one while 1,000 files rest', async () => {
+    it(`reads no record one by one while ${FILE_COUNT} files rest`, async () => {
       const [tab] = await scene.open(3);
-      const ids = Array.from({ length: 1_000 }, () => world.newId());
+      const ids = Array.from({ length: FILE_COUNT }, () => world.newId());
       const adds = ids.map(id => tab!.add(id, SIZE, { copies: 1 }).then(() => tab!.pin(id, 'row')));
       await scene.result(Promise.all(adds), 2 * DAY_MS);
       const before = { ...world.counts };

@@ -1,5 +1,5 @@
 import { FilesError, MemoryDisk, MemoryVolume, openFiles, type Files } from '../../../src/files/index.ts';
-import { TabringError, type Role, type Tabring } from '../../../src/index.ts';
+import { TabringError, type PeerId, type Role, type Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { bytesOf, isSame, NETWORK, sample } from '../world.ts';
 import type { Report } from './month.ts';
@@ -49,9 +49,11 @@ class Storm {
   readonly #doubtful = new Set<string>();
   readonly #people: Person[] = [];
   #serial = 1;
+  /** The tabs of the older network, while the younger one must not meet them. */
+  #cutOff: PeerId[] | null = null;
 
   constructor(seed: number) {
-    this.simulation = new Simulation({ seed, slotCount: 16, network: NETWORK });
+    this.simulation = new Simulation({ seed, slotCount: 16, network: NETWORK, hasManyFounders: true });
   }
 
   async run(): Promise<void> {
@@ -79,7 +81,7 @@ class Storm {
     const disputed = sample(5_000, 100);
     const id = await this.#add(this.#people[0]!.files, disputed);
     await this.#pin(user, await this.#add(user, sample(300_000, 101)));
-    simulation.partition([[user, ...this.#people.map(({ files }) => files)].map(({ ring }) => ring.id), []]);
+    this.#cutOff = [user, ...this.#people.map(({ files }) => files)].map(({ ring }) => ring.id);
     const { files: founder } = await this.#open(await this.#join('always-on'), { space: 0 });
     await this.#arrive();
     await this.#arrive();
@@ -89,6 +91,7 @@ class Storm {
     const status = await user.status(id).catch((error: FilesError) => error.code);
     if (status === 'gone') this.#count('droppedApart');
     const { id: young } = founder.ring.lineage;
+    this.#cutOff = null;
     simulation.heal();
     await founder.ring.merge(user.ring.snapshot().self!);
     while (!(await user.ring.lineage.hasMerged(young))) await simulation.sleep(1_000);
@@ -157,7 +160,10 @@ class Storm {
   }
 
   #join(role: Role): Promise<Tabring> {
-    return this.simulation.join({ network: 'files', role });
+    const joining = this.simulation.join({ network: 'files', role });
+    // The simulation would put the new tab on a random side.
+    if (this.#cutOff) this.simulation.partition([this.#cutOff]);
+    return joining;
   }
 
   async #open(ring: Tabring, options: { space?: number; volume?: MemoryVolume } = {}): Promise<Person> {
