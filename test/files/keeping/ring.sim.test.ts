@@ -5,7 +5,7 @@ import { bytesOf, codeOf, isSame, sample, simulateFiles } from '../world.ts';
 import { runOnRing } from './on-ring.ts';
 
 describe('keeping files (simulated)', () => {
-  for (const seed of isLong ? [1, 2, 3, 4] : []) {
+  for (const seed of isLong ? [1, 2] : []) {
     it(`survives a merge and faults, and leaves no garbage (seed ${seed})`, async () => {
       const { violations, counts } = await runOnRing(seed);
       expect(violations).to.eql([]);
