@@ -1,2 +1,9 @@
 /** The entries besides `tabring` itself that an application's module can import, as `tabring/NAME`. */
-export const LIBRARIES = ['collections', 'objects', 'queues', 'streams', 'management', 'files'] as const;
+export const LIBRARIES = [
+  'collections',
+  'objects',
+  'queues',
+  'streams',
+  'management',
+  'files',
+] as const;

@@ -18,7 +18,11 @@ async function run(): Promise<void> {
     url === null ? {} : await import(/* @vite-ignore */ url)
   ) as ApplicationModule;
   const { options, filesOptions, default: start } = application;
-  if (url !== null && typeof start !== 'function' && (start !== undefined || !(options ?? filesOptions))) {
+  if (
+    url !== null &&
+    typeof start !== 'function' &&
+    (start !== undefined || !(options ?? filesOptions))
+  ) {
     throw new Error(
       'it must export a default function, which is called with the ring, or `options`',
     );

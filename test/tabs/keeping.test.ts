@@ -21,7 +21,9 @@ interface Person {
 /** The file of the profile that has the pieces. The browser chooses its name. */
 function storedFile({ browser }: Person): string {
   const folder = join(browser.profile!, 'Default', 'File System');
-  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(name => join(folder, name));
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(name =>
+    join(folder, name),
+  );
   const found = paths.filter(path => statSync(path, { throwIfNoEntry: false })?.size === SIZE);
   assert.equal(found.length, 1, `one file of ${SIZE} bytes among ${paths.join(' ')}`);
   return found[0]!;
@@ -43,7 +45,11 @@ describe('a file in browsers with profiles on disk', () => {
   async function arrive(role: 'always-on' | 'guest', space: number): Promise<Person> {
     const browser = await lab.launch({ profile: true });
     const tab = await browser.openTab('/test/tabs/pages/keeping.html');
-    await tab.evaluate(options => keeping.join(options), { network: 'test', signaling: lab.signaling.url, role });
+    await tab.evaluate(options => keeping.join(options), {
+      network: 'test',
+      signaling: lab.signaling.url,
+      role,
+    });
     await tab.evaluate(options => keeping.open(options), { space, timing: TIMING });
     return { browser, tab };
   }
@@ -86,7 +92,9 @@ describe('a file in browsers with profiles on disk', () => {
     newcomer = await arrive('guest', 1e9);
     await reader.tab.evaluate(options => keeping.open(options), { space: 1e9, timing: TIMING });
     await untilPresentKeepers(3);
-    const [good, ...others] = [survivor, newcomer, reader].map(one => readFileSync(storedFile(one)));
+    const [good, ...others] = [survivor, newcomer, reader].map(one =>
+      readFileSync(storedFile(one)),
+    );
     for (const other of others) assert.ok(other.equals(good!));
   });
 
@@ -104,7 +112,10 @@ describe('a file in browsers with profiles on disk', () => {
   it('is not harmed by a full disk, which gives no-space', async () => {
     const { tab, browser } = newcomer;
     const session = await browser.context.newCDPSession(tab.page);
-    await session.send('Storage.overrideQuotaForOrigin', { origin: new URL(lab.url).origin, quotaSize: 3e6 });
+    await session.send('Storage.overrideQuotaForOrigin', {
+      origin: new URL(lab.url).origin,
+      quotaSize: 3e6,
+    });
     const own = await tab.evaluate(() => keeping.failure(keeping.files.add(keeping.sample(3e6))));
     assert.match(own, /^no-space: /);
     const foreign = await survivor.tab.evaluate(async () => {
@@ -125,7 +136,10 @@ describe('a file in browsers with profiles on disk', () => {
     await survivor.browser.kill();
     const { failure, ms } = await reader.tab.evaluate(async file => {
       const startMs = performance.now();
-      return { failure: await keeping.failure(keeping.files.blob(file)), ms: performance.now() - startMs };
+      return {
+        failure: await keeping.failure(keeping.files.blob(file)),
+        ms: performance.now() - startMs,
+      };
     }, lonely);
     t.diagnostic(`away after ${Math.round(ms)} ms`);
     assert.match(failure, new RegExp(`^away: .*${disk}`));

@@ -169,19 +169,23 @@ describe('tabring-member', () => {
   it('runs the signaling server and a module of the application, and keeps a file', () =>
     withLab({}, async lab => {
       const args = command('--serve-signaling', '0', '--module', 'app/my module.js', '--data', 'b');
-      await withMember([...args, '--space', '1.5G'], { cwd: folder, signal: 'SIGTERM' }, async ({ said }) => {
-        const [line] = await said(/^tabring signaling server: /);
-        await said(/^tab 1: is on the ring/);
-        await said(/^tab 1: keeps up to 1.5 GB of files/);
-        const guest = await visitFiles(lab, /http:\S+/.exec(line!)![0]);
-        await addElsewhere(guest);
-        const answer = await guest.evaluate(async () => {
-          const other = (await keeping.ring.survey()).find(({ version }) => version === '7');
-          const pipe = await keeping.ring.connect(other!.ref.peer, 'bye');
-          return [await keeping.ring.request(other!.ref.peer, null), await pipe.closed];
-        });
-        assert.deepEqual(answer, [['hello', 'always-on', true, true, 1.5e9], 'closed-by-peer']);
-      });
+      await withMember(
+        [...args, '--space', '1.5G'],
+        { cwd: folder, signal: 'SIGTERM' },
+        async ({ said }) => {
+          const [line] = await said(/^tabring signaling server: /);
+          await said(/^tab 1: is on the ring/);
+          await said(/^tab 1: keeps up to 1.5 GB of files/);
+          const guest = await visitFiles(lab, /http:\S+/.exec(line!)![0]);
+          await addElsewhere(guest);
+          const answer = await guest.evaluate(async () => {
+            const other = (await keeping.ring.survey()).find(({ version }) => version === '7');
+            const pipe = await keeping.ring.connect(other!.ref.peer, 'bye');
+            return [await keeping.ring.request(other!.ref.peer, null), await pipe.closed];
+          });
+          assert.deepEqual(answer, [['hello', 'always-on', true, true, 1.5e9], 'closed-by-peer']);
+        },
+      );
     }));
 
   it('keeps a file with --space, after its adder has gone and after a restart', ONLY_LONG, () =>

@@ -41,7 +41,18 @@ export interface RingPort {
 /** The part of a `Disk` that keeping uses. */
 export type KeepingDisk = Pick<
   Disk,
-  'id' | 'isDurable' | 'file' | 'files' | 'watch' | 'retain' | 'remove' | 'usage' | 'serve' | 'exclusive' | 'readNote' | 'writeNote'
+  | 'id'
+  | 'isDurable'
+  | 'file'
+  | 'files'
+  | 'watch'
+  | 'retain'
+  | 'remove'
+  | 'usage'
+  | 'serve'
+  | 'exclusive'
+  | 'readNote'
+  | 'writeNote'
 >;
 
 /** What keeping needs of the swarm. */

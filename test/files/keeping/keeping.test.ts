@@ -242,20 +242,22 @@ describe('keeping files (on a model of the ring)', () => {
 
     it('commits either a pin or the drop that it races', async () => {
       const results = new Set<unknown>();
-      for (let delayMs = 0; delayMs <= 150; delayMs += 50) {
+      for (let delayMs = 0; delayMs <= 300; delayMs += 50) {
         scene = new Scene();
         const [tab] = await scene.open(1);
         await scene.result(tab!.add(ID, SIZE), 1.6 * DAY_MS);
         const pinned = new Promise(resolve => {
           scene.world.onRead = (_, sortKey) => {
-            if (sortKey === `p/${ID}/`) resolve(tab!.sleep(delayMs));
+            const releasedMs =
+              scene.world.clock.nowMs - (recordIn(scene.store, ID)?.releasedAt ?? Infinity);
+            if (sortKey === `r/${ID}` && releasedMs >= DAY_MS) resolve(tab!.sleep(delayMs));
           };
         }).then(() => tab!.pin(ID, 'late'));
         const result = await scene.result(pinned, 3 * DAY_MS);
         expect(scene.holders).to.have.length(result === 'gone' ? 0 : 1);
         results.add(result);
       }
-      expect([...results]).to.include('gone');
+      expect([...results]).to.eql([undefined, 'gone']);
     });
 
     it('does not delete a file that another tab of the browser adds at that moment', async () => {

@@ -280,14 +280,14 @@ class Month {
     else this.#act(tab => Promise.all(['a', 'b'].map(name => tab.unpin(file.id, name))).then());
   }
 
-  /** Aims a pin at a transaction that may drop a file, and an `add` at one that may delete it. */
+  /** Aims a pin at a collection that may drop a file, and an `add` at a transaction that may delete it. */
   #race({ browser }: Tab, sortKey: string): void {
     const { world } = this;
     const file = sortKey.startsWith('r/') ? this.#files.get(sortKey.slice(2)) : undefined;
     const record = file && !this.#isOver ? recordIn(browser.store, file.id) : null;
-    if (!file || !record || record.releasedAt === null || world.random.next() > 0.15) return;
+    if (!file || !record || record.releasedAt === null || world.random.next() > 0.1) return;
     const near = world.browsers.filter(({ store }) => store === browser.store);
-    this.#later(world.random.below(150), () => {
+    this.#later(world.random.below(300), () => {
       world.count(record.droppedAt === null ? 'racingPins' : 'racingAdds');
       if (record.droppedAt === null) this.#act(tab => this.#pin(tab, file), near);
       else this.#act(tab => this.#add(tab, file).then(() => this.#pin(tab, file)), [browser]);

@@ -1,4 +1,10 @@
-import { FilesError, MemoryDisk, MemoryVolume, openFiles, type Files } from '../../../src/files/index.ts';
+import {
+  FilesError,
+  MemoryDisk,
+  MemoryVolume,
+  openFiles,
+  type Files,
+} from '../../../src/files/index.ts';
 import { TabringError, type PeerId, type Role, type Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { bytesOf, isSame, NETWORK, sample } from '../world.ts';
@@ -53,7 +59,12 @@ class Storm {
   #cutOff: PeerId[] | null = null;
 
   constructor(seed: number) {
-    this.simulation = new Simulation({ seed, slotCount: 16, network: NETWORK, hasManyFounders: true });
+    this.simulation = new Simulation({
+      seed,
+      slotCount: 16,
+      network: NETWORK,
+      hasManyFounders: true,
+    });
   }
 
   async run(): Promise<void> {
@@ -132,15 +143,23 @@ class Storm {
   async #check(user: Files, id: string): Promise<void> {
     if (this.#doubtful.has(id)) return this.#count('doubtfulPins');
     const content = this.#contents.get(id)!;
-    const state = await user.status(id).then(status => status.state, (error: FilesError) => error.code);
-    const copies = this.#people.map(({ volume }) => volume.file(id)).filter(file => file?.retention === 'kept');
+    const state = await user.status(id).then(
+      status => status.state,
+      (error: FilesError) => error.code,
+    );
+    const copies = this.#people
+      .map(({ volume }) => volume.file(id))
+      .filter(file => file?.retention === 'kept');
     if (!this.#pinned.has(id)) {
       if (state === 'gone' && copies.length === 0) return this.#count('deleted');
-      return void this.violations.push(`${id} has no pin, but is ${state} on ${copies.length} disks`);
+      return void this.violations.push(
+        `${id} has no pin, but is ${state} on ${copies.length} disks`,
+      );
     }
     const isWhole = isSame(await bytesOf(user.read(id)), content);
     const wholeCount = copies.filter(file => file?.missing === 0).length;
-    if (isWhole && state === 'kept' && (wholeCount >= 3 || content.length <= 2048)) return this.#count('survivors');
+    if (isWhole && state === 'kept' && (wholeCount >= 3 || content.length <= 2048))
+      {return this.#count('survivors');}
     this.violations.push(`${id} has a pin, but is ${state} on ${wholeCount} disks`);
   }
 
@@ -166,7 +185,10 @@ class Storm {
     return joining;
   }
 
-  async #open(ring: Tabring, options: { space?: number; volume?: MemoryVolume } = {}): Promise<Person> {
+  async #open(
+    ring: Tabring,
+    options: { space?: number; volume?: MemoryVolume } = {},
+  ): Promise<Person> {
     const { environment } = ring;
     const { space = 1e9, volume = new MemoryVolume({ environment, isDurable: true }) } = options;
     const disk = new MemoryDisk(volume);

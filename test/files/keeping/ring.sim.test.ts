@@ -14,21 +14,30 @@ describe('keeping files (simulated)', () => {
   }
 
   it('pins with the transaction of the application, or not at all', () =>
-    simulateFiles(1, async ({ simulation, files: [files] }) => {
-      const { ring } = files!;
-      const [kept, dropped] = [await files!.add(sample(3_000, 1)), await files!.add(sample(3_000, 2))];
-      await ring.transaction(tx => files!.in(tx).pin(kept.id, 'post/1'));
-      const failing = ring.transaction(async tx => {
-        await files!.in(tx).pin(dropped.id, 'post/2');
-        await files!.in(tx).unpin(kept.id, 'post/1');
-        tx.put('post/2', dropped.id);
-        await files!.in(tx).pin('0'.repeat(64), 'post/2');
-      });
-      expect(await codeOf(failing)).to.equal('not-found');
-      await simulation.sleep(10_000);
-      expect([await files!.has(kept.id), await files!.has(dropped.id)]).to.eql([true, false]);
-      expect(await ring.get('post/2')).to.equal(undefined);
-    }, { files: { timing: { addedMs: 1_000, releasedMs: 1_000, collectMs: 1_000, auditMs: 1_000 } } }));
+    simulateFiles(
+      1,
+      async ({ simulation, files: [files] }) => {
+        const { ring } = files!;
+        const [kept, dropped] = [
+          await files!.add(sample(3_000, 1)),
+          await files!.add(sample(3_000, 2)),
+        ];
+        await ring.transaction(tx => files!.in(tx).pin(kept.id, 'post/1'));
+        const failing = ring.transaction(async tx => {
+          await files!.in(tx).pin(dropped.id, 'post/2');
+          await files!.in(tx).unpin(kept.id, 'post/1');
+          tx.put('post/2', dropped.id);
+          await files!.in(tx).pin('0'.repeat(64), 'post/2');
+        });
+        expect(await codeOf(failing)).to.equal('not-found');
+        await simulation.sleep(10_000);
+        expect([await files!.has(kept.id), await files!.has(dropped.id)]).to.eql([true, false]);
+        expect(await ring.get('post/2')).to.equal(undefined);
+      },
+      {
+        files: { timing: { addedMs: 1_000, releasedMs: 1_000, collectMs: 1_000, auditMs: 1_000 } },
+      },
+    ));
 
   it('rejects a read with away within 3 s, and waits for the keeper if asked to', () =>
     simulateFiles(4, async ({ simulation, files, volumes, crash, open }) => {
@@ -45,7 +54,9 @@ describe('keeping files (simulated)', () => {
 
   it('touches only the row of each disk, once, in five idle minutes', () =>
     simulateFiles(2, async ({ simulation, files, rings }) => {
-      const added = await Promise.all([1, 2, 3].map(n => files[0]!.add(sample(3_000, n), { copies: 2 })));
+      const added = await Promise.all(
+        [1, 2, 3].map(n => files[0]!.add(sample(3_000, n), { copies: 2 })),
+      );
       await Promise.all(added.map(({ id }) => files[0]!.kept(id)));
       await simulation.sleep(10_000);
       const started = (kind: 'reads' | 'writes'): number =>
@@ -67,12 +78,16 @@ describe('keeping files (simulated)', () => {
       volume = volumes[0]!;
       crash(files[0]!);
     });
-    await simulateFiles(2, async ({ simulation, files, open }) => {
-      expect(await codeOf(files[0]!.pin(id, 'post/1'))).to.equal('not-found');
-      await open({}, volume);
-      await simulation.sleep(40_000);
-      await files[0]!.pin(id, 'post/1');
-      expect((await files[0]!.status(id)).state).to.equal('kept');
-    }, { simulation: { seed: 2 } });
+    await simulateFiles(
+      2,
+      async ({ simulation, files, open }) => {
+        expect(await codeOf(files[0]!.pin(id, 'post/1'))).to.equal('not-found');
+        await open({}, volume);
+        await simulation.sleep(40_000);
+        await files[0]!.pin(id, 'post/1');
+        expect((await files[0]!.status(id)).state).to.equal('kept');
+      },
+      { simulation: { seed: 2 } },
+    );
   });
 });

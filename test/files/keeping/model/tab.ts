@@ -2,7 +2,7 @@ import { FilesError } from '../../../../src/files/errors.ts';
 import { Keeping } from '../../../../src/files/keeping/keeping.ts';
 import type { KeepingDisk, RingPort, RowTransaction } from '../../../../src/files/keeping/port.ts';
 import { checkTiming } from '../../../../src/files/keeping/timing.ts';
-import { TabringError, type Environment, type PeerId, type Value } from '../../../../src/index.ts';
+import { TabringError, type Environment, type PeerId, type RangeOptions, type RangePage, type Value } from '../../../../src/index.ts';
 import type { Random } from '../../../../src/simulation/index.ts';
 import type { Clock } from './clock.ts';
 import { Attempt, pageOf, type Store, type Write } from './store.ts';
@@ -34,7 +34,7 @@ export interface Surroundings {
   reach(from: Tab, peer: PeerId): Tab | undefined;
   members(store: Store): PeerId[];
   onAttend(tab: Tab): void;
-  /** A transaction is about to read this row. */
+  /** A transaction is about to read this row, or a collection has just scanned it. */
   onRead(tab: Tab, sortKey: string): void;
   commit(tab: Tab, writes: readonly Write[]): void;
   /** The tab is about to fetch a file, remove it or turn it into cache. */
@@ -123,6 +123,15 @@ export class Tab {
     return read(this.browser.store);
   }
 
+  async #range(partition: string, range: RangeOptions): Promise<RangePage> {
+    const page = await this.#read(store => pageOf(store.range(partition, range), range));
+    if (range.prefix !== undefined || !page.entries.some(([key]) => key.startsWith('r/'))) return page;
+    // The scan of a collection is large, so it is outdated when it arrives.
+    for (const [sortKey] of page.entries) this.#world.onRead(this, sortKey);
+    await this.sleep(3 * TICK_MS);
+    return page;
+  }
+
   async #transaction<T>(work: (tx: RowTransaction) => Promise<T>): Promise<T> {
     const world = this.#world;
     for (;;) {
@@ -171,8 +180,7 @@ export class Tab {
       },
       transaction: work => this.#transaction(work),
       get: (partition, sortKey) => this.#read(store => store.rows(partition).get(sortKey)?.value),
-      range: (partition, range) =>
-        this.#read(store => pageOf(store.range(partition, range), range)),
+      range: (partition, range) => this.#range(partition, range),
       request: (peer, payload, timeoutMs) => this.#request(peer, payload, timeoutMs),
       handle: handler => void (this.handler = handler),
       members: () => this.#read(store => this.#world.members(store)),
