@@ -1,5 +1,5 @@
 import { FilesError } from '../../../src/files/errors.ts';
-import { DISKS, parseDiskRow } from '../../../src/files/keeping/disk-row.ts';
+import { DISKS } from '../../../src/files/keeping/disk-row.ts';
 import { INLINE_BYTES, keepersOf } from '../../../src/files/keeping/record.ts';
 import { SHARDS } from '../../../src/files/keeping/rows.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../src/files/keeping/timing.ts';
@@ -169,7 +169,7 @@ class Month {
       !(record.elsewhere && record.adder === volume.id);
     // A disk that was lost only hours ago may not have caused a scan yet.
     const listed = keepersOf(record).filter(disk => {
-      const seenAt = parseDiskRow(store.rows(DISKS).get(disk)?.value)?.seenAt ?? -Infinity;
+      const seenAt = world.seenAt.get(disk) ?? -Infinity;
       return world.clock.nowMs - seenAt < 7 * DAY_MS + AUDIT_MS;
     });
     if (present.filter(isKeeper).length >= record.copies || listed.length >= 2 * record.copies) {

@@ -158,8 +158,9 @@ class Storm {
     }
     const isWhole = isSame(await bytesOf(user.read(id)), content);
     const wholeCount = copies.filter(file => file?.missing === 0).length;
-    if (isWhole && state === 'kept' && (wholeCount >= 3 || content.length <= 2048))
-      {return this.#count('survivors');}
+    if (isWhole && state === 'kept' && (wholeCount >= 3 || content.length <= 2048)) {
+      return this.#count('survivors');
+    }
     this.violations.push(`${id} has a pin, but is ${state} on ${wholeCount} disks`);
   }
 

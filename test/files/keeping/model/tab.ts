@@ -2,7 +2,14 @@ import { FilesError } from '../../../../src/files/errors.ts';
 import { Keeping } from '../../../../src/files/keeping/keeping.ts';
 import type { KeepingDisk, RingPort, RowTransaction } from '../../../../src/files/keeping/port.ts';
 import { checkTiming } from '../../../../src/files/keeping/timing.ts';
-import { TabringError, type Environment, type PeerId, type RangeOptions, type RangePage, type Value } from '../../../../src/index.ts';
+import {
+  TabringError,
+  type Environment,
+  type PeerId,
+  type RangeOptions,
+  type RangePage,
+  type Value,
+} from '../../../../src/index.ts';
 import type { Random } from '../../../../src/simulation/index.ts';
 import type { Clock } from './clock.ts';
 import { Attempt, pageOf, type Store, type Write } from './store.ts';
@@ -125,7 +132,8 @@ export class Tab {
 
   async #range(partition: string, range: RangeOptions): Promise<RangePage> {
     const page = await this.#read(store => pageOf(store.range(partition, range), range));
-    if (range.prefix !== undefined || !page.entries.some(([key]) => key.startsWith('r/'))) return page;
+    const hasRecords = page.entries.some(([key]) => key.startsWith('r/'));
+    if (range.prefix !== undefined || !hasRecords) return page;
     // The scan of a collection is large, so it is outdated when it arrives.
     for (const [sortKey] of page.entries) this.#world.onRead(this, sortKey);
     await this.sleep(3 * TICK_MS);

@@ -41,6 +41,8 @@ export class World implements Surroundings {
   readonly counts: Record<string, number> = {};
   /** The lineages whose rows are not lost, and have not all been merged. */
   readonly stores = new Set<Store>();
+  /** When each disk last wrote its row. The row itself is deleted when the disk is lost. */
+  readonly seenAt = new Map<string, number>();
   failureRatio = 0;
   onRead: Surroundings['onRead'] = () => {};
   /** Called before a disk deletes a file. */
@@ -166,6 +168,7 @@ export class World implements Surroundings {
     }
     for (const write of writes) {
       store.write(write);
+      if (write.sortKey === volume.id && write.value) this.seenAt.set(volume.id, this.clock.nowMs);
       this.#recordWrittenAt.set(write.sortKey, this.clock.nowMs);
       this.count('writes');
     }
