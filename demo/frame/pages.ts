@@ -16,7 +16,7 @@ export const PAGES: readonly DemoPage[] = [
   { path: 'demo/vouchers/', name: 'Vouchers', isLive: true },
   { path: 'demo/shop/', name: 'Shop', isLive: true },
   { path: 'demo/meters/', name: 'Meters', isLive: true },
-  { path: 'demo/live/', name: 'Live', isLive: true },
+  { path: 'demo/live/', name: 'Video', isLive: true },
   { path: 'demo/drive/', name: 'Drive', isLive: true },
   { path: 'demo/control/', name: 'Control room', isLive: true },
   { path: 'demo/simulation/', name: 'Simulation', isLive: false },

@@ -71,7 +71,7 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
 };
 
 /** The tests of these pages call `assertAccessible` themselves, in states that take long to reach. */
-const CHECKED_ELSEWHERE = new Set(['Vouchers', 'Shop', 'Meters', 'Live', 'Drive', 'Control room']);
+const CHECKED_ELSEWHERE = new Set(['Vouchers', 'Shop', 'Meters', 'Video', 'Drive', 'Control room']);
 
 /** Runs the code on the first screen, on the network of the page. */
 async function runSnippet(page: Page): Promise<void> {
