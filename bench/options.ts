@@ -3,7 +3,15 @@ import { ARITY_MAX, ARITY_MIN } from '../src/routing/ideals.ts';
 import { chosen, integer, integers, parseArguments } from '../scripts/arguments.ts';
 
 /** Each has a folder whose `run.ts` exports `measure`. */
-export const LAYERS = ['objects', 'queues', 'pipes', 'streams', 'files', 'management'] as const;
+export const LAYERS = [
+  'objects',
+  'queues',
+  'pipes',
+  'streams',
+  'files',
+  'management',
+  'offline',
+] as const;
 
 export const PARTS = [
   'tabs',

@@ -146,6 +146,7 @@ const LAYER_BENCHMARKS = {
   streams: () => import('./streams/run.ts'),
   files: () => import('./files/run.ts'),
   management: () => import('./management/run.ts'),
+  offline: () => import('./offline/run.ts'),
 };
 
 async function runLayers({ parts }: BenchOptions): Promise<void> {

@@ -3,6 +3,7 @@ import type { Tabring } from 'tabring';
 import { usePresence, useRows, useSearch, useUndo } from 'tabring/react';
 import { CardView, TextForm, type BoardProps } from './card-view.tsx';
 import { addCard, LISTS, moveCard, openBoard, type Card, type Data } from './data.ts';
+import { OutboxView } from './outbox-view.tsx';
 
 /** The board of one network. `name` is shown to the other users. */
 export function Board({ ring, name }: { ring: Tabring; name: string }) {
@@ -41,6 +42,7 @@ function Lists({ data }: { data: Data }) {
           Redo
         </button>
       </div>
+      <OutboxView ring={data.ring} />
       {problem && <p role="alert">{problem}</p>}
       <div className="lists">
         {LISTS.map(list => (
@@ -59,7 +61,7 @@ interface ListProps extends BoardProps {
 
 function List({ data, run, list, found }: ListProps) {
   const query = data.cards.where({ list }).orderBy('place');
-  const { rows, isLoading, error } = useRows(query, { size: 1_000 });
+  const { rows, pending, isLoading, error } = useRows(query, { size: 1_000 });
   const onDrop = (event: DragEvent) => {
     if (event.defaultPrevented) return; // A card has handled the drop.
     event.preventDefault();
@@ -75,7 +77,11 @@ function List({ data, run, list, found }: ListProps) {
       <ul>
         {rows.map((card, index) =>
           found?.every(({ id }) => id !== card.id) ? null : (
-            <CardView key={card.id} {...{ data, run, card, index }} />
+            <CardView
+              key={card.id}
+              isPending={pending.has(card.id)}
+              {...{ data, run, card, index }}
+            />
           ),
         )}
       </ul>

@@ -23,10 +23,11 @@ export function CardView({
   run,
   card,
   index,
-}: BoardProps & { card: board.Card; index: number }) {
+  isPending,
+}: BoardProps & { card: board.Card; index: number; isPending: boolean }) {
   const { id, list, title } = card;
-  const { rows: comments } = useRows(data.comments.where({ card: id }).orderBy('at'));
-  const { row: picture } = useRow(data.pictures, id);
+  const { rows: comments, pending } = useRows(data.comments.where({ card: id }).orderBy('at'));
+  const { row: picture, isPending: isPicturePending } = useRow(data.pictures, id);
   const item = useRef<HTMLLIElement>(null);
   useEffect(() => void (focused === id && item.current?.focus()), [id]);
 
@@ -59,7 +60,7 @@ export function CardView({
   return (
     <li
       ref={item}
-      className="card"
+      className={isPending || isPicturePending || pending.size > 0 ? 'card pending' : 'card'}
       aria-label={title}
       tabIndex={0}
       draggable
@@ -75,18 +76,18 @@ export function CardView({
         <p key={comment.id}>{comment.text}</p>
       ))}
       <div className="tools">
-        <TextForm label="Comment" onText={text => run(board.addComment(data, id, text))} />
+        <TextForm label="Comment" onText={text => run(board.addComment(data, card, text))} />
         <label>
           Picture
           <input
             type="file"
             accept="image/*"
             onChange={({ target: { files } }) =>
-              files?.[0] && run(board.setPicture(data, id, files[0]))
+              files?.[0] && run(board.setPicture(data, card, files[0]))
             }
           />
         </label>
-        <button onClick={() => run(board.deleteCard(data, id))}>Delete</button>
+        <button onClick={() => run(board.deleteCard(data, card))}>Delete</button>
       </div>
     </li>
   );

@@ -1,29 +1,68 @@
 import { generateKeyBetween } from 'fractional-indexing';
 import type { Tabring } from 'tabring';
-import { collection, Presence, UndoManager } from 'tabring/collections';
+import {
+  actions,
+  collection,
+  Presence,
+  UndoManager,
+  type StoreTransaction,
+} from 'tabring/collections';
 import * as v from 'valibot';
 
 export const LISTS = ['To do', 'Doing', 'Done'];
 const PICTURE_PIXELS = 1_000;
+/** Reads what the user sees, with the changes that are not committed yet. */
+const OPTIMISTIC = { optimistic: true };
 
 const CARD = v.object({ id: v.string(), list: v.string(), place: v.string(), title: v.string() });
 const COMMENT = v.object({ id: v.string(), card: v.string(), at: v.string(), text: v.string() });
 const PICTURE = v.object({ id: v.string(), bytes: v.instance(Uint8Array) });
 export type Card = v.InferOutput<typeof CARD>;
+type Comment = v.InferOutput<typeof COMMENT>;
 export type Data = ReturnType<typeof openBoard>;
 
+/** The title is in each action, so that the outbox can name the card. */
+type Named = Pick<Card, 'id' | 'title'>;
+
 export function openBoard(ring: Tabring, name: string) {
-  return {
-    cards: collection(ring, 'cards', {
-      row: CARD,
-      indexes: { places: ['list', 'place'] },
-      search: ['title'],
-    }),
-    comments: collection(ring, 'comments', { row: COMMENT, indexes: { card: ['card', 'at'] } }),
-    pictures: collection(ring, 'pictures', { row: PICTURE }),
-    undo: new UndoManager(ring),
-    presence: new Presence(ring, 'board', { name }),
+  const cards = collection(ring, 'cards', {
+    row: CARD,
+    indexes: { places: ['list', 'place'] },
+    search: ['title'],
+    offline: true,
+  });
+  const comments = collection(ring, 'comments', {
+    row: COMMENT,
+    indexes: { card: ['card', 'at'] },
+    offline: true,
+  });
+  const pictures = collection(ring, 'pictures', { row: PICTURE, offline: true });
+  // An action may be committed days after it was made.
+  const checkCard = async (tx: StoreTransaction, id: string) => {
+    if (!(await cards.in(tx).get(id))) throw new Error('The card has been deleted.');
   };
+  const edits = actions(ring, 'board', {
+    addCard: (tx, card: Card) => cards.in(tx).insert(card),
+    async moveCard(tx, { id, list, place }: Card) {
+      await checkCard(tx, id);
+      await cards.in(tx).update(id, { list, place });
+    },
+    async deleteCard(tx, { id, commentIds }: Named & { commentIds: string[] }) {
+      for (const comment of commentIds) await comments.in(tx).delete(comment);
+      await pictures.in(tx).delete(id);
+      await cards.in(tx).delete(id);
+    },
+    async addComment(tx, { id, card, at, text }: Comment & Pick<Card, 'title'>) {
+      await checkCard(tx, card);
+      await comments.in(tx).insert({ id, card, at, text });
+    },
+    async setPicture(tx, { id, bytes }: Named & { bytes: Uint8Array<ArrayBuffer> }) {
+      await checkCard(tx, id);
+      await pictures.in(tx).put({ id, bytes });
+    },
+  });
+  const presence = new Presence(ring, 'board', { name });
+  return { ring, cards, comments, pictures, edits, undo: new UndoManager(ring), presence };
 }
 
 /** Not `crypto.randomUUID`, which pages on plain http lack. */
@@ -33,7 +72,7 @@ function newId(): string {
 
 /** The sort key that puts a card at index `to` of a list; by default at its end. */
 async function findPlace({ cards }: Data, list: string, id: string, to = Infinity) {
-  const all = await cards.where({ list }).orderBy('place').all();
+  const all = await cards.where({ list }).orderBy('place').all(OPTIMISTIC);
   const others = all.filter(card => card.id !== id);
   const index = Math.min(Math.max(to, 0), others.length);
   if (all[index]?.id === id) return all[index].place;
@@ -46,35 +85,34 @@ async function findPlace({ cards }: Data, list: string, id: string, to = Infinit
 export async function addCard(data: Data, list: string, title: string) {
   const id = newId();
   const place = await findPlace(data, list, id);
-  await data.undo.transaction(tx => data.cards.in(tx).insert({ id, list, place, title }));
+  await data.undo.action(data.edits.addCard({ id, list, place, title }));
 }
 
 export async function moveCard(data: Data, id: string, list: string, to?: number) {
+  const card = await data.cards.get(id, OPTIMISTIC);
+  if (!card) return; // Something else was dropped on the list.
   const place = await findPlace(data, list, id, to);
-  await data.undo.transaction(tx => data.cards.in(tx).update(id, { list, place }));
+  await data.undo.action(data.edits.moveCard({ ...card, list, place }));
 }
 
-export async function deleteCard({ cards, comments, pictures, undo }: Data, id: string) {
-  const own = await comments.where({ card: id }).all();
-  await undo.transaction(async tx => {
-    for (const comment of own) await comments.in(tx).delete(comment.id);
-    await pictures.in(tx).delete(id);
-    await cards.in(tx).delete(id);
-  });
+export async function deleteCard({ comments, edits, undo }: Data, { id, title }: Card) {
+  const own = await comments.where({ card: id }).all(OPTIMISTIC);
+  await undo.action(edits.deleteCard({ id, title, commentIds: own.map(comment => comment.id) }));
 }
 
-export async function addComment({ comments, undo }: Data, card: string, text: string) {
-  const comment = { id: newId(), card, at: new Date().toISOString(), text };
-  await undo.transaction(tx => comments.in(tx).insert(comment));
+export async function addComment({ edits, undo }: Data, { id: card, title }: Card, text: string) {
+  await undo.action(
+    edits.addComment({ id: newId(), card, title, at: new Date().toISOString(), text }),
+  );
 }
 
 /** Scales the picture down, because a row is limited to 1 MiB. */
-export async function setPicture({ pictures, undo }: Data, id: string, file: File) {
+export async function setPicture({ edits, undo }: Data, { id, title }: Card, file: File) {
   const image = await createImageBitmap(file);
   const scale = Math.min(1, PICTURE_PIXELS / Math.max(image.width, image.height));
   const canvas = new OffscreenCanvas(image.width * scale, image.height * scale);
   canvas.getContext('2d')?.drawImage(image, 0, 0, canvas.width, canvas.height);
   const blob = await canvas.convertToBlob({ type: 'image/webp' });
   const bytes = new Uint8Array(await blob.arrayBuffer());
-  await undo.transaction(tx => pictures.in(tx).put({ id, bytes }));
+  await undo.action(edits.setPicture({ id, title, bytes }));
 }

@@ -71,17 +71,23 @@ export type SharedRow = v.InferOutput<typeof Shared>;
 export type ImportRow = v.InferOutput<typeof Import>;
 export type Wiki = ReturnType<typeof openWiki>;
 
-/** All collections of the wiki. */
+/** Throws if a page cannot have this text. */
+export function checkText(text: string): void {
+  v.parse(Text, text);
+}
+
+/** All collections of the wiki. Those that reading and editing need are kept in the browser, too. */
 export function openWiki(ring: Tabring) {
   return {
     ring,
-    pages: collection(ring, 'wiki-pages', { row: Page, search: ['title', 'text'] }),
+    pages: collection(ring, 'wiki-pages', { row: Page, search: ['title', 'text'], offline: true }),
     revisions: collection(ring, 'wiki-revisions', { row: Revision }),
     changes: collection(ring, 'wiki-changes', {
       row: Change,
       indexes: { history: ['page', 'number'], recent: ['savedAt'] },
+      offline: true,
     }),
-    links: collection(ring, 'wiki-links', { row: Link }),
+    links: collection(ring, 'wiki-links', { row: Link, offline: true }),
     imports: collection(ring, 'wiki-imports', { row: Import, key: 'title' }),
     shared: collection(ring, 'wiki-shared', { row: Shared }),
   };

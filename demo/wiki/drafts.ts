@@ -4,6 +4,8 @@ import { idOf } from './titles.ts';
 export interface Unsaved {
   readonly text: string;
   readonly base: number;
+  /** The text of that revision, if it was still waiting in the outbox. */
+  readonly from?: string | undefined;
 }
 
 /** Each network has an address of its own, and so texts of its own. */
@@ -43,6 +45,7 @@ function isUnsaved(value: unknown): value is Unsaved {
     'text' in value &&
     typeof value.text === 'string' &&
     'base' in value &&
-    typeof value.base === 'number'
+    typeof value.base === 'number' &&
+    (!('from' in value) || typeof value.from === 'string')
   );
 }

@@ -1,8 +1,11 @@
 import type { Tabring } from 'tabring';
+// oxlint-disable-next-line import/no-unassigned-import -- It defines <ring-outbox>.
+import 'tabring/collections/elements';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
 import { openWiki } from './collections.ts';
 import { followPictures } from './pictures/on-demand.ts';
+import { saveActions } from './queued-save.ts';
 import { addSamplePages } from './sample-pages.ts';
 import { WikiAll } from './views/all-pages.ts';
 import { WikiCategories } from './views/categories-view.ts';
@@ -35,6 +38,7 @@ const ELEMENTS: Readonly<Record<string, CustomElementConstructor>> = {
 async function showWiki(app: WikiApp, ring: Tabring): Promise<void> {
   followPictures(ring);
   const wiki = openWiki(ring);
+  saveActions(wiki);
   if (!new URLSearchParams(location.search).has('empty')) {
     const adding = addSamplePages(wiki).catch((error: unknown) => {
       console.warn(`The sample pages were not added. ${explain(error)}`, error);

@@ -40,7 +40,9 @@ export class WikiAll extends WikiElement {
     this.error = null;
     const after = this.end === undefined ? {} : { after: this.end };
     try {
-      const { rows, end } = await this.wiki.pages.where({}).page({ size: PAGE_SIZE, ...after });
+      const { rows, end } = await this.wiki.pages
+        .where({})
+        .page({ size: PAGE_SIZE, optimistic: true, ...after });
       this.pages = [...this.pages, ...rows];
       this.end = end;
     } catch (error) {

@@ -5,8 +5,9 @@ import { authorName, readAuthor, writeAuthor } from '../author.ts';
 import type { PageRow } from '../collections.ts';
 import { forgetDraft, keepDraft, readDraft, type Unsaved } from '../drafts.ts';
 import { PictureInput } from '../pictures/picture-input.ts';
+import { saveOrQueue, type QueuedDraft } from '../queued-save.ts';
 import { addressOf } from '../routes.ts';
-import { savePage, type Draft, type Outcome } from '../save.ts';
+import type { Outcome } from '../save.ts';
 import { idOf, isTitle, TITLE_RULE } from '../titles.ts';
 import { explain } from '../words.ts';
 import { changeBetween, moveCursor } from '../text-change.ts';
@@ -48,9 +49,10 @@ export class WikiEditor extends WikiElement {
 
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('page')) this.draft = readDraft(this.page);
-    const { rows, isLoading, error } = this.#page.state;
+    const { rows, pending, isLoading, error } = this.#page.state;
     if (this.draft !== null || isLoading || error !== null) return;
-    this.draft = { text: rows[0]?.text ?? '', base: rows[0]?.revision ?? 0 };
+    const { text = '', revision: base = 0 } = rows[0] ?? {};
+    this.draft = { text, base, from: pending.size > 0 ? text : undefined };
   }
 
   protected override render(): TemplateResult {
@@ -139,7 +141,7 @@ export class WikiEditor extends WikiElement {
   }
 
   #change(text: string, base = this.draft?.base ?? 0): void {
-    this.draft = { text, base };
+    this.draft = { text, base, from: base === this.draft?.base ? this.draft.from : undefined };
     keepDraft(this.page, this.draft);
     this.#others.write(this.draft);
   }
@@ -191,17 +193,20 @@ export class WikiEditor extends WikiElement {
     };
     const author = valueOf('author');
     writeAuthor(author);
-    const { text, base } = this.draft;
+    const { text, base, from } = this.draft;
     const note = valueOf('note');
     const name = authorName(this.wiki.ring, author);
-    void this.#save({ title: this.page, text, base, note, author: name });
+    void this.#save({ title: this.page, text, base, from, note, author: name });
   }
 
-  async #save(draft: Draft): Promise<void> {
+  async #save(draft: QueuedDraft): Promise<void> {
     this.isSaving = true;
     this.said = 'Saving…';
     try {
-      const outcome = await savePage(this.wiki, draft);
+      const outcome = await saveOrQueue(this.wiki, draft);
+      if (outcome.type === 'queued') {
+        return this.#leave('Saved in this browser. It is sent when the other tabs can be reached.');
+      }
       if (outcome.type === 'saved') return this.#onSaved(outcome);
       this.said = 'Not saved yet: see above.';
       this.conflict = { ...outcome, mine: draft.text };
@@ -217,11 +222,15 @@ export class WikiEditor extends WikiElement {
 
   #onSaved({ revision, text, isMerged }: Extract<Outcome, { type: 'saved' }>): void {
     this.#others.write({ text, base: revision }); // The other editors continue from this revision.
+    const more = isMerged ? ' It was merged with changes from other tabs: check the result.' : '';
+    this.#leave(`Saved as revision ${revision}.${more}`);
+  }
+
+  #leave(said: string): void {
     void this.#others.stop();
     forgetDraft(this.page);
-    if (!this.isConnected) return; // The user has navigated away.
-    const more = isMerged ? ' It was merged with changes from other tabs: check the result.' : '';
-    this.dispatchEvent(new PageSavedEvent(this.page, `Saved as revision ${revision}.${more}`));
+    // Unless the user has navigated away.
+    if (this.isConnected) this.dispatchEvent(new PageSavedEvent(this.page, said));
   }
 }
 

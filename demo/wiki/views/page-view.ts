@@ -50,6 +50,7 @@ export class WikiPage extends WikiElement {
 
   #renderPage(page: PageRow, error: unknown): TemplateResult {
     const { title, text, revision, author, savedAt } = page;
+    const isPending = this.#page.state.pending.has(page.id);
     return html`<article>
       <div class="title">
         <h2>${title}</h2>
@@ -65,7 +66,10 @@ export class WikiPage extends WikiElement {
         }
       </div>
       ${renderCategories(text)}${this.#renderBacklinks()}
-      <p class="hint">Revision ${revision}, ${timeAgo(savedAt)} by ${author}</p>
+      <p class="hint">
+        ${isPending ? 'Your edit, not sent yet' : `Revision ${revision}`}, ${timeAgo(savedAt)} by
+        ${author}
+      </p>
     </article>`;
   }
 
@@ -118,6 +122,6 @@ async function findMissing(wiki: Wiki, text: string): Promise<ReadonlySet<string
   const ids = linksOf(text)
     .filter(({ type }) => type === 'link')
     .map(({ title }) => idOf(title));
-  const pages = await Promise.all(ids.map(id => wiki.pages.get(id)));
+  const pages = await Promise.all(ids.map(id => wiki.pages.get(id, { optimistic: true })));
   return new Set(ids.filter((_, at) => pages[at] === undefined));
 }

@@ -1,8 +1,10 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
+import type { DescribeAction } from 'tabring/collections/elements';
 import type { Wiki } from '../collections.ts';
 import { addressOf, FIRST_PAGE, readRoute, type Route, type View } from '../routes.ts';
+import { describeSave } from './describe-save.ts';
 import type { PageSavedEvent } from './page-saved-event.ts';
 
 const MENU: readonly (readonly [view: View, label: string])[] = [
@@ -48,7 +50,8 @@ export class WikiApp extends LitElement {
   }
 
   protected override render(): TemplateResult {
-    return html`<aside>
+    return html`${this.wiki ? html`<ring-outbox .describe=${this.#describe}></ring-outbox>` : nothing}
+      <aside>
         <form role="search" @submit=${this.#onSearch}>
           <input
             type="search"
@@ -66,6 +69,9 @@ export class WikiApp extends LitElement {
         ${this.wiki ? this.#renderView(this.wiki) : renderJoining()}
       </section>`;
   }
+
+  readonly #describe: DescribeAction = action =>
+    this.wiki ? describeSave(this.wiki, action) : action.name;
 
   #renderEntry([view, label]: (typeof MENU)[number]): TemplateResult {
     const { route } = this;

@@ -1,0 +1,81 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { build } from 'vite';
+import { inBuild } from '../../scripts/build/config.ts';
+import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
+import { ROOT } from '../../scripts/root.ts';
+import { median, ms, quantile } from '../quantile.ts';
+import type { Edit } from './page.ts';
+
+const PAGE = 'bench/offline/page.html';
+
+export type Size = {
+  readonly rowCount: number;
+  readonly openCount: number;
+  readonly editCount: number;
+};
+
+const FULL: Size = { rowCount: 5_000, openCount: 5, editCount: 30 };
+
+type Row = readonly [what: string, result: string, target: string];
+
+/** Measures an offline collection in a browser with a profile on disk. Resolves to a Markdown table. */
+export async function measure(size: Size = FULL): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
+  try {
+    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+    const rows = [
+      [`offline, ${size.rowCount.toLocaleString('en')} rows`, 'result', 'target'],
+      ['---', '---', '---'],
+      ...(await withLab({ folder, signaling: true }, lab => measureIn(lab, size))),
+    ];
+    return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function measureIn(lab: Lab, { rowCount, openCount, editCount }: Size): Promise<Row[]> {
+  const { url } = lab.signaling;
+  const browser = await lab.launch({ profile: true });
+  let tab = await browser.openTab(`/${PAGE}`);
+  await tab.evaluate(signaling => window.offlineBench.open(signaling, { isFirst: true }), url);
+  await tab.evaluate(count => window.offlineBench.fill(count), rowCount);
+  await lab.stopSignaling();
+  const opens: { joinMs: number; pageMs: number }[] = [];
+  while (opens.length < openCount) {
+    await tab.close();
+    tab = await browser.openTab(`/${PAGE}`);
+    opens.push(await tab.evaluate(signaling => window.offlineBench.open(signaling), url));
+  }
+  const times = (values: number[]): string => `${ms(median(values))}, ${ms(quantile(values, 1))}`;
+  return [
+    [
+      '`join` resolves without a server: median, slowest',
+      times(opens.map(({ joinMs }) => joinMs)),
+      '',
+    ],
+    ['the first page is drawn after', times(opens.map(({ pageMs }) => pageMs)), '300 ms'],
+    await edits(
+      tab,
+      'patch',
+      Array.from({ length: editCount }, () => rowCount - 1),
+    ),
+    await edits(
+      tab,
+      'insert',
+      Array.from({ length: editCount }, (_, at) => rowCount + at),
+    ),
+  ];
+}
+
+async function edits(tab: Tab, kind: 'patch' | 'insert', ids: readonly number[]): Promise<Row> {
+  const all: Edit[] = [];
+  for (const id of ids) {
+    all.push(await tab.evaluate(given => window.offlineBench.edit(...given), [kind, id] as const));
+  }
+  const inFrame = all.filter(({ isInFrame }) => isInFrame).length;
+  const result = `${inFrame} of ${all.length} (median ${ms(median(all.map(edit => edit.ms)))})`;
+  return [`${kind}: drawn before the next frame`, result, 'all'];
+}
