@@ -4,8 +4,11 @@ import { mergeTexts } from './merge.ts';
 import { newSaveName, savePage, writePage, type Draft, type Outcome, type Save } from './save.ts';
 import { idOf } from './titles.ts';
 
-/** The page is shown after this time even if the local copy does not have the new revision yet. */
+/** The wiki goes on after this time even if the local copy lacks the newest revision. */
 const COPY_WAIT_MS = 2_000;
+
+/** Another tab's crash interrupts the contact for some seconds. */
+const CONTACT_WAIT_MS = 8_000;
 
 const AWAY_CODES = new Set<unknown>(['no-majority', 'outcome-unknown', 'timeout', 'unreachable']);
 
@@ -49,11 +52,10 @@ export async function saveOrQueue(
   wiki: Wiki,
   draft: QueuedDraft,
 ): Promise<Outcome | { readonly type: 'queued' }> {
-  const box = outbox(wiki.ring);
-  if (box.state.status === 'online' && box.state.pending.length === 0 && draft.from === undefined) {
+  if (draft.from === undefined && (await isReachable(wiki))) {
     try {
       const outcome = await savePage(wiki, draft);
-      await box.flush({ signal: AbortSignal.timeout(COPY_WAIT_MS) }).catch(() => {}); // The page follows by itself.
+      await refreshCopy(wiki);
       return outcome;
     } catch (error) {
       // If the save was committed after all, the action finds the same text and writes nothing.
@@ -63,4 +65,26 @@ export async function saveOrQueue(
   checkText(draft.text);
   await saveActions(wiki).save({ ...draft, save: newSaveName() }).saved;
   return { type: 'queued' };
+}
+
+/** Online, waits until the local copy has what this tab has written or heard of. */
+export async function refreshCopy({ ring }: Wiki): Promise<void> {
+  const { status, pending } = outbox(ring).state;
+  if (status !== 'online' || pending.length > 0) return;
+  const signal = AbortSignal.timeout(COPY_WAIT_MS);
+  await outbox(ring)
+    .flush({ signal })
+    .catch(() => {}); // Views follow the copy by themselves.
+}
+
+/** Whether a save can be committed now. Waits while the tab is connecting, or has only just lost contact. */
+async function isReachable({ ring }: Wiki): Promise<boolean> {
+  const startMs = Date.now();
+  for (;;) {
+    const { status, pending, lastContactMs } = outbox(ring).state;
+    if (status === 'online') return pending.length === 0;
+    const sinceMs = status === 'connecting' ? startMs : (lastContactMs ?? 0);
+    if (Math.abs(Date.now() - sinceMs) > CONTACT_WAIT_MS) return false;
+    await new Promise<void>(resolve => ring.after(100, resolve));
+  }
 }

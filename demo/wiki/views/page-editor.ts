@@ -5,7 +5,7 @@ import { authorName, readAuthor, writeAuthor } from '../author.ts';
 import type { PageRow } from '../collections.ts';
 import { forgetDraft, keepDraft, readDraft, type Unsaved } from '../drafts.ts';
 import { PictureInput } from '../pictures/picture-input.ts';
-import { saveOrQueue, type QueuedDraft } from '../queued-save.ts';
+import { refreshCopy, saveOrQueue, type QueuedDraft } from '../queued-save.ts';
 import { addressOf } from '../routes.ts';
 import type { Outcome } from '../save.ts';
 import { idOf, isTitle, TITLE_RULE } from '../titles.ts';
@@ -26,6 +26,8 @@ export class WikiEditor extends WikiElement {
   /** Null until the page has been read. */
   @state() draft: Unsaved | null = null;
   @state() conflict: Conflict | null = null;
+  /** The local copy has the newest revision, as far as that can be known. */
+  @state() isCurrent = false;
   @state() isSaving = false;
   @state() isPreviewing = false;
   /** The result of the last attempt to save. */
@@ -47,10 +49,15 @@ export class WikiEditor extends WikiElement {
     say: text => (this.said = text),
   });
 
+  override connectedCallback(): void {
+    super.connectedCallback();
+    void refreshCopy(this.wiki).then(() => (this.isCurrent = true));
+  }
+
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('page')) this.draft = readDraft(this.page);
     const { rows, pending, isLoading, error } = this.#page.state;
-    if (this.draft !== null || isLoading || error !== null) return;
+    if (this.draft !== null || !this.isCurrent || isLoading || error !== null) return;
     const { text = '', revision: base = 0 } = rows[0] ?? {};
     this.draft = { text, base, from: pending.size > 0 ? text : undefined };
   }

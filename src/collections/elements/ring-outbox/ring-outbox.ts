@@ -37,6 +37,7 @@ export class RingOutbox extends LitElement {
   @property({ attribute: false }) describe: DescribeAction = ({ name }) => name;
 
   readonly #rings = new RingController(this);
+  #followed: Tabring | undefined;
   #outbox: Outbox | undefined;
   #stop: (() => void) | undefined;
   /** Why the last button has failed. */
@@ -55,7 +56,7 @@ export class RingOutbox extends LitElement {
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('ring')) this.#rings.own = this.ring;
     const { ring } = this.#rings;
-    this.#follow(ring && this.isConnected ? outbox(ring) : undefined);
+    this.#follow(this.isConnected ? ring : undefined);
   }
 
   protected override render(): TemplateResult | typeof nothing {
@@ -146,12 +147,13 @@ export class RingOutbox extends LitElement {
     return html`<button type="button" @click=${onClick}>${label}</button>`;
   }
 
-  #follow(own: Outbox | undefined): void {
-    if (own === this.#outbox) return;
+  #follow(ring: Tabring | undefined): void {
+    if (ring === this.#followed) return;
     this.#stop?.();
-    this.#outbox = own;
+    this.#followed = ring;
+    this.#outbox = ring && outbox(ring);
     this.#failure = null;
-    this.#stop = own?.listen(() => this.requestUpdate());
+    this.#stop = this.#outbox?.listen(() => this.requestUpdate());
   }
 }
 
