@@ -50,15 +50,6 @@ export class Position {
     return Math.max(this.depth, this.depthGoal - this.height + slack);
   }
 
-  /**
-   * The same for a viewer that is fed and can wait. Several moves on one path add up, so even one
-   * hop is too much for a subtree that is already deep. Its lowest viewers will soon move up.
-   */
-  moveDepthMax(slack: number): number {
-    const capped = this.depthGoal + 1 - this.height + Math.min(slack, 1);
-    return Math.max(this.depth - 1, Math.min(this.parentDepthMax(slack), capped));
-  }
-
   isFed(nowMs: number): boolean {
     return nowMs - this.fedAtMs < STARVED_MS;
   }

@@ -24,9 +24,9 @@ const ATTACH_MS_MAX = 600;
 const ORPHAN_MS = 3_000;
 /**
  * A search refuses deep parents. It accepts one more hop after each step, and in the end any. A freeze
- * is worse than a deep place: an orphan soon takes any, and a surplus child long before it is dropped.
+ * is worse than a deep place: an orphan soon takes any, and a surplus child before it is dropped.
  */
-const SHALLOW = { stepMs: 600, rescueStepMs: 400, steps: 3 };
+const SHALLOW = { stepMs: 900, rescueStepMs: 400, steps: 3 };
 /** A node that is cut off from the source is usually fed again soon. An orphan keeps asking a few. */
 const STARVED = { probesMax: 4, askMs: 200 };
 const OFFERS_STALE_MS = 800;
@@ -274,7 +274,7 @@ export class Search implements ProbeListener {
     if (!this.#host.needsParent) {
       // A surplus child must also have tried the deep places.
       if (round.isChoosy && this.#goal.sinceMs !== undefined) {
-        round.retryAtMs = nowMs + SHALLOW.stepMs / 2;
+        round.retryAtMs = nowMs + SHALLOW.stepMs / 3;
         return;
       }
       // A slow connection is not a reason to give up a move.

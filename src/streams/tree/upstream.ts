@@ -108,8 +108,7 @@ export class Upstream implements ProbeListener, SearchHost {
   }
 
   parentDepthMax(slack: number): number {
-    const isUrgent = this.needsParent || this.#search?.isRescue;
-    return isUrgent ? this.#position.parentDepthMax(slack) : this.#position.moveDepthMax(slack);
+    return this.#position.parentDepthMax(slack);
   }
 
   start(): void {

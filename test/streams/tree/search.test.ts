@@ -123,7 +123,7 @@ describe('the search of an orphan', () => {
 });
 
 describe('a move that can wait', () => {
-  it('tries a deep place within 2.5 s of the request to move, before the parent drops the viewer', () => {
+  it('tries a deep place within 3 s of the request to move, before the parent drops the viewer', () => {
     const script = new Script();
     const offers = [{ address: 'deep', depth: 9, free: 1, weakest: 8 }];
     script.places = { offers, local: [], retryMs: 300 };
@@ -132,17 +132,7 @@ describe('a move that can wait', () => {
       script.nowMs += 100;
       search.advance();
     }
-    expect(script.nowMs).to.be.within(1_800, 2_500);
-  });
-
-  it('costs a hop only if the subtree then ends at most two hops below the goal, later three', () => {
-    const limits = (height: number): number[] =>
-      [0, 1, 2].map(slack => Object.assign(highRelay(), { height }).moveDepthMax(slack));
-    expect([4, 5, 6].map(limits)).to.eql([
-      [2, 2, 3],
-      [1, 2, 2],
-      [1, 1, 1],
-    ]);
+    expect(script.nowMs).to.be.within(2_700, 3_000);
   });
 });
 
