@@ -29,7 +29,9 @@ export interface CacheMetrics {
 }
 
 /** A request that may be shared. */
-export interface Wanted {
+interface Wanted {
+  /** Identifies the request's claim. */
+  readonly token: number;
   readonly url: string;
   readonly integrity: string;
   readonly signal: AbortSignal;
@@ -52,11 +54,11 @@ export class SharedCache {
     this.#fetch = fetchOrigin;
   }
 
-  async get(given: Wanted): Promise<Response> {
-    const wanted = { ...given, url: given.url.replace(/#.*/s, '') };
+  async get(given: Omit<Wanted, 'token'>): Promise<Response> {
+    const wanted = { ...given, url: given.url.replace(/#.*/s, ''), token: this.#environment.random() };
     const slot = new Slot(this.#files.ring, wanted.url);
     const shared = await this.#share(slot, wanted).catch((error: unknown) =>
-      this.#onFailure(error),
+      wanted.signal.aborted ? null : this.#onFailure(error),
     );
     return shared ?? this.#fromOrigin(slot, wanted);
   }
@@ -69,7 +71,7 @@ export class SharedCache {
       run(factor, signal => this.#read(slot, entry, { ...wanted, signal }));
     const first = await run(1, signal => slot.read({ signal }));
     if (first?.type !== 'claim' && this.#isFresh(first)) return read(1, first);
-    const token = this.#environment.random();
+    const { token } = wanted;
     const claim = (former: Entry | undefined): Entry | undefined =>
       this.#isFresh(former) ? former : { type: 'claim', token, ...this.#lasting(CLAIM_MS) };
     const entry = this.#isFresh(first)
@@ -102,7 +104,7 @@ export class SharedCache {
     });
   }
 
-  async #fromOrigin(slot: Slot, { url, integrity, signal }: Wanted): Promise<Response> {
+  async #fromOrigin(slot: Slot, { url, integrity, signal, token }: Wanted): Promise<Response> {
     const requestedAt = this.#environment.wallMs();
     let response: Response | undefined;
     try {
@@ -117,13 +119,14 @@ export class SharedCache {
       });
       return response;
     } finally {
-      this.#store(slot, response, requestedAt).catch((error: unknown) => this.#onFailure(error));
+      const entering = response ? this.#store(slot, response, requestedAt) : this.#withdraw(slot, token);
+      entering.catch((error: unknown) => this.#onFailure(error));
     }
   }
 
   /** Enters the response, or else that there is none to share: that ends the wait of others. */
-  async #store(slot: Slot, response: Response | undefined, requestedAt: number): Promise<void> {
-    const freshness = response && freshnessOf(response, requestedAt);
+  async #store(slot: Slot, response: Response, requestedAt: number): Promise<void> {
+    const freshness = freshnessOf(response, requestedAt);
     const body = freshness && response.clone().body;
     const added =
       body &&
@@ -132,16 +135,21 @@ export class SharedCache {
         .catch(() => void this.metrics.failures++)); // The caller's copy of the body reports a broken transfer.
     await slot.update(former => {
       if (!added) {
-        // A failed request says nothing against a stored response.
-        const isKept = former?.type === 'stored' && (freshness || !response?.ok);
-        return isKept && this.#isFresh(former)
-          ? former
-          : { type: 'pass', ...this.#lasting(PASS_MS) };
+        // Only a successful response that may not be shared ends a stored one.
+        const isKept = former?.type === 'pass' || (former?.type === 'stored' && (freshness || !response.ok));
+        return isKept && this.#isFresh(former) ? former : { type: 'pass', ...this.#lasting(PASS_MS) };
       }
       const holders = former?.type === 'stored' && former.id === added.id ? former.holders : [];
       const headers = sharedHeaders(response.headers);
       return this.#withSelf({ type: 'stored', ...freshness, id: added.id, headers, holders });
     });
+  }
+
+  /** Ends the claim of a request that has failed or was aborted. */
+  async #withdraw(slot: Slot, token: number): Promise<void> {
+    await slot.update(former =>
+      former?.type === 'claim' && former.token === token ? { type: 'pass', ...this.#lasting(0) } : former,
+    );
   }
 
   #enterLater(slot: Slot, id: string): void {

@@ -5,6 +5,8 @@ import { checkPath } from './paths.ts';
 import type { PublishOptions, SiteFile, SiteFolder } from './types.ts';
 
 const FILES_MAX = 10_000;
+/** Each file takes a transaction. */
+const CONCURRENT_FILES = 8;
 /** More than the index of the most files with the longest paths. */
 const INDEX_BYTES_MAX = 24e6;
 
@@ -32,6 +34,27 @@ function filesOf(folder: SiteFolder): Iterable<SiteFile> | AsyncIterable<SiteFil
   return Object.entries(folder).map(([path, data]) => ({ path, data }));
 }
 
+/** The folder's files with their checked paths, a few at a time. */
+async function* batchesOf(folder: SiteFolder): AsyncGenerator<[string, SiteFile][]> {
+  const paths = new Set<string>();
+  const batch: [string, SiteFile][] = [];
+  for await (const file of filesOf(folder)) {
+    const path = checkPath(file?.path);
+    if (paths.has(path)) throw invalid(`the folder has the path "${path}" twice`);
+    if (paths.add(path).size > FILES_MAX) {
+      throw new SitesError('too-large', `a site can have at most ${FILES_MAX} files`);
+    }
+    if (batch.push([path, file]) === CONCURRENT_FILES) yield batch.splice(0);
+  }
+  yield batch;
+}
+
+async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
 /** Adds a folder's files and their index. */
 export async function addFolder(
   files: Files,
@@ -43,23 +66,21 @@ export async function addFolder(
   const options = signal ? { signal } : {};
   const index = new Map<string, { id: FileId; type: string }>();
   let size = 0;
-  for await (const file of filesOf(folder)) {
-    const path = checkPath(file?.path);
-    if (index.has(path)) throw invalid(`the folder has the path "${path}" twice`);
-    if (index.size === FILES_MAX) {
-      throw new SitesError('too-large', `a site can have at most ${FILES_MAX} files`);
-    }
+  const add = async ([path, file]: [string, SiteFile]): Promise<void> => {
     const added =
       'id' in file
         ? { id: file.id, size: await files.size(file.id, options) }
         : await files.add(file.data, options);
     const type = mime.getType(path) ?? 'application/octet-stream';
-    index.set(path, {
-      id: added.id,
-      type: type.startsWith('text/') ? `${type}; charset=utf-8` : type,
-    });
+    const charset = type.startsWith('text/') ? '; charset=utf-8' : '';
+    index.set(path, { id: added.id, type: type + charset });
     size += added.size;
     onProgress?.(index.size);
+  };
+  // A folder that is known as a whole is refused before any file is added.
+  const batches = batchesOf(folder);
+  for await (const batch of Symbol.asyncIterator in Object(folder) ? batches : await collect(batches)) {
+    await Promise.all(batch.map(add));
   }
   if (index.size === 0) throw invalid('the folder must have at least one file');
   const { id: indexId } = await files.add(JSON.stringify([...index]), options);

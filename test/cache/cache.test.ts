@@ -69,6 +69,22 @@ describe('the web cache (simulated)', () => {
       expect(world.rings[2]!.environment.now() - startMs).to.be.below(1_000);
     }));
 
+  it('lets the others go on at once when the first request fails', () =>
+    simulateFiles(2, async world => {
+      const { environment } = world.rings[0]!;
+      const broken = async (): Promise<Response> => {
+        await world.simulation.sleep(1_000);
+        throw new TypeError('offline');
+      };
+      const failing = webCache(world.files[0]!, { prefixes: [PREFIX], fetch: broken });
+      const first = failing(`${PREFIX}a`).catch(String);
+      await world.simulation.sleep(500);
+      const startMs = environment.now();
+      expect((await cachesOf(world).caches[1]!(`${PREFIX}a`)).status).to.equal(200);
+      expect(environment.now() - startMs).to.be.within(500, 1_500);
+      expect(await first).to.equal('TypeError: offline');
+    }));
+
   it('leaves other requests to the origin', () =>
     simulateFiles(1, async world => {
       const [cache] = cachesOf(world).caches;

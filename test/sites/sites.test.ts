@@ -83,6 +83,9 @@ describe('sites (simulated)', () => {
       expect(await codeOf(sites.publish('a', [{ path: 'a', id: '0'.repeat(64) }]))).to.equal(
         'not-found',
       );
+      const many = Array.from({ length: 10_001 }, (_, i) => ({ path: `${i}`, data: '' }));
+      const onProgress = (): void => expect.fail('a file was added');
+      expect(await codeOf(sites.publish('a', many, { onProgress }))).to.equal('too-large');
       expect(await sites.versions('a')).to.deep.equal([version]);
     }));
 

@@ -90,7 +90,7 @@ export class BlobStore {
     await unlessMissing(this.#call({ type: 'remove', name }));
   }
 
-  /** How many more bytes the browser would store, up to `size`. The result may be 1 MiB too small. */
+  /** How many more bytes the browser would store, up to `size`. The result may be too small, because Chromium grants space in large steps. */
   async probe(size: number): Promise<number> {
     const probing = this.#call<number>({ type: 'probe', name: PROBE, size });
     const [freeBytes] = await Promise.all([probing, this.remove(PROBE)]);

@@ -1,9 +1,10 @@
+import { FilesError } from '../errors.ts';
 import { draftEnded } from './disk-errors.ts';
 import { PIECE_BYTES, type Draft, type NewFile } from './disk.ts';
 import { checkAppend, completeFile, raised } from './file-state.ts';
 import type { DiskParts, NewBlob, Space } from './space.ts';
 
-/** A draft of unknown size grows in these steps. */
+/** A draft of unknown size grows in these steps, and by single pieces when the disk is almost full. */
 const GROWTH_BYTES = 8 * 2 ** 20;
 
 /** A draft on a browser's disk. Its first piece waits in memory, because a file of one piece needs no blob. */
@@ -39,7 +40,11 @@ export class BrowserDraft implements Draft {
       await this.#parts.blobs.write(this.#blob.name, at, given);
     } else {
       const piece = new Uint8Array(given);
-      await this.#parts.blobs.write(await this.reserve(at + GROWTH_BYTES), at, piece);
+      const name = await this.reserve(at + GROWTH_BYTES).catch((error: unknown) => {
+        if (!(error instanceof FilesError && error.code === 'no-space')) throw error;
+        return this.reserve(at + piece.length);
+      });
+      await this.#parts.blobs.write(name, at, piece);
     }
     this.#size = at + given.length;
   }

@@ -9,6 +9,9 @@ const FIRST_RESERVE_BYTES = 32e6;
 /** A measured quota is trusted for this long: it shrinks when other programs fill the device. */
 const TRUST_MS = 60_000;
 
+/** A probe that reaches the quota fills it for some milliseconds. So a full disk is measured at most this often. */
+const FULL_MS = 5_000;
+
 /** The quota that an origin needs to store this many bytes and keep the reserve. */
 export function quotaFor(usageBytes: number): number {
   if (usageBytes <= FIRST_BYTES) return usageBytes + FIRST_RESERVE_BYTES;
@@ -40,7 +43,8 @@ export class Quota {
   async freeBytes(wantedBytes: number): Promise<number> {
     const { usage = 0, quota = Infinity } = await navigator.storage.estimate();
     let measured = this.#trusted();
-    if (!measured || measured.quotaBytes < quotaFor(usage + wantedBytes)) {
+    const isSettled = measured?.isExact && performance.now() - measured.atMs < FULL_MS;
+    if (!measured || (!isSettled && measured.quotaBytes < quotaFor(usage + wantedBytes))) {
       // Half as much again, so that a growing disk is seldom measured.
       const aim = usage + wantedBytes;
       const tried = Math.ceil(quotaFor(aim <= FIRST_BYTES ? FIRST_BYTES : aim * 1.5) - usage);

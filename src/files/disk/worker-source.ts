@@ -60,10 +60,14 @@ async function answer({ id }, work) {
   }
 }
 
+function closeHandle(blob) {
+  blob.handle?.close();
+  blob.handle = null;
+}
+
 async function run(blob, request) {
   if (request.type === 'remove') {
-    blob.handle?.close();
-    blob.handle = null;
+    closeHandle(blob);
     return whenUnlocked(() => folder.removeEntry(blob.name));
   }
   if (!blob.handle) {
@@ -71,7 +75,10 @@ async function run(blob, request) {
     blob.handle = await whenUnlocked(() => file.createSyncAccessHandle());
     blob.sinceMs = performance.now();
   }
-  return OPERATIONS[request.type](blob.handle, request);
+  const result = OPERATIONS[request.type](blob.handle, request);
+  // Chromium counts more than a file's size against the quota until the handle that has grown it is closed.
+  if (request.type === 'resize') closeHandle(blob);
+  return result;
 }
 
 async function takeTurn(blob) {
@@ -83,8 +90,7 @@ async function takeTurn(blob) {
     if (request) await answer(request, () => run(blob, request));
     else await new Promise(resolve => setTimeout((blob.wake = resolve), leftMs()));
   } while (leftMs() > 0 && (blob.handle || blob.queue.length > 0));
-  blob.handle?.close();
-  blob.handle = null;
+  closeHandle(blob);
   blob.isWanted = false;
 }
 
