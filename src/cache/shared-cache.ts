@@ -7,8 +7,8 @@ import { BODY_BYTES_MAX, freshnessOf, isActive, isFresh, sharedHeaders } from '.
 
 const HOLDERS_MAX = 8;
 
-/** Requests wait at most this long for the one that has claimed their URL. */
-const CLAIM_MS = 5_000;
+/** A claim lasts this many periods of patience, and other requests wait for it as long. */
+const CLAIM_FACTOR = 20;
 
 /** Requests that compete for a claim are this much more patient: their transactions conflict, and they share one holder. */
 const CROWD_FACTOR = 5;
@@ -72,14 +72,15 @@ export class SharedCache {
     const first = await run(1, signal => slot.read({ signal }));
     if (first?.type !== 'claim' && this.#isFresh(first)) return read(1, first);
     const { token } = wanted;
+    const claimMs = CLAIM_FACTOR * this.#patienceMs;
     const claim = (former: Entry | undefined): Entry | undefined =>
-      this.#isFresh(former) ? former : { type: 'claim', token, ...this.#lasting(CLAIM_MS) };
+      this.#isFresh(former) ? former : { type: 'claim', token, ...this.#lasting(claimMs) };
     const entry = this.#isFresh(first)
       ? first
       : await run(CROWD_FACTOR, signal => slot.update(claim, { signal }));
     if (entry?.type !== 'claim') return read(CROWD_FACTOR, entry);
     if (entry.token === token) return null;
-    const limit = AbortSignal.any([wanted.signal, this.#environment.timeout(CLAIM_MS)]);
+    const limit = AbortSignal.any([wanted.signal, this.#environment.timeout(claimMs)]);
     return read(CROWD_FACTOR, await slot.afterClaim(limit));
   }
 

@@ -4,8 +4,8 @@ import { PIECE_BYTES, type Draft, type NewFile } from './disk.ts';
 import { checkAppend, completeFile, raised } from './file-state.ts';
 import type { DiskParts, NewBlob, Space } from './space.ts';
 
-/** A draft of unknown size grows in these steps, and by single pieces when the disk is almost full. */
-const GROWTH_BYTES = 8 * 2 ** 20;
+/** A draft of unknown size doubles, in steps of at most this size. */
+const STEP_BYTES_MAX = 128 * 2 ** 20;
 
 /** A draft on a browser's disk. Its first piece waits in memory, because a file of one piece needs no blob. */
 export class BrowserDraft implements Draft {
@@ -15,6 +15,7 @@ export class BrowserDraft implements Draft {
   #blob: NewBlob | null = null;
   #allottedBytes = 0;
   #size = 0;
+  #stepBytesMax = STEP_BYTES_MAX;
   #isEnded = false;
 
   constructor(parts: DiskParts, space: Space) {
@@ -40,11 +41,7 @@ export class BrowserDraft implements Draft {
       await this.#parts.blobs.write(this.#blob.name, at, given);
     } else {
       const piece = new Uint8Array(given);
-      const name = await this.reserve(at + GROWTH_BYTES).catch((error: unknown) => {
-        if (!(error instanceof FilesError && error.code === 'no-space')) throw error;
-        return this.reserve(at + piece.length);
-      });
-      await this.#parts.blobs.write(name, at, piece);
+      await this.#parts.blobs.write(await this.#grow(piece.length), at, piece);
     }
     this.#size = at + given.length;
   }
@@ -73,6 +70,20 @@ export class BrowserDraft implements Draft {
 
   async abort(): Promise<void> {
     if (!this.#isEnded && !this.#parts.lifetime.signal.aborted) await this.#end(true);
+  }
+
+  /** Makes room for at least this many more bytes. The steps shrink when the disk is almost full. */
+  async #grow(neededBytes: number): Promise<string> {
+    for (;;) {
+      const stepBytes = Math.max(neededBytes, Math.min(this.#size, this.#stepBytesMax));
+      try {
+        return await this.reserve(this.#size + stepBytes);
+      } catch (error) {
+        const isFull = error instanceof FilesError && error.code === 'no-space';
+        if (!isFull || stepBytes === neededBytes) throw error;
+        this.#stepBytesMax = Math.floor(stepBytes / 4);
+      }
+    }
   }
 
   /** Resolves to the name of the finished blob, or to null if the file needs none. */

@@ -1,0 +1,147 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'vite';
+import { inBuild } from '../../scripts/build/config.ts';
+import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
+import { ROOT } from '../../scripts/root.ts';
+import { openBrowser, openFilesIn, untilSettled } from './browsers.ts';
+import { fetchInCrowd, publicResource } from './crowd.ts';
+import { withOrigin } from './origin.ts';
+
+const PAGE = '/bench/playback/page.html';
+const FILM = { seconds: 120, height: 360, kbps: 3000 };
+const ROUNDS = 3;
+const CROWD = { browserCount: 8, urlCount: 50 };
+
+type Row = readonly [figure: string, measured: string, target: string];
+
+const inMs = (times: readonly number[]): string => `${times.map(Math.round).join(', ')} ms`;
+
+/** Adds a new film. Resolves to its id. */
+function addFilm(tab: Tab): Promise<string> {
+  return tab.evaluate(async options => {
+    const film = await window.playback.makeFilm(options);
+    return (await window.servedFiles.add(film)).id;
+  }, FILM);
+}
+
+/** The times until the film plays, and until it has reached a place that is not buffered. */
+function startAndSeek(viewer: Tab, url: string): Promise<number[]> {
+  return viewer.evaluate(async source => {
+    const { player } = window.playback;
+    const times = [await player.start(source), await player.seek(player.video.duration * 0.75)];
+    player.stop();
+    return times;
+  }, url);
+}
+
+const urlOf = (viewer: Tab, id: string): Promise<string> =>
+  viewer.evaluate(file => window.servedFiles.url(file, { type: 'video/mp4' }), id);
+
+async function* measureFilm(lab: Lab): AsyncGenerator<Row> {
+  const tabs: Tab[] = [];
+  for (let i = 0; i < 3; i++) {
+    tabs.push(await (await lab.launch({ profile: true })).openTab(PAGE));
+    await openFilesIn(lab, tabs[i]!, { copies: 1, space: 0 });
+  }
+  const [holder, second, viewer] = tabs as [Tab, Tab, Tab];
+  await untilSettled(tabs);
+  await viewer.evaluate(() => window.playback.registerFileWorker('/tabring-worker.js'));
+  const base64 = await holder.evaluate(async options => {
+    const reader = new FileReader();
+    reader.readAsDataURL(await window.playback.makeFilm(options));
+    await new Promise(resolve => (reader.onload = resolve));
+    return String(reader.result).split(',')[1]!;
+  }, FILM);
+  const film = { body: Buffer.from(base64, 'base64'), headers: { 'content-type': 'video/mp4' } };
+  const [local, ring]: [number[][], number[][]] = [[], []];
+  await withOrigin(() => film, async origin => {
+    await startAndSeek(viewer, `${origin.url}to-start-the-decoder`);
+    for (let round = 0; round < ROUNDS; round++) {
+      const url = await urlOf(viewer, await addFilm(holder));
+      local.push(await startAndSeek(viewer, `${origin.url}${round}`));
+      ring.push(await startAndSeek(viewer, url));
+    }
+  });
+  const size = `${Math.round(film.body.length / 1e6)} MB`;
+  for (const [i, what] of [`Start of a film of ${size}`, 'Seek'].entries()) {
+    const [ours, theirs] = [ring, local].map(rounds => inMs(rounds.map(times => times[i]!)));
+    yield [what, `${ours}; local HTTP server: ${theirs}`, 'at most 1 s more'];
+  }
+  yield await measureDeath(holder, second, viewer);
+}
+
+/** Two holders with slow uplinks, so that the viewer has little in reserve when the one that added the film dies. */
+async function measureDeath(holder: Tab, second: Tab, viewer: Tab): Promise<Row> {
+  const id = await addFilm(holder);
+  const size = await second.evaluate(async file => (await window.servedFiles.blob(file)).size, id);
+  const uploadKbps = Math.round((1.5 * size * 8) / FILM.seconds / 1000);
+  for (const tab of [holder, second]) {
+    await tab.evaluate(limit => window.servedFiles.ring.configure(limit), { uploadKbps });
+  }
+  await viewer.evaluate(url => window.playback.player.start(url), await urlOf(viewer, id));
+  const playUntil = (seconds: number): Promise<unknown> =>
+    viewer.waitFor(at => window.playback.player.video.currentTime > at, { arg: seconds, timeoutMs: 60_000 });
+  await playUntil(3);
+  const fetched = await viewer.evaluate(() => {
+    const { player } = window.playback;
+    player.stalls = 0;
+    return player.video.buffered.end(0);
+  });
+  await holder.kill();
+  await playUntil(fetched + 12);
+  const stalls = await viewer.evaluate(() => window.playback.player.stalls);
+  const figure = 'Stalls when one of two holders is killed; each may send 1.5 × the bit rate';
+  return [figure, `${stalls}, played 12 s beyond the buffer`, '0'];
+}
+
+async function* measureCache(lab: Lab): AsyncGenerator<Row> {
+  const browser = await lab.launch();
+  const tabs: Tab[] = [];
+  while (tabs.length < CROWD.browserCount) tabs.push(await openBrowser(lab, browser, PAGE));
+  await untilSettled(tabs);
+  yield* await withOrigin(publicResource, async origin => {
+    for (const tab of tabs) {
+      await tab.evaluate(url => {
+        window.cachedFetch = window.playback.webCache(window.servedFiles, { prefixes: [url] });
+      }, origin.url);
+    }
+    const rows: Row[] = [];
+    for (const round of ['first', 'second']) {
+      const paths = Array.from({ length: CROWD.urlCount }, (_, i) => `/${round}/${i}`);
+      const { requestsPerUrl, tookMs } = await fetchInCrowd(tabs, origin, paths);
+      const figure = `Origin requests for each URL; ${tabs.length} browsers, ${paths.length} URLs at once, ${round} time`;
+      rows.push([figure, `${requestsPerUrl.toFixed(2)}, in ${inMs([tookMs])}`, 'at most 1.2']);
+    }
+    return rows;
+  });
+}
+
+const PARTS = { film: measureFilm, cache: measureCache };
+
+/** Measures playback and the web cache in real browsers. Returns a Markdown table. */
+export async function measure(names: readonly string[] = Object.keys(PARTS)): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
+  const lines = ['| Figure | Measured | Target |', '| --- | --- | --- |'];
+  try {
+    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+    for (const [, part] of Object.entries(PARTS).filter(([name]) => names.includes(name))) {
+      await withLab({ folder, signaling: ['--grace-ms', '0'] }, async lab => {
+        for await (const row of part(lab)) {
+          lines.push(`| ${row.join(' | ')} |`);
+          console.error(lines.at(-1));
+        }
+      });
+    }
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+  return lines.join('\n');
+}
+
+// As a program it takes the names of parts.
+if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
+  console.log(await measure(process.argv.length > 2 ? process.argv.slice(2) : undefined));
+}
