@@ -145,6 +145,7 @@ const LAYER_BENCHMARKS = {
   pipes: () => import('./pipes/run.ts'),
   streams: () => import('./streams/run.ts'),
   files: () => import('./files/run.ts'),
+  playback: () => import('./playback/run.ts'),
   management: () => import('./management/run.ts'),
   offline: () => import('./offline/run.ts'),
 };

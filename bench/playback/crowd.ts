@@ -20,7 +20,9 @@ export async function fetchInCrowd(
     Promise.all(
       all.map(async url => {
         const text = await (await window.cachedFetch(url)).text();
-        if (text !== new URL(url).pathname.padEnd(20_000)) throw new Error(`${url} has a wrong body`);
+        if (text !== new URL(url).pathname.padEnd(20_000)) {
+          throw new Error(`${url} has a wrong body`);
+        }
       }),
     );
   await Promise.all(tabs.map(tab => tab.evaluate(fetchAll, urls)));

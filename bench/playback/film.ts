@@ -24,11 +24,19 @@ async function encodeSecond({ height, kbps }: FilmOptions): Promise<Encoded[]> {
   const context = canvas.getContext('2d')!;
   const encoded: Encoded[] = [];
   const encoder = new VideoEncoder({
-    output: (chunk, metadata) => encoded.push({ packet: EncodedPacket.fromEncodedChunk(chunk), metadata }),
+    output: (chunk, metadata) =>
+      encoded.push({ packet: EncodedPacket.fromEncodedChunk(chunk), metadata }),
     error: reportError,
   });
   const codec = 'vp09.00.21.08';
-  encoder.configure({ codec, width, height, bitrate: kbps * 1000, framerate: FPS, latencyMode: 'realtime' });
+  encoder.configure({
+    codec,
+    width,
+    height,
+    bitrate: kbps * 1000,
+    framerate: FPS,
+    latencyMode: 'realtime',
+  });
   for (let i = 0; i < FPS; i++) {
     for (let block = 0; block < height; block++) {
       context.fillStyle = `hsl(${Math.random() * 360} 80% ${Math.random() * 100}%)`;

@@ -57,14 +57,17 @@ async function* measureFilm(lab: Lab): AsyncGenerator<Row> {
   }, FILM);
   const film = { body: Buffer.from(base64, 'base64'), headers: { 'content-type': 'video/mp4' } };
   const [local, ring]: [number[][], number[][]] = [[], []];
-  await withOrigin(() => film, async origin => {
-    await startAndSeek(viewer, `${origin.url}to-start-the-decoder`);
-    for (let round = 0; round < ROUNDS; round++) {
-      const url = await urlOf(viewer, await addFilm(holder));
-      local.push(await startAndSeek(viewer, `${origin.url}${round}`));
-      ring.push(await startAndSeek(viewer, url));
-    }
-  });
+  await withOrigin(
+    () => film,
+    async origin => {
+      await startAndSeek(viewer, `${origin.url}to-start-the-decoder`);
+      for (let round = 0; round < ROUNDS; round++) {
+        const url = await urlOf(viewer, await addFilm(holder));
+        local.push(await startAndSeek(viewer, `${origin.url}${round}`));
+        ring.push(await startAndSeek(viewer, url));
+      }
+    },
+  );
   const size = `${Math.round(film.body.length / 1e6)} MB`;
   for (const [i, what] of [`Start of a film of ${size}`, 'Seek'].entries()) {
     const [ours, theirs] = [ring, local].map(rounds => inMs(rounds.map(times => times[i]!)));
@@ -83,7 +86,10 @@ async function measureDeath(holder: Tab, second: Tab, viewer: Tab): Promise<Row>
   }
   await viewer.evaluate(url => window.playback.player.start(url), await urlOf(viewer, id));
   const playUntil = (seconds: number): Promise<unknown> =>
-    viewer.waitFor(at => window.playback.player.video.currentTime > at, { arg: seconds, timeoutMs: 60_000 });
+    viewer.waitFor(at => window.playback.player.video.currentTime > at, {
+      arg: seconds,
+      timeoutMs: 60_000,
+    });
   await playUntil(3);
   const fetched = await viewer.evaluate(() => {
     const { player } = window.playback;

@@ -55,7 +55,11 @@ export class SharedCache {
   }
 
   async get(given: Omit<Wanted, 'token'>): Promise<Response> {
-    const wanted = { ...given, url: given.url.replace(/#.*/s, ''), token: this.#environment.random() };
+    const wanted = {
+      ...given,
+      url: given.url.replace(/#.*/s, ''),
+      token: this.#environment.random(),
+    };
     const slot = new Slot(this.#files.ring, wanted.url);
     const shared = await this.#share(slot, wanted).catch((error: unknown) =>
       wanted.signal.aborted ? null : this.#onFailure(error),
@@ -120,7 +124,9 @@ export class SharedCache {
       });
       return response;
     } finally {
-      const entering = response ? this.#store(slot, response, requestedAt) : this.#withdraw(slot, token);
+      const entering = response
+        ? this.#store(slot, response, requestedAt)
+        : this.#withdraw(slot, token);
       entering.catch((error: unknown) => this.#onFailure(error));
     }
   }
@@ -137,8 +143,11 @@ export class SharedCache {
     await slot.update(former => {
       if (!added) {
         // Only a successful response that may not be shared ends a stored one.
-        const isKept = former?.type === 'pass' || (former?.type === 'stored' && (freshness || !response.ok));
-        return isKept && this.#isFresh(former) ? former : { type: 'pass', ...this.#lasting(PASS_MS) };
+        const isKept =
+          former?.type === 'pass' || (former?.type === 'stored' && (freshness || !response.ok));
+        return isKept && this.#isFresh(former)
+          ? former
+          : { type: 'pass', ...this.#lasting(PASS_MS) };
       }
       const holders = former?.type === 'stored' && former.id === added.id ? former.holders : [];
       const headers = sharedHeaders(response.headers);
@@ -149,7 +158,9 @@ export class SharedCache {
   /** Ends the claim of a request that has failed or was aborted. */
   async #withdraw(slot: Slot, token: number): Promise<void> {
     await slot.update(former =>
-      former?.type === 'claim' && former.token === token ? { type: 'pass', ...this.#lasting(0) } : former,
+      former?.type === 'claim' && former.token === token
+        ? { type: 'pass', ...this.#lasting(0) }
+        : former,
     );
   }
 

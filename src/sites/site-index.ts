@@ -79,7 +79,9 @@ export async function addFolder(
   };
   // A folder that is known as a whole is refused before any file is added.
   const batches = batchesOf(folder);
-  for await (const batch of Symbol.asyncIterator in Object(folder) ? batches : await collect(batches)) {
+  for await (const batch of Symbol.asyncIterator in Object(folder)
+    ? batches
+    : await collect(batches)) {
     await Promise.all(batch.map(add));
   }
   if (index.size === 0) throw invalid('the folder must have at least one file');

@@ -44,7 +44,9 @@ async function checkPlayer(inTab: InTab): Promise<void> {
     chosen.items.add(new File(parts, 'silence.wav', { type: 'audio/wav' }));
     input.files = chosen.files;
     input.dispatchEvent(new Event('change'));
-    await new Promise((resolve, reject) => Object.assign(video, { onloadedmetadata: resolve, onerror: reject }));
+    await new Promise((resolve, reject) =>
+      Object.assign(video, { onloadedmetadata: resolve, onerror: reject }),
+    );
     return [video.duration, new URL(video.src).protocol];
   });
   assert.deepEqual(played, [30, 'http:']);
@@ -57,7 +59,10 @@ async function checkPicture(inTab: InTab): Promise<void> {
     while (!image.src) await new Promise(resolve => setTimeout(resolve, 20));
     await image.decode();
     // The disk opens its database only once its worker runs.
-    return [image.naturalWidth, (await indexedDB.databases()).some(({ name }) => name?.endsWith('-files'))];
+    return [
+      image.naturalWidth,
+      (await indexedDB.databases()).some(({ name }) => name?.endsWith('-files')),
+    ];
   });
   assert.deepEqual(shown, [40, true]);
 }
@@ -82,7 +87,9 @@ describe('files from the built package', () => {
       'own.js': player.replace("'/tabring-worker.js'", "'/worker.js', { type: 'module' }"),
       'worker.js': worker + route,
       'tiles.js': tiles,
-      ...Object.fromEntries(['player', 'own', 'tiles'].map(name => [`${name}.html`, page(`${name}.js`)])),
+      ...Object.fromEntries(
+        ['player', 'own', 'tiles'].map(name => [`${name}.html`, page(`${name}.js`)]),
+      ),
       'public/plain.html': plain,
       'public/tiles/7/64/42.json': '{ "name": "Brussels" }',
     };
@@ -93,9 +100,16 @@ describe('files from the built package', () => {
     for (const name of ['tabring-worker.js', 'tabring-files.js']) {
       cpSync(join(DIST, name), join(project, 'public', name));
     }
-    const input = ['player.html', 'own.html', 'tiles.html', 'worker.js'].map(name => join(project, name));
+    const input = ['player.html', 'own.html', 'tiles.html', 'worker.js'].map(name =>
+      join(project, name),
+    );
     const rolldownOptions = { input, output: { entryFileNames: '[name].js' } };
-    await build({ root: project, configFile: false, logLevel: 'error', build: { rolldownOptions, modulePreload: false } });
+    await build({
+      root: project,
+      configFile: false,
+      logLevel: 'error',
+      build: { rolldownOptions, modulePreload: false },
+    });
     const headers = { 'content-security-policy': POLICY, 'cache-control': 'max-age=600' };
     lab = await Lab.start({ folder: join(project, 'dist'), headers });
     browser = await lab.launch();
@@ -105,9 +119,12 @@ describe('files from the built package', () => {
     rmSync(project, { recursive: true, force: true });
   });
 
-  it('plays under a bundler, with the ready service worker', async () => checkPlayer(await open('/player.html')));
+  it('plays under a bundler, with the ready service worker', async () =>
+    checkPlayer(await open('/player.html')));
 
-  it("plays with the application's own service worker", ONLY_LONG, async () => checkPlayer(await open('/own.html')));
+  it("plays with the application's own service worker", ONLY_LONG, async () =>
+    checkPlayer(await open('/own.html')),
+  );
 
   it('shows a picture without a bundler', async () => checkPicture(await open('/plain.html')));
 

@@ -13,7 +13,10 @@ export function testCache(shared: World): void {
   before(() => void (tabs = [shared.holder, shared.viewer]));
 
   /** The patience is long, so that the results do not depend on the speed of the machine. */
-  function withCaches(resourceOf: (path: string) => Resource, test: (origin: Origin) => Promise<void>) {
+  function withCaches(
+    resourceOf: (path: string) => Resource,
+    test: (origin: Origin) => Promise<void>,
+  ) {
     return withOrigin(resourceOf, async origin => {
       for (const tab of tabs) {
         await tab.evaluate(url => {
@@ -58,20 +61,30 @@ export function testCache(shared: World): void {
     const body = `document.title += '!'`;
     const headers = { 'content-type': 'text/javascript', 'cache-control': 'max-age=600' };
     const integrity = `sha384-${createHash('sha384').update(body).digest('base64')}`;
-    return withCaches(() => ({ body, headers }), async origin => {
-      const load = async ([prefix = '', hash = '']: string[]): Promise<string> => {
-        const worker = `${window.served.cacheWorkerUrl}?${new URLSearchParams({ prefix })}`;
-        await window.playback.registerFileWorker(worker, { scope: '/' });
-        document.title = '';
-        for (const [name, integrity] of Object.entries({ checked: hash, unchecked: '' })) {
-          const script = Object.assign(document.createElement('script'), { crossOrigin: '', integrity });
-          script.src = prefix + name;
-          await new Promise((onload, onerror) => document.body.append(Object.assign(script, { onload, onerror })));
+    return withCaches(
+      () => ({ body, headers }),
+      async origin => {
+        const load = async ([prefix = '', hash = '']: string[]): Promise<string> => {
+          const worker = `${window.served.cacheWorkerUrl}?${new URLSearchParams({ prefix })}`;
+          await window.playback.registerFileWorker(worker, { scope: '/' });
+          document.title = '';
+          for (const [name, integrity] of Object.entries({ checked: hash, unchecked: '' })) {
+            const script = Object.assign(document.createElement('script'), {
+              crossOrigin: '',
+              integrity,
+            });
+            script.src = prefix + name;
+            await new Promise((onload, onerror) =>
+              document.body.append(Object.assign(script, { onload, onerror })),
+            );
+          }
+          return document.title;
+        };
+        for (const tab of tabs) {
+          assert.equal(await tab.evaluate(load, [origin.url, integrity]), '!!');
         }
-        return document.title;
-      };
-      for (const tab of tabs) assert.equal(await tab.evaluate(load, [origin.url, integrity]), '!!');
-      assert.deepEqual(origin.requests, ['/checked', '/unchecked', '/unchecked']);
-    });
+        assert.deepEqual(origin.requests, ['/checked', '/unchecked', '/unchecked']);
+      },
+    );
   });
 }

@@ -18,7 +18,10 @@ function addFilled([fill, size, kind]: readonly [number, number, string?]): Prom
 async function fitsInStore(megabytes: number): Promise<boolean> {
   const { ring } = window.servedFiles;
   for (let i = 0; i < megabytes; i++) {
-    await ring.put(`${i}`, new Uint8Array(1e6).map(() => Math.random() * 256));
+    await ring.put(
+      `${i}`,
+      new Uint8Array(1e6).map(() => Math.random() * 256),
+    );
   }
   return !ring.snapshot().store.isFull;
 }
@@ -38,24 +41,30 @@ export function testFullDisk(shared: World): void {
   it("evicts cache, refuses with no-space, and leaves the ring's store its room", async () => {
     // This is less than the usual reserve, so files get only their first 16 MB.
     const tab = await openWithQuota('small', 100e6);
-    const add = (...args: [number, number, string?]): Promise<string> => tab.evaluate(addFilled, args);
-    const has = (id: string): Promise<boolean> => tab.evaluate(file => window.servedFiles.has(file), id);
+    const add = (...args: [number, number, string?]): Promise<string> =>
+      tab.evaluate(addFilled, args);
+    const has = (id: string): Promise<boolean> =>
+      tab.evaluate(file => window.servedFiles.has(file), id);
     const [first, cached] = [await add(1, 4e6), await add(2, 5e6, 'cache')];
     assert.deepEqual([await add(3, 13e6), await has(cached)], ['no-space', true]);
     assert.deepEqual([await has(await add(4, 8e6)), await has(cached)], [true, false]);
     assert.equal(await add(5, 5e6, 'stream'), 'no-space');
     assert.equal(await has(await add(6, 1e6, 'stream')), true);
     assert.equal(await tab.evaluate(fitsInStore, 1), true);
-    assert.equal(await tab.evaluate(async id => (await window.servedFiles.blob(id)).size, first), 4e6);
+    assert.equal(
+      await tab.evaluate(async id => (await window.servedFiles.blob(id)).size, first),
+      4e6,
+    );
     await tab.close();
   });
 
   it('leaves 256 MB of a quota that the browser hides', ONLY_LONG, async () => {
     const tab = await openWithQuota('large', 500e6);
     let count = 0;
-    while (count < 20 && (await tab.evaluate(addFilled, [count, 40e6] as const)) !== 'no-space') count++;
+    while (count < 20 && (await tab.evaluate(addFilled, [count, 40e6] as const)) !== 'no-space') {
+      count++;
+    }
     assert.ok(count >= 2 && count * 40e6 <= 500e6 - 256e6, `${count} files of 40 MB were stored`);
-    console.log('T stored', count);
     assert.equal(await tab.evaluate(fitsInStore, 20), true);
     await tab.close();
   });

@@ -27,8 +27,12 @@ async function checkRanges(inTab: InTab, id: string): Promise<void> {
       const bytes = new Uint8Array(await response.arrayBuffer());
       const { status, headers } = response;
       const isRight = !response.ok || bytes.every((byte, i) => byte === (from + i) % 251);
-      const guards = ['content-security-policy', 'x-content-type-options'].map(name => headers.get(name));
-      if (!isRight || guards.join() !== 'sandbox,nosniff') return `wrong: ${status} ${guards.join()}`;
+      const guards = ['content-security-policy', 'x-content-type-options'].map(name =>
+        headers.get(name),
+      );
+      if (!isRight || guards.join() !== 'sandbox,nosniff') {
+        return `wrong: ${status} ${guards.join()}`;
+      }
       return `${status} ${headers.get('content-range')} ${response.ok ? bytes.length : ''}`.trim();
     };
     return Promise.all([
@@ -74,11 +78,17 @@ async function checkSandbox(inTab: InTab): Promise<void> {
         for (const name of ['load', 'error']) element.addEventListener(name, resolve);
         document.body.append(element);
       });
-      return 'contentDocument' in element ? `readable: ${element.contentDocument !== null}` : outcome;
+      return 'contentDocument' in element
+        ? `readable: ${element.contentDocument !== null}`
+        : outcome;
     };
     return [
       await load('iframe', 'text/html', `<script>${code}</script>`),
-      await load('iframe', 'image/svg+xml', `<svg xmlns="http://www.w3.org/2000/svg" onload="${code}"/>`),
+      await load(
+        'iframe',
+        'image/svg+xml',
+        `<svg xmlns="http://www.w3.org/2000/svg" onload="${code}"/>`,
+      ),
       await load('script', 'text/javascript', code),
       localStorage.getItem('ran'),
     ];
@@ -117,11 +127,16 @@ export function testPlayback(shared: World): void {
   it('never runs an uploaded page, picture or script as the application', async () => {
     await checkSandbox(inViewer);
     const url = await viewer.evaluate(async () => {
-      const { id } = await window.servedFiles.add('<p>shown<script>document.body.remove()</script>');
+      const { id } = await window.servedFiles.add(
+        '<p>shown<script>document.body.remove()</script>',
+      );
       return window.servedFiles.url(id, { type: 'text/html' });
     });
     const tab = await shared.browser.openTab(url);
-    assert.deepEqual(await tab.evaluate(() => [origin, document.body.innerText]), ['null', 'shown']);
+    assert.deepEqual(await tab.evaluate(() => [origin, document.body.innerText]), [
+      'null',
+      'shown',
+    ]);
     await tab.close();
   });
 
@@ -140,27 +155,23 @@ export function testPlayback(shared: World): void {
 
   it('continues a response in another tab when its tab dies', async () => {
     // The viewer only reads: its process also runs the service worker.
-    console.log('T', Math.round(performance.now()));
     await viewer.evaluate(() => window.servedFiles.close());
-    console.log('T', Math.round(performance.now()));
     const server = await shared.browser.openTab(PAGE);
-    console.log('T', Math.round(performance.now()));
     await openFilesIn(shared.lab, server, { space: 0 });
-    console.log('T', Math.round(performance.now()));
-    const url = await server.evaluate(id => window.servedFiles.url(id), await server.evaluate(addSample, 12e6));
-    console.log('T', Math.round(performance.now()));
-    const body = await viewer.page.evaluateHandle(async from => (await fetch(from)).body!.getReader(), url);
-    console.log('T', Math.round(performance.now()));
+    const url = await server.evaluate(
+      id => window.servedFiles.url(id),
+      await server.evaluate(addSample, 12e6),
+    );
+    const body = await viewer.page.evaluateHandle(
+      async from => (await fetch(from)).body!.getReader(),
+      url,
+    );
     const successor = await shared.browser.openTab(PAGE);
-    console.log('T', Math.round(performance.now()));
     await openFilesIn(shared.lab, successor, { space: 0 });
-    console.log('T', Math.round(performance.now()));
     await successor.evaluate(() => {
       navigator.serviceWorker.addEventListener('message', () => (document.title = 'asked'));
     });
-    console.log('T', Math.round(performance.now()));
     await server.kill();
-    console.log('T', Math.round(performance.now()));
     const size = await body.evaluate(async chunks => {
       let offset = 0;
       for (let read = await chunks.read(); !read.done; read = await chunks.read()) {
@@ -170,9 +181,7 @@ export function testPlayback(shared: World): void {
     });
     assert.equal(size, 12e6);
     assert.equal(await successor.page.title(), 'asked');
-    console.log('T', Math.round(performance.now()));
     await Promise.all([successor.close(), viewer.close()]);
-    console.log('T', Math.round(performance.now()));
     const [blank] = shared.browser.context.pages();
     assert.equal((await blank!.goto(url))?.status(), 503);
   });

@@ -138,7 +138,9 @@ export function testSites(shared: World): void {
     }, name);
     await visitor.page.getByText(`“${name}” is not published.`).waitFor();
     const report = visitor.evaluate(() => window.served.nextReport());
-    const page = reporting('[origin, await attempt(() => localStorage.length), document.compatMode]');
+    const page = reporting(
+      '[origin, await attempt(() => localStorage.length), document.compatMode]',
+    );
     await inVisitor(publish, [name, { 'index.html': page, 'other.txt': '' }]);
     assert.deepEqual(await report, ['null', 'SecurityError', 'CSS1Compat']);
     await visitor.page.getByText('Only this page is shown').waitFor();

@@ -55,7 +55,8 @@ export async function withFirefox(
   const open = async (url: string): Promise<InTab> => {
     const tab = await firefox.openTab(url);
     await tab.evaluate('void (globalThis.__name ??= value => value)');
-    return async (run, arg) => (await tab.evaluate(`(${run.toString()})(${JSON.stringify(arg)})`)) as never;
+    return async (run, arg) =>
+      (await tab.evaluate(`(${run.toString()})(${JSON.stringify(arg)})`)) as never;
   };
   try {
     await test(open);
