@@ -58,8 +58,13 @@ async function publish([name, folder]: [string, Folder]): Promise<void> {
 
 function show(name: string): Promise<unknown> {
   document.body.replaceChildren();
-  window.served.show(name);
-  return window.served.nextReport();
+  const site = window.served.show(name);
+  const silence = new Promise((_, reject) => {
+    const fail = (): void =>
+      reject(new Error(`no report; it shows: ${site.shadowRoot?.textContent}`));
+    setTimeout(fail, 45_000);
+  });
+  return Promise.race([window.served.nextReport(), silence]);
 }
 
 async function checkModules(inTab: InTab): Promise<void> {
