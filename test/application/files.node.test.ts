@@ -131,7 +131,7 @@ describe('files from the built package', () => {
   it('caches a response', ONLY_LONG, async () => {
     const tab = await browser.openTab('/tiles.html');
     await tab.waitFor(() => document.querySelector('button')!.onclick !== null);
-    await tab.page.getByRole('button').click();
+    await tab.page.getByRole('button', { name: 'Go' }).click();
     await tab.page.getByText('Brussels, 1 fetched').waitFor();
   });
 
