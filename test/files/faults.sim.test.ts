@@ -42,7 +42,7 @@ const MISDEEDS: Record<string, readonly [Tamper, alone: string]> = {
 
 describe('a reader of a file', () => {
   for (const [misdeed, [tamper, alone]] of Object.entries(MISDEEDS)) {
-    const declare = tamper === LIAR || misdeed.includes('manifest') ? it : itLong;
+    const declare = tamper === LIAR ? it : itLong;
     declare(
       `gets only right bytes from a holder that ${misdeed}, and all from a second`,
       async () => {
@@ -60,6 +60,14 @@ describe('a reader of a file', () => {
       },
     );
   }
+
+  it('gets no byte of another file that a holder offers under the id', async () => {
+    await simulateFiles(1, async ({ simulation, files: [reader] }) => {
+      const id = '0'.repeat(64);
+      const other = await mockHolder(simulation, sample(5_000, 2), m => ({ ...m, id }));
+      expect(await readChecked(reader!.read(id, { holders: [other.peer] }))).to.equal('damaged');
+    });
+  });
 
   itLong('cancels a late block when a second holder has delivered it', async () => {
     await simulateFiles(1, async ({ simulation, files: [reader] }) => {
