@@ -160,7 +160,7 @@ export class Keeper {
     });
   }
 
-  /** Enters the disk's role, heals its copy, and finds other keepers if it is no keeper itself. */
+  /** Enters the disk's role, heals its copy, and recruits the keepers that are missing. */
   async #settle(id: FileId): Promise<Answer> {
     const { disk } = this.#context;
     const { custodian } = this.#parts;
@@ -171,9 +171,13 @@ export class Keeper {
       if (healing === 'yes') record = await custodian.reconcile(id, this.#policy);
     }
     if (record === null) return 'no';
-    if (record.holders[disk.id] === 'keeper') return 'yes';
-    // A recruiter that has asked goes on by itself.
-    if (!this.#requests.has(id)) this.#spreadIfWanted(id, record);
+    const role = record.holders[disk.id];
+    // A recruiter that has asked goes on by itself. Otherwise no steward may know of the change.
+    const isAsked = this.#requests.has(id);
+    if (!isAsked) this.#spreadIfWanted(id, record);
+    if (role === 'keeper') return 'yes';
+    // The recruiter tries again. An audit does not, because a copy may be beyond healing.
+    if (role === 'partial' && isAsked) return 'failed';
     return this.#leaving.has(id) ? 'full' : 'no';
   }
 

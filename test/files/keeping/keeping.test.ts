@@ -298,6 +298,19 @@ describe('keeping files (on a model of the ring)', () => {
       expect(scene.holders).to.eql([]);
     });
 
+    it('spreads a file that a returning keeper has entered anew', async () => {
+      const [{ browser }] = (await scene.open(1)) as [Tab];
+      await scene.addPinned(browser.tabs[0]!);
+      world.close(browser);
+      await scene.open(2);
+      world.stores.delete(scene.store);
+      world.move(world.browsers, world.newStore());
+      await scene.pass(HOUR_MS);
+      world.open(browser);
+      await scene.pass(5 * MINUTE_MS);
+      expect(scene.holders).to.have.length(3);
+    });
+
     for (const kind of ['separate', 'continued']) {
       it(`keeps what a ${kind} network has pinned and the remaining one has dropped`, async () => {
         const [stayer, leaver] = await scene.open(2);
