@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { after, afterEach, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { untilTrue } from '../../scripts/lab/processes.ts';
 import { unzip } from '../drive/world.ts';
@@ -66,6 +66,13 @@ describe('the demo', () => {
     browser = await lab.launch();
     ann = await visitDrive();
     bob = await visitDrive();
+  });
+  // The pages show their errors instead of throwing them.
+  afterEach(async () => {
+    for (const { page, name } of browser.tabs.filter(tab => !tab.page.isClosed())) {
+      const alerts = (await page.locator('[role=alert], .editor .said').allInnerTexts()).join('');
+      if (alerts !== '') console.log(`${name} shows: ${alerts}`);
+    }
   });
   after(async () => {
     await lab.close();
@@ -151,8 +158,9 @@ describe('the demo', () => {
     assert.ok(await untilTrue(shows, Boolean, 20_000));
   });
 
-  it('backs a folder up, and restores it in a new browser', async () => {
-    const owner = await visitDrive();
+  it('backs a folder up, and restores it in another browser', async () => {
+    // A backup needs two other browsers, so the third one is opened first.
+    const [owner, fresh] = [bob, await visitDrive()];
     await owner.getByLabel('Account', { exact: true }).fill('cat');
     await button(owner, 'Create account').click();
     const passphrase = await owner.locator('#passphrase').innerText();
@@ -160,9 +168,7 @@ describe('the demo', () => {
     await button(dialogOf(owner), 'Back up').click();
     await owner.getByText('Saved 4 files.').waitFor();
     await assertAccessible(owner, 'with a backup and a site');
-    await owner.context().close();
 
-    const fresh = await visitDrive();
     await fresh.getByLabel('Account', { exact: true }).fill('cat');
     await fresh.getByLabel('Passphrase').fill(passphrase);
     await fresh.keyboard.press('Enter');
@@ -171,10 +177,10 @@ describe('the demo', () => {
     const entries = unzip(await downloaded(fresh, button(fresh, 'Zip')));
     assert.deepEqual(entries.get('.._CON.bin'), TRIP['..\\CON.bin']);
     assert.ok(entries.has('day 1/day 2/'));
-    await Promise.all([fresh, ann, bob].map(page => page.context().close()));
   });
 
   it('loads the code for files into the wiki with its first picture', async () => {
+    await Promise.all(browser.tabs.map(({ page }) => page.context().close()));
     const edit = '&empty#view=edit&title=Garden';
     const writer = await visit('/demo/wiki/', edit);
     const text = writer.getByLabel('Text', { exact: true });
