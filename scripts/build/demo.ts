@@ -4,8 +4,8 @@ import { build, type HtmlTagDescriptor, type Plugin } from 'vite';
 import { ROOT } from '../root.ts';
 import { inBuild } from './config.ts';
 
-/** What no page of the demo loads by itself: peers as files, and texts that several people write at once. */
-const UNUSED_PARTS = ['portable', 'shared-text'];
+/** Parts that a page of the demo loads only for an action of its visitor. */
+const UNUSED_PARTS = ['portable', 'shared-text', 'pictures', 'samples', 'backup'];
 
 /**
  * Pages that join as soon as they are opened name what joining takes: it is loaded with the page then, and
