@@ -6,6 +6,12 @@ import { isInDraft } from './drafting.ts';
 import type { Engine } from './engine.ts';
 
 const engines = new WeakMap<PartitionStore, Promise<Engine>>();
+const loaded = new WeakMap<PartitionStore, Engine>();
+
+/** The ring's offline engine, if its code has been loaded. */
+export function loadedEngine(store: PartitionStore): Engine | undefined {
+  return loaded.get(store);
+}
 
 /** Calls `work` with the ring's offline engine, whose code loads with the first call. Calls keep their order. */
 export function withEngine<T>(
@@ -16,7 +22,11 @@ export function withEngine<T>(
   if (!engine) {
     engine = environmentOf(store)
       .external(import('./engine.ts'))
-      .then(({ Engine }) => new Engine(store));
+      .then(({ Engine }) => {
+        const created = new Engine(store);
+        loaded.set(store, created);
+        return created;
+      });
     engines.set(store, engine);
     engine.catch(() => engines.delete(store)); // The callers hear why, and the next call tries again.
   }

@@ -2,7 +2,7 @@ import { environmentOf } from '../environment.ts';
 import { invalid, kindOf } from '../errors.ts';
 import type { PartitionStore } from '../store.ts';
 import type { OutboxState } from './contract.ts';
-import { withEngine } from './on-demand.ts';
+import { loadedEngine, withEngine } from './on-demand.ts';
 
 const outboxes = new WeakMap<PartitionStore, Outbox>();
 
@@ -31,18 +31,16 @@ export class Outbox {
 
   readonly #store: PartitionStore;
   readonly #listeners = new Set<() => void>();
-  #read = (): OutboxState => Outbox.LOADING;
+  #unloaded = Outbox.LOADING;
 
   /** Use `outbox` to get this object. */
   constructor(store: PartitionStore) {
     this.#store = store;
     withEngine(store, engine => {
       engine.listen(() => this.#tell());
-      this.#read = () => engine.state;
       this.#tell();
     }).catch((error: unknown) => {
-      const failed: OutboxState = { ...Outbox.LOADING, status: 'offline', error };
-      this.#read = () => failed;
+      this.#unloaded = { ...Outbox.LOADING, status: 'offline', error };
       outboxes.delete(store); // The next call tries again.
       this.#tell();
     });
@@ -50,7 +48,7 @@ export class Outbox {
 
   /** The current snapshot. Each change creates a new object. */
   get state(): OutboxState {
-    return this.#read();
+    return loadedEngine(this.#store)?.state ?? this.#unloaded;
   }
 
   /** Calls the listener when `state` changes. Returns an unsubscribe function. */
