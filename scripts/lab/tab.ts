@@ -27,8 +27,9 @@ export class Tab {
     this.#rendererPids = rendererPids;
     page.on('console', message => this.#note(inWords(message)));
     page.on('pageerror', error => {
-      this.errors.push(`${name}: ${error.stack ?? error.message}`);
-      this.#note(`uncaught: ${error.stack ?? error.message}`);
+      const text = error.stack || error.message; // A failed `import()` has an empty stack.
+      this.errors.push(`${name}: ${text}`);
+      this.#note(`uncaught: ${text}`);
     });
     page.on('crash', () => (this.#hasCrashed = true));
   }

@@ -162,6 +162,18 @@ export function testPlayback(shared: World): void {
       id => window.servedFiles.url(id),
       await server.evaluate(addSample, 12e6),
     );
+    // The browser reads ahead, and could have the whole body before the kill.
+    await server.evaluate(() => {
+      const post = Reflect.get(MessagePort.prototype, 'postMessage');
+      let chunkCount = 0;
+      MessagePort.prototype.postMessage = function (
+        message: { type?: string },
+        ...rest: unknown[]
+      ) {
+        if (message?.type !== 'chunk' || ++chunkCount <= 4)
+          Reflect.apply(post, this, [message, ...rest]);
+      };
+    });
     const body = await viewer.page.evaluateHandle(
       async from => (await fetch(from)).body!.getReader(),
       url,
