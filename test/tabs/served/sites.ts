@@ -22,7 +22,7 @@ const MODULES: Folder = {
       .map(path => fetch(path).then(async response => response.status + ' ' + await response.text()))),
   }`)}`,
   'main.css': 'html { color: rgb(1, 2, 3) }',
-  'js/main.js': `export { word } from '../word.js';`,
+  'js/main.js': `export { word } from './word.js';`,
   'js/word.js': `export const word = 'imported';${' '.repeat(300_000)}`,
   'cafe\u0301 🌞.txt': 'accent',
   '404.html': 'missing',
