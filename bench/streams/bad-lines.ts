@@ -8,6 +8,8 @@ import { percent, SETTLE_MS, type Row, type Studio } from './studio.ts';
 
 const LOSSY_MS = 60_000;
 const SLOW_MS = 25_000;
+/** The pictures that were on their way when the line became slow have drained by then. */
+const DRAIN_MS = 5_000;
 const LOW_KBPS = 150;
 /** With fewer viewers, the slow one would be a fifth of them, and the source would lower the bitrate. */
 const OTHER_COUNT = 5;
@@ -51,6 +53,8 @@ export async function* measureSlowLine(studio: Studio): AsyncGenerator<Row> {
   yield ['**One viewer at 300 kbit/s**', `${pictures.length} pictures; ${end}`, ''];
   const sound = `${percent(heardShare(sounds))}, ${ms(silenceMs)}`;
   yield ['Its time with sound, its longest silence', sound, 'sound goes on'];
+  const later = sounds.filter(({ atMs }) => atMs >= sounds[0]!.atMs + DRAIN_MS);
+  yield ['Its time with sound after the first 5 s', percent(heardShare(later)), 'sound goes on'];
   yield ['Its wrong pictures', String(pictures.filter(isWrong).length), '0'];
   yield ['Frames that the others lose', percent(lost), '< 1 %'];
   yield ['Back at the top level after', ms(recoveryMs), '≤ 30 s'];

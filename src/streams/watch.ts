@@ -191,7 +191,10 @@ export class Player extends ChangeTarget {
   #open(): StreamViewer {
     return openViewer(this.#ring, this.#name, {
       uploadKbps: this.#uploadKbps,
-      onFrame: frame => this.#playout.push(frame),
+      onFrame: frame => {
+        this.#playout.buffer.isLevelLowered = this.#viewer.stats.level !== 'full';
+        this.#playout.push(frame);
+      },
       onChange: () => this.#fireChange(),
     });
   }

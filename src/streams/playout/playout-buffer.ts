@@ -6,6 +6,8 @@ export const BUFFER_MS_MAX = 1_000;
 const SLOW_LINE_MS_MAX = 3_000;
 /** A delay that grows in smaller steps shows a line that has become slow, not a stall. */
 const STEP_MS_MAX = BUFFER_MS_MAX - BUFFER_MS_MIN;
+/** On a slow line, each try of a higher level delays the sound by more than `lateMs`. Tries recur within `memoryMs`. */
+const STALL = { lateMs: 500, memoryMs: 30_000 };
 /** Covers decoding, and the way to the audio worklet. */
 const MARGIN_MS = 40;
 const WINDOW_MS = 10_000;
@@ -29,15 +31,19 @@ interface Arrival {
  * 2. It grows at once for a frame that would be late, and shrinks slowly.
  * 3. A burst of old frames, after a join or a long stall, does not grow it. Long stalls that
  *    recur do, and so does a growing delay: skipping to the present would lose much of the sound.
+ * 4. Below the top level, sound keeps the delay of a stall, because the next key frame will need it.
  */
 export class PlayoutBuffer {
   /** The least size of the buffer. */
   bufferMsMin = BUFFER_MS_MIN;
+  /** Whether the viewer gets less than the whole stream. */
+  isLevelLowered = false;
   readonly #base = new WindowMinimum(WINDOW_MS);
   #arrivals: Arrival[] = [];
   #last: Arrival | null = null;
   #bufferMs = 0;
   #overflowAtMs = -Infinity;
+  #stalledAtMs = -Infinity;
   #jitter = { ms: 0, atMs: -Infinity };
 
   get bufferMs(): number {
@@ -54,11 +60,14 @@ export class PlayoutBuffer {
     const transitMs = nowMs - captureMs;
     const lateMs = transitMs - (this.#last?.baseMs ?? transitMs);
     const isFallingBehind = lateMs > BUFFER_MS_MAX && lateMs < this.bufferMs + STEP_MS_MAX;
-    const isSlowLine = isFallingBehind || nowMs - this.#overflowAtMs < WINDOW_MS;
+    const hasStalled = lateMs > STALL.lateMs || nowMs - this.#stalledAtMs < STALL.memoryMs;
+    const keepsDelay = hasSound && this.isLevelLowered && hasStalled;
+    const isSlowLine = keepsDelay || isFallingBehind || nowMs - this.#overflowAtMs < WINDOW_MS;
     const bufferMsMax = Math.max(isSlowLine ? SLOW_LINE_MS_MAX : BUFFER_MS_MAX, this.bufferMsMin);
     // No buffer bridges this delay: start again from this frame.
     if (lateMs > bufferMsMax) this.reset();
     if (lateMs > BUFFER_MS_MAX) this.#overflowAtMs = nowMs;
+    if (lateMs > STALL.lateMs) this.#stalledAtMs = nowMs;
 
     const baseMs = this.#base.add(nowMs, transitMs);
     const arrival = { atMs: nowMs, transitMs, baseMs };
@@ -67,7 +76,8 @@ export class PlayoutBuffer {
     this.#arrivals.push(arrival);
     const shrinkMs = (nowMs - last.atMs) * (hasSound ? SHRINK.withSound : SHRINK.silent);
     // A rising base takes over delay that the buffer has covered so far.
-    const keptMs = this.bufferMs - shrinkMs - Math.max(0, baseMs - last.baseMs);
+    const riseMs = baseMs - last.baseMs;
+    const keptMs = this.bufferMs - (keepsDelay ? riseMs : shrinkMs + Math.max(0, riseMs));
     const neededMs = Math.max(this.#jitterMs(arrival), transitMs - baseMs) + MARGIN_MS;
     this.#bufferMs = Math.min(bufferMsMax, Math.max(keptMs, neededMs));
   }
@@ -78,7 +88,7 @@ export class PlayoutBuffer {
     this.#arrivals = [];
     this.#last = null;
     this.#bufferMs = 0;
-    this.#overflowAtMs = -Infinity;
+    this.#overflowAtMs = this.#stalledAtMs = -Infinity;
     this.#jitter = { ms: 0, atMs: -Infinity };
   }
 

@@ -96,6 +96,18 @@ describe('PlayoutBuffer', () => {
     expect(line.lateCount).to.equal(lateCount);
   });
 
+  it('keeps the delay of a stall for the key frames of a lowered level, and no longer', () => {
+    line.run(1_000, () => 30);
+    // The pictures that were sent before the parent lowered the level pass the slow line first.
+    line.run(600, () => 1_830);
+    line.buffer.isLevelLowered = true;
+    line.run(15_000, () => 30);
+    for (let tries = 0; tries < 4; tries++) line.run(17_000, stall(1_730));
+    expect(line.lateCount).to.equal(1);
+    line.run(15_000, () => 30);
+    expect(line.buffer.bufferMs).to.be.at.most(1_000);
+  });
+
   it('moves a lasting delay out of the buffer', () => {
     line.run(10_000, () => 30);
     line.run(15_000, () => 330);
