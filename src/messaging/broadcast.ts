@@ -256,7 +256,8 @@ export class Broadcast {
     if (!this.#hasRoom()) return out.count('broadcast.refused');
     const { origin, number, payload, hops, isAgain, task, question } = message;
     const isOwn = origin.peer === this.#ring.self.peer;
-    const isAdmitted = isOwn || this.#budgets.admit(origin.peer, payload.length, out.now);
+    const isAdmitted =
+      isOwn || this.#budgets.admitBroadcast(origin, number, payload.length, out.now);
     // The origin waits for its timeout. A relay must not: its table of jobs would fill up.
     if (!isAdmitted && giver === origin.peer) return out.count('broadcast.overBudget');
     const job = this.#newJob(out, {

@@ -1,4 +1,5 @@
-import { remember, type PeerId } from '../kernel/machine.ts';
+import { remember, type PeerId, type PeerRef } from '../kernel/machine.ts';
+import { Repeats } from './repeats.ts';
 
 /** The rates at which a tab accepts another peer's messages. A rate that is left out is unlimited. */
 export interface Budget {
@@ -29,6 +30,7 @@ type Bucket = { readonly messages: number; readonly bytes: number; readonly atMs
 export class Budgets {
   readonly #senders = new Map<PeerId, SenderMetrics>();
   readonly #buckets = new Map<PeerId, Bucket>();
+  readonly #paidBroadcasts = new Repeats();
   #budgets: ReadonlyMap<PeerId, Budget> = new Map();
 
   get senders(): SenderMetrics[] {
@@ -52,6 +54,22 @@ export class Budgets {
     };
     remember(this.#senders, peer, counts, SENDER_COUNT_MAX);
     return isAdmitted;
+  }
+
+  /**
+   * Like `admit`, but the origin pays once for a broadcast. Under churn, relays can hand the parts of one broadcast to
+   * a peer thousands of times, which would make an honest origin look like a flooder.
+   */
+  admitBroadcast(
+    { peer, incarnation }: Pick<PeerRef, 'peer' | 'incarnation'>,
+    number: number,
+    size: number,
+    nowMs: number,
+  ): boolean {
+    if (this.#paidBroadcasts.has(peer, incarnation, number)) return true;
+    if (!this.admit(peer, size, nowMs)) return false;
+    this.#paidBroadcasts.note(peer, incarnation, number);
+    return true;
   }
 
   /** A bucket holds one second of its rate. A message may overdraw it, so that a large one passes eventually. */

@@ -29,6 +29,11 @@ export class Repeats {
     return this.#origins.size;
   }
 
+  /** Whether the message is remembered as seen. */
+  has(origin: PeerId, incarnation: number, number: number): boolean {
+    return this.#origins.get(`${incarnation} ${origin}`)?.seen.has(number) ?? false;
+  }
+
   /** Marks the message as seen. `stale`: too old to tell. */
   note(origin: PeerId, incarnation: number, number: number): 'new' | 'repeat' | 'stale' {
     const run = `${incarnation} ${origin}`;
