@@ -170,8 +170,8 @@ export function testPlayback(shared: World): void {
         message: { type?: string },
         ...rest: unknown[]
       ) {
-        if (message?.type !== 'chunk' || ++chunkCount <= 4)
-          Reflect.apply(post, this, [message, ...rest]);
+        if (message?.type === 'chunk' && ++chunkCount > 4) return;
+        Reflect.apply(post, this, [message, ...rest]);
       };
     });
     const body = await viewer.page.evaluateHandle(
