@@ -13,7 +13,7 @@ import { acceptTroubles, type Page } from './troubles.ts';
 
 /** Less patient than the library's defaults, so that a visitor sees each loop act within a minute. */
 const IMPATIENT: PolicyPatch = {
-  balance: { quietMs: 8_000 },
+  balance: { quietMs: 8_000, bytesMin: 3_000 },
   overload: { holdMs: 5_000 },
   protection: { messagesPerSecond: 100, newcomerMs: 0 },
   reliability: { incidentsMax: 1, newcomerMs: 5_000, returnMs: 30_000 },
