@@ -263,6 +263,41 @@ describe('the outbox', () => {
       ]);
     }));
 
+  it('lists the same rejections in every tab while they are added and dismissed', () =>
+    Household.withHost(async household => {
+      const [browser, ring] = await household.open('ann');
+      const boxes = [outbox(ring), outbox(await browser.open())];
+      const { fail } = actions(ring, 'any', {
+        fail(_tx, text: string) {
+          throw new Error(text);
+        },
+      });
+      const listed = (): string[] =>
+        boxes.map(({ state }) => state.rejected.map(({ error }) => error.message).join());
+      for (const text of ['a', 'b']) await messageOf(fail(text).committed);
+      const [first, second] = outbox(ring).state.rejected;
+      await Promise.all([boxes[1]!.dismiss(first!.id), messageOf(fail('c').committed)]);
+      await household.sim.sleep(1_000);
+      expect(listed()).to.deep.equal(['b,c', 'b,c']);
+      const [kept] = outbox(ring).state.rejected;
+      await messageOf(fail('d').committed);
+      expect(kept?.id).to.equal(second?.id);
+      expect(outbox(ring).state.rejected[0], 'not read again').to.equal(kept);
+    }));
+
+  it('ends a search without a copy when the tab has left', () =>
+    Household.withHost(async household => {
+      const [, ring] = await household.open('ann');
+      await goOffline(household, ring);
+      const tasks = tasksOf(ring);
+      await household.sim.sleep(1_000);
+      await ring.leave();
+      let code: unknown;
+      void codeOf(tasks.search('any')).then(result => (code = result));
+      await household.until(() => code !== undefined);
+      expect(code).to.be.oneOf(['aborted', 'incomplete']);
+    }));
+
   it('refuses bad arguments, and actions beyond its limits', () =>
     Household.withHost(async household => {
       const [, ring] = await household.open('ann');

@@ -44,6 +44,7 @@ export interface TableNews {
 /** What a tab has read so far. */
 export interface Known {
   readonly meta: Meta | null;
+  readonly rejected: readonly Rejection[];
   /** The revision of each open table; -1 if it has not been read. */
   readonly revisions: ReadonlyMap<string, number>;
 }
@@ -52,8 +53,8 @@ export interface Known {
 export interface News {
   readonly meta: Meta;
   readonly actions: readonly SavedAction[];
-  /** Null if they have not changed. */
-  readonly rejected: readonly Rejection[] | null;
+  /** All rejections; the known array if they have not changed. */
+  readonly rejected: readonly Rejection[];
   readonly tables: ReadonlyMap<string, TableNews>;
 }
 
@@ -85,8 +86,7 @@ export class Disk {
       // After the site's data was cleared, nothing that the tab knows is valid.
       const before = known.meta?.browser === meta.browser ? known.meta : null;
       const actions = await tx.list(actionKey((before?.last ?? 0) + 1), 'action0');
-      const isSame = before?.rejectedRevision === meta.rejectedRevision;
-      const rejected = isSame ? null : await tx.list('rejected/', 'rejected0');
+      const rejected = await readRejected(tx, meta, { ...known, meta: before });
       const tables = new Map<string, TableNews>();
       for (const [name, revision] of known.revisions) {
         const news = await readTable(tx, name, before ? revision : -1);
@@ -95,7 +95,7 @@ export class Disk {
       return {
         meta,
         actions: actions.map(action => parseRecord(actionSchema, action)),
-        rejected: rejected?.map(rejection => parseRecord(rejectionSchema, rejection)) ?? null,
+        rejected,
         tables,
       };
     });
@@ -212,6 +212,23 @@ function checkUnchanged(meta: Meta, known: Meta): void {
 
 function superseded(): CollectionError {
   return new CollectionError('aborted', 'another tab has taken over the outbox');
+}
+
+/** Reads only the new rejections unless one was dismissed, so that a long series of them takes linear time. */
+async function readRejected(
+  tx: DiskTransaction,
+  { rejectedRevision }: Meta,
+  { meta: before, rejected }: Known,
+): Promise<readonly Rejection[]> {
+  const listFrom = async (position: number): Promise<Rejection[]> => {
+    const records = await tx.list(rejectedKey(position), 'rejected0');
+    return records.map(record => parseRecord(rejectionSchema, record));
+  };
+  if (!before) return listFrom(0);
+  const changeCount = rejectedRevision - before.rejectedRevision;
+  if (changeCount === 0) return rejected;
+  const added = await listFrom(before.settled + 1);
+  return added.length === changeCount ? [...rejected, ...added] : listFrom(0);
 }
 
 async function tableOf(tx: DiskTransaction, name: string) {

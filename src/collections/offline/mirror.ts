@@ -161,7 +161,7 @@ export class Mirror {
   async #read(): Promise<void> {
     const tables = [...this.#catalog.tables.values()];
     const revisions = new Map(tables.map(({ name, revision }) => [name, revision]));
-    const news = await this.#disk.read({ meta: this.meta, revisions });
+    const news = await this.#disk.read({ meta: this.meta, rejected: this.rejected, revisions });
     if (news) return this.#viewTurns.take(() => this.#apply(news, tables));
     await this.#disk.create(randomHex(this.#environment, 12));
     return this.#read();
@@ -178,7 +178,7 @@ export class Mirror {
       this.actions = [...kept, ...actions];
     }
     this.meta = meta;
-    this.rejected = rejected ?? this.rejected;
+    this.rejected = rejected;
     for (const [action, place] of this.fresh) if (place) this.fresh.delete(action);
     for (const table of tables) {
       const own = news.get(table.name);

@@ -6,6 +6,7 @@ import { idOf, type Action, type Rejection } from './records.ts';
 /** Builds snapshots of the outbox on demand. What has not changed keeps its identity. */
 export class OutboxStates {
   readonly #pending = new WeakMap<Action, PendingAction>();
+  readonly #rejected = new WeakMap<Rejection, RejectedAction>();
   #rejections: readonly Rejection[] | undefined;
   #last: OutboxState | undefined;
 
@@ -44,7 +45,12 @@ export class OutboxStates {
     return known;
   }
 
-  #describeRejected({ action, failure }: Rejection): RejectedAction {
-    return { ...this.#describe(action), error: errorOf(failure) };
+  #describeRejected(rejection: Rejection): RejectedAction {
+    const known = this.#rejected.get(rejection) ?? {
+      ...this.#describe(rejection.action),
+      error: errorOf(rejection.failure),
+    };
+    this.#rejected.set(rejection, known);
+    return known;
   }
 }

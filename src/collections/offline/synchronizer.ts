@@ -66,8 +66,9 @@ export class Synchronizer {
     if (!this.#isRunning) void this.#run();
   }
 
-  /** Resolves after a complete round, whether it succeeds or fails. */
+  /** Resolves after a complete round, whether it succeeds or fails; at once while no round can start. */
   nextRound(): Promise<void> {
+    if (this.#isSuspended) return Promise.resolve();
     const ended = new Promise<void>(resolve => this.#waiters.push(resolve));
     this.wake();
     return ended;
