@@ -159,8 +159,7 @@ export class Tabring extends EventTarget {
   #pipes: PipeGate | null = null;
   readonly #wrongSuspicions = new Map<PeerId, number>();
   #meter: Meter | null = null;
-  /** Whether this browser has offline collections of the network. */
-  #isOffline = false;
+  #isOfflineEnabled = false;
   #members: readonly SurveyMember[] = [];
 
   static {
@@ -283,7 +282,7 @@ export class Tabring extends EventTarget {
         this.#observations.onReady();
         const terms = supervisor.session?.driver?.peer.ring.state.terms;
         const change = terms && this.#lineage.onReady(terms);
-        if (change && this.#isOffline) this.enableOffline();
+        if (change && this.#isOfflineEnabled) this.enableOffline();
         if (change) dispatch(change);
       },
       onInterrupted: () => {
@@ -849,8 +848,14 @@ export class Tabring extends EventTarget {
   enableOffline(): void {
     this.#supervisor.checkNotLeft();
     if (this.storagePrefix === null) return;
-    this.#isOffline = true;
+    this.#isOfflineEnabled = true;
     writeOfflineMark(this.#tab.network, this.lineage);
+    this.#supervisor.changed();
+  }
+
+  /** Whether `enableOffline` has taken effect in this tab, for example because it has an offline collection. */
+  get isOfflineEnabled(): boolean {
+    return this.#isOfflineEnabled;
   }
 
   /** The current values of the settings that `configure` changes. */

@@ -23,6 +23,7 @@ export class FakeRing extends EventTarget {
   /** Thrown by the next calls of the store, when set. */
   failure: TabringError | undefined;
   missing: Tabring['missing'] = null;
+  isOfflineEnabled = false;
   /** Listeners that are on at the moment. */
   listenerCount = 0;
   readonly calls: string[] = [];

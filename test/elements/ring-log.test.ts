@@ -172,6 +172,27 @@ describe('<ring-status>', () => {
     expect(all(element, '[role=alert]')).to.have.length(0);
   });
 
+  it('says that an offline page goes on, and drops a failure to join when the tab has joined', async () => {
+    const ring = Object.assign(new FakeRing(randomRing(1)), { isOfflineEnabled: true });
+    const peers = [{ id: ring.id, label: 'Ann', sinceMs: 0 }];
+    ring.missing = { reason: 'majority', peers, canContinue: true };
+    const element = page.add(Object.assign(new RingStatusElement(), { ring: ring.asTabring }));
+    await element.updateComplete;
+    ring.change({ ...ring.state, status: 'isolated' });
+    ring.problem(new TabringError('unreachable', 'no answer'));
+    ring.problem(new TabringError('store-lost', 'cleared'));
+    await element.updateComplete;
+    expect(textOf(one(element, '.waiting > p'))).to.include('stored in this browser');
+    expect(all(element, 'details:not([open]) [part=continue]')).to.have.length(1);
+    expect(all(element, '.problem')).to.have.length(2);
+    one(element, 'summary').focus();
+    ring.missing = null;
+    ring.change({ ...ring.state, status: 'joined' });
+    await element.updateComplete;
+    expect(all(element, '.problem small').map(textOf)).to.deep.equal(['cleared']);
+    expect(element.shadowRoot!.activeElement).to.equal(one(element, '.status'));
+  });
+
   it('tells of a full disk until there is room', async () => {
     const ring = new FakeRing();
     const element = page.add(Object.assign(new RingStatusElement(), { ring: ring.asTabring }));

@@ -11,22 +11,42 @@ const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
   'no-copy': 'Some data has no replica here, and cannot be read until then.',
 };
 
+const OFFLINE_EFFECT = 'Meanwhile, this page works with the data that is stored in this browser.';
+
 export type MissingView = {
   readonly missing: MissingTabs;
+  readonly isOfflineEnabled: boolean;
   readonly isContinuing: boolean;
   readonly onContinue: () => void;
 };
 
 /** Says which peers are missing, and offers to continue without them. */
-export function renderMissing({ missing, isContinuing, onContinue }: MissingView): TemplateResult {
-  const { reason, peers, canContinue } = missing;
+export function renderMissing(view: MissingView): TemplateResult {
+  const { missing, isOfflineEnabled } = view;
+  const count = missing.peers.length;
+  const who = count === 1 ? 'another tab' : `${count} other tabs`;
+  const effect = isOfflineEnabled ? OFFLINE_EFFECT : EFFECTS[missing.reason];
+  const details = renderDetails(view);
+  // A page that works offline needs no decision, so it does not urge the user to take the risk.
+  return html`<div class="waiting" part="waiting">
+    <p role="status"><strong>Waiting for ${who}.</strong> ${effect}</p>
+    ${
+      isOfflineEnabled
+        ? html`<details>
+            <summary>Missing tabs</summary>
+            ${details}
+          </details>`
+        : details
+    }
+  </div>`;
+}
+
+function renderDetails({ missing, isContinuing, onContinue }: MissingView): TemplateResult {
+  const { peers, canContinue } = missing;
   // A label says more than an id, so those peers are named first.
   const sorted = peers.toSorted((a, b) => Number(a.label === null) - Number(b.label === null));
   const moreCount = peers.length - NAMED_COUNT_MAX;
-  const who = peers.length === 1 ? 'another tab' : `${peers.length} other tabs`;
-  return html`<div class="waiting" part="waiting">
-    <p role="status"><strong>Waiting for ${who}.</strong> ${EFFECTS[reason]}</p>
-    <ul>
+  return html`<ul>
       ${sorted.slice(0, NAMED_COUNT_MAX).map(renderPeer)}
       ${moreCount > 0 ? html`<li>and ${moreCount} more</li>` : nothing}
     </ul>
@@ -47,8 +67,7 @@ export function renderMissing({ missing, isContinuing, onContinue }: MissingView
               ${isContinuing ? 'Continuing…' : 'Continue without them'}
             </button>`
         : nothing
-    }
-  </div>`;
+    }`;
 }
 
 function renderPeer({ id, label, sinceMs }: MissingTabs['peers'][number]): TemplateResult {

@@ -84,6 +84,13 @@ export const styles = css`
     padding-inline-start: 1.1rem;
   }
 
+  summary {
+    inline-size: fit-content;
+    padding-block: 0.15rem;
+    color: var(--_muted);
+    cursor: pointer;
+  }
+
   .since {
     display: inline-block;
     color: var(--_muted);

@@ -27,6 +27,15 @@ const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
 /** The only problem with the code `no-majority` reports that the tab has continued. */
 const CONTINUED = { title: 'Continuing without the others', advice: '' };
 
+/** The errors of an attempt to reach the ring. */
+const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
+  'nobody-there',
+  'other-release',
+  'signaling-unreachable',
+  'timeout',
+  'unreachable',
+]);
+
 /**
  * Shows the peer's status, limits of this page, and problems that no call reports.
  *
@@ -48,12 +57,13 @@ export class RingStatusElement extends LitElement {
 
   readonly #source = new RingController(this, {
     listeners: {
-      statuschange: () => this.requestUpdate(),
+      statuschange: () => this.#onStatusChange(),
       ringchange: () => this.#onRingChange(),
       problem: ({ error }) => this.#report(error),
     },
     onRing: ring => {
       this.#problems.clear();
+      this.#joinFailures.clear();
       this.#platform = ring?.snapshot().platform; // The platform of a page never changes.
       this.#missing = ring?.missing ?? null;
     },
@@ -63,6 +73,8 @@ export class RingStatusElement extends LitElement {
   #isContinuing = false;
   /** The latest problem of each code: a lasting problem is shown once. */
   readonly #problems = new Map<TabringErrorCode, TabringError>();
+  /** The codes of the problems that end when the tab is on a ring again. */
+  readonly #joinFailures = new Set<TabringErrorCode>();
 
   /** The ring to show; by default that of the enclosing `<tab-ring>`. */
   @property({ attribute: false })
@@ -85,8 +97,12 @@ export class RingStatusElement extends LitElement {
 
   #renderMissing(): TemplateResult | typeof nothing {
     if (!this.#missing) return nothing;
-    const onContinue = (): void => void this.#continue();
-    return renderMissing({ missing: this.#missing, isContinuing: this.#isContinuing, onContinue });
+    return renderMissing({
+      missing: this.#missing,
+      isOfflineEnabled: this.ring?.isOfflineEnabled ?? false,
+      isContinuing: this.#isContinuing,
+      onContinue: () => void this.#continue(),
+    });
   }
 
   async #continue(): Promise<void> {
@@ -104,9 +120,11 @@ export class RingStatusElement extends LitElement {
   }
 
   protected override willUpdate(): void {
-    const button = this.shadowRoot?.querySelector('[part=continue]');
-    // The button that has the focus is about to be removed.
-    if (button && button === this.shadowRoot?.activeElement && !this.#missing?.canContinue) {
+    const focused = this.shadowRoot?.activeElement;
+    const isRemoved = this.#missing
+      ? focused?.matches('[part=continue]') && !this.#missing.canContinue
+      : focused?.closest('.waiting');
+    if (isRemoved) {
       this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
     }
   }
@@ -129,6 +147,15 @@ export class RingStatusElement extends LitElement {
     </div>`;
   }
 
+  #onStatusChange(): void {
+    const status = this.ring?.status;
+    if (status === 'joined' || status === 'alone') {
+      for (const code of this.#joinFailures) this.#dismiss(code);
+      this.#joinFailures.clear();
+    }
+    this.requestUpdate();
+  }
+
   /** Updates the missing peers, and removes the problem whose end can be detected. */
   #onRingChange(): void {
     const missing = this.ring?.missing ?? null;
@@ -141,6 +168,9 @@ export class RingStatusElement extends LitElement {
 
   #report(error: TabringError): void {
     this.#problems.set(error.code, error);
+    if (this.ring?.status === 'isolated' && JOIN_CODES.has(error.code)) {
+      this.#joinFailures.add(error.code);
+    }
     this.requestUpdate();
   }
 
