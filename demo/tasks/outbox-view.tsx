@@ -14,7 +14,7 @@ const VERBS: Readonly<Record<string, string>> = {
 
 function describe({ name, args }: PendingAction): string {
   const verb = VERBS[name];
-  if (verb === undefined) return 'Undo or redo';
+  if (verb === undefined) return name === 'undo.apply' ? 'Undo or redo' : name;
   const { title, text } = args as { title: string; text?: string };
   return `${verb} “${title}”${text === undefined ? '' : `: ${text}`}`;
 }

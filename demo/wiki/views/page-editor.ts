@@ -211,9 +211,8 @@ export class WikiEditor extends WikiElement {
     this.said = 'Saving…';
     try {
       const outcome = await saveOrQueue(this.wiki, draft);
-      if (outcome.type === 'queued') {
-        return this.#leave('Saved in this browser. It is sent when the other tabs can be reached.');
-      }
+      // `<ring-outbox>` follows a queued save. A message from here would outlast its commit or rejection.
+      if (outcome.type === 'queued') return this.#leave('');
       if (outcome.type === 'saved') return this.#onSaved(outcome);
       this.said = 'Not saved yet: see above.';
       this.conflict = { ...outcome, mine: draft.text };

@@ -43,6 +43,10 @@ export const styles = css`
     forced-color-adjust: none;
   }
 
+  .status.rejected::before {
+    border-color: var(--_suspect);
+  }
+
   .muted,
   summary {
     color: var(--_muted);
@@ -50,6 +54,7 @@ export const styles = css`
 
   summary {
     inline-size: fit-content;
+    margin-block: 0.2rem;
     padding-block: 0.15rem;
     cursor: pointer;
   }
@@ -84,5 +89,9 @@ export const styles = css`
     min-block-size: 1.75rem;
     padding: 0.1rem 0.7rem;
     font-size: 0.8rem;
+  }
+
+  .notice > span button {
+    margin-block: 0.25rem;
   }
 `;

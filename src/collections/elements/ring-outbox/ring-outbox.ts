@@ -14,6 +14,8 @@ import { styles } from './ring-outbox.styles.ts';
 import { changes, describeProblem, explanation, headline } from './words.ts';
 
 const LISTED_COUNT_MAX = 20;
+/** Another tab may know the action that this page cannot send, and then sends it within this time. */
+const BLOCKED_NOTICE_MS = 3_000;
 
 /** Describes an action to the user, as text or as a Lit template. A rejected action has an `error`. */
 export type DescribeAction = (action: PendingAction | RejectedAction) => string | TemplateResult;
@@ -25,7 +27,7 @@ export type DescribeAction = (action: PendingAction | RejectedAction) => string 
  * @csspart status - The status as text.
  * @csspart pending - The list of pending actions.
  * @csspart rejected - One rejected action, which the user can dismiss.
- * @csspart notice - A problem that needs the user: a full disk, an unknown action, or a network that has begun anew.
+ * @csspart notice - A problem that needs the user: a full disk, an unknown action, or a network that has lost its data.
  */
 @customElement('ring-outbox')
 export class RingOutbox extends LitElement {
@@ -42,6 +44,8 @@ export class RingOutbox extends LitElement {
   #stop: (() => void) | undefined;
   /** Why the last button has failed. */
   #failure: unknown = null;
+  /** The first pending action while this page is online and cannot send it. */
+  #blocker: { readonly id: string; readonly cancel: () => void; isLasting: boolean } | undefined;
 
   override connectedCallback(): void {
     super.connectedCallback();
@@ -51,28 +55,31 @@ export class RingOutbox extends LitElement {
   override disconnectedCallback(): void {
     super.disconnectedCallback();
     this.#follow(undefined);
+    this.#watchBlocker();
   }
 
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('ring')) this.#rings.own = this.ring;
     const { ring } = this.#rings;
     this.#follow(this.isConnected ? ring : undefined);
+    this.#watchBlocker();
   }
 
   protected override render(): TemplateResult | typeof nothing {
     const own = this.#outbox;
     if (!own) return nothing;
-    const { state } = own;
+    const state = { ...own.state, isBlocked: this.#blocker?.isLasting ?? false };
     const error = this.#failure ?? state.error;
+    const look = state.rejected.length > 0 ? 'rejected' : state.status;
     return html`<p class="line">
-        <span class="status ${state.status}" part="status" role="status" tabindex="-1"
+        <span class="status ${look}" part="status" role="status" tabindex="-1"
           >${headline(state)}</span
         >
         <span class="muted">${explanation(state)}</span>
       </p>
       ${this.#renderPending(state)}
       ${error === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeProblem(error)}</p>`}
-      ${this.#renderDecision(own)}
+      ${this.#renderDecision(own, state)}
       ${repeat(
         state.rejected.slice(0, LISTED_COUNT_MAX),
         ({ id }) => id,
@@ -93,16 +100,13 @@ export class RingOutbox extends LitElement {
     </details>`;
   }
 
-  #renderDecision(own: Outbox): TemplateResult | typeof nothing {
-    const {
-      status,
-      isBlocked,
-      pending: [first],
-    } = own.state;
+  #renderDecision(own: Outbox, state: OutboxState): TemplateResult | typeof nothing {
+    const { status, isBlocked } = state;
+    const [first] = state.pending;
     if (status === 'other-network') {
       return html`<p class="notice" part="notice">
         <span>
-          This network has begun anew, without the data that you see here.
+          This network was started again without the data that you see here.
           <small
             >Wait for a browser that has the data. Or continue: the rows shown here are then
             replaced.</small
@@ -111,12 +115,12 @@ export class RingOutbox extends LitElement {
         ${this.#renderButton('Continue in this network', () => own.continueHere())}
       </p>`;
     }
-    if (status !== 'online' || !isBlocked || !first) return nothing;
+    if (!isBlocked || !first) return nothing;
     return html`<p class="notice" part="notice">
       <span>
         ${this.describe(first)}
         <small
-          >This page cannot send this change. Reload it, or open the page that has made the
+          >This page cannot send this change. Reload it, or open the page that made the
           change.</small
         >
       </span>
@@ -145,6 +149,20 @@ export class RingOutbox extends LitElement {
       this.requestUpdate();
     };
     return html`<button type="button" @click=${onClick}>${label}</button>`;
+  }
+
+  #watchBlocker(): void {
+    const state = this.#outbox?.state;
+    const id = state?.status === 'online' && state.isBlocked ? state.pending[0]?.id : undefined;
+    if (id === this.#blocker?.id) return;
+    this.#blocker?.cancel();
+    this.#blocker = undefined;
+    if (id === undefined || !this.#followed) return;
+    const cancel = this.#followed.environment.after(BLOCKED_NOTICE_MS, () => {
+      if (this.#blocker) this.#blocker.isLasting = true;
+      this.requestUpdate();
+    });
+    this.#blocker = { id, cancel, isLasting: false };
   }
 
   #follow(ring: Tabring | undefined): void {
