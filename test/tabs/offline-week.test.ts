@@ -221,10 +221,15 @@ describe('the demos without a server or a peer', () => {
         await of.page.keyboard.press('Control+Enter');
         await of.page.locator('.prose').getByText(text).waitFor(PATIENCE);
       };
+      // A slow tab queues its save, and shows the text before it is committed.
+      const commitEdit = async (of: Tab, text: string): Promise<void> => {
+        await edit(of, text);
+        await of.page.getByText('All changes saved').waitFor(PATIENCE);
+      };
       await addCard('Water');
       await page.getByText('All changes saved').waitFor(PATIENCE);
       await page.goto(`${lab.url}demo/wiki/?${query}`);
-      await edit(tab, 'The first text.');
+      await commitEdit(tab, 'The first text.');
       await lab.stopSignaling();
 
       await page.goto(`${lab.url}demo/tasks/?${query}`);
@@ -243,7 +248,7 @@ describe('the demos without a server or a peer', () => {
       await page.goto(`${lab.url}demo/wiki/?${query}`);
       await edit(tab, 'My text.');
       await page.getByText('2 changes waiting').waitFor(PATIENCE);
-      await edit(await browser.openTab(`/demo/wiki/?${query}`, elsewhere), 'Their text.');
+      await commitEdit(await browser.openTab(`/demo/wiki/?${query}`, elsewhere), 'Their text.');
 
       await lab.startSignaling();
       await page.getByText('This page cannot send this change').waitFor(PATIENCE);
