@@ -12,6 +12,7 @@ export const LAYERS = [
   'playback',
   'management',
   'offline',
+  'store',
 ] as const;
 
 export const PARTS = [

@@ -148,6 +148,7 @@ const LAYER_BENCHMARKS = {
   playback: () => import('./playback/run.ts'),
   management: () => import('./management/run.ts'),
   offline: () => import('./offline/run.ts'),
+  store: () => import('./store/run.ts'),
 };
 
 async function runLayers({ parts }: BenchOptions): Promise<void> {

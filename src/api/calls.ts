@@ -204,7 +204,8 @@ export class Calls {
       return new TabringError('busy', 'this peer has too many transactions in progress');
     }
     if (result.type === 'full') {
-      const text = 'the partition is full: it holds at most 10,000 values and 16 MiB';
+      const text =
+        'the partition is full (10,000 values or 16 MiB), or the tabs that keep the key are full (500,000 values or 512 MiB in memory): delete data first';
       return new TabringError('busy', text);
     }
     if (result.type === 'conflict') {

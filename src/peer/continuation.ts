@@ -1,4 +1,4 @@
-import type { PeerId, StoreTable } from '../kernel/machine.ts';
+import { assert, type PeerId, type StoreTable } from '../kernel/machine.ts';
 import { encode } from '../kernel/codec.ts';
 import type { Value } from '../kernel/value.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
@@ -15,11 +15,12 @@ import {
 import type { Item } from '../replication/replica-message.ts';
 import { agreedBy } from '../replication/locks/cast-votes.ts';
 import { recordsOf, type SlotRecord } from '../replication/views/slot-records.ts';
+import { isInMemory } from '../replication/content/large-values.ts';
 import { compareVersions } from '../replication/content/version.ts';
 import { firstView, type Lineage } from '../replication/views/view.ts';
 import { CONTINUED_COUNT_MAX, type RingTerms } from '../ring/ring-message.ts';
 import { parsePlace, PLACE_KEY } from './place.ts';
-import { readRecords, type StoredRecords } from './records.ts';
+import { readRecords } from './records.ts';
 
 type Row = { readonly table: StoreTable; readonly key: string; readonly value: Value };
 
@@ -57,6 +58,7 @@ export function continuationOf(
   ].slice(0, CONTINUED_COUNT_MAX);
   const terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
   const { replicas } = readRecords({ records });
+  assert(replicas.items.every(isInMemory), 'a continuation is made from records with all values');
   const placement = new Placement(terms);
   const found = reachableItems(replicas.items, gathered, placement);
   const items = latestItems(found, [...replicas.parts, ...gathered.pending]);
@@ -77,7 +79,7 @@ export function continuationOf(
 
 /** The gathered items, and those of the store that are not known to be deleted and forgotten. */
 function reachableItems(
-  stored: StoredRecords['replicas']['items'],
+  stored: readonly Item[],
   { copies }: Gathered,
   placement: Placement,
 ): Item[] {

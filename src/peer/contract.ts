@@ -16,6 +16,7 @@ import type {
   RangeResult,
   SetResult,
 } from '../replication/content/partition-reader.ts';
+import type { OnDisk, ValueDisk } from '../replication/content/large-values.ts';
 import type { GatherResult } from '../replication/lineage/gatherer.ts';
 import type { LineageEvent } from '../replication/lineage/lineage-contract.ts';
 import type {
@@ -45,7 +46,7 @@ import type {
 import type { BulkReport } from './bulk-queue.ts';
 import type { Waited } from './call-queue.ts';
 import type * as keeping from './keeping.ts';
-import type { StoredContent } from './records.ts';
+import type { StoredContent, StoredRecords } from './records.ts';
 import type { PaceConfig } from './pace.ts';
 import type { PeerMessage } from './protocol.ts';
 import type { Tuning } from './tuning.ts';
@@ -163,6 +164,8 @@ export type PeerInput =
       readonly messages: readonly PeerMessage[];
     }
   | { readonly type: 'timer'; readonly name: string }
+  /** The result of the effect of this name. */
+  | { readonly type: 'read'; readonly of: OnDisk; readonly bytes: Uint8Array }
   | { readonly type: 'command'; readonly command: PeerCommand }
   | {
       readonly type: 'linkUp';
@@ -208,6 +211,8 @@ export type PeerEffect =
       readonly changes: readonly Change[];
       readonly durability: Durability;
     }
+  /** Reads a large value as the writes before this effect have left it. */
+  | { readonly type: 'read'; readonly of: OnDisk }
   | { readonly type: 'emit'; readonly event: PeerEvent }
   | { readonly type: 'dial'; readonly peer: PeerId; readonly session: SessionId }
   | {
@@ -264,6 +269,10 @@ export type PeerEnvironment = StoredContent & {
   readonly version?: string;
   /** Default: a member that is the only tab of its browser. */
   readonly profile?: Profile;
+  /** Set if the store leaves large values on disk. */
+  readonly onDisk?: Omit<ValueDisk, 'read'>;
+  /** The records as `readRecords` returns them, if the driver has parsed them already. */
+  readonly parsed?: StoredRecords;
   /** The modules that keep replicas; first requested when the peer has its place. */
   keeping(): Keeping;
 };

@@ -60,7 +60,8 @@ export class Holdings {
 
   get #records(): StoredRecords {
     if (this.#stored) return this.#stored;
-    this.#stored = this.#environment.keeping().readRecords(this.#environment);
+    const environment = this.#environment;
+    this.#stored = environment.parsed ?? environment.keeping().readRecords(environment);
     for (let i = 0; i < this.#stored.damagedCount; i++) this.#out.count('store.damaged');
     return this.#stored;
   }
@@ -77,6 +78,7 @@ export class Holdings {
     const { ring, links, whereabouts, placing, replicaRouter, transactionRouter } = this.#parts;
     const out = this.#out;
     const { ReplicaKeeper, Transactions } = this.#environment.keeping();
+    const { onDisk } = this.#environment;
     const keeper = new ReplicaKeeper(
       { ring: ring.state, router: replicaRouter, whereabouts, placing },
       this.#records.replicas,
@@ -87,6 +89,7 @@ export class Holdings {
         isConnected: () => ring.isConnected,
         labelOf: peer => this.#parts.labelOf(peer),
         wallMs: () => this.#environment.wallMs?.() ?? out.now,
+        ...(onDisk && { disk: { ...onDisk, read: of => out.read(of) } }),
       },
       this.#replicaConfig,
       this.#onLineageConflict,

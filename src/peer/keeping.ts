@@ -13,4 +13,4 @@ export { SETTLED_PREFIX } from '../transaction/ledger.ts';
 export { CASES_LOST_KEY } from '../transaction/transaction-records.ts';
 export { Transactions } from '../transaction/transactions.ts';
 export { continuationOf } from './continuation.ts';
-export { readRecords, type StoredRecords } from './records.ts';
+export { readInSteps, readRecords, type StoredRecords } from './records.ts';

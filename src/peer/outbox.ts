@@ -1,4 +1,5 @@
 import type { Change, Durability, Hold, LinkOutbox, PeerId, SessionId } from '../kernel/machine.ts';
+import type { OnDisk } from '../replication/content/large-values.ts';
 import type { PeerEffect, PeerEnvironment, PeerEvent } from './contract.ts';
 import type { PeerMessage } from './protocol.ts';
 
@@ -72,6 +73,11 @@ export class PeerOutbox implements LinkOutbox<PeerMessage, PeerEvent> {
     }
     this.#openWrite = { type: 'persist', changes: [...changes], durability };
     this.#effects.push(this.#openWrite);
+  }
+
+  read(of: OnDisk): void {
+    this.#openWrite = null; // A later change must not replace the value before it is read.
+    this.#effects.push({ type: 'read', of });
   }
 
   emit(event: PeerEvent): void {

@@ -134,6 +134,8 @@ export class Peer {
         return input.messages.forEach(message => this.#onMessage(input.from, message));
       case 'timer':
         return onTimer(this.#modules, input.name);
+      case 'read':
+        return this.keeper?.parts.values.onRead(input.of, input.bytes);
       case 'command':
         return this.#onCommand(input.command);
       case 'linkUp':

@@ -1,6 +1,6 @@
 import type { StoreTable } from '../kernel/machine.ts';
-import { parseItem } from '../replication/content/item-table.ts';
-import type { Item } from '../replication/replica-message.ts';
+import { ItemTable, parseHeld } from '../replication/content/item-table.ts';
+import type { HeldItem } from '../replication/content/large-values.ts';
 import {
   LAST_WORDS_KEY,
   parseLastWords,
@@ -8,6 +8,7 @@ import {
 } from '../replication/views/last-words-message.ts';
 import { ACQUAINTANCES_KEY, parseAcquaintances } from '../replication/lineage/acquaintances.ts';
 import { NOTES_KEY, parseNotes, type NotesRecord } from '../replication/lineage/lineage-notes.ts';
+import { Placement } from '../replication/views/placement.ts';
 import {
   FORGOTTEN_KEY,
   parseBlock,
@@ -34,15 +35,51 @@ export type StoredContent = {
 
 export type StoredRecords = ReturnType<typeof readRecords>;
 
+/** The number of records between two pauses. */
+const SLICE_COUNT = 128;
+
 /**
  * Reads the store's records, except the peer's place. Records that failed the store's check, and those that no
  * release of tabring can have written, are damaged: they are left where they are, and their contents count as
  * lost.
  */
-export function readRecords({ records, damaged = [] }: StoredContent) {
+export function readRecords(content: StoredContent) {
+  const items: HeldItem[] = [];
+  const others = content.records.filter(record => !takeItem(record, items));
+  return readOthers({ ...content, records: others }, items, null);
+}
+
+/** The same with pauses. It also fills the table of the items, which takes most of the time. */
+export function* readInSteps(content: StoredContent): Generator<void, StoredRecords> {
+  const place = content.records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY);
+  const terms = parsePlace(place?.value)?.terms;
+  const table = terms ? new ItemTable(new Placement(terms)) : null;
+  const items: HeldItem[] = [];
+  const others: StoredContent['records'][number][] = [];
+  for (const [i, record] of content.records.entries()) {
+    const item = takeItem(record, items);
+    if (item) table?.put(item);
+    else others.push(record);
+    if (i % SLICE_COUNT === 0) yield;
+  }
+  return readOthers({ ...content, records: others }, items, table);
+}
+
+/** Adds the record to `items` and returns it, if it is a valid item. */
+function takeItem(record: StoredContent['records'][number], items: HeldItem[]): HeldItem | null {
+  const item = record.table === 'items' ? parseHeld(record.value) : null;
+  if (item?.key !== record.key) return null;
+  items.push(item);
+  return item;
+}
+
+function readOthers(
+  { records, damaged = [] }: StoredContent,
+  items: readonly HeldItem[],
+  itemTable: ItemTable | null,
+) {
   let notes: NotesRecord | null = null;
   let lastWords: LastWordsRecord | null = null;
-  const items: Item[] = [];
   const slots: SlotRecord[] = [];
   let forgotten: Forgotten = new Map();
   const lost: { table: string; key: string | null }[] = [...damaged];
@@ -61,10 +98,8 @@ export function readRecords({ records, damaged = [] }: StoredContent) {
       ofTransactions.push({ key, value });
       continue;
     }
-    const item = table === 'items' ? parseItem(value) : null;
     const block = table === 'cells' ? parseBlock(key, value) : null;
-    if (item?.key === key) items.push(item);
-    else if (block) slots.push(...block);
+    if (block) slots.push(...block);
     else lost.push({ table, key });
   }
   const lostKeys = lost.filter(one => one.table === 'transactions').map(({ key }) => key);
@@ -79,7 +114,7 @@ export function readRecords({ records, damaged = [] }: StoredContent) {
     if (last && !damage.isAllDamaged && !damagedAgain.has(slot)) lastChosen.set(slot, last);
   }
   for (const slot of forgotten.keys()) damage.damagedSlots.push(slot);
-  const kept = { items, slots, notes, lastWords, parts, areLocksDamaged };
+  const kept = { items, itemTable, slots, notes, lastWords, parts, areLocksDamaged };
   const met = records.find(({ table, key }) => table === 'meta' && key === ACQUAINTANCES_KEY);
   const replicas = {
     ...kept,

@@ -1,4 +1,4 @@
-import type { TabringError } from '../kernel/errors.ts';
+import { TabringError } from '../kernel/errors.ts';
 import {
   RELAXED_MS,
   type Change,
@@ -7,6 +7,8 @@ import {
   type PeerId,
 } from '../kernel/machine.ts';
 import { parseItem } from '../replication/content/item-table.ts';
+import type { OnDisk } from '../replication/content/large-values.ts';
+import { compareVersions } from '../replication/content/version.ts';
 import type { Placement } from '../replication/views/placement.ts';
 import { slotsOfBlock } from '../replication/views/slot-records.ts';
 import type { SlotRuns } from '../replication/views/slot-runs.ts';
@@ -38,6 +40,9 @@ export interface GateStore {
   writeAgain(changes: readonly Change[], isOver: () => boolean, onDone: OnWritten): void;
   /** Like `writeAgain`, into the store's reserve; missing if it has none. See `PeerStore.makeRoom`. */
   readonly makeRoom?: GateStore['writeAgain'] | undefined;
+  /** Calls back later with the record of a large item. See `OnDemandStore`, also for `suspect`. */
+  read(key: string, onRead: (record: unknown) => void): void;
+  suspect(): void;
 }
 
 export type WriteGateOptions = {
@@ -123,6 +128,26 @@ export class WriteGate {
     if (this.#held.length <= HELD_COUNT_MAX) return;
     this.#held.shift();
     this.#options.count('store.silent');
+  }
+
+  /**
+   * Reads a large value as the writes so far have left it. If it is damaged the run ends, without an answer: the next
+   * run is told of the damage, and relearns the slot.
+   */
+  read({ key, version }: OnDisk, onBytes: (bytes: Uint8Array) => void): void {
+    const { store } = this.#options;
+    const onRead = (record: unknown): void => {
+      if (this.#isStopped) return;
+      const item = parseItem(record);
+      if (item?.value && compareVersions(item.version, version) === 0) return onBytes(item.value);
+      store.suspect();
+      this.#lose(new TabringError('store-failed', 'a value cannot be read from the store'));
+    };
+    for (const { changes } of this.#pending.toReversed()) {
+      const last = changes.findLast(change => change.table === 'items' && change.key === key);
+      if (last) return void this.#options.after(0, () => onRead(last.value));
+    }
+    store.read(key, onRead);
   }
 
   /** Calls back when the store has all writes so far, or refuses writes. */

@@ -84,6 +84,9 @@ export type ReplicaConfig = {
   readonly repairMs: number;
   /** The age at which deletions are forgotten. */
   readonly deletedMs: number;
+  /** A peer refuses to add to this number of values, or to this size of the items in its memory. */
+  readonly valueCountMax: number;
+  readonly memoryBytesMax: number;
 };
 
 export const REPLICA_CONFIG: ReplicaConfig = {
@@ -100,6 +103,8 @@ export const REPLICA_CONFIG: ReplicaConfig = {
   drainMs: 6_000,
   repairMs: 15_000,
   deletedMs: 60_000,
+  valueCountMax: 500_000,
+  memoryBytesMax: 512 * 2 ** 20,
 };
 
 /** Routing for modules that address peers by name. */

@@ -10,7 +10,8 @@ import { Acquaintances } from './lineage/acquaintances.ts';
 import { Dissolver } from './lineage/dissolver.ts';
 import { Gatherer } from './lineage/gatherer.ts';
 import { RollCall } from './lineage/roll-call.ts';
-import { ItemTable } from './content/item-table.ts';
+import { tableOf, type ItemTable } from './content/item-table.ts';
+import { LargeValues } from './content/large-values.ts';
 import type { LastWordsMessage } from './views/last-words-message.ts';
 import { Confirmations } from './views/confirmations.ts';
 import { LastWords } from './views/last-words.ts';
@@ -23,7 +24,7 @@ import { ObserveClient } from './observation/observe-client.ts';
 import { OBSERVE_CONFIG } from './observation/observe-contract.ts';
 import { ObserveServer } from './observation/observe-server.ts';
 import { isPlanOf } from './locks/plan.ts';
-import { Placement, type Cell } from './views/placement.ts';
+import type { Cell, Placement } from './views/placement.ts';
 import { Quorums } from './content/quorum.ts';
 import { ManyReader, ReadPost } from './content/read-post.ts';
 import { RegisterClient } from './content/register-client.ts';
@@ -124,9 +125,6 @@ export class ReplicaKeeper {
     const { ring, router, whereabouts } = parts;
     const { terms } = ring;
     assert(terms, 'a peer with a place must know the terms of its ring');
-    const placement = new Placement(terms);
-    this.placement = placement;
-    this.items = new ItemTable(placement);
     this.#ring = ring;
     this.#config = config;
     const damagedSlots = new Set(records.damagedSlots);
@@ -139,7 +137,9 @@ export class ReplicaKeeper {
       : null;
     const { items, slots } = this.#strange ? { items: [], slots: [] } : records;
     this.#slots = new SlotTable(ring.self.peer, slots, damage, lineage);
-    for (const item of items) this.items.put(item);
+    this.items = tableOf(terms, items, this.#strange ? null : records.itemTable);
+    const { placement } = this.items;
+    this.placement = placement;
     const ownParts = records.parts?.filter(({ plan }) => isPlanOf(plan, lineage));
     const locks = new LockTable(placement, ownParts);
     const post = new ReadPost(router, placement, whereabouts);
@@ -147,6 +147,7 @@ export class ReplicaKeeper {
       ring,
       placement,
       items: this.items,
+      values: new LargeValues(ports.disk),
       slots: this.#slots,
       lastWords: new LastWords(
         { ring, slots: this.#slots, placement },

@@ -2,6 +2,7 @@ import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { ItemTable } from './content/item-table.ts';
+import type { LargeValues, ValueDisk } from './content/large-values.ts';
 import type { Version } from './content/version.ts';
 import type { Confirmations } from './views/confirmations.ts';
 import type { LastWords } from './views/last-words.ts';
@@ -19,6 +20,7 @@ export type ReplicaParts = {
   readonly ring: RingState;
   readonly placement: Placement;
   readonly items: ItemTable;
+  readonly values: LargeValues;
   readonly slots: SlotTable;
   readonly lastWords: LastWords;
   readonly confirmations: Confirmations;
@@ -62,6 +64,8 @@ export type KeeperPorts = {
   readonly labelOf?: (peer: PeerId) => string | null;
   /** Milliseconds since the epoch. */
   readonly wallMs?: () => number;
+  /** Missing if all values stay in memory. */
+  readonly disk?: ValueDisk;
 };
 
 export function answer(

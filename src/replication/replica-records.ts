@@ -1,14 +1,17 @@
+import type { ItemTable } from './content/item-table.ts';
+import type { HeldItem } from './content/large-values.ts';
 import type { AcquaintancesRecord } from './lineage/acquaintances.ts';
 import type { NotesRecord } from './lineage/lineage-notes.ts';
 import type { PartRecord } from './locks/lock-table.ts';
-import type { Item } from './replica-message.ts';
 import type { LastWordsRecord } from './views/last-words-message.ts';
 import type { SlotRecord } from './views/slot-records.ts';
 import type { View } from './views/view.ts';
 
 /** The contents of the store, and which of its records are damaged. */
 export type ReplicaRecords = {
-  readonly items: readonly Item[];
+  readonly items: readonly HeldItem[];
+  /** The same items, if they have been indexed already by the stored terms of the ring. */
+  readonly itemTable?: ItemTable | null;
   readonly slots: readonly SlotRecord[];
   /** Keys and slots whose records are damaged; `isAllDamaged` if it is unknown which ones are. */
   readonly damagedKeys: readonly string[];

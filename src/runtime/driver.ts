@@ -12,7 +12,7 @@ import type { PageProfile } from './page-profile.ts';
 import { Part } from './part.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { PeerLinks, type Negotiate } from './peer-links.ts';
-import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import { isOnDemand, type PeerStore, type StoreImage } from './store/peer-store.ts';
 import { WriteGate } from '../peer/write-gate.ts';
 import { PageGateStore } from './store/gate-store.ts';
 import type { LinkTraffic, Traffic } from './traffic.ts';
@@ -25,6 +25,9 @@ export const keepingPart = new Part(() => import('../peer/keeping.ts'));
  * be outdated. A running peer takes several steps a second.
  */
 export const STALL_MS = 2_000;
+
+/** The size of the large values that a peer keeps in memory besides on disk. */
+const CACHE_BYTES = 16 * 2 ** 20;
 
 /** Options that all peers of a page share. */
 export type PagePeerOptions = {
@@ -121,7 +124,7 @@ export class PeerDriver {
       count: name => this.#count(name),
     });
     this.#gate = new WriteGate({
-      store: new PageGateStore(store),
+      store: new PageGateStore(store, image),
       after: (delayMs, callback) => clock.after(delayMs, callback),
       placement: () => this.peer.keeper?.placement ?? null,
       send: (to, message) => this.#sendNow(to, message),
@@ -134,6 +137,9 @@ export class PeerDriver {
       peer,
       incarnation,
       ...found,
+      ...(isOnDemand(store) && {
+        onDisk: { largeBytes: store.largeBytes, cacheBytes: CACHE_BYTES },
+      }),
       now: () => clock.now(),
       wallMs,
       random: () => Math.random(),
@@ -304,6 +310,8 @@ export class PeerDriver {
         return this.#clearTimer(effect.name);
       case 'persist':
         return this.#gate.write(effect.changes, effect.durability);
+      case 'read':
+        return this.#gate.read(effect.of, bytes => this.step({ ...effect, bytes }));
       case 'emit':
         if (!this.#calls.onEvent(effect.event)) this.#options.onEvent(effect.event);
         return;

@@ -11,6 +11,7 @@ import type { Siblings } from './lifecycle/siblings.ts';
 import type { OwnStore } from './store/own-store.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
 import { claimPlaced, isAnyPlaced, type LockedStoreClaim } from './store/store-claims.ts';
+import { openStore } from './open-store.ts';
 import { pause } from './wait.ts';
 
 /** Pause between two attempts to join. */
@@ -148,7 +149,7 @@ export class Entry {
       siblings.keep(claim.peer);
       this.#options.onClaimed?.(claim.peer);
     }
-    const image = await claim.store.open();
+    const image = await openStore(claim.store);
     signal.throwIfAborted();
     // The claim outlives this session, and must not keep it in memory.
     claim.lost.addEventListener('abort', onStoreTaken, { once: true, signal: ended });

@@ -137,6 +137,7 @@ export {
 } from './workloads/availability-run.ts';
 export { Random } from './world/random.ts';
 export { type CrashedWrites } from './world/simulated-disk.ts';
+export { stormLayout, type BlockLayout, type SimulatedBlocks } from './world/simulated-blocks.ts';
 export { SimulatedStore, type SimulatedImage, type WriteOutcome } from './world/simulated-store.ts';
 export type { PeerEvent, PeerOp, PeerResult } from '../peer/contract.ts';
 export type { PeerMessage } from '../peer/protocol.ts';

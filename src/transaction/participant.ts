@@ -15,7 +15,7 @@ import { holdingReplicas } from '../replication/views/slot-table.ts';
 import { compareVersions, type Version } from '../replication/content/version.ts';
 import { isSameEpoch } from '../replication/views/view.ts';
 import { activeCells } from './active-cells.ts';
-import { hasRoom } from './room.ts';
+import { hasRoom, isWithinLimits } from './room.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type {
   TransactionDecide,
@@ -238,7 +238,10 @@ export class Participant {
     const isSame = earlier === undefined || earlier === counter;
     const isRead = item.op === 'read';
     let isYes = isSame && (item.op === 'blind' || this.#isAsRead(item, counter));
-    if (isYes && !hasRoom(items, prepare, number)) return { counter: null, isFull: true };
+    const isFull =
+      isYes &&
+      !(hasRoom(items, prepare, number) && isWithinLimits(this.#parts.replicas, prepare, number));
+    if (isFull) return { counter: null, isFull: true };
     if (isYes) {
       const rivals = locks.rivals(item.key, isRead, id, item.ranges);
       const isFirst = rivals.every(rival => comparePriorities(prepare, rival) > 0);

@@ -6,6 +6,7 @@ import {
   PARTITION_ITEMS_MAX,
 } from '../replication/content/sort-key.ts';
 import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
+import type { ReplicaParts } from '../replication/replica-parts.ts';
 import type { TransactionPrepare } from './transaction-message.ts';
 
 /** Upper bound of what one transaction can add. */
@@ -41,4 +42,23 @@ export function hasRoom(
   }
   const isMore = count > size.count || bytes > size.bytes;
   return !isMore || (count <= PARTITION_ITEMS_MAX && bytes <= PARTITION_BYTES_MAX);
+}
+
+/**
+ * Whether the peer may take the item's new value. At its limits it takes only what does not make it grow, and
+ * transactions that delete something. Copies from other owners are not limited: they restore the redundancy.
+ */
+export function isWithinLimits(
+  { items, config }: Pick<ReplicaParts, 'items' | 'config'>,
+  { plan, values }: Pick<TransactionPrepare, 'plan' | 'values'>,
+  number: number,
+): boolean {
+  const isLarge = items.memoryBytes >= config.memoryBytesMax;
+  if (!isLarge && items.valueCount < config.valueCountMax) return true;
+  const { key = '', writer } = plan.items[number] ?? {};
+  const value = values.find(({ item }) => item === number)?.value;
+  const isDeletion = !plan.isSeparate && values.some(one => one.value === null);
+  if (!value || isDeletion || writer !== undefined) return true;
+  const before = items.get(key)?.value;
+  return Boolean(before) && (!isLarge || value.length <= (before?.length ?? 0));
 }

@@ -18,6 +18,7 @@ import { registersArea } from './registers.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
+import { storeArea } from './store.ts';
 import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { viewsArea } from './views.ts';
@@ -36,6 +37,7 @@ export const AREAS: readonly Area[] = [
   continuationArea,
   registersArea,
   observersArea,
+  storeArea,
   transactionsArea,
   commitOrdersArea,
   formerTransactionsArea,

@@ -189,8 +189,8 @@ const deletions: readonly Mutant[] = [
   {
     name: 'collected-key-copied-back',
     file: 'src/replication/content/stored-items.ts',
-    source: `if (isForgotten(this.#parts, item) || !this.#parts.items.put(item, out.now)) continue;`,
-    replacement: `if (!this.#parts.items.put(item, out.now)) continue;`,
+    source: `if (isForgotten(this.#parts, item)) continue;`,
+    replacement: ``,
     why: 'A value that was asked for before its key was deleted brings it back, for ever.',
   },
   {

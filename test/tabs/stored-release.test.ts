@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { untilTrue } from '../../scripts/lab/processes.ts';
 import { releasedPage } from '../releases/page.ts';
 import { withLab, type Tab } from './harness.ts';
 import type {} from './pages/collections.ts';
@@ -75,19 +76,42 @@ const WRITTEN = {
   duplicate: 'duplicate',
 };
 
-function journalLength(tab: Tab): Promise<number> {
-  return tab.evaluate(async () => {
+function recordCount(tab: Tab, table: string): Promise<number> {
+  return tab.evaluate(async records => {
     const result = <T>(request: IDBRequest<T>): Promise<T> =>
       new Promise(resolve => (request.onsuccess = () => resolve(request.result)));
     const [{ name = '' } = {}] = await indexedDB.databases();
     const database = await result(indexedDB.open(name));
-    const count = await result(database.transaction('journal').objectStore('journal').count());
+    const count = await result(database.transaction(records).objectStore(records).count());
     database.close();
     return count;
-  });
+  }, table);
 }
 
 describe('what release 9cdab27 has stored', () => {
+  it('stays with a tab of that release while a new tab of the same browser comes and goes', () =>
+    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
+      const browser = await lab.launch();
+      const old = await browser.openTab(`${OLD}?wait`);
+      await old.evaluate(open);
+      await old.evaluate(() => window.ring!.put('large', 'x'.repeat(100_000)));
+      const peer = await old.evaluate(() => String(window.ring!.id));
+      const today = await browser.openTab(TODAY);
+      await today.evaluate(open);
+      await today.evaluate(() => window.ring!.put('new', 'y'.repeat(100_000)));
+      await today.close();
+      const found = await old.evaluate(async () => ({
+        peer: String(window.ring!.id),
+        lengths: [
+          await window.ring!.get<string>('large'),
+          await window.ring!.get<string>('new'),
+        ].map(text => text?.length),
+        version: (await indexedDB.databases()).find(({ name }) => name?.includes(window.ring!.id))
+          ?.version,
+      }));
+      assert.deepEqual(found, { peer, lengths: [100_000, 100_000], version: 4 });
+    }));
+
   it('opens whole, from IndexedDB and from an exported file', () =>
     withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
       const browser = await lab.launch();
@@ -98,7 +122,7 @@ describe('what release 9cdab27 has stored', () => {
       const file = await old.evaluate(async () => [
         ...new Uint8Array(await (await window.ring!.export()).arrayBuffer()),
       ]);
-      assert.ok((await journalLength(old)) > 20, 'the journal has not been compacted');
+      assert.ok((await recordCount(old, 'journal')) > 20, 'the journal has not been compacted');
       const today = await browser.openTab(TODAY);
       await old.close();
 
@@ -115,6 +139,16 @@ describe('what release 9cdab27 has stored', () => {
           window.tasks.insert({ id: 7, owner: 'cy', due: 1, slug: 'slug 3' }),
         );
       }
+      // The first compaction converts the items; only the large one keeps a record of its own.
+      await untilTrue(
+        () => recordCount(today, 'blocks'),
+        count => count > 0,
+        20_000,
+      );
+      assert.equal(await recordCount(today, 'items'), 1);
+      await today.page.reload();
+      await today.evaluate(open);
+      assert.deepEqual(await today.evaluate(read), WRITTEN);
     }));
 });
 

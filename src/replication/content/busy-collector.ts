@@ -1,7 +1,8 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { Delivery } from '../../routing/router.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type { CollectSync, Item, ReplicaRouted } from '../replica-message.ts';
+import type { CollectSync, ReplicaRouted } from '../replica-message.ts';
+import type { HeldItem } from './large-values.ts';
 import { answer, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import { SlotGroups, slotsOf, toRuns } from '../views/slot-runs.ts';
 import { replicasOf, type View } from '../views/view.ts';
@@ -17,7 +18,7 @@ const SYNC_REQUEST_COUNT = 8;
 type Goal = { readonly view: View; readonly floor: number };
 
 type Collection = Goal & {
-  readonly deletions: readonly Item[];
+  readonly deletions: readonly HeldItem[];
   /** Other owners with which the slot has yet to be exchanged. */
   readonly awaited: Set<PeerId>;
 };

@@ -1,5 +1,6 @@
 import type { Delivery } from '../../routing/router.ts';
 import { itemBytes } from './item-table.ts';
+import type { HeldItem } from './large-values.ts';
 import { textOf, type Pending, type TransactionId } from '../locks/plan.ts';
 import { answer, contentDigest, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
@@ -34,6 +35,10 @@ const ELEMENT_BYTES = 96;
 /** The approximate size of a range that a transaction has read, without its bounds. */
 const RANGE_BYTES = 96;
 
+/** Parts of answers, before the values on disk are added. */
+type Element = Omit<ReplicaReadSetOk['elements'][number], 'value'> & Pick<HeldItem, 'value'>;
+type Portion = Omit<ReplicaPullOk['different'][number], 'items'> & { readonly items: HeldItem[] };
+
 type Holder = { readonly epoch: number; readonly replicas: readonly number[] };
 
 /**
@@ -48,7 +53,7 @@ export class ContentServer {
   }
 
   onRead(read: ReplicaRead, from: From, out: ReplicaOut): void {
-    const { items, router, locks } = this.#parts;
+    const { items, values, router, locks } = this.#parts;
     const known = this.#answering(read.key, read.view, read.replicas, from, out);
     if (!known) return;
     if (locks.isWriteLocked(read.key)) {
@@ -59,8 +64,8 @@ export class ContentServer {
       return this.#refuse(from, 'busy', known.slot.view, 0);
     }
     const item = items.get(read.key);
-    answer(router, from, {
-      type: 'replica.readOk',
+    const found = {
+      type: 'replica.readOk' as const,
       slot: known.slot.slot,
       epoch: known.slot.view.epoch,
       replicas: known.replicas,
@@ -70,7 +75,8 @@ export class ContentServer {
       value: item?.value && item.value.length <= read.valueBytesMax ? item.value : null,
       hasValue: item !== null && item.value !== null,
       ...(!item && unknownField(items, known.slot.slot)),
-    });
+    };
+    values.fillOne(found, filled => answer(router, from, filled));
   }
 
   /**
@@ -83,7 +89,7 @@ export class ContentServer {
     out: ReplicaOut,
     writers?: readonly Part[],
   ): void {
-    const { router, locks } = this.#parts;
+    const { router, values, locks } = this.#parts;
     const query = queryOf(read);
     const { partition, range, isReverse } = query;
     if (partitionOf(partition) !== partition) return out.count('replica.strangePartition');
@@ -106,9 +112,11 @@ export class ContentServer {
     }
     const { slot, replicas } = known;
     const unknown = unknownField(this.#parts.items, slot.slot);
-    const of = { slot: slot.slot, epoch: slot.view.epoch, replicas, elements, hasMore, ...unknown };
+    const of = { slot: slot.slot, epoch: slot.view.epoch, replicas, hasMore, ...unknown };
     if (read.type === 'replica.readSet') {
-      return answer(router, from, { type: 'replica.readSetOk', ...of });
+      return values.fill(elements, filled =>
+        answer(router, from, { type: 'replica.readSetOk', ...of, elements: filled }),
+      );
     }
     const { collected } = slot;
     const isBusy = now.length > 0;
@@ -117,7 +125,9 @@ export class ContentServer {
     };
     const sized = wantsSize && { size: this.#parts.items.sizeOf(partition) };
     const more = { collected, isBusy, ...compared, ...sized };
-    answer(router, from, { type: 'replica.readRangeOk', ...of, ...more });
+    values.fill(elements, filled =>
+      answer(router, from, { type: 'replica.readRangeOk', ...of, ...more, elements: filled }),
+    );
   }
 
   onWrite(write: ReplicaWrite, from: From, out: ReplicaOut): void {
@@ -158,11 +168,11 @@ export class ContentServer {
   }
 
   onPull(pull: ReplicaPull, from: From, out: ReplicaOut): void {
-    const { slots, router, config, locks } = this.#parts;
+    const { slots, config, locks } = this.#parts;
     const newer = new ViewGroups();
     const holders = new SlotGroups<Holder>();
     const same: number[] = [];
-    const different: ReplicaPullOk['different'] = [];
+    const different: Portion[] = [];
     const pending: ReplicaPullOk['pending'] = [];
     const budget = { bytes: config.portionBytes, items: config.portionItemsMax };
     // A separate budget: a large value that is locked for long must not keep the rest from being sent.
@@ -205,7 +215,7 @@ export class ContentServer {
       }
     }
     slots.flush(out);
-    answer(router, from, {
+    this.#answerPull(from, different, {
       type: 'replica.pullOk',
       newer: newer.toMessage(),
       holders: holders.map(({ epoch, replicas }, runs) => ({
@@ -214,16 +224,30 @@ export class ContentServer {
         replicas: [...replicas],
       })),
       same: toRuns(same),
-      different,
       pending,
       ...(toldTo && { toldTo }),
     });
     this.#parts.wake(out);
   }
 
+  #answerPull(from: From, portions: Portion[], rest: Omit<ReplicaPullOk, 'different'>): void {
+    const { values, router } = this.#parts;
+    values.fill(
+      portions.flatMap(({ items }) => items),
+      filled => {
+        let at = 0;
+        const different = portions.map(one => ({
+          ...one,
+          items: filled.slice(at, (at += one.items.length)),
+        }));
+        answer(router, from, { ...rest, different });
+      },
+    );
+  }
+
   onFetch({ keys }: ReplicaFetch, from: From): void {
-    const { items, router, config } = this.#parts;
-    const found: Item[] = [];
+    const { items, values, router, config } = this.#parts;
+    const found: HeldItem[] = [];
     let bytes = 0;
     let asked = 0;
     for (const key of keys) {
@@ -234,16 +258,18 @@ export class ContentServer {
       found.push(item);
       bytes += itemBytes(item);
     }
-    answer(router, from, { type: 'replica.fetchOk', items: found, asked });
+    values.fill(found, filled =>
+      answer(router, from, { type: 'replica.fetchOk', items: filled, asked }),
+    );
   }
 
   /** One page of a partition's range. */
   #elements(
     { partition, range, isReverse, countMax }: RangeQuery,
     hasValues: boolean,
-  ): Pick<ReplicaReadSetOk, 'elements' | 'hasMore'> {
+  ): { readonly elements: Element[]; readonly hasMore: boolean } {
     const { items, config } = this.#parts;
-    const elements: ReplicaReadSetOk['elements'] = [];
+    const elements: Element[] = [];
     let [bytes, count] = [0, 0];
     for (const { key, version, value } of items.range(partition, range, isReverse)) {
       const isFull = bytes >= config.portionBytes || elements.length >= config.portionItemsMax;
@@ -262,10 +288,10 @@ export class ContentServer {
     isWhole: boolean,
     after: string | null,
     budget: { bytes: number; items: number },
-  ): ReplicaPullOk['different'][number] {
+  ): Portion {
     const own = [...this.#parts.items.in(slot)].sort((a, b) => (a.key < b.key ? -1 : 1));
     const rest = after === null ? own : own.filter(({ key }) => key > after);
-    const items: Item[] = [];
+    const items: HeldItem[] = [];
     const versions: { key: string; version: Item['version'] }[] = [];
     let next: string | null = null;
     for (const [i, item] of rest.entries()) {

@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { utf8Length } from '../../kernel/schema.ts';
 import { hash } from './hash.ts';
-import type { Placement } from '../views/placement.ts';
+import { isOnDisk, type HeldItem } from './large-values.ts';
+import { Placement } from '../views/placement.ts';
 import { item as itemSchema, type Item } from '../replica-message.ts';
 import { digestOfItems, PartitionIndex, textOfItem } from './partition-index.ts';
 import { partitionOf, type ElementRange } from './partition-key.ts';
@@ -12,7 +13,7 @@ import { compareVersions, type Version } from './version.ts';
 /** The approximate size of an item without its key and value. */
 const ITEM_OVERHEAD_BYTES = 64;
 
-type Entry = { readonly item: Item; readonly sinceMs: number };
+type Entry = { readonly item: HeldItem; readonly sinceMs: number };
 
 /** The items of one slot. `high` and `low` are the XOR of their hashes. */
 type Bucket = { readonly entries: Map<string, Entry>; high: number; low: number };
@@ -22,16 +23,18 @@ type Bucket = { readonly entries: Map<string, Entry>; high: number; low: number 
  * an older one, and keeps a digest of each slot.
  */
 export class ItemTable {
-  readonly #placement: Placement;
+  readonly placement: Placement;
   readonly #buckets = new Map<number, Bucket>();
   readonly #partitions = new Map<string, PartitionIndex>();
   readonly #requestCounts = new Map<number, number>();
   #size = 0;
   #bytes = 0;
+  #diskBytes = 0;
+  #valueCount = 0;
   #sequence = 0;
 
   constructor(placement: Placement) {
-    this.#placement = placement;
+    this.placement = placement;
   }
 
   get size(): number {
@@ -40,6 +43,16 @@ export class ItemTable {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** `bytes` without the values that are on disk. */
+  get memoryBytes(): number {
+    return this.#bytes - this.#diskBytes;
+  }
+
+  /** `size` without the deletions. */
+  get valueCount(): number {
+    return this.#valueCount;
   }
 
   /** The number of changes so far. */
@@ -56,7 +69,7 @@ export class ItemTable {
     this.#requestCounts.set(slot, (this.#requestCounts.get(slot) ?? 0) + 1);
   }
 
-  get(key: string): Item | null {
+  get(key: string): HeldItem | null {
     return this.#bucketOf(key)?.entries.get(key)?.item ?? null;
   }
 
@@ -65,28 +78,26 @@ export class ItemTable {
   }
 
   /** Stores the item unless the one here is as new or newer; returns whether anything changed. */
-  put(item: Item, nowMs = 0): boolean {
-    const slot = this.#placement.slotOf(item.key);
+  put(item: HeldItem, nowMs = 0): boolean {
+    const slot = this.placement.slotOf(item.key);
     const bucket = this.#buckets.get(slot) ?? { entries: new Map(), high: 0, low: 0 };
     const known = bucket.entries.get(item.key);
     if (known && compareVersions(known.item.version, item.version) >= 0) return false;
-    if (known) this.#take(bucket, known.item);
+    if (known) this.#count(bucket, known.item, -1);
     this.#index(item, known?.item ?? null);
     bucket.entries.set(item.key, { item, sinceMs: nowMs });
-    this.#mix(bucket, item);
+    this.#count(bucket, item, 1);
     this.#buckets.set(slot, bucket);
-    this.#size += 1;
-    this.#bytes += itemBytes(item);
     this.#sequence += 1;
     return true;
   }
 
   remove(key: string): boolean {
-    const slot = this.#placement.slotOf(key);
+    const slot = this.placement.slotOf(key);
     const bucket = this.#buckets.get(slot);
     const known = bucket?.entries.get(key);
     if (!bucket || !known) return false;
-    this.#take(bucket, known.item);
+    this.#count(bucket, known.item, -1);
     this.#unindex(known.item);
     bucket.entries.delete(key);
     if (bucket.entries.size === 0) this.#buckets.delete(slot);
@@ -104,12 +115,12 @@ export class ItemTable {
   }
 
   /** The items of one slot. */
-  *in(slot: number): Iterable<Item> {
+  *in(slot: number): Iterable<HeldItem> {
     for (const { item } of this.#buckets.get(slot)?.entries.values() ?? []) yield item;
   }
 
   /** The items of a partition's range in order, including deletions that are not forgotten yet. */
-  *range(partition: string, range = WHOLE, isReverse = false): Iterable<Item> {
+  *range(partition: string, range = WHOLE, isReverse = false): Iterable<HeldItem> {
     const entries = this.#bucketOf(partition)?.entries;
     for (const key of this.#partitions.get(partition)?.keys(range, isReverse) ?? []) {
       const known = entries?.get(key);
@@ -132,11 +143,11 @@ export class ItemTable {
     return digestOfItems(this.#liveIn(partition, range));
   }
 
-  #liveIn(partition: string, range: ElementRange): Item[] {
+  #liveIn(partition: string, range: ElementRange): HeldItem[] {
     return [...this.range(partition, range)].filter(({ value }) => value !== null);
   }
 
-  #index(item: Item, before: Item | null): void {
+  #index(item: HeldItem, before: HeldItem | null): void {
     const partition = partitionOf(item.key);
     if (partition === null) return;
     const index = this.#partitions.get(partition) ?? new PartitionIndex(partition);
@@ -146,7 +157,7 @@ export class ItemTable {
     index.count(item, 1);
   }
 
-  #unindex(item: Item): void {
+  #unindex(item: HeldItem): void {
     const partition = partitionOf(item.key) ?? '';
     const index = this.#partitions.get(partition);
     if (!index) return;
@@ -156,7 +167,7 @@ export class ItemTable {
   }
 
   /** All items, with their slots. */
-  *all(): Iterable<{ readonly item: Item; readonly slot: number }> {
+  *all(): Iterable<{ readonly item: HeldItem; readonly slot: number }> {
     for (const [slot, { entries }] of this.#buckets) {
       for (const { item } of entries.values()) yield { item, slot };
     }
@@ -169,8 +180,8 @@ export class ItemTable {
   }
 
   /** The slot's deletions that have been here since before `sinceMs`. */
-  deletionsBefore(slot: number, sinceMs: number): Item[] {
-    const deletions: Item[] = [];
+  deletionsBefore(slot: number, sinceMs: number): HeldItem[] {
+    const deletions: HeldItem[] = [];
     for (const { item, sinceMs: hereMs } of this.#buckets.get(slot)?.entries.values() ?? []) {
       if (item.value === null && hereMs < sinceMs) deletions.push(item);
     }
@@ -186,16 +197,16 @@ export class ItemTable {
   }
 
   #bucketOf(key: string): Bucket | undefined {
-    return this.#buckets.get(this.#placement.slotOf(key));
+    return this.#buckets.get(this.placement.slotOf(key));
   }
 
-  #take(bucket: Bucket, item: Item): void {
-    this.#mix(bucket, item); // A second XOR removes the hash.
-    this.#size -= 1;
-    this.#bytes -= itemBytes(item);
-  }
-
-  #mix(bucket: Bucket, { key, version }: Item): void {
+  /** Counts an item that was added (1) or removed (-1). A second XOR removes its hash. */
+  #count(bucket: Bucket, item: HeldItem, sign: 1 | -1): void {
+    const { key, version, value } = item;
+    this.#size += sign;
+    this.#bytes += sign * itemBytes(item);
+    if (value) this.#valueCount += sign;
+    if (isOnDisk(value)) this.#diskBytes += sign * value.length;
     const text = textOfItem(key, version);
     bucket.high ^= hash(text, 0x811c9dc5);
     bucket.low ^= hash(text, 0x01000193);
@@ -203,7 +214,7 @@ export class ItemTable {
 }
 
 /** The approximate size of an item in messages and on disk. */
-export function itemBytes(item: Item): number {
+export function itemBytes(item: HeldItem): number {
   return ITEM_OVERHEAD_BYTES + utf8Length(item.key) + (item.value?.length ?? 0);
 }
 
@@ -211,4 +222,25 @@ export function itemBytes(item: Item): number {
 export function parseItem(value: unknown): Item | null {
   const parsed = v.safeParse(itemSchema, value);
   return parsed.success ? parsed.output : null;
+}
+
+/** Parses an item, or the head of one whose value is on disk; null if it is neither. */
+export function parseHeld(record: unknown): HeldItem | null {
+  const { value: length } = (record ?? {}) as { readonly value?: unknown };
+  if (typeof length !== 'number') return parseItem(record);
+  const item = length > 0 ? parseItem({ ...(record as object), value: null }) : null;
+  return item && { ...item, value: { key: item.key, version: item.version, length } };
+}
+
+/** A table of these items; `filled` itself if it was made for the same terms. */
+export function tableOf(
+  terms: Pick<Placement, 'degree' | 'slotCount'>,
+  items: readonly HeldItem[],
+  filled?: ItemTable | null,
+): ItemTable {
+  const { degree, slotCount } = filled?.placement ?? {};
+  if (filled && degree === terms.degree && slotCount === terms.slotCount) return filled;
+  const table = new ItemTable(new Placement(terms));
+  for (const item of items) table.put(item);
+  return table;
 }

@@ -1,5 +1,6 @@
 import type { Item } from '../replica-message.ts';
 import { hash } from './hash.ts';
+import type { HeldItem } from './large-values.ts';
 import type { ElementRange } from './partition-key.ts';
 import { compareTexts } from './sort-key.ts';
 
@@ -38,7 +39,7 @@ export class PartitionIndex {
   }
 
   /** Counts an item that was added (1) or removed (-1). */
-  count({ key, value }: Item, sign: 1 | -1): void {
+  count({ key, value }: HeldItem, sign: 1 | -1): void {
     if (value === null) return;
     this.#liveCount += sign;
     this.#liveBytes += sign * (key.length - this.#partition.length + value.length);

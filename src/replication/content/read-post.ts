@@ -116,13 +116,15 @@ export class ManyReader {
     from: Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>,
     out: ReplicaOut,
   ): void {
-    const { locks, config, router } = this.#parts;
+    const { items, values, locks, config, router } = this.#parts;
     const answers: ReplicaReadManyOk['answers'] = [];
     let bytes = 0;
     for (const { keys, ...group } of groups) {
       for (const key of keys) {
         this.#answer = null;
-        const isNow = !locks.isWriteLocked(key) && bytes < config.portionBytes;
+        const value = items.get(key)?.value;
+        const isAway = values.isAway(value) && (value?.length ?? 0) <= group.valueBytesMax;
+        const isNow = !isAway && !locks.isWriteLocked(key) && bytes < config.portionBytes;
         if (isNow) this.#content.onRead({ type: 'replica.read', key, ...group }, from, out);
         answers.push(this.#answer);
         bytes += valueBytes(this.#answer);

@@ -105,7 +105,10 @@ export class RegisterClient {
     if (isHere || item) {
       const { version = null, value = null } = item ?? {};
       const unknown = !item && unknownField(items, slot);
-      return onResult({ type: 'value', value, version, base: version?.counter ?? 0, ...unknown });
+      const base = version?.counter ?? 0;
+      return this.#parts.values.fillOne({ value }, filled =>
+        onResult({ type: 'value', ...filled, version, base, ...unknown }),
+      );
     }
     this.#ask(key, 1, 'one', out.now + timeoutMs, out, answers => {
       const answer = highestOf(answers);

@@ -31,7 +31,8 @@ export class StoredItems {
     const applied: Item[] = [];
     for (const item of items) {
       // It may have been deleted since it was requested.
-      if (isForgotten(this.#parts, item) || !this.#parts.items.put(item, out.now)) continue;
+      if (isForgotten(this.#parts, item)) continue;
+      if (!this.#parts.values.store(item, held => this.#parts.items.put(held, out.now))) continue;
       changes.push({ table: 'items', key: item.key, value: item });
       applied.push(item);
     }

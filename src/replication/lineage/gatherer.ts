@@ -45,7 +45,14 @@ type Tools = {
   readonly register: RegisterClient;
 };
 
-type Job = { readonly copies: Map<number, SlotCopy>; readonly pending: Pending[] };
+type Job = {
+  /** The latest copy of each slot; its items are added when their values are read. */
+  readonly copies: Map<number, Omit<SlotCopy, 'items'> & { items: readonly Item[] }>;
+  readonly pending: Pending[];
+  /** The number of copies that wait for the disk, and what follows when none does. */
+  readingCount: number;
+  onRead(): void;
+};
 
 /**
  * Collects the data for a network that continues this one: the newest version of every item that any reachable owner
@@ -70,11 +77,13 @@ export class Gatherer {
     this.#confirm(out, isBlocked => {
       if (!isBlocked) return onResult({ type: 'notBlocked' });
       const { missing } = this.#tools.absences.current;
-      const job: Job = { copies: new Map(), pending: [] };
+      const job: Job = { copies: new Map(), pending: [], readingCount: 0, onRead: () => {} };
       this.#jobCount += 1;
       this.#round(job, this.#allSlots, 1, out, () => {
         this.#jobCount -= 1;
-        onResult({ type: 'gathered', ...job, missing, holders: this.#holders(job, missing) });
+        const [{ copies, pending }, holders] = [job, this.#holders(job, missing)];
+        job.onRead = () => onResult({ type: 'gathered', copies, pending, missing, holders });
+        if (job.readingCount === 0) job.onRead();
       });
     });
   }
@@ -141,10 +150,16 @@ export class Gatherer {
   }
 
   /** The copy is kept apart from the table, which drops a slot as soon as this peer has no part in it. */
-  #keep({ copies }: Job, slot: number): void {
-    const { slots, items } = this.#parts;
+  #keep(job: Job, slot: number): void {
+    const { slots, items, values } = this.#parts;
     const { collected = 0, raised = 0 } = slots.get(slot) ?? {};
-    copies.set(slot, { items: [...items.in(slot)], collected, raised });
+    const copy = { items: [] as readonly Item[], collected, raised };
+    job.copies.set(slot, copy);
+    job.readingCount += 1;
+    values.fill([...items.in(slot)], filled => {
+      copy.items = filled;
+      if (--job.readingCount === 0) job.onRead();
+    });
   }
 
   #holders({ copies }: Job, missing: readonly MissingPeer[]): Gathered['holders'] {

@@ -4,6 +4,7 @@ import { key as keySchema } from '../../kernel/schema.ts';
 import { isCopyOf } from './lineage-tag.ts';
 import { isOriginsKey, originsKey } from './origins-key.ts';
 import type { Item } from '../replica-message.ts';
+import { isInMemory, type HeldItem } from '../content/large-values.ts';
 import { compareVersions, version, type Version } from '../content/version.ts';
 import { isSameLineage, lineage, type Lineage } from '../views/view.ts';
 
@@ -71,9 +72,9 @@ export class Origins {
 }
 
 /** Reads the origins from the items of a slot. */
-export function readOrigins(items: Iterable<Item>): Origins {
+export function readOrigins(items: Iterable<HeldItem>): Origins {
   const origins = new Origins();
-  for (const { key, value } of items) if (isOriginsKey(key)) origins.add(value);
+  for (const item of items) if (isOriginsKey(item.key) && isInMemory(item)) origins.add(item.value);
   return origins;
 }
 

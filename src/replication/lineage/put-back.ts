@@ -2,6 +2,7 @@ import { areEqual } from './lineage-host.ts';
 import { SETTLE_ITEMS_MAX, type SettleItem, type SettleOutcome } from './lineage-message.ts';
 import { lineageOf, overKey } from './lineage-tag.ts';
 import { itemBytes } from '../content/item-table.ts';
+import { isOnDisk, type HeldItem } from '../content/large-values.ts';
 import { isOriginsKey, unknownKey } from './origins-key.ts';
 import { isUnchanged, readOrigins } from './origins.ts';
 import { isReunionKey } from './reunions.ts';
@@ -35,6 +36,9 @@ const FAILURE_COUNT_MAX = 3;
 /** `isBlind`: the key was changed here without a copy of its former value, so this change wins a conflict. */
 type Offer = SettleItem & { readonly isBlind?: boolean };
 
+/** An offer whose value may still be on disk. */
+type HeldOffer = Omit<Offer, 'value'> & Pick<HeldItem, 'value'>;
+
 type Conflict = {
   readonly mine: Uint8Array | null;
   readonly theirs: Uint8Array | null;
@@ -45,6 +49,8 @@ type OnEnd = (settled: ReadonlySet<number>) => void;
 
 type Job = {
   readonly queue: Offer[];
+  /** The value that each key had here when the job began. */
+  readonly offered: ReadonlyMap<string, Uint8Array | null>;
   /** How many items of each slot are not settled yet. */
   readonly left: Map<number, number>;
   readonly gate: Gate;
@@ -74,7 +80,7 @@ export class PutBack {
 
   /** `onEnd` is called once, with the slots whose items are all settled. */
   start(slots: readonly number[], gate: Gate, out: ReplicaOut, onEnd: OnEnd): void {
-    const changed = (slot: number): Offer[] => this.#changed(slot, gate);
+    const changed = (slot: number): HeldOffer[] => this.#changed(slot, gate);
     if (!this.#isRelative(gate)) return this.#send(slots, changed, { gate, out, onEnd });
     // In this order: the origins decide about the items, and the mark protects deletions until their origins are there.
     const stages = [
@@ -92,17 +98,20 @@ export class PutBack {
 
   #send(
     slots: Iterable<number>,
-    offersOf: (slot: number) => Offer[],
+    offersOf: (slot: number) => HeldOffer[],
     job: Pick<Job, 'gate' | 'out' | 'onEnd'>,
   ): void {
-    const queue: Offer[] = [];
+    const held: HeldOffer[] = [];
     const left = new Map<number, number>();
     for (const slot of slots) {
       const offers = offersOf(slot);
-      for (const offer of offers) queue.push(offer);
+      for (const offer of offers) held.push(offer);
       left.set(slot, offers.length);
     }
-    this.#next({ ...job, queue, left, failureCount: 0 });
+    this.#parts.values.fill(held, queue => {
+      const offered = new Map(queue.map(({ key, value }) => [key, value]));
+      this.#next({ ...job, queue, offered, left, failureCount: 0 });
+    });
   }
 
   get #continued(): Lineage[] {
@@ -119,7 +128,7 @@ export class PutBack {
    * The items of a slot to put back. If one of the networks continues another, that includes deletions; if this one
    * continues the target network itself, it leaves out items that have not changed since.
    */
-  #changed(slot: number, { lineage: to, continues }: Gate): Offer[] {
+  #changed(slot: number, { lineage: to, continues }: Gate): HeldOffer[] {
     const { items } = this.#parts;
     const continued = this.#continued;
     const isOwn = (key: string): boolean => !isOriginsKey(key) && !isReunionKey(key);
@@ -133,7 +142,7 @@ export class PutBack {
     const isUnknown = isUnknownSlot(items, slot);
     const keys = taken.keys();
     for (const { key } of items.in(slot)) keys.add(key);
-    return [...keys].filter(isOwn).flatMap((key): Offer[] => {
+    return [...keys].filter(isOwn).flatMap((key): HeldOffer[] => {
       const origins = taken.of(key, continued);
       const latest = origins.find(({ version }) => version !== null)?.version ?? null;
       const common = origins.find(({ of }) => isAmong(of, [to, ...continues]));
@@ -151,7 +160,7 @@ export class PutBack {
   }
 
   /** The slot's records of origins. */
-  #origins(slot: number): Offer[] {
+  #origins(slot: number): HeldOffer[] {
     return [...this.#parts.items.in(slot)]
       .filter(({ key }) => isOriginsKey(key) && key !== unknownKey(slot))
       .map(item => ({ ...item, over: null }));
@@ -231,7 +240,8 @@ export class PutBack {
     { key, version, isBlind = false }: Offer,
     { theirs, version: over }: SettleOutcome & { type: 'conflict' },
   ): void {
-    const mine = this.#parts.items.get(key)?.value ?? null;
+    const held = this.#parts.items.get(key)?.value ?? null;
+    const mine = isOnDisk(held) ? (job.offered.get(key) ?? null) : held;
     const wanted = this.#resolve(key, { mine, theirs, isBlind }, job.out);
     const isTheirs = wanted === theirs || (wanted && theirs && areEqual(wanted, theirs)) === true;
     if (isTheirs) return this.#onSettled(job, { key });

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { peerId, quantity } from '../../kernel/schema.ts';
+import type { HeldItem } from '../content/large-values.ts';
 import { unknownKey } from './origins-key.ts';
 
 /*
@@ -26,11 +27,12 @@ export const missingPeers = v.pipe(
 
 export type MissingPeer = Readonly<v.InferOutput<typeof missingPeers>[number]>;
 
-type Items = { get(key: string): { readonly value: Uint8Array | null } | null };
+type Items = { get(key: string): Pick<HeldItem, 'value'> | null };
 
 /** The value of the slot's mark; null if it has none. */
 export function unknownMark(items: Items, slot: number): Uint8Array | null {
-  return items.get(unknownKey(slot))?.value ?? null;
+  const value = items.get(unknownKey(slot))?.value;
+  return value instanceof Uint8Array ? value : null; // A mark never stays on disk.
 }
 
 export function isUnknownSlot(items: Items, slot: number): boolean {

@@ -27,7 +27,7 @@ type Watch = {
   readonly id: number;
   readonly key: string;
   readonly slot: number;
-  readonly tell: (change: ObserveChange, out: ReplicaOut) => void;
+  tell: (change: ObserveChange, out: ReplicaOut) => void;
   /** Whether the key had a value in the last report. */
   hasValue: boolean;
   /** The observed range if the key is a partition's, else null. */
@@ -131,7 +131,14 @@ export class ObserveServer {
     const version = item?.version ?? null;
     const value = version?.counter === after ? null : (item?.value ?? null);
     const floor = item ? {} : { floor: collected };
-    tell({ type: 'version', id, version, value, hasValue, ...floor }, out);
+    // Later reports wait while the value is read from the disk, so that they stay in order.
+    const later: ObserveChange[] = [];
+    watch.tell = change => void later.push(change);
+    this.#parts.values.fillOne({ value }, filled => {
+      watch.tell = tell;
+      const first: ObserveChange = { type: 'version', id, version, ...filled, hasValue, ...floor };
+      for (const change of [first, ...later]) if (watches.get(id) === watch) tell(change, out);
+    });
   }
 
   unwatch(watches: Watches, id: number): void {

@@ -3,6 +3,7 @@ import type { Id } from '../../kernel/identifier.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import type { PeerEvent } from '../../peer/contract.ts';
 import { isSameNetwork } from '../../ring/ring-message.ts';
+import { openStore } from '../open-store.ts';
 import { pause } from '../wait.ts';
 import type { PagePeerOptions } from '../driver.ts';
 import { HostedPeer } from '../hosted-peer.ts';
@@ -203,7 +204,7 @@ export class AdoptedPeer {
     const { claim, own, page, clock, config, onEvent } = this.#options;
     const { signal } = this.#ended;
     this.#isOpening = true;
-    const image = await claim.store.open().finally(() => (this.#isOpening = false));
+    const image = await openStore(claim.store).finally(() => (this.#isOpening = false));
     if (signal.aborted) return false;
     const run: HostedPeer = new HostedPeer({
       ...this.#options,

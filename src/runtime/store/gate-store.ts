@@ -1,7 +1,7 @@
 import { TabringError } from '../../kernel/errors.ts';
-import type { Change, Durability } from '../../kernel/machine.ts';
+import { assert, type Change, type Durability } from '../../kernel/machine.ts';
 import type { GateStore } from '../../peer/write-gate.ts';
-import type { PeerStore } from './peer-store.ts';
+import { isOnDemand, type PeerStore, type StoreImage } from './peer-store.ts';
 
 type OnWritten = (error: TabringError | null) => void;
 
@@ -9,9 +9,12 @@ type OnWritten = (error: TabringError | null) => void;
 export class PageGateStore implements GateStore {
   readonly makeRoom?: GateStore['writeAgain'];
   readonly #store: PeerStore;
+  readonly #knowsOfLoss: boolean;
 
-  constructor(store: PeerStore) {
+  /** `image`: what this run of the peer has found in the store. */
+  constructor(store: PeerStore, image?: StoreImage) {
     this.#store = store;
+    this.#knowsOfLoss = image !== undefined && hasLostKeys(image);
     const makeRoom = store.makeRoom?.bind(store);
     if (!makeRoom) return;
     this.makeRoom = (changes, isOver, onDone) =>
@@ -29,6 +32,16 @@ export class PageGateStore implements GateStore {
     tellEnd(this.#store.write(changes, durability), onDone);
   }
 
+  read(key: string, onRead: (record: unknown) => void): void {
+    const store = this.#store;
+    assert(isOnDemand(store), 'only a store that leaves values on disk is read');
+    store.readItem(key).then(onRead, () => onRead(undefined));
+  }
+
+  suspect(): void {
+    if (isOnDemand(this.#store)) this.#store.suspect();
+  }
+
   writeAgain(changes: readonly Change[], isOver: () => boolean, onDone: OnWritten): void {
     tellEnd(
       this.#afterOpening(isOver, () => this.#store.write(changes, 'strict')),
@@ -42,9 +55,16 @@ export class PageGateStore implements GateStore {
       throw new TabringError('superseded', 'another tab has taken this store over');
     }
     if (isOver()) return; // The peer's next run may have opened it by now.
-    await store.open();
+    // The store reports such damage only until the next cells are written, so the peer must restart to learn of it.
+    if (hasLostKeys(await store.open()) && !this.#knowsOfLoss) {
+      throw new TabringError('store-failed', 'the store was damaged while it was open');
+    }
     if (!isOver()) await write();
   }
+}
+
+function hasLostKeys({ damaged }: StoreImage): boolean {
+  return damaged.some(({ key }) => key === null);
 }
 
 function tellEnd(written: Promise<void>, onDone: OnWritten): void {

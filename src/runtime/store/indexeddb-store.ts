@@ -1,10 +1,13 @@
 import { deleteDB } from 'idb';
 import { TabringError } from '../../kernel/errors.ts';
 import type { Change, Durability, PeerId } from '../../kernel/machine.ts';
+import type { Value } from '../../kernel/value.ts';
 import { parsePlace, PLACE_KEY } from '../../peer/place.ts';
+import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';
-import { emptyRecord, Journal, JOURNAL, type Entry } from './journal.ts';
+import { emptyRecord, Journal, JOURNAL, LAYOUT, type Layout } from './journal.ts';
+import type { Found } from './load-records.ts';
 import {
   DATABASE_TABLES,
   FLUSH_KEY,
@@ -18,17 +21,17 @@ import {
   type DatabaseOptions,
   type PeerDatabase,
 } from './peer-database.ts';
-import type { PortableStore, StoreContent, StoreImage } from './peer-store.ts';
-import { believe, readAtOnce, readEntries, type Found } from './read-records.ts';
+import type { OnDemandStore, PortableStore, StoreContent, StoreImage } from './peer-store.ts';
+import { loadInSlices, readAtOnce, readEach, readNow, readPages } from './read-records.ts';
 import { hasReserve, releaseReserve, RESERVE_FROM_BYTES } from './reserve.ts';
-import { seal, sealChanges, unseal } from './sealed-record.ts';
+import { seal, sealChanges, unseal, type SealedChange } from './sealed-record.ts';
 import { storeNameOf } from './store-name.ts';
-import { writeGroup, type Group } from './write-group.ts';
+import { FENCED_MS, writeGroup, type Group } from './write-group.ts';
 import { WriteQueue } from './write-queue.ts';
 
-const NOTHING: Found = { tables: [], journal: [] };
+const NOTHING: Found = new Map();
 
-/** How long replaced and deleted values may stay in the journal and the tables. */
+/** How long replaced and deleted values may stay in the journal and the blocks. */
 const FOLD_AFTER_MS = 10_000;
 
 /**
@@ -43,15 +46,17 @@ const FOLD_AFTER_MS = 10_000;
  *    run of the peer may do on the same object.
  * 4. Items and transactions are added only while the store has its reserve, except by `makeRoom`.
  */
-export class IndexedDbStore implements PortableStore {
+export class IndexedDbStore implements PortableStore, OnDemandStore {
   readonly kind = 'indexeddb';
   onLost: ((error: TabringError) => void) | null = null;
   readonly peer: PeerId;
   readonly #name: string;
-  readonly #journalBytesMax: number | undefined;
+  readonly #layout: Layout;
   #database: PeerDatabase | null = null;
-  #writes: WriteQueue | null = null;
+  #writes: WriteQueue<SealedChange> | null = null;
   #journal: Journal | null = null;
+  /** The journal whose compaction is running: two at once would rewrite the same blocks. */
+  #folding: Journal | null = null;
   #foldTimer: ReturnType<typeof setTimeout> | undefined;
   #hasReserve = false;
   /** Whether the write under way is that of `makeRoom`. */
@@ -63,35 +68,41 @@ export class IndexedDbStore implements PortableStore {
   #ownedAtMs = 0;
   /** There are writes that a loss of power may undo. */
   #isFlushDue = false;
+  /** A large value could not be read, so the next `open` checks all of them. */
+  #isSuspect = false;
   #wasConnected = false;
   /** Just created, for a first run that has not begun: there is nothing to take over or to read. */
   #isNew = false;
   #isClosed = false;
 
-  /** `journalBytesMax`: for tests that examine the tables. */
+  /** `layout`: for tests. */
   constructor(options: {
     readonly network: string;
     readonly peer: PeerId;
-    readonly journalBytesMax?: number;
+    readonly layout?: Partial<Layout>;
   }) {
     const { network, peer } = options;
     this.peer = peer;
-    this.#journalBytesMax = options.journalBytesMax;
+    this.#layout = { ...LAYOUT, ...options.layout };
     this.#name = storeNameOf(network, peer);
+  }
+
+  get largeBytes(): number {
+    return this.#layout.largeBytes;
   }
 
   /**
    * Connects to the database without taking over the store; `open` calls this itself if needed. Returns false when
    * there is no database and `mayCreate` is false. Rejects like `open`.
    */
-  async connect({ mayCreate }: { readonly mayCreate: boolean }): Promise<boolean> {
+  async connect(options: Pick<DatabaseOptions, 'mayCreate' | 'isLook'>): Promise<boolean> {
     if (this.#isClosed) throw closedError();
     if (this.#database !== null) return true;
     let database: PeerDatabase | null = null;
     const onLost: DatabaseOptions['onLost'] = why => void this.#onLost(database, why);
     const onMade = (): void => void (this.#isNew = true);
     const { peer } = this;
-    database = await openPeerDatabase({ name: this.#name, mayCreate, onLost, peer, onMade });
+    database = await openPeerDatabase({ ...options, name: this.#name, onLost, peer, onMade });
     // Closed, or connected by another call, in the meantime.
     if (this.#isClosed || this.#database !== null) database?.close();
     else this.#database = database;
@@ -129,15 +140,22 @@ export class IndexedDbStore implements PortableStore {
       this.#incarnation = incarnation; // This run owns the store from now on, even while it is still being read.
       this.#isFlushDue ||= isNew;
       // No other page's writes can come in between: they are refused by now.
-      const journal = new Journal(number, this.#journalBytesMax);
-      const entries = isNew ? NOTHING : await withinDeadline('reading', readEntries(database));
-      const found = believe(entries, journal);
+      const ownedAtMs = Date.now();
+      const journal = new Journal(number, this.#layout);
+      const { bytes, ...found } = await loadInSlices(
+        isNew ? NOTHING : await readPages(database),
+        { journal, largeBytes: this.largeBytes, values: this.#isSuspect ? 'check' : 'skip' },
+        keys => readEach(database, 'items', keys),
+      );
       this.#hasReserve = !isNew && (await hasReserve(database));
-      this.#dataBytes += dataBytesOf(entries.tables);
-      for (const [, record] of entries.journal) this.#dataBytes += sizeOf(record);
+      // Reading took many transactions, between which a later opener may have compacted the store.
+      const isLate = Math.abs(Date.now() - ownedAtMs) >= FENCED_MS;
+      if (isLate && !(await this.#isOwner())) throw supersededError();
+      if (this.#isClosed) throw closedError();
+      this.#isSuspect = false;
+      this.#dataBytes += bytes;
       this.#journal = journal;
-      // Damage must stay visible until the peer has written what follows from it.
-      if (found.damaged.length === 0) this.#foldSoon();
+      this.#foldSoon();
       this.#writes = new WriteQueue((changes, durability) =>
         this.#commit({ database, peer: this.peer, incarnation, journal, changes, durability }),
       );
@@ -149,7 +167,16 @@ export class IndexedDbStore implements PortableStore {
 
   async write(changes: readonly Change[], durability: Durability): Promise<void> {
     if (this.#isClosed || this.#writes === null) throw closedError();
-    return this.#writes.write(sealChanges(changes), durability);
+    return this.#writes.write(sealChanges(changes, this.largeBytes), durability);
+  }
+
+  async readItem(key: string): Promise<Value | undefined> {
+    const [[, sealed] = []] = await readNow(this.#connected(), 'items', [key]);
+    return unseal('items', key, sealed)?.value;
+  }
+
+  suspect(): void {
+    this.#isSuspect = true;
   }
 
   async makeRoom(changes: readonly Change[]): Promise<void> {
@@ -158,16 +185,20 @@ export class IndexedDbStore implements PortableStore {
     try {
       await releaseReserve(this.#connected());
       await this.write(changes, 'strict');
+      await this.#fold();
     } catch (error) {
       throw storeError(error, 'the store cannot be written');
     } finally {
       this.#isTight = false;
     }
-    await this.#fold();
   }
 
   async isCurrent(): Promise<boolean> {
     if (this.#writes === null) throw closedError();
+    return this.#isOwner();
+  }
+
+  async #isOwner(): Promise<boolean> {
     const database = this.#connected();
     try {
       const self = await withinDeadline('reading', database.get('self', SELF_KEY));
@@ -183,10 +214,16 @@ export class IndexedDbStore implements PortableStore {
     const { peer } = this;
     const incarnation = this.#incarnation;
     try {
-      const found = believe(await withinDeadline('reading', readAtOnce(database)), new Journal(0));
+      const found = await readAtOnce(database);
+      const items = new Map(found.get('items'));
+      const { records, damaged } = await loadInSlices(
+        found,
+        { journal: new Journal(0, this.#layout), largeBytes: this.largeBytes, values: 'keep' },
+        keys => Promise.resolve(keys.map(key => [key, items.get(key)])),
+      );
       // Checked after reading: the data may include writes of another page that has taken over the store.
       if (!(await this.isCurrent())) throw supersededError();
-      return { peer, incarnation, ...found };
+      return { peer, incarnation, records, damaged };
     } catch (error) {
       throw storeError(error, 'the store cannot be read');
     }
@@ -197,7 +234,7 @@ export class IndexedDbStore implements PortableStore {
     if (content.peer !== this.peer) {
       throw new TabringError('store-failed', 'this is the store of another peer');
     }
-    sealChanges(content.records); // Refuses values that cannot be stored, with a clear error.
+    sealChanges(content.records, Infinity); // Refuses values that cannot be stored, with a clear error.
     const database = await openPeerDatabase({
       name: this.#name,
       mayCreate: true,
@@ -245,16 +282,27 @@ export class IndexedDbStore implements PortableStore {
     }, FOLD_AFTER_MS);
   }
 
-  /** Moves the journal to the tables, in portions between other writes. */
+  /** Compacts the journal, in portions between other writes. */
   async #fold(): Promise<void> {
-    const [journal, writes] = [this.#journal, this.#writes];
-    if (!journal?.isFilled || !writes) return;
+    const [journal, writes, database] = [this.#journal, this.#writes, this.#database];
+    if (!journal?.isFilled || !writes || !database || this.#folding === journal) return;
+    this.#folding = journal;
     journal.fold();
-    try {
-      while (journal.isFolding && this.#journal === journal) await writes.write([], 'relaxed');
-    } catch {
-      // The queue keeps the error, and rejects the peer's next write with it.
+    while (journal.isFolding && this.#journal === journal && !writes.failure) {
+      const wanted = journal.wanted(this.#isTight);
+      const blocks = await readNow(database, BLOCKS, wanted).catch(() => null);
+      if (this.#journal !== journal || writes.failure) break;
+      if (blocks && journal.offer(blocks, this.#isTight)) {
+        // The queue keeps an error, and rejects the peer's next write with it.
+        await writes.write([], 'relaxed').catch(() => {});
+        continue;
+      }
+      // The peer restarts, and its `open` reports the block if it is damaged.
+      const error = await this.#failure('a block is damaged', 'the store cannot be read');
+      writes.fail(error);
+      if (this.#journal === journal) this.onLost?.(error);
     }
+    if (this.#folding === journal) this.#folding = null;
   }
 
   #stopFolding(): void {
@@ -269,9 +317,10 @@ export class IndexedDbStore implements PortableStore {
     this.#dataBytes += bytes;
     const needsReserve = !isTight && bytes > 0 && this.#dataBytes > RESERVE_FROM_BYTES;
     const addsReserve = needsReserve && !this.#hasReserve;
-    await this.#writeGroup({ ...changed, isTight, addsReserve });
+    await this.#writeGroup({ ...changed, addsReserve });
     this.#hasReserve ||= addsReserve;
-    this.#foldSoon();
+    if (!isTight && this.#journal?.isDue) void this.#fold();
+    else this.#foldSoon();
   }
 
   async #writeGroup(group: Group): Promise<void> {
@@ -311,14 +360,10 @@ export class IndexedDbStore implements PortableStore {
   }
 }
 
-/** The size of the sealed items and transactions among these records. */
-function dataBytesOf(records: readonly Entry[]): number {
-  const data = records.filter(({ table }) => table === 'items' || table === 'transactions');
-  return data.reduce((sum, { value }) => sum + sizeOf(value), 0);
-}
-
-function sizeOf(sealed: unknown): number {
-  return sealed instanceof Uint8Array ? sealed.length : 0;
+/** The size of the items and transactions among these changes. */
+function dataBytesOf(changes: readonly SealedChange[]): number {
+  const data = changes.filter(({ table }) => table === 'items' || table === 'transactions');
+  return data.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 }
 
 /** A full store must open, too, or its data could be neither read nor deleted. */

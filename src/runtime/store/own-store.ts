@@ -6,6 +6,7 @@ import {
   type ClaimStoreOptions,
   type LockedStoreClaim,
 } from './store-claims.ts';
+import { IndexedDbStore } from './indexeddb-store.ts';
 import { MemoryDisk, MemoryStore } from './memory-store.ts';
 import type { PeerStore, StoreRecord } from './peer-store.ts';
 import { setAside } from './set-aside.ts';
@@ -88,7 +89,8 @@ export class OwnStore {
     const { network } = this.#options;
     const claim = this.#claim;
     if (!claim) return false;
-    const image = await claim.store.open();
+    const opened = await claim.store.open();
+    const image = claim.store instanceof IndexedDbStore ? await claim.store.read() : opened; // With all values.
     const peer = createPeerId();
     const records = make(image.records, peer);
     if (!records) return false;

@@ -2,6 +2,7 @@ import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPTransaction 
 import { TabringError } from '../../kernel/errors.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import type { StoreContent } from './peer-store.ts';
+import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';
 import { JOURNAL } from './journal.ts';
@@ -9,9 +10,12 @@ import { seal, unseal } from './sealed-record.ts';
 
 /**
  * Raised when the layout changes; the browser then runs `upgrade` on databases of older versions. 1: plain values. 2:
- * sealed records. 3: a table for transactions. 4: a journal.
+ * sealed records. 3: a table for transactions. 4: a journal. 5: blocks of items.
  */
-const DATABASE_VERSION = 4;
+const DATABASE_VERSION = 5;
+
+/** The first version whose pages share a ring with this one. */
+const SHARED_VERSION = 4;
 
 /** The tables of versions 1 and 2. */
 const OLD_TABLES = ['self', 'meta', 'items', 'cells'] as const;
@@ -31,17 +35,23 @@ interface PeerSchema extends DBSchema {
   cells: { key: string; value: unknown };
   transactions: { key: string; value: unknown };
   [JOURNAL]: { key: number; value: unknown };
+  [BLOCKS]: { key: number; value: unknown };
 }
 
 export type PeerDatabase = IDBPDatabase<PeerSchema>;
 
 /** All object stores. All write transactions include `self`, so that all writes are ordered. */
-export const DATABASE_TABLES = ['self', JOURNAL, ...STORE_TABLES] as const;
+export const DATABASE_TABLES = ['self', JOURNAL, BLOCKS, ...STORE_TABLES] as const;
 
 export interface DatabaseOptions {
   readonly name: string;
   /** Whether the database may be created if there is none. */
   readonly mayCreate: boolean;
+  /**
+   * Only to read `meta`, without the store's lock. A database that a page of an earlier release may be using is then
+   * not upgraded: that page would lose it.
+   */
+  readonly isLook?: boolean;
   /** The content of a new database; then it is an error if one exists. */
   readonly content?: StoreContent;
   /**
@@ -59,14 +69,14 @@ export interface DatabaseOptions {
  * other tabs do meanwhile. Rejects with `TabringError` `store-failed` or `store-full`.
  */
 export async function openPeerDatabase(options: DatabaseOptions): Promise<PeerDatabase | null> {
-  const { name, mayCreate, content, onLost, peer, onMade } = options;
+  const { name, mayCreate, content, onLost, peer, onMade, isLook = false } = options;
   let upgradeError: unknown = null;
   let isMissing = false;
   const first = peer && { peer, incarnation: 1, records: [] };
   let isMade = false;
   let isTaken = content !== undefined; // Unless the upgrade shows that the database is new.
   try {
-    const opening = openDB<PeerSchema>(name, DATABASE_VERSION, {
+    const opening = openDB<PeerSchema>(name, isLook ? undefined : DATABASE_VERSION, {
       upgrade(database, oldVersion, _newVersion, transaction) {
         // The open request fails, too, but does not report this reason.
         transaction.done.catch((error: unknown) => (upgradeError ??= error));
@@ -95,6 +105,10 @@ export async function openPeerDatabase(options: DatabaseOptions): Promise<PeerDa
     });
     const database = await withinDeadline('opening the store', opening, late => late.close());
     if (isMade) onMade?.();
+    if (isLook && (database.version < SHARED_VERSION || database.version > DATABASE_VERSION)) {
+      database.close();
+      return await openPeerDatabase({ ...options, isLook: false });
+    }
     if (!isTaken) return database;
     database.close();
     throw takenError();
@@ -151,7 +165,12 @@ function sealOldRecords(transaction: Upgrade): void {
 /** Whether the database exists. Does not create one; a database that cannot be opened counts as existing. */
 export async function isDatabaseThere(name: string): Promise<boolean> {
   const look = async (): Promise<boolean> => {
-    const database = await openPeerDatabase({ name, mayCreate: false, onLost: () => {} });
+    const database = await openPeerDatabase({
+      name,
+      mayCreate: false,
+      isLook: true,
+      onLost: () => {},
+    });
     database?.close();
     return database !== null;
   };

@@ -74,6 +74,25 @@ export interface PeerStore {
   destroy(): Promise<void>;
 }
 
+/**
+ * A store that leaves large values on disk: in place of such an item, `open` returns its head (see `headOf`). Stores
+ * of applications are not of this kind.
+ */
+export interface OnDemandStore extends PeerStore {
+  /** Values above this size stay on disk. */
+  readonly largeBytes: number;
+
+  /** Reads a large item as the completed writes have left it, whatever is written later; undefined if it cannot. */
+  readItem(key: string): Promise<Value | undefined>;
+
+  /** Makes the next `open` check all large items, and report the damaged ones. */
+  suspect(): void;
+}
+
+export function isOnDemand(store: PeerStore): store is OnDemandStore {
+  return store.kind === 'indexeddb' && 'readItem' in store;
+}
+
 /** The content from which a store can be created: all data of a peer that outlives its tab. */
 export interface StoreContent {
   readonly peer: PeerId;

@@ -1,80 +1,121 @@
-import type { StoreTable } from '../../kernel/machine.ts';
+import { unwrap } from 'idb';
+import { TabringError } from '../../kernel/errors.ts';
+import { Slices } from '../slices.ts';
+import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
-import { JOURNAL, type Entry, type Journal } from './journal.ts';
+import { withinDeadline } from './deadline.ts';
+import { JOURNAL } from './journal.ts';
+import {
+  loadRecords,
+  type Found,
+  type Loaded,
+  type LoadOptions,
+  type Pair,
+  type TableName,
+} from './load-records.ts';
 import type { PeerDatabase } from './peer-database.ts';
-import type { DamagedRecord, StoreImage, StoreRecord } from './peer-store.ts';
-import { unseal } from './sealed-record.ts';
 
-/** Separates valid from damaged records among those that were read. `journal` continues from there. */
-export function believe(found: Found, journal: Journal): Pick<StoreImage, 'records' | 'damaged'> {
-  const { entries, damaged: lost } = journal.read(found.tables, found.journal);
-  const records: StoreRecord[] = [];
-  const damaged: DamagedRecord[] = [...lost];
-  for (const { table, key, value } of entries) {
-    // No peer writes such keys, and no damage turns text into a number: another script wrote the record.
-    if (typeof key !== 'string') continue;
-    const unsealed = unseal(table, key, value);
-    if (unsealed) records.push({ table, key, value: unsealed.value });
-    else damaged.push({ table, key });
+const TABLES: readonly TableName[] = [JOURNAL, BLOCKS, ...STORE_TABLES];
+
+/** The number of records that one request reads, a few megabytes of blocks; and of keys without their values. */
+const PAGE_COUNT = 128;
+const KEYS_PAGE_COUNT = 4_096;
+
+/** Runs `loadRecords` without blocking the page. `readItems` reads records of the table `items`. */
+export async function loadInSlices(
+  found: Found,
+  options: LoadOptions,
+  readItems: (keys: readonly string[]) => Promise<readonly Pair<string>[]>,
+): Promise<Loaded> {
+  const steps = loadRecords(found, options);
+  const slices = new Slices();
+  let step = steps.next();
+  while (!step.done) {
+    const read = step.value.length > 0 ? await readItems(step.value) : [];
+    if (slices.isOver) await slices.next();
+    step = steps.next(read);
   }
-  return { records, damaged };
+  return step.value;
 }
 
-/** Records as they were read: those of the tables, and those of the journal by their numbers. */
-export type Found = {
-  readonly tables: readonly Entry[];
-  readonly journal: readonly (readonly [number, unknown])[];
-};
-
 /**
- * Reads all records. Unreadable ones have undefined as their value. If there are any, this takes many transactions,
- * and the result is a snapshot only if no page writes meanwhile.
+ * Reads all records but the values of the table `items`. This takes many transactions, so the result is a snapshot
+ * only if no page writes meanwhile.
  */
-export async function readEntries(database: PeerDatabase): Promise<Found> {
-  try {
-    return await readAtOnce(database);
-  } catch {
-    return readOneByOne(database); // A single record in a damaged file makes the whole request fail.
-  }
+export function readPages(database: PeerDatabase): Promise<Found> {
+  return collect(async name => {
+    const pairs: Pair[] = [];
+    const count = name === 'items' ? KEYS_PAGE_COUNT : PAGE_COUNT;
+    for (let range: IDBKeyRange | null = null; ;) {
+      const open = (): IDBObjectStore => unwrap(database).transaction(name).objectStore(name);
+      const page: Promise<[IDBValidKey[], unknown[] | null]> = Promise.all([
+        resultOf(open().getAllKeys(range, count)),
+        // A single record in a damaged file makes the whole request fail.
+        name === 'items' ? [] : resultOf<unknown[]>(open().getAll(range, count)).catch(() => null),
+      ]);
+      const [keys, values] = await withinDeadline('reading', page);
+      pairs.push(...(values ? zip(keys, values) : await readEach(database, name, keys)));
+      if (keys.length < count) return pairs;
+      range = IDBKeyRange.lowerBound(keys.at(-1), true);
+    }
+  });
 }
 
 /** Reads all records as of one moment. Rejects if one cannot be read. */
-export async function readAtOnce(database: PeerDatabase): Promise<Found> {
-  const transaction = startReading(database);
+export function readAtOnce(database: PeerDatabase): Promise<Found> {
+  const transaction = unwrap(database).transaction(TABLES);
   return collect(async name => {
     const records = transaction.objectStore(name);
-    const [keys, values] = await Promise.all([records.getAllKeys(), records.getAll()]);
-    return keys.map((key, index) => [key, values[index]]);
+    const reading = [
+      resultOf(records.getAllKeys()),
+      resultOf<unknown[]>(records.getAll()),
+    ] as const;
+    return zip(...(await withinDeadline('reading', Promise.all(reading))));
   });
 }
 
-/** Reads each record in a transaction of its own, so that lost values fail alone and are left out. */
-function readOneByOne(database: PeerDatabase): Promise<Found> {
-  return collect(async name => {
-    const pairs: Pair[] = [];
-    for (const key of await startReading(database).objectStore(name).getAllKeys()) {
-      const reading: Promise<unknown> = startReading(database).objectStore(name).get(key);
-      pairs.push([key, await reading.catch(() => undefined)]);
-    }
-    return pairs;
+/**
+ * Reads these records, in a transaction that begins at once. It ends without the page, so a frozen page does not
+ * block the next opener. Rejects if one cannot be read.
+ */
+export async function readNow<Key extends IDBValidKey>(
+  database: PeerDatabase,
+  name: TableName,
+  keys: readonly Key[],
+): Promise<Pair<Key>[]> {
+  const records = unwrap(database).transaction(name).objectStore(name);
+  const reading = Promise.all(keys.map(key => resultOf<unknown>(records.get(key))));
+  reading.catch(() => {}); // Awaited below, unless `commit` throws.
+  records.transaction.commit();
+  return zip(keys, await withinDeadline('reading', reading));
+}
+
+/** Like `readNow`, but an unreadable record has undefined as its value, and does not fail the others. */
+export async function readEach<Key extends IDBValidKey>(
+  database: PeerDatabase,
+  name: TableName,
+  keys: readonly Key[],
+): Promise<Pair<Key>[]> {
+  try {
+    return await readNow(database, name, keys);
+  } catch (error) {
+    if (error instanceof TabringError) throw error; // A timeout says nothing about the records.
+    if (keys.length <= 1) return zip(keys, []);
+    return (await Promise.all(keys.map(key => readEach(database, name, [key])))).flat();
+  }
+}
+
+function resultOf<T>(request: IDBRequest<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
   });
 }
 
-type Name = typeof JOURNAL | StoreTable;
-type Pair = readonly [key: unknown, value: unknown];
-
-async function collect(read: (name: Name) => Promise<readonly Pair[]>): Promise<Found> {
-  const [journal, ...tables] = await Promise.all([read(JOURNAL), ...STORE_TABLES.map(read)]);
-  return {
-    tables: STORE_TABLES.flatMap((table, i) =>
-      (tables[i] ?? []).map(([key, value]) => ({ table, key, value })),
-    ),
-    journal: journal.flatMap(([key, value]) => (typeof key === 'number' ? [[key, value]] : [])),
-  };
+async function collect(read: (name: TableName) => Promise<readonly Pair[]>): Promise<Found> {
+  return new Map(await Promise.all(TABLES.map(async name => [name, await read(name)] as const)));
 }
 
-function startReading(database: PeerDatabase) {
-  const transaction = database.transaction([JOURNAL, ...STORE_TABLES], 'readonly');
-  transaction.done.catch(() => {}); // Its requests, which are awaited, fail too.
-  return transaction;
+function zip<Key>(keys: readonly Key[], values: readonly unknown[]): Pair<Key>[] {
+  return keys.map((key, i) => [key, values[i]]);
 }

@@ -1,11 +1,26 @@
 import { decode, encode, ENCODED_BYTES_MAX, isValue } from '../../kernel/codec.ts';
 import { TabringError } from '../../kernel/errors.ts';
-import type { Change } from '../../kernel/machine.ts';
+import type { Change, StoreTable } from '../../kernel/machine.ts';
 import type { Value } from '../../kernel/value.ts';
+import { headOf } from '../../replication/content/item-head.ts';
 import { STORE_TABLES, copyValue } from './changes.ts';
 import { crc32c, crc32cOfText } from './crc32c.ts';
 
 const CHECKSUM_BYTES = 4;
+
+/** The table name with which heads are sealed, so that a head never passes for an item. */
+export const HEADS = 'heads';
+
+/** The maximum size of an item in the journal or a block. */
+const ROW_BYTES_MAX = 24 * 1024;
+
+/** A change with its value sealed; `head` if it is a large item. */
+export type SealedChange = {
+  readonly table: StoreTable;
+  readonly key: string;
+  readonly value?: Uint8Array | undefined;
+  readonly head?: Uint8Array;
+};
 
 /**
  * Encodes a value for the disk: four bytes of CRC-32C, little-endian, over the names of its table and key and the
@@ -42,15 +57,27 @@ export function unseal(
  * `store-failed` for values that a store could not return unchanged: before anything is written, not in the middle of
  * a transaction.
  */
-export function sealChanges(changes: readonly Change[]): Change[] {
+export function sealChanges(changes: readonly Change[], largeBytes: number): SealedChange[] {
   return changes.map(({ table, key, value }) => {
     const isPlace = STORE_TABLES.includes(table) && typeof key === 'string';
     const sealed = isPlace && value !== undefined ? seal(table, key, value) : undefined;
     if (!isPlace || sealed === null) {
       throw new TabringError('store-failed', `the record ${table}/${key} is not a storable value`);
     }
-    return { table, key, value: sealed };
+    const head = table === 'items' && sealed && sealHead(key, value, sealed, largeBytes);
+    return head ? { table, key, value: sealed, head } : { table, key, value: sealed };
   });
+}
+
+/** The sealed head of an item that needs a record of its own. It holds null if the record must be read at the start. */
+export function sealHead(
+  key: string,
+  value: unknown,
+  sealed: Uint8Array,
+  largeBytes: number,
+): Uint8Array | null {
+  const head = headOf(key, value, largeBytes);
+  return head || sealed.length > ROW_BYTES_MAX ? seal(HEADS, key, head) : null;
 }
 
 function checksum(table: string, key: string, body: Uint8Array): number {

@@ -193,7 +193,7 @@ async function heldNames(locks: LockManager): Promise<ReadonlySet<string> | unde
 async function isPlaced(network: string, peer: PeerId): Promise<boolean> {
   const store = new IndexedDbStore({ network, peer });
   try {
-    return (await store.connect({ mayCreate: false })) && (await store.hasPlace());
+    return (await store.connect({ mayCreate: false, isLook: true })) && (await store.hasPlace());
   } catch {
     return false; // The store is of a later version or damaged: this page cannot join with it.
   } finally {

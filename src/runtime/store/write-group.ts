@@ -1,6 +1,6 @@
 import { unwrap } from 'idb';
 import { TabringError } from '../../kernel/errors.ts';
-import type { Change, Durability, PeerId } from '../../kernel/machine.ts';
+import type { Durability, PeerId } from '../../kernel/machine.ts';
 import type { Journal, StoreRequest } from './journal.ts';
 import {
   FLUSH_KEY,
@@ -11,6 +11,7 @@ import {
   type PeerDatabase,
 } from './peer-database.ts';
 import { reserveRequest } from './reserve.ts';
+import type { SealedChange } from './sealed-record.ts';
 
 /** Browsers keep larger values as blobs, which the page may still have to deliver. */
 const AT_ONCE_BYTES_MAX = 32 * 1024;
@@ -20,7 +21,7 @@ const AT_ONCE_BYTES_MAX = 32 * 1024;
  * have deleted that record from the journal, so the incarnation is read as well. A page that takes a store from a live
  * page writes nothing for longer than this.
  */
-const FENCED_MS = 1_000;
+export const FENCED_MS = 1_000;
 
 /** Changes that are written in one transaction, and the opener of the store that writes them. */
 export type Group = {
@@ -28,11 +29,8 @@ export type Group = {
   readonly peer: PeerId;
   readonly incarnation: number;
   readonly journal: Journal;
-  /** Sealed. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly SealedChange[];
   readonly durability: Durability;
-  /** The store is full, and the changes use the room of its reserve. */
-  readonly isTight?: boolean;
   /** The changes are written only if there is room for a reserve, too. */
   readonly addsReserve?: boolean;
   /** Something must be written even if there are no changes: otherwise browsers flush nothing. */
@@ -59,7 +57,7 @@ export function interruptWrites(): void {
 export function writeGroup(group: Group): Promise<void> {
   return new Promise((resolve, reject) => {
     const { database, peer, incarnation, journal, changes, durability, isFlush = false } = group;
-    const requests = journal.write(changes, group.isTight);
+    const requests = journal.write(changes);
     if (group.addsReserve) requests.push(reserveRequest());
     // All transactions share the table `self`, so they run one after the other; each further table costs some time.
     const tables = new Set(['self', ...requests.map(({ table }) => table)]);

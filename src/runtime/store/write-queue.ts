@@ -5,10 +5,10 @@ import type { Change, Durability } from '../../kernel/machine.ts';
 const GROUP_CHANGES_MAX = 1_000;
 
 /** Applies all changes or none; they are durable when it resolves. Rejects with nothing but `TabringError`. */
-export type Commit = (changes: readonly Change[], durability: Durability) => Promise<void>;
+export type Commit<C = Change> = (changes: readonly C[], durability: Durability) => Promise<void>;
 
-type PendingWrite = {
-  readonly changes: readonly Change[];
+type PendingWrite<C> = {
+  readonly changes: readonly C[];
   readonly durability: Durability;
   readonly resolve: () => void;
   readonly reject: (error: TabringError) => void;
@@ -22,13 +22,13 @@ type PendingWrite = {
  * commits: every later write is rejected with the same error, because its changes were computed on the assumption
  * that the failed ones succeeded.
  */
-export class WriteQueue {
-  readonly #commit: Commit;
-  #pending: PendingWrite[] = [];
+export class WriteQueue<C = Change> {
+  readonly #commit: Commit<C>;
+  #pending: PendingWrite<C>[] = [];
   #failure: TabringError | null = null;
   #running: Promise<void> | null = null;
 
-  constructor(commit: Commit) {
+  constructor(commit: Commit<C>) {
     this.#commit = commit;
   }
 
@@ -37,7 +37,7 @@ export class WriteQueue {
     return this.#failure;
   }
 
-  write(changes: readonly Change[], durability: Durability): Promise<void> {
+  write(changes: readonly C[], durability: Durability): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
       this.#pending.push({ changes, durability, resolve, reject });
@@ -74,7 +74,7 @@ export class WriteQueue {
   }
 
   /** Takes as many writes as fit into a group, or a single larger one. */
-  #takeGroup(): PendingWrite[] {
+  #takeGroup(): PendingWrite<C>[] {
     let changeCount = 0;
     const end = this.#pending.findIndex(({ changes }, index) => {
       changeCount += changes.length;

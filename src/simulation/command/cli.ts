@@ -128,6 +128,7 @@ function overlayOptions(values: Values, seed: number, nodes: number): OverlayRun
     network: networkOf(values),
     degree: integer('degree', values.degree, [1, 8]) ?? 4,
     hasCodec: values.plain === undefined ? nodes <= CODEC_NODES_MAX : !values.plain,
+    hasBlocks: true,
     ...slotsOf(values),
     ...(keyCount !== null && { keyCount }),
     ...(plan && { plan }),

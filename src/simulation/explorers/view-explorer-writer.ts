@@ -1,5 +1,6 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import { ItemTable } from '../../replication/content/item-table.ts';
+import { LargeValues } from '../../replication/content/large-values.ts';
 import { Confirmations } from '../../replication/views/confirmations.ts';
 import { LastWords } from '../../replication/views/last-words.ts';
 import { LockTable } from '../../replication/locks/lock-table.ts';
@@ -78,6 +79,7 @@ export class ExploredWriter implements ExploredNode {
       lastWords: new LastWords({ ring, slots, placement }, null, () => undefined),
       confirmations: new Confirmations(() => parts),
       items: new ItemTable(placement),
+      values: new LargeValues(),
       slots,
       locks: new LockTable(placement),
       router,

@@ -10,6 +10,7 @@ import { LINK_FAILURE_MS, type SimulatedNetwork } from '../world/network.ts';
 import { RegisterWorkload } from './register-workload.ts';
 import { ReplicaWatch } from '../checkers/replica-watch.ts';
 import { RingWatch, type Violation } from '../checkers/ring-watch.ts';
+import { stormLayout } from '../world/simulated-blocks.ts';
 import { Simulation, type SimulationOptions } from '../world/simulation.ts';
 import { TransactionWorkload } from './transaction-workload.ts';
 import { LookupWorkload, type Workload } from './workload.ts';
@@ -44,6 +45,8 @@ export type OverlayRunOptions = {
   /** For the register workload: the number of keys. */
   readonly keyCount?: number;
   readonly hasCodec?: boolean;
+  /** Stores keep items in blocks, and most values only on disk: see `stormLayout`. */
+  readonly hasBlocks?: boolean;
   readonly isOneBrowser?: boolean;
   /** Simulates the processor time of peers, on machines that some of them share. */
   readonly processors?: ProcessorOptions;
@@ -172,6 +175,7 @@ class OverlayRun {
     this.#sim = new Simulation({
       seed,
       hasOneNetwork: true,
+      ...(options.hasBlocks && { layout: stormLayout(seed) }),
       hasCodec: options.hasCodec ?? true,
       isOneBrowser: options.isOneBrowser ?? false,
       ...(options.processors && { processors: options.processors }),

@@ -2,6 +2,7 @@ import { TabringError } from '../../kernel/errors.ts';
 import type { Change, Durability, Hold, PeerId } from '../../kernel/machine.ts';
 import type { PeerMessage } from '../../peer/protocol.ts';
 import { WriteGate, type GateStore } from '../../peer/write-gate.ts';
+import type { OnDisk } from '../../replication/content/large-values.ts';
 import type { Placement } from '../../replication/views/placement.ts';
 import type { Random } from './random.ts';
 import type { SimulatedStore } from './simulated-store.ts';
@@ -83,6 +84,10 @@ export class SimulatedDisk implements GateStore {
     this.#gate.send(to, message, hold);
   }
 
+  readValue(of: OnDisk, onBytes: (bytes: Uint8Array) => void): void {
+    this.#gate.read(of, onBytes);
+  }
+
   /** Calls `happening` once all writes so far are durable; never if the peer crashes before. */
   whenDurable(happening: () => void): void {
     if (this.#givenCount === this.#count) return happening();
@@ -113,6 +118,15 @@ export class SimulatedDisk implements GateStore {
     };
     if (write) write(go);
     else this.#world.after(random.between(0, this.#options.writeMsMax), go);
+  }
+
+  read(key: string, onRead: (record: unknown) => void): void {
+    const record = this.#options.store.readItem(key);
+    this.#after(this.#world.random.between(0, this.#options.writeMsMax), () => onRead(record));
+  }
+
+  suspect(): void {
+    this.#options.store.suspect();
   }
 
   writeAgain(changes: readonly Change[], _: () => boolean, onDone: OnWritten): void {

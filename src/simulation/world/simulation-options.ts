@@ -6,6 +6,7 @@ import type { Profile, Role } from '../../ring/traits.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedPeer } from './peer-run.ts';
 import type { ProcessorOptions } from './processors.ts';
+import type { BlockLayout } from './simulated-blocks.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 
 export type SimulationOptions = {
@@ -14,6 +15,11 @@ export type SimulationOptions = {
   readonly network?: SimulatedNetwork;
   /** Maximum time until a write is durable. */
   readonly writeMsMax?: number;
+  /**
+   * Keeps items in a journal and blocks of these sizes, and large values only on disk, with the code of a browser's
+   * store. Default: a store is a plain table.
+   */
+  readonly layout?: BlockLayout;
   readonly degree?: number;
   readonly slotCount?: number;
   /** Whether every message is encoded and decoded, as on a real link; off for large runs. */

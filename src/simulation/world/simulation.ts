@@ -101,6 +101,7 @@ export class Simulation {
   readonly #network: Network;
   readonly #links: LinkLayer;
   readonly #writeMsMax: number;
+  readonly #layout: SimulationOptions['layout'];
   readonly #hasCodec: boolean;
   readonly #isOneBrowser: boolean;
   readonly #config: PeerConfig;
@@ -144,6 +145,7 @@ export class Simulation {
     const network = new Network(options.network ?? LAN, this.random.fork().below(2 ** 32));
     this.#network = network;
     this.#writeMsMax = options.writeMsMax ?? 4;
+    this.#layout = options.layout;
     this.#hasCodec = options.hasCodec ?? true;
     this.#isOneBrowser = options.isOneBrowser ?? false;
     this.#config = options.config ?? {};
@@ -729,7 +731,7 @@ export class Simulation {
   }
 
   #start(host: SimulatedPeer, position: Id | null, owner: RunOwner | null): PeerRun {
-    const { incarnation, records, damaged } = host.store.open();
+    const { incarnation, records, damaged } = host.store.open(this.#layout);
     const random = this.random.fork();
     let readMs = 0;
     const peer = new Peer({
@@ -737,6 +739,7 @@ export class Simulation {
       incarnation,
       records,
       damaged,
+      ...(this.#layout && { onDisk: this.#layout }),
       // The clock advances while the peer works.
       now: () => (readMs = Math.max(this.#clockMs(host.id), readMs + CLOCK_STEP_MS)),
       random: () => random.next(),
@@ -869,6 +872,8 @@ export class Simulation {
         return void run.timers.delete(effect.name);
       case 'persist':
         return run.disk.persist(effect.changes, effect.durability);
+      case 'read':
+        return run.disk.readValue(effect.of, bytes => this.#stepRun(run, { ...effect, bytes }));
       case 'emit':
         return this.#onEvent(run, effect.event);
       case 'dial':

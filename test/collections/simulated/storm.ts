@@ -12,6 +12,7 @@ import { COLLECTING, HEAL_MS_MAX } from '../../../src/simulation/workloads/overl
 import type { Random } from '../../../src/simulation/world/random.ts';
 import { ReplicaWatch } from '../../../src/simulation/checkers/replica-watch.ts';
 import { RingWatch } from '../../../src/simulation/checkers/ring-watch.ts';
+import { stormLayout } from '../../../src/simulation/world/simulated-blocks.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/world/simulation.ts';
 import { CardWork, isExpected, openPage, type Card, type Page } from './card-work.ts';
 import { auditAll } from './index-audit.ts';
@@ -64,6 +65,7 @@ class Storm {
       slotCount: 16,
       hasCodec: false,
       hasOneNetwork: true,
+      layout: stormLayout(seed),
     });
     this.#seed = seed;
     this.#sim = sim;

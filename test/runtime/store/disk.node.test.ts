@@ -84,6 +84,42 @@ async function readNumbers(tab: Tab): Promise<{ values: number[]; damagedCount: 
   });
 }
 
+/** The items of a store that is killed while it compacts. */
+const ITEM_COUNT = 3_000;
+
+/**
+ * Writes all items in rounds, a hundred at a time, into a store that compacts all the time. Every tenth is large.
+ * Notes the last confirmed write, and the number of blocks that were written.
+ */
+function compactForEver(tab: Tab): Promise<void> {
+  return tab.evaluate(async count => {
+    const layout = { journalBytes: 1, blockBytes: 1_000, largeBytes: 100 };
+    const store = new window.IndexedDbStore({
+      network: 'disk',
+      peer: 'compacting' as never,
+      layout,
+    });
+    await store.open();
+    let blockCount = 0;
+    const { put } = IDBObjectStore.prototype;
+    IDBObjectStore.prototype.put = function (...given) {
+      if (this.name === 'blocks') Reflect.set(globalThis, 'blockCount', ++blockCount);
+      return put.apply(this, given);
+    };
+    const write = async (number: number): Promise<void> => {
+      const changes = Array.from({ length: 100 }, (_, i) => ({
+        table: 'items' as const,
+        key: String(i * (count / 100) + (number % (count / 100))),
+        value: { number, value: new Uint8Array((i + number) % 10 === 0 ? 200 : 20) },
+      }));
+      await store.write(changes, 'strict');
+      Reflect.set(globalThis, 'confirmed', number);
+      void write(number + 1);
+    };
+    void write(0);
+  }, ITEM_COUNT);
+}
+
 describe('stores on a real disk', () => {
   it('say that it is full, lose nothing, and take what fits after they are opened again', () =>
     withLab({}, async lab => {
@@ -131,6 +167,40 @@ describe('stores on a real disk', () => {
       const again = await lab.launch({ profile: browser.profile! });
       const found = await claim(await again.openTab(PAGE));
       expect(found).to.deep.equal({ peer, isNew: false, incarnation: 2, keys: ['a', 'b', 'c'] });
+    }));
+
+  it('lose nothing when the browser is killed in the middle of a compaction', () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const tab = await browser.openTab(PAGE);
+      await compactForEver(tab);
+      // By then blocks are being replaced, and each write carries a portion of a compaction.
+      const isBusy = (): boolean =>
+        Number(Reflect.get(globalThis, 'confirmed')) > 70 &&
+        Number(Reflect.get(globalThis, 'blockCount')) > 250;
+      await tab.waitFor(isBusy, { timeoutMs: 30_000 });
+      const confirmed = await tab.evaluate(() => Number(Reflect.get(globalThis, 'confirmed')));
+      await browser.kill();
+      const again = await (await lab.launch({ profile: browser.profile! })).openTab(PAGE);
+      const { numbers, damaged } = await again.evaluate(async () => {
+        const store = new window.IndexedDbStore({ network: 'disk', peer: 'compacting' as never });
+        await store.open();
+        const image = await store.read();
+        const pairs = image.records.map(
+          ({ key, value }) => [Number(key), (value as { number: number }).number] as const,
+        );
+        return { numbers: pairs, damaged: image.damaged };
+      });
+      expect(damaged).to.deep.equal([]);
+      expect(numbers).to.have.length(ITEM_COUNT);
+      const last = Math.max(...numbers.map(([, number]) => number));
+      expect(last).to.be.at.least(confirmed);
+      // Each key has the last write before the kill that names it.
+      const round = ITEM_COUNT / 100;
+      const wrong = numbers.filter(
+        ([key, number]) => number !== last - ((last - (key % round)) % round),
+      );
+      expect(wrong).to.deep.equal([]);
     }));
 
   for (const whom of ['tab', 'browser'] as const) {

@@ -9,8 +9,8 @@ describe('the store of a page that was suspended', () => {
   afterEach(() => stubs.restore());
 
   it('refuses its write after the next opener has cut the journal', async () => {
-    const options = { network: 'fencing', peer: createPeerId(), journalBytesMax: 1 };
-    const former = new IndexedDbStore({ ...options, journalBytesMax: 2 ** 20 });
+    const options = { network: 'fencing', peer: createPeerId(), layout: { journalBytes: 1 } };
+    const former = new IndexedDbStore({ ...options, layout: {} });
     await former.open();
     await former.write([put('items', 'a', 'before')], 'strict');
 
@@ -18,7 +18,8 @@ describe('the store of a page that was suspended', () => {
     stubs.replace(Date, 'now', () => wokeAtMs);
     const next = new IndexedDbStore(options);
     await next.open();
-    for (const value of ['first', 'second']) await next.write([put('items', 'a', value)], 'strict');
+    // It compacts the journal at once.
+    for (const value of ['first', 'second']) await next.makeRoom([put('items', 'a', value)]);
 
     const late = await codeOf(former.write([put('items', 'a', 'late')], 'strict'));
     const content = asMap(await next.open());

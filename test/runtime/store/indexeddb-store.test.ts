@@ -1,99 +1,60 @@
 import { expect } from 'chai';
 import type { PeerId, StoreTable } from '../../../src/kernel/machine.ts';
 import type { Value } from '../../../src/kernel/value.ts';
+import { PageGateStore } from '../../../src/runtime/store/gate-store.ts';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { seal, unseal } from '../../../src/runtime/store/sealed-record.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 import { interruptWrites } from '../../../src/runtime/store/write-group.ts';
 import { asMap, codeOf, put, remove, runStoreConformance } from '../../conformance/store.ts';
+import {
+  damageRaw,
+  damageRecord,
+  deleteDatabase,
+  openRaw,
+  readRaw,
+  writeRaw,
+} from './raw-database.ts';
 import { Stubs } from './stubs.ts';
 
 const NETWORK = 'a network / of: tests';
 
-/** What each of our databases consists of. */
-
-function deleteDatabase(name: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const request = indexedDB.deleteDatabase(name);
-    request.onsuccess = () => resolve();
-    request.onerror = () => reject(new Error('not deleted', { cause: request.error }));
-  });
+function refuseWrites(stubs: Stubs): void {
+  for (const method of ['put', 'add'] as const) {
+    stubs.replace(IDBObjectStore.prototype, method, () => {
+      throw new DOMException('no room', 'QuotaExceededError');
+    });
+  }
 }
 
-/** A connection as a script of somebody else might hold it. */
-function openRaw(name: string, version?: number): Promise<IDBDatabase> {
-  return new Promise((resolve, reject) => {
-    const request = indexedDB.open(name, version);
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(new Error('not opened', { cause: request.error }));
-  });
-}
-
-/** Writes past the store, as a disk that is ill or a script that is none of ours would. */
-async function writeRaw(name: string, table: string, key: IDBValidKey, value: unknown) {
-  const database = await openRaw(name);
-  await new Promise((resolve, reject) => {
-    const transaction = database.transaction(table, 'readwrite');
-    transaction.objectStore(table).put(value, key);
-    transaction.oncomplete = resolve;
-    transaction.onabort = () => reject(new Error('aborted', { cause: transaction.error }));
-  });
-  database.close();
-}
-
-/** What lies on the disk. */
-async function readRaw(name: string, table: string, key: IDBValidKey): Promise<unknown> {
-  const database = await openRaw(name);
-  const value = await new Promise<unknown>((resolve, reject) => {
-    const request = database.transaction(table).objectStore(table).get(key);
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(new Error('not read', { cause: request.error }));
-  });
-  database.close();
-  return value;
-}
-
-/** Turns one bit of a record. */
-async function damageRaw(name: string, table: string, key: string | number): Promise<void> {
-  const bytes = (await readRaw(name, table, key)) as Uint8Array;
-  bytes[bytes.length >> 1]! ^= 4;
-  await writeRaw(name, table, key, bytes);
-}
-
-function quotaError(): DOMException {
-  return new DOMException('no room', 'QuotaExceededError');
-}
-
-for (const journalBytesMax of [undefined, 1]) {
-  const isInTables = journalBytesMax === 1;
-  runStoreConformance(`IndexedDbStore${isInTables ? ' without a journal' : ''}`, async () => {
-    const peer = createPeerId();
-    const stores: IndexedDbStore[] = [];
-    const disk = new Stubs();
-    return {
-      next: () => {
-        const options = { network: NETWORK, peer, ...(journalBytesMax && { journalBytesMax }) };
-        const store = new IndexedDbStore(options);
-        stores.push(store);
-        return store;
-      },
-      ...(isInTables && {
-        damage: (table, key) => damageRaw(storeNameOf(NETWORK, peer), table, key),
-      }),
-      setFull: async isFull => {
-        disk.restore();
-        if (!isFull) return;
-        disk.replace(IDBObjectStore.prototype, 'put', () => {
-          throw quotaError();
-        });
-      },
-      dispose: async () => {
-        disk.restore();
-        await Promise.all(stores.map(store => store.close()));
-        await deleteDatabase(storeNameOf(NETWORK, peer));
-      },
-    };
-  });
+for (const isCompacting of [false, true]) {
+  const layout = isCompacting ? { journalBytes: 1, blockBytes: 500 } : {};
+  runStoreConformance(
+    `IndexedDbStore${isCompacting ? ' that compacts all the time' : ''}`,
+    async () => {
+      const peer = createPeerId();
+      const stores: IndexedDbStore[] = [];
+      const disk = new Stubs();
+      return {
+        next: () => {
+          const store = new IndexedDbStore({ network: NETWORK, peer, layout });
+          stores.push(store);
+          return store;
+        },
+        damage: (table, key) => damageRecord({ network: NETWORK, peer }, table, key),
+        setFull: async isFull => {
+          disk.restore();
+          if (!isFull) return;
+          refuseWrites(disk);
+        },
+        dispose: async () => {
+          disk.restore();
+          await Promise.all(stores.map(store => store.close()));
+          await deleteDatabase(storeNameOf(NETWORK, peer));
+        },
+      };
+    },
+  );
 }
 
 describe('IndexedDbStore', () => {
@@ -114,9 +75,8 @@ describe('IndexedDbStore', () => {
     await deleteDatabase(name);
   });
 
-  /** What is written is in its table at once. */
   function next(): IndexedDbStore {
-    const store = new IndexedDbStore({ network: NETWORK, peer, journalBytesMax: 1 });
+    const store = new IndexedDbStore({ network: NETWORK, peer });
     stores.push(store);
     return store;
   }
@@ -127,9 +87,12 @@ describe('IndexedDbStore', () => {
     return store;
   }
 
+  /** The items are in their table, as after an import or an upgrade. */
   async function storeWith(...keys: readonly string[]): Promise<IndexedDbStore> {
     const store = await opened();
-    await store.write(keys.map((key, i) => put('items', key, i)), 'strict'); // prettier-ignore
+    for (const [i, key] of keys.entries())
+      await writeRaw(name, 'items', key, seal('items', key, i));
+    await store.write([], 'strict');
     return store;
   }
 
@@ -209,11 +172,9 @@ describe('IndexedDbStore', () => {
     });
 
     it('does not believe a record that is cut short, or that is another’s', async () => {
-      const store = next();
-      await store.open();
+      await (await opened()).close();
       const value = { text: 'abc', bytes: new Uint8Array(40) };
-      await store.write([put('items', 'a', value), put('items', 'b', value)], 'strict');
-      await store.close();
+      for (const key of ['a', 'b']) await writeRaw(name, 'items', key, seal('items', key, value));
       const whole = (await readRaw(name, 'items', 'a')) as Uint8Array;
       for (const length of [0, 1, 4, 5, whole.length - 1]) {
         await writeRaw(name, 'items', 'a', whole.slice(0, length));
@@ -231,36 +192,74 @@ describe('IndexedDbStore', () => {
       expect(asMap(await next().open())).to.deep.equal({ 'items/a': value, 'items/b': value });
     });
 
-    it('of the journal is told as that of whatever may have been in it, until the tables have all', async () => {
-      const journaled = (): IndexedDbStore => {
-        const store = new IndexedDbStore({ network: NETWORK, peer });
-        stores.push(store);
-        return store;
-      };
-      const first = journaled();
-      await first.open();
+    it('of the journal is told as that of whatever may have been in it, until cells are written', async () => {
+      const first = await opened();
       for (const key of ['a', 'b', 'c']) await first.write([put('items', key, 1)], 'strict');
       await first.close();
       await damageRaw(name, 'journal', 2);
       const unknown = ['items', 'transactions'].map(table => ({ table, key: null }));
-      const second = journaled();
+      const second = next();
       const image = await second.open();
       expect(image.damaged).to.deep.equal(unknown);
       expect(asMap(image)).to.deep.equal({ 'items/a': 1, 'items/c': 1 });
-      await second.write([put('items', 'b', 2)], 'strict');
-      await second.close();
-      const after = await journaled().open();
+      await second.makeRoom([put('items', 'b', 2)]);
+      expect((await second.open()).damaged).to.deep.equal(unknown);
+      await second.makeRoom([put('cells', '0', 0)]);
+      const after = await next().open();
       expect(after.damaged).to.deep.equal([]);
-      expect(asMap(after)).to.deep.equal({ 'items/a': 1, 'items/b': 2, 'items/c': 1 });
+      expect(asMap(after)).to.deep.equal({
+        'items/a': 1,
+        'items/b': 2,
+        'items/c': 1,
+        'cells/0': 0,
+      });
+    });
+
+    it('of a block ends the run whose compaction finds it, and is told to the next one', async () => {
+      const store = await opened();
+      await store.makeRoom([put('items', 'a', 1), put('items', 'b', 1)]);
+      const gateStore = new PageGateStore(store);
+      const told: string[] = [];
+      store.onLost = ({ code }) => told.push(code);
+      await writeRaw(name, 'blocks', 1, Uint8Array.of(1));
+      await store.makeRoom([put('items', 'a', 2)]);
+      expect(told).to.deep.equal(['store-failed']);
+      const again = await new Promise(resolve =>
+        gateStore.writeAgain([put('cells', '0', 0)], () => false, resolve),
+      );
+      expect(again, 'a write of the run that knows of no damage').to.have.property(
+        'code',
+        'store-failed',
+      );
+      const image = await next().open();
+      expect(image.damaged).to.deep.equal([{ table: 'items', key: null }]);
+      expect(asMap(image)).to.deep.equal({ 'items/a': 2 });
+    });
+
+    it('of a large value shows when it is read, and in the next opening', async () => {
+      const store = await opened();
+      const large = { value: new Uint8Array(20_000).fill(1) };
+      await store.write([put('items', 'a', large), put('items', 'b', large)], 'strict');
+      await damageRaw(name, 'items', 'b');
+      const heads = { 'items/a': { value: 20_000 }, 'items/b': { value: 20_000 } };
+      expect(asMap(await store.open())).to.deep.equal(heads);
+      const reading = store.readItem('a');
+      await store.write([put('items', 'a', { value: new Uint8Array(30_000) })], 'strict');
+      expect(await reading, 'the value before the later write').to.deep.equal(large);
+      expect(await store.readItem('b')).to.equal(undefined);
+      store.suspect();
+      const image = await store.open();
+      expect(image.damaged).to.deep.equal([{ table: 'items', key: 'b' }]);
+      expect(asMap(image)).to.deep.equal({ 'items/a': { value: 30_000 } });
     });
 
     it('reads record by record when they cannot be read all at once', async () => {
-      await (await storeWith('a', 'b', 'c')).close();
+      await (await storeWith('a', 'b', 'c')).write([put('cells', '0', 0)], 'strict');
       // As if the file of one large value were gone: every request for it fails.
       const { getAll, get } = IDBObjectStore.prototype;
       stubs.replace(IDBObjectStore.prototype, 'getAll', function (this: IDBObjectStore, ...args) {
         const request = getAll.apply(this, args);
-        if (this.name === 'items') this.transaction.abort();
+        if (this.name === 'cells') queueMicrotask(() => this.transaction.abort());
         return request;
       });
       stubs.replace(IDBObjectStore.prototype, 'get', function (this: IDBObjectStore, key) {
@@ -269,7 +268,7 @@ describe('IndexedDbStore', () => {
         return request;
       });
       const image = await next().open();
-      expect(asMap(image)).to.deep.equal({ 'items/a': 0, 'items/c': 2 });
+      expect(asMap(image)).to.deep.equal({ 'items/a': 0, 'items/c': 2, 'cells/0': 0 });
       expect(image.damaged).to.deep.equal([{ table: 'items', key: 'b' }]);
     });
 
@@ -309,9 +308,15 @@ describe('IndexedDbStore', () => {
       ['cells', '7', [1, 2, { deep: [] }]],
     ];
 
-    /** Versions 1 and 2 had the same, version 3 one more. */
+    /** Versions 1 and 2 had the same, each later one has one more. */
     async function makeTables(version: number): Promise<void> {
-      const tables = ['self', 'meta', 'items', 'cells', ...(version > 2 ? ['transactions'] : [])];
+      const tables = [
+        'self',
+        'meta',
+        'items',
+        'cells',
+        ...['transactions', 'journal'].slice(0, Math.max(0, version - 2)),
+      ];
       const opening = indexedDB.open(name, version);
       opening.onupgradeneeded = () => {
         for (const table of tables) {
@@ -373,7 +378,8 @@ describe('IndexedDbStore', () => {
 
     it('3 is taken over as it is, and has a journal then', async () => {
       const current = await storeWith('a');
-      await current.write([put('transactions', 'part 1 1 M', 1), put('cells', '0', 2)], 'strict');
+      await current.makeRoom([put('transactions', 'part 1 1 M', 1), put('cells', '0', 2)]);
+      await writeRaw(name, 'items', 'a', seal('items', 'a', 0));
       const places = [
         ['self', 'self'],
         ['items', 'a'],
@@ -386,8 +392,7 @@ describe('IndexedDbStore', () => {
       await current.destroy();
       await makeTables(3);
       for (const [table, key, value] of rows) await writeRaw(name, table, key, value);
-      const store = new IndexedDbStore({ network: NETWORK, peer });
-      stores.push(store);
+      const store = next();
       const image = await store.open();
       expect(image).to.deep.include({ peer, incarnation: 2, damaged: [] });
       const all = { 'items/a': 0, 'transactions/part 1 1 M': 1, 'cells/0': 2 };
@@ -395,6 +400,17 @@ describe('IndexedDbStore', () => {
       await store.write([remove('transactions', 'part 1 1 M'), put('items', 'a', 3)], 'strict');
       await store.close();
       expect(asMap(await next().open())).to.deep.equal({ 'items/a': 3, 'cells/0': 2 });
+    });
+
+    it('4 is not upgraded by a look at it: a page of the former release may be using it', async () => {
+      await makeTables(4);
+      const inUse = await openRaw(name);
+      inUse.onversionchange = () => expect.fail('the page is asked to close its store');
+      const store = next();
+      expect(await store.connect({ mayCreate: false, isLook: true })).to.equal(true);
+      expect(await store.hasPlace()).to.equal(false);
+      inUse.close();
+      expect((await indexedDB.databases()).find(one => one.name === name)?.version).to.equal(4);
     });
 
     it('1 is taken over with the records that it lost, and those are told', async () => {
@@ -453,9 +469,7 @@ describe('IndexedDbStore', () => {
   describe('a full disk', () => {
     it('rejects with `store-full`, writes none of it, and nothing behind it', async () => {
       const store = await storeWith('a');
-      stubs.replace(IDBObjectStore.prototype, 'put', () => {
-        throw quotaError();
-      });
+      refuseWrites(stubs);
       const codes = [
         codeOf(store.write([put('items', 'b', 1)], 'strict')),
         codeOf(store.write([put('items', 'c', 1)], 'relaxed')),
@@ -471,9 +485,7 @@ describe('IndexedDbStore', () => {
     });
 
     it('rejects an `open` that finds no room with `store-full`', async () => {
-      stubs.replace(IDBObjectStore.prototype, 'put', () => {
-        throw quotaError();
-      });
+      refuseWrites(stubs);
       const store = next();
       expect(await codeOf(store.open())).to.equal('store-full');
       stubs.restore();
@@ -517,8 +529,7 @@ describe('IndexedDbStore', () => {
 
     /** A store as peers have it: what is written stays in the journal for long. */
     async function journaled(): Promise<IndexedDbStore> {
-      const store = new IndexedDbStore({ network: NETWORK, peer });
-      stores.push(store);
+      const store = next();
       await store.open();
       await store.write([put('items', 'a', 0)], 'strict');
       return store;

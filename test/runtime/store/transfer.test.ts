@@ -10,7 +10,7 @@ import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name
 import { exportStore, importStore } from '../../../src/runtime/store/transfer.ts';
 import { asMap, codeOf, put, remove } from '../../conformance/store-place.ts';
 import { crc32c } from '../../../src/runtime/store/crc32c.ts';
-import { Stubs } from './stubs.ts';
+import { damageRecord } from './raw-database.ts';
 
 const NETWORK = 'moving house';
 
@@ -40,24 +40,11 @@ const BROWSERS: Readonly<Record<string, () => Browser>> = {
     const stores = new Map<IndexedDbStore, string>();
     return {
       store: peer => {
-        // In the tables at once, for records to be damaged there.
-        const store = new IndexedDbStore({ network: NETWORK, peer, journalBytesMax: 1 });
+        const store = new IndexedDbStore({ network: NETWORK, peer, layout: { journalBytes: 1 } });
         stores.set(store, storeNameOf(NETWORK, peer));
         return store;
       },
-      damage: async (peer, key) => {
-        const { IDBObjectStore } = globalThis;
-        const stubs = new Stubs();
-        const { put: putRaw } = IDBObjectStore.prototype;
-        stubs.replace(IDBObjectStore.prototype, 'put', function (this: IDBObjectStore, value, at) {
-          return putRaw.call(this, at === key ? 'ill' : value, at);
-        });
-        const store = new IndexedDbStore({ network: NETWORK, peer, journalBytesMax: 1 });
-        await store.open();
-        await store.write([put('items', key, 1)], 'strict');
-        stubs.restore();
-        await store.close();
-      },
+      damage: (peer, key) => damageRecord({ network: NETWORK, peer }, 'items', key),
       dispose: async () => {
         for (const [store, name] of stores) {
           await store.close();

@@ -1,0 +1,24 @@
+import type { StoredRecords } from '../peer/records.ts';
+import { keepingPart } from './driver.ts';
+import { Slices } from './slices.ts';
+import { supersededError } from './store/peer-database.ts';
+import type { PeerStore, StoreImage } from './store/peer-store.ts';
+
+/** A peer reads so many records within one of its steps. */
+const FEW_COUNT = 1_024;
+
+/** Opens a store for a run of its peer. Many records are parsed and indexed here, without blocking the page. */
+export async function openStore(
+  store: PeerStore,
+): Promise<StoreImage & { readonly parsed?: StoredRecords }> {
+  const image = await store.open();
+  if (image.records.length <= FEW_COUNT) return image;
+  const steps = (await keepingPart.load()).readInSteps(image);
+  const slices = new Slices();
+  let step = steps.next();
+  for (; !step.done; step = steps.next()) if (slices.isOver) await slices.next();
+  await slices.next();
+  // The page may have been suspended between two slices.
+  if (!(await store.isCurrent())) throw supersededError();
+  return { ...image, parsed: step.value };
+}
