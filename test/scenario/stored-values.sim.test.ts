@@ -1,5 +1,7 @@
 import { expect } from 'chai';
 import type { PeerId, Tabring } from '../../src/index.ts';
+import type { ObserveChange } from '../../src/replication/observation/observe-message.ts';
+import type { ReplicaOut } from '../../src/replication/replica-contract.ts';
 import {
   runOverlay,
   Simulation,
@@ -71,21 +73,26 @@ describe('large values, which stay on disk', () => {
       { layout: { ...LAYOUT, cacheBytes: 350 } },
     ));
 
-  it('reach an observer in order while the key is written', () =>
-    inRing(
-      1,
-      async ({ sim, rings: [ring] }) => {
-        for (const key of KEYS) {
-          const seen: unknown[] = [];
-          const writing = ring!.put(key, 'next');
-          ring!.observe(key, value => seen.push(value));
-          await writing;
-          await sim.sleep(3_000);
-          expect(seen).to.be.deep.oneOf([[large(key), 'next'], ['next']]);
-        }
-      },
-      { writeMsMax: 200 },
-    ));
+  it('reach an observer, before the versions that are committed while they are read', () =>
+    inRing(1, async ({ sim, rings: [ring], hostOf }) => {
+      const seen: unknown[] = [];
+      ring!.observe('key 0', value => seen.push(value));
+      const { observed, items, placement, parts } = hostOf(ring!).peer!.keeper!;
+      const { key, version } = items.get('key 1')!;
+      const told: (number | undefined)[] = [];
+      const tell = (change: ObserveChange): void => {
+        if (change.type === 'version') told.push(change.value?.length);
+      };
+      const out = { now: sim.nowMs, setTimer: () => {} } as unknown as ReplicaOut;
+      const view = parts.slots.view(placement.slotOf(key))!;
+      observed.watch(new Map(), { id: 1, key, view, after: 0, tell }, out);
+      const next = { ...version, counter: version.counter + 1 };
+      observed.onApplied([{ key, version: next, value: Uint8Array.of(1) }], out);
+      expect(told).to.deep.equal([]);
+      await sim.sleep(3_000);
+      expect(told).to.deep.equal([items.get(key)!.value!.length, 1]);
+      expect(seen).to.deep.equal([large('key 0')]);
+    }));
 
   it('are handed over to new owners', () =>
     inRing(1, async ({ sim, rings: [first] }) => {

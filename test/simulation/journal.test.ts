@@ -179,6 +179,29 @@ describe('the journal and the blocks of a store', () => {
     expect(written(5_000) / written(500)).to.be.below(12);
   });
 
+  it('take over the table and the journal of the former version, and empty both', () => {
+    const disk = new SimulatedBlocks(SMALL);
+    const sealed = (key: string, count: number, size?: number) => seal('items', key, valueOf(count, size))!;
+    for (const key of ['kept', 'changed', 'deleted']) disk.table('items').set(key, sealed(key, 1));
+    disk.table('items').set('large', sealed('large', 2, 40));
+    const rows = [
+      [0, 'changed', sealed('changed', 2)],
+      [0, 'deleted', null],
+      [0, 'large', sealed('large', 1)],
+      [0, 'large', true],
+    ];
+    disk.table('journal').set(1, seal('journal', '1', rows)!);
+    for (let round = 0; round < 2; round++) {
+      expect(Object.fromEntries(contentOf(disk.open()))).to.deep.equal({
+        'items kept': valueOf(1),
+        'items changed': valueOf(2),
+        'items large': { count: 2, value: 40 },
+      });
+      disk.compact();
+      expect([...disk.table('items').keys()]).to.deep.equal(['large']);
+    }
+  });
+
   it('sort the items of a block', () => {
     const disk = compacted(['c', 'a', 'd', 'b'], LAYOUT);
     const [[number, block] = []] = disk.table('blocks');
