@@ -31,8 +31,9 @@ async function timed(job: () => Promise<unknown>): Promise<Timing> {
 /** Random bytes, because browsers compress what they store. */
 function bytesOf(length: number): Uint8Array {
   const bytes = new Uint8Array(length);
-  for (let at = 0; at < length; at += 65_536)
+  for (let at = 0; at < length; at += 65_536) {
     crypto.getRandomValues(bytes.subarray(at, at + 65_536));
+  }
   return bytes;
 }
 

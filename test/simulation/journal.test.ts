@@ -181,7 +181,8 @@ describe('the journal and the blocks of a store', () => {
 
   it('take over the table and the journal of the former version, and empty both', () => {
     const disk = new SimulatedBlocks(SMALL);
-    const sealed = (key: string, count: number, size?: number) => seal('items', key, valueOf(count, size))!;
+    const sealed = (key: string, count: number, size?: number) =>
+      seal('items', key, valueOf(count, size))!;
     for (const key of ['kept', 'changed', 'deleted']) disk.table('items').set(key, sealed(key, 1));
     disk.table('items').set('large', sealed('large', 2, 40));
     const rows = [

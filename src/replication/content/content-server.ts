@@ -76,7 +76,7 @@ export class ContentServer {
       hasValue: item !== null && item.value !== null,
       ...(!item && unknownField(items, known.slot.slot)),
     };
-    values.fillOne(found, filled => answer(router, from, filled));
+    values.loadOne(found, filled => answer(router, from, filled));
   }
 
   /**
@@ -114,7 +114,7 @@ export class ContentServer {
     const unknown = unknownField(this.#parts.items, slot.slot);
     const of = { slot: slot.slot, epoch: slot.view.epoch, replicas, hasMore, ...unknown };
     if (read.type === 'replica.readSet') {
-      return values.fill(elements, filled =>
+      return values.load(elements, filled =>
         answer(router, from, { type: 'replica.readSetOk', ...of, elements: filled }),
       );
     }
@@ -125,7 +125,7 @@ export class ContentServer {
     };
     const sized = wantsSize && { size: this.#parts.items.sizeOf(partition) };
     const more = { collected, isBusy, ...compared, ...sized };
-    values.fill(elements, filled =>
+    values.load(elements, filled =>
       answer(router, from, { type: 'replica.readRangeOk', ...of, ...more, elements: filled }),
     );
   }
@@ -232,7 +232,7 @@ export class ContentServer {
 
   #answerPull(from: From, portions: Portion[], rest: Omit<ReplicaPullOk, 'different'>): void {
     const { values, router } = this.#parts;
-    values.fill(
+    values.load(
       portions.flatMap(({ items }) => items),
       filled => {
         let at = 0;
@@ -258,7 +258,7 @@ export class ContentServer {
       found.push(item);
       bytes += itemBytes(item);
     }
-    values.fill(found, filled =>
+    values.load(found, filled =>
       answer(router, from, { type: 'replica.fetchOk', items: filled, asked }),
     );
   }

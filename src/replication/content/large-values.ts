@@ -55,7 +55,7 @@ export class LargeValues {
     return isTaken;
   }
 
-  /** Whether `fill` would have to wait for the value. */
+  /** Whether `load` would have to wait for the value. */
   isAway(value: HeldItem['value'] | undefined): boolean {
     return isOnDisk(value) && this.#cache.get(value.key)?.of !== value;
   }
@@ -64,7 +64,7 @@ export class LargeValues {
    * Calls back with the bytes of all values; at once unless some must be read. The values must have been taken from
    * the item table in this step: the store has only the latest version.
    */
-  fill<T extends Valued>(list: readonly T[], onFilled: (list: Filled<T>[]) => void): void {
+  load<T extends Valued>(list: readonly T[], onFilled: (list: Filled<T>[]) => void): void {
     const filled = [...list] as Filled<T>[];
     let openCount = 1;
     const onOne = (): void => void (--openCount === 0 && onFilled(filled));
@@ -80,7 +80,7 @@ export class LargeValues {
   }
 
   /** The same for one value. */
-  fillOne<T extends Valued>(one: T, onFilled: (one: Filled<T>) => void): void {
+  loadOne<T extends Valued>(one: T, onFilled: (one: Filled<T>) => void): void {
     if (isOnDisk(one.value)) this.#get(one.value, value => onFilled({ ...one, value }));
     else onFilled(one as Filled<T>);
   }

@@ -106,7 +106,7 @@ export class RegisterClient {
       const { version = null, value = null } = item ?? {};
       const unknown = !item && unknownField(items, slot);
       const base = version?.counter ?? 0;
-      return this.#parts.values.fillOne({ value }, filled =>
+      return this.#parts.values.loadOne({ value }, filled =>
         onResult({ type: 'value', ...filled, version, base, ...unknown }),
       );
     }

@@ -156,7 +156,7 @@ export class Gatherer {
     const copy = { items: [] as readonly Item[], collected, raised };
     job.copies.set(slot, copy);
     job.readingCount += 1;
-    values.fill([...items.in(slot)], filled => {
+    values.load([...items.in(slot)], filled => {
       copy.items = filled;
       if (--job.readingCount === 0) job.onRead();
     });

@@ -108,7 +108,7 @@ export class PutBack {
       for (const offer of offers) held.push(offer);
       left.set(slot, offers.length);
     }
-    this.#parts.values.fill(held, queue => {
+    this.#parts.values.load(held, queue => {
       const offered = new Map(queue.map(({ key, value }) => [key, value]));
       this.#next({ ...job, queue, offered, left, failureCount: 0 });
     });

@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { peerId, quantity } from '../../kernel/schema.ts';
-import type { HeldItem } from '../content/large-values.ts';
 import { unknownKey } from './origins-key.ts';
 
 /*
@@ -27,7 +26,7 @@ export const missingPeers = v.pipe(
 
 export type MissingPeer = Readonly<v.InferOutput<typeof missingPeers>[number]>;
 
-type Items = { get(key: string): Pick<HeldItem, 'value'> | null };
+type Items = { get(key: string): { readonly value: unknown } | null };
 
 /** The value of the slot's mark; null if it has none. */
 export function unknownMark(items: Items, slot: number): Uint8Array | null {

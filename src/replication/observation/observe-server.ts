@@ -134,7 +134,7 @@ export class ObserveServer {
     // Later reports wait while the value is read from the disk, so that they stay in order.
     const later: ObserveChange[] = [];
     watch.tell = change => void later.push(change);
-    this.#parts.values.fillOne({ value }, filled => {
+    this.#parts.values.loadOne({ value }, filled => {
       watch.tell = tell;
       const first: ObserveChange = { type: 'version', id, version, ...filled, hasValue, ...floor };
       for (const change of [first, ...later]) if (watches.get(id) === watch) tell(change, out);

@@ -211,8 +211,9 @@ export class SimulatedStore {
       this.#hasHiddenDamage = false;
       items.clear();
       for (const row of records) items.set(row.key, row);
-      for (const one of damaged)
+      for (const one of damaged) {
         if (one.key !== null) this.#damaged.set(nameOf(one.table, one.key), one);
+      }
     }
     const textOf = (value: Value | undefined): string => encode(value ?? null).join();
     const wrong = records.find(({ key, value }) => textOf(value) !== textOf(items.get(key)?.value));
