@@ -1,31 +1,16 @@
 import { Tabring } from '../../src/index.ts';
 
-/** How long a job took, and the longest task of the page meanwhile; 0 if none took 50 ms. */
-export type Timing = { readonly ms: number; readonly longestTaskMs: number };
-
 const FILL_PORTION_BYTES = 8 * 2 ** 20;
 const FILL_PORTION_COUNT = 2_000;
-
-/** How long tasks are still watched after a job: the first round of repair and the hand-over begin in this time. */
-const AFTER_MS = 3_000;
 
 let ring: Tabring;
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
-async function timed(job: () => Promise<unknown>): Promise<Timing> {
-  let longestTaskMs = 0;
-  const observer = new PerformanceObserver(list => {
-    for (const { duration } of list.getEntries()) longestTaskMs = Math.max(longestTaskMs, duration);
-  });
-  observer.observe({ type: 'longtask' });
-  await sleep(0); // Tasks that the debugger begins are not reported.
+async function timed(job: () => Promise<unknown>): Promise<number> {
   const began = performance.now();
   await job();
-  const ms = performance.now() - began;
-  await sleep(AFTER_MS);
-  observer.disconnect();
-  return { ms, longestTaskMs };
+  return performance.now() - began;
 }
 
 /** Random bytes, because browsers compress what they store. */
@@ -38,8 +23,8 @@ function bytesOf(length: number): Uint8Array {
 }
 
 const storeBench = {
-  /** Joins, and reads one key. */
-  open: (): Promise<Timing> =>
+  /** Joins, and reads one key; resolves to the time that it took. */
+  open: (): Promise<number> =>
     timed(async () => {
       ring = await Tabring.join({ network: 'store', timeoutMs: 120_000 });
       await ring.get('key 0');
@@ -74,7 +59,7 @@ const storeBench = {
   itemCount: (): number => ring.snapshot().replicas.items,
 
   /** Resolves when this page runs the peer of a closed sibling. */
-  adopt: (): Promise<Timing> =>
+  adopt: (): Promise<number> =>
     timed(async () => {
       const untilMs = performance.now() + 60_000;
       while (!ring.snapshot().hosted.some(({ status }) => status !== 'starting')) {

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'vite';
 import { inBuild } from '../../scripts/build/config.ts';
-import { withLab, type Lab, type TabBrowser } from '../../scripts/lab/lab.ts';
+import { withLab, type Lab, type Tab, type TabBrowser } from '../../scripts/lab/lab.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { median, ms } from '../quantile.ts';
-import type { Timing } from './page.ts';
+import { withTasks, type Timing } from './longest-task.ts';
+import type {} from './page.ts';
 
 const PAGE = 'bench/store/page.html';
 const SMALL_BYTES = 100;
@@ -43,19 +44,19 @@ async function manyItems(lab: Lab, count: number): Promise<Row[]> {
   const reloads: Timing[] = [];
   while (reloads.length < 3) {
     await tab.page.reload();
-    reloads.push(await tab.evaluate(() => window.storeBench.open()));
+    reloads.push(await open(tab));
   }
   await tab.evaluate(bytes => window.storeBench.read(20, bytes), SMALL_BYTES);
   const sibling = await browser.openTab(`/${PAGE}`);
-  const joining = await sibling.evaluate(() => window.storeBench.open());
+  await sibling.evaluate(() => window.storeBench.open());
   await sibling.waitFor(all => window.storeBench.itemCount() === all, {
     arg: count,
     timeoutMs: 120_000,
   });
-  const [adoption] = await Promise.all([
-    sibling.evaluate(() => window.storeBench.adopt()),
-    tab.close(),
-  ]);
+  const adoption = await withTasks(sibling, async () => {
+    await tab.close();
+    return sibling.evaluate(() => window.storeBench.adopt());
+  });
   const items = `${count.toLocaleString('en')} items`;
   return [
     [
@@ -64,8 +65,7 @@ async function manyItems(lab: Lab, count: number): Promise<Row[]> {
       '',
     ],
     ['longest task in these reloads', longest(...reloads), '50 ms'],
-    ['longest task of a second tab that joins and copies them', longest(joining), ''],
-    ['it adopts the peer of the first tab after', ms(adoption.ms), ''],
+    ['a sibling adopts the peer after', ms(adoption.ms), ''],
     ['longest task in that adoption', longest(adoption), '50 ms'],
   ];
 }
@@ -79,7 +79,7 @@ async function largeValues(lab: Lab, count: number): Promise<Row[]> {
   await first.close();
   const browser = await lab.launch({ profile: first.profile ?? true });
   const tab = await browser.openTab(`/${PAGE}`);
-  const start = await tab.evaluate(() => window.storeBench.open());
+  const start = await open(tab);
   const atStart = await megabytes(browser);
   const given = [Math.min(count - 1, 200), LARGE_BYTES] as const;
   const reads = await tab.evaluate(all => window.storeBench.read(...all), given);
@@ -92,9 +92,13 @@ async function largeValues(lab: Lab, count: number): Promise<Row[]> {
   ];
 }
 
+function open(tab: Tab): Promise<Timing> {
+  return withTasks(tab, () => tab.evaluate(() => window.storeBench.open()));
+}
+
 function longest(...timings: readonly Timing[]): string {
-  const most = Math.max(...timings.map(({ longestTaskMs }) => longestTaskMs));
-  return most > 0 ? ms(most) : 'under 50 ms';
+  const most = (name: keyof Timing): string => ms(Math.max(...timings.map(one => one[name])));
+  return `${most('taskMs')} (${most('taskProcessorMs')} of processor time)`;
 }
 
 /** The resident memory of the largest renderer process, and the part that it does not share with other processes. */

@@ -84,10 +84,9 @@ export async function readNow<Key extends IDBValidKey>(
   keys: readonly Key[],
 ): Promise<Pair<Key>[]> {
   const records = unwrap(database).transaction(name).objectStore(name);
-  const reading = Promise.all(keys.map(key => resultOf<unknown>(records.get(key))));
-  reading.catch(() => {}); // Awaited below, unless `commit` throws.
+  const requests = keys.map(key => records.get(key));
   records.transaction.commit();
-  return zip(keys, await withinDeadline('reading', reading));
+  return zip(keys, await withinDeadline('reading', Promise.all(requests.map(resultOf<unknown>))));
 }
 
 /** Like `readNow`, but an unreadable record has undefined as its value, and does not fail the others. */

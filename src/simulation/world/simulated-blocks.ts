@@ -120,16 +120,14 @@ export class SimulatedBlocks {
   #load(journal: Journal, values: LoadOptions['values']): Loaded {
     const found = new Map<TableName, Pair[]>();
     for (const [name, records] of this.#tables) {
-      if (name !== 'self')
-        found.set(
-          name,
-          [...records].sort(([a], [b]) => (a < b ? -1 : 1)),
-        );
+      const sorted = [...records].sort(([a], [b]) => (a < b ? -1 : 1));
+      if (name !== 'self') found.set(name, sorted);
     }
     const steps = loadRecords(found, { journal, largeBytes: this.#layout.largeBytes, values });
     let step = steps.next();
-    while (!step.done)
+    while (!step.done) {
       step = steps.next(step.value.map(key => [key, this.table('items').get(key)]));
+    }
     return step.value;
   }
 }

@@ -90,8 +90,9 @@ describe('IndexedDbStore', () => {
   /** The items are in their table, as after an import or an upgrade. */
   async function storeWith(...keys: readonly string[]): Promise<IndexedDbStore> {
     const store = await opened();
-    for (const [i, key] of keys.entries())
+    for (const [i, key] of keys.entries()) {
       await writeRaw(name, 'items', key, seal('items', key, i));
+    }
     await store.write([], 'strict');
     return store;
   }
