@@ -9,6 +9,8 @@ export type QueuedCall = {
   readonly key: string | null;
   /** What the call costs the ring in a group, as a share of what it costs alone. */
   readonly weight: number;
+  /** The number of items that count as bulk work. Default 1. */
+  readonly itemCount?: number;
   /** How long it waits at most while none of the calls before it make progress. */
   readonly timeoutMs: number;
   begin(waitedMs: number): void;
@@ -57,12 +59,12 @@ export type CallQueueOptions = {
   readonly isGathering?: boolean;
   /** Maximum number of groups under way: with more groups each is smaller, and costs as much. */
   readonly groupCountMax?: number;
-  /** The rest after a group of many calls, as a multiple of its duration. */
-  readonly restShare?: number;
+  /** Whether other users of the ring have work: then a group of many calls is followed by a rest. */
+  readonly mustRest?: () => boolean;
 };
 
 /** Calls that have begun together: the group is over when no more than `overCount` of them are open. */
-type Group = { readonly sinceMs: number; openCount: number; overCount: number; weight: number };
+type Group = { readonly sinceMs: number; openCount: number; overCount: number; weight: number; itemCount: number };
 
 /**
  * A group that takes much longer than others did, and at least this time, is held up by something that need not
@@ -71,13 +73,16 @@ type Group = { readonly sinceMs: number; openCount: number; overCount: number; w
 const HELD_UP_MS_MIN = 500;
 
 /**
- * A group of at least this many calls is followed by a rest of several times its duration: an import takes
- * longer for it, and other users of the ring hardly notice it.
+ * While others have work, a group with at least this many items is followed by a rest of twice its duration: most of
+ * their calls then find the ring idle.
  */
 const BULK_COUNT = 32;
-const REST_SHARE = 4;
+const REST_SHARE = 2;
 /** Far below the time that a call may wait without progress. */
 const REST_MS_MAX = 1_000;
+
+/** A larger group would block the pages that handle it, and its last answers would come after their repetition. */
+const GROUP_ITEMS_MAX = 512;
 
 /** A share of 0 rests as long as this one. */
 const SHARE_MIN = 1 / 1_024;
@@ -118,7 +123,7 @@ export class CallQueue {
   readonly #wake: (inMs: number) => void;
   readonly #isGathering: boolean;
   readonly #groupCountMax: number;
-  readonly #restShare: number;
+  readonly #mustRest: () => boolean;
   /** All waiting calls, oldest first. */
   readonly #waiting = new Map<number, Entry>();
   /** The waiting calls in the line, from `#lineStart` on. */
@@ -154,10 +159,10 @@ export class CallQueue {
     wake = () => undefined,
     isGathering = false,
     groupCountMax = 2,
-    restShare = REST_SHARE,
+    mustRest = () => false,
   }: CallQueueOptions = {}) {
     this.#groupCountMax = groupCountMax;
-    this.#restShare = restShare;
+    this.#mustRest = mustRest;
     this.#isGathering = isGathering;
     this.#pace = pace instanceof Pace ? pace : new Pace(pace);
     this.#mustYield = mustYield;
@@ -258,9 +263,9 @@ export class CallQueue {
     if (yieldMs > 0 && this.#mustYield()) return this.#wake(yieldMs);
     this.#isBeginning = true; // A call that ends at once asks for the next: there may be thousands.
     const owedCountMax = Math.max(OWED_COUNT_MIN, OWED_SHARE * this.#pace.count);
-    const group: Group = { sinceMs: nowMs, openCount: 0, overCount: -1, weight: 0 };
+    const group: Group = { sinceMs: nowMs, openCount: 0, overCount: -1, weight: 0, itemCount: 0 };
     this.#groups.add(group);
-    while (this.#hasRoom() && this.#owedCount() < owedCountMax) {
+    while (this.#hasRoom(group) && this.#owedCount() < owedCountMax) {
       const next = this.#next(group);
       if (!next) break;
       const waitedMs = nowMs - (this.#waiting.get(next.call)?.sinceMs ?? nowMs);
@@ -268,6 +273,7 @@ export class CallQueue {
       this.#begun.set(next.call, { of: next, group });
       this.#begunWeight += next.weight;
       group.weight += next.weight;
+      group.itemCount += next.itemCount ?? 1;
       group.openCount += 1;
       next.begin(waitedMs);
     }
@@ -282,7 +288,8 @@ export class CallQueue {
     this.#onBegun();
   }
 
-  #hasRoom(): boolean {
+  #hasRoom({ openCount, itemCount }: Group): boolean {
+    if (openCount > 0 && itemCount >= GROUP_ITEMS_MAX) return false;
     return this.#begunWeight === 0 || this.#begunWeight < this.#pace.count * this.#share();
   }
 
@@ -309,7 +316,7 @@ export class CallQueue {
     if (group.openCount === 0 && group.overCount >= 0) this.#groups.delete(group);
     if (!isOver) return;
     this.#groupCount -= 1;
-    const bulkShare = group.overCount < BULK_COUNT / 2 ? 0 : this.#restShare;
+    const bulkShare = group.itemCount >= BULK_COUNT && this.#mustRest() ? REST_SHARE : 0;
     const restShare = Math.max(bulkShare, 1 / Math.max(this.#share(), SHARE_MIN) - 1);
     if (restShare === 0) return;
     this.#restMs = nowMs + Math.min(restShare * (nowMs - group.sinceMs), REST_MS_MAX);

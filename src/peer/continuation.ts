@@ -12,6 +12,7 @@ import {
   type Pending,
   type PlannedItem,
 } from '../replication/locks/plan.ts';
+import { unitsOf } from '../replication/locks/units.ts';
 import type { Item } from '../replication/replica-message.ts';
 import { agreedBy } from '../replication/locks/cast-votes.ts';
 import { recordsOf, type SlotRecord } from '../replication/views/slot-records.ts';
@@ -120,11 +121,11 @@ function latestItems(items: readonly Item[], open: readonly Open[]): Item[] {
 function writtenBy({ id, plan, values, votes = [], outcome }: Open): Item[] {
   const counters = (number: number): (number | null)[] =>
     votes.filter(({ item }) => item === number).map(({ counter }) => counter);
-  const isRefused = votes.some(({ counter }) => counter === null);
-  if (outcome ? !outcome.isCommitted : isRefused && !plan.isSeparate) return [];
+  const refused = new Set(votes.flatMap(({ item, counter }) => (counter === null ? item : [])));
+  const failed = new Set(unitsOf(plan).flatMap(unit => (unit.some(one => refused.has(one)) ? unit : [])));
   return values.flatMap(({ item: number, value }) => {
     const item: PlannedItem | undefined = plan.items[number];
-    if (!item) return [];
+    if (!item || (!outcome && failed.has(number))) return [];
     const agreed = agreedBy(counters(number), item);
     const expected = agreed === null ? null : versionOf(id, item, lastCounter(item, agreed), null);
     const version = outcome ? (outcome.items[number]?.version ?? null) : expected;

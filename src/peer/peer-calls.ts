@@ -4,9 +4,11 @@ import type { Directory } from '../messaging/directory.ts';
 import type { Messaging } from '../messaging/messaging.ts';
 import type { MessagingOp } from '../messaging/messaging-contract.ts';
 import type { Survey } from '../messaging/survey.ts';
+import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { LinkTable } from '../ring/link-table.ts';
 import type { RoutingLookupOk } from '../routing/routing-message.ts';
+import { SHARED_BYTES_MAX, UNIT_ITEMS_MAX } from '../transaction/shared-plans.ts';
 import type { CommitTrace } from '../transaction/transaction-contract.ts';
 import type { Transactions } from '../transaction/transactions.ts';
 import { CallLanes, type Priority, type QueueLoad } from './call-lanes.ts';
@@ -19,8 +21,11 @@ import { review } from './review.ts';
 /** How often waiting calls are checked. */
 const TICK_MS = 500;
 
-/** Writes of single keys are sent together: 64 of them cost about as much as one. */
-const PUT_WEIGHT = 1 / 64;
+/** Calls that start together share their messages: a full plan of items counts as one call. */
+const ITEM_WEIGHT = 1 / PLAN_ITEMS_MAX;
+
+/** Reads of larger values gain nothing from shared messages, and many at once would time out on a slow link. */
+const SMALL_VALUE_BYTES = 4_096;
 
 /** The modules that carry calls out. */
 export type CallParts = {
@@ -67,21 +72,24 @@ export class PeerCalls {
   #tickMs = Infinity;
   /** When `calls.waiting` was last emitted. */
   #toldMs = -Infinity;
+  /** Whether the last value that was read was small: the next ones are assumed to be alike. */
+  #areValuesSmall = false;
 
   constructor(parts: CallParts, out: PeerOutbox, pace?: PaceConfig) {
     this.#parts = parts;
     this.#out = out;
     const wake = (inMs: number): void => this.#tick(inMs);
     const share = parts.backgroundShare;
-    // A rest after many reads would make a transaction that begins with them wait for nothing.
-    this.#reads = new CallLanes(pace, { wake, share, isGathering: true, restShare: 0 });
+    // Reads never rest: a transaction that begins with many of them would wait for nothing.
+    this.#reads = new CallLanes(pace, { wake, share, isGathering: true });
     this.#writes = new CallLanes(pace, {
       wake,
       share,
       isGathering: true,
       groupCountMax: 1,
       owedCount: () => parts.replicas()?.transactions.manager.owedCount(out.now) ?? 0,
-      onBegun: () => parts.replicas()?.transactions.client.putTogether(out),
+      onBegun: () => parts.replicas()?.transactions.client.startGathered(out),
+      mustRest: () => parts.replicas()?.transactions.foreground.areOthersActive(out.now) ?? false,
     });
   }
 
@@ -111,6 +119,9 @@ export class PeerCalls {
       out.emit({ type: 'call.begun', call });
       this.#carryOut(op, timeoutMs, result => {
         end(result);
+        if (result.type === 'value') {
+          this.#areValuesSmall = (result.value?.length ?? 0) <= SMALL_VALUE_BYTES;
+        }
         if (queue === this.#reads && hasEnded(result) === 'done') {
           queue.measure('answer', out.now - beganMs, out.now);
         }
@@ -118,9 +129,10 @@ export class PeerCalls {
       });
     };
     const key = op.type === 'put' ? op.key : null;
-    const weight = op.type === 'put' ? PUT_WEIGHT : 1;
+    // A rest after one large transaction would delay the person who waits for the next.
+    const itemCount = op.type === 'commit' && op.priority === 'background' ? op.items.length : 1;
     queue.enter(
-      { call, key, weight, timeoutMs, begin, giveUp: end },
+      { call, key, weight: this.#weightOf(op), itemCount, timeoutMs, begin, giveUp: end },
       op.priority ?? 'normal',
       out.now,
     );
@@ -135,8 +147,13 @@ export class PeerCalls {
 
   onTimer(): void {
     this.#tickMs = Infinity;
-    this.#reads.expire(this.#out.now);
-    this.#writes.expire(this.#out.now);
+    const expire = (): void => {
+      this.#reads.expire(this.#out.now);
+      this.#writes.expire(this.#out.now);
+    };
+    const post = this.#parts.replicas()?.keeper.readPost;
+    if (post) post.together(expire);
+    else expire();
     if (this.waitingCount > 0 && this.#toldMs + TICK_MS <= this.#out.now) {
       this.#toldMs = this.#out.now;
       this.#out.emit({ type: 'calls.waiting' });
@@ -156,6 +173,14 @@ export class PeerCalls {
     if (this.waitingCount === 0 || this.#tickMs <= dueMs) return;
     this.#tickMs = dueMs;
     this.#out.setTimer('calls.tick', inMs);
+  }
+
+  #weightOf(op: PeerOp): number {
+    if (op.type === 'get' && this.#areValuesSmall) return ITEM_WEIGHT;
+    const items = op.type === 'put' ? [op] : op.type === 'commit' ? op.items : [];
+    if (items.length === 0 || items.length > UNIT_ITEMS_MAX) return 1;
+    const bytes = items.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+    return Math.min(1, Math.max(items.length * ITEM_WEIGHT, bytes / SHARED_BYTES_MAX));
   }
 
   #queueOf(op: PeerOp): CallLanes | null {

@@ -72,6 +72,7 @@ export class ReplicaKeeper {
   readonly placement: Placement;
   readonly items: ItemTable;
   readonly register: RegisterClient;
+  readonly readPost: ReadPost;
   readonly partitions: PartitionReader;
   /** Takes in networks that merge into this one. */
   readonly host: LineageHost;
@@ -143,6 +144,7 @@ export class ReplicaKeeper {
     const ownParts = records.parts?.filter(({ plan }) => isPlanOf(plan, lineage));
     const locks = new LockTable(placement, ownParts);
     const post = new ReadPost(router, placement, whereabouts);
+    this.readPost = post;
     this.parts = {
       ring,
       placement,

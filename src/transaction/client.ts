@@ -9,6 +9,7 @@ import type {
   TransactionParts,
 } from './transaction-contract.ts';
 import type { TransactionManager } from './manager.ts';
+import { SHARED_BYTES_MAX, SHARED_MS_MIN, SharedPlans, type Unit } from './shared-plans.ts';
 
 /** The result of writing one item. */
 export type WriteResult =
@@ -17,10 +18,6 @@ export type WriteResult =
 
 /** Attempts in which a snapshot is only compared; later ones lock what was read, and other transactions wait. */
 const CHECK_COUNT = 2;
-
-/** Writes with a near deadline are not held up by others, and large writes gain nothing from a shared transaction. */
-const TOGETHER_MS_MIN = 3_000;
-const TOGETHER_BYTES_MAX = 256 * 1_024;
 
 type Put = {
   readonly value: Uint8Array | null;
@@ -49,6 +46,7 @@ export class TransactionClient {
   readonly #parts: TransactionParts;
   readonly #manager: TransactionManager;
   readonly #register: RegisterClient;
+  readonly #shared: SharedPlans;
   /** Writes that wait for the next group after a conflict. */
   readonly #returned: Write[] = [];
   readonly #gathered = new Map<string, (Put & { readonly deadlineMs: number })[]>();
@@ -57,6 +55,11 @@ export class TransactionClient {
     this.#parts = parts;
     this.#manager = manager;
     this.#register = register;
+    this.#shared = new SharedPlans(manager, {
+      isNear: key => this.#isNear(key),
+      alone: (unit, out) => this.#commitAlone(unit, out),
+      soon: go => parts.after(0, go),
+    });
   }
 
   /** Writes the value; null deletes the item. */
@@ -71,7 +74,7 @@ export class TransactionClient {
     this.#write({ key, puts, deadlineMs: out.now + timeoutMs, next: null }, 0, out);
   }
 
-  /** The same for one of several writes that start together: `putTogether` carries them out. */
+  /** The same for one of several writes that start together: `startGathered` carries them out. */
   gather(
     key: string,
     value: Uint8Array | null,
@@ -86,17 +89,18 @@ export class TransactionClient {
   }
 
   /**
-   * Writes what was gathered, with the messages and disk writes of one transaction for many of them. Keys stay
-   * separate: a write that fails does not hold back the others, and is retried on its own.
+   * Starts the gathered writes and commits, with the messages and disk writes of one transaction for many of them. They
+   * stay separate: one that fails does not hold back the others.
    */
-  putTogether(out: TransactionOut): void {
+  startGathered(out: TransactionOut): void {
+    this.#shared.start(out);
     const writes = [...this.#gathered].map(([key, puts]) => writeOf(key, puts));
     this.#gathered.clear();
     const [fit, alone]: [Write[], Write[]] = [[], []];
     for (const write of writes) {
       const isFit =
-        write.deadlineMs - out.now >= TOGETHER_MS_MIN &&
-        bytesOf(write) <= TOGETHER_BYTES_MAX &&
+        write.deadlineMs - out.now >= SHARED_MS_MIN &&
+        bytesOf(write) <= SHARED_BYTES_MAX &&
         this.#isNear(write.key);
       (isFit ? fit : alone).push(write);
     }
@@ -110,7 +114,7 @@ export class TransactionClient {
     const groups = [group];
     for (const write of writes) {
       bytes += bytesOf(write);
-      if (group.length === PLAN_ITEMS_MAX || (bytes > TOGETHER_BYTES_MAX && group.length > 0)) {
+      if (group.length === PLAN_ITEMS_MAX || (bytes > SHARED_BYTES_MAX && group.length > 0)) {
         groups.push((group = []));
         bytes = bytesOf(write);
       }
@@ -155,7 +159,7 @@ export class TransactionClient {
     if (next) this.#write(next, 0, out);
   }
 
-  /** One attempt of a transaction, without retries after a conflict. */
+  /** One attempt of a transaction, without retries after a conflict. `startGathered` carries it out. */
   commit(
     items: readonly CommitItem[],
     attempt: number,
@@ -163,13 +167,16 @@ export class TransactionClient {
     onResult: (result: CommitResult) => void,
     out: TransactionOut,
   ): void {
-    const deadlineMs = out.now + timeoutMs;
     // The content of a partition can only be compared under a lock, which fixes one moment for all of its items.
     const isRead = items.every(
       ({ value, content, ranges }) =>
         value === undefined && content === undefined && ranges === undefined,
     );
     if (isRead && attempt < CHECK_COUNT) return this.#check(items, timeoutMs, onResult, out);
+    this.#shared.add({ items, attempt, deadlineMs: out.now + timeoutMs, onResult });
+  }
+
+  #commitAlone({ items, attempt, deadlineMs, onResult }: Unit, out: TransactionOut): void {
     this.#manager.commit({ items, attempt, deadlineMs }, out, result => {
       const isMixed = result.type === 'conflict' && result.isMixed && deadlineMs > out.now;
       if (!isMixed) return onResult(result);
@@ -305,7 +312,7 @@ function writeOf(key: string, all: readonly (Put & { readonly deadlineMs: number
   let bytes = 0;
   const end = all.findIndex(({ value }, i) => {
     bytes += value?.length ?? 0;
-    return i > EARLIER_MAX || (i > 0 && bytes > TOGETHER_BYTES_MAX);
+    return i > EARLIER_MAX || (i > 0 && bytes > SHARED_BYTES_MAX);
   });
   const puts = end < 0 ? all : all.slice(0, end);
   const next = end < 0 ? null : writeOf(key, all.slice(end));

@@ -39,6 +39,7 @@ export class CommitLog {
         isRead: op === 'read',
         participants: [...new Set(groups[group]?.owners)],
       })),
+      unitCount: this.#plan.units?.length ?? 1,
       outcome: isCommitted ? 'committed' : 'aborted',
       isSettled,
       steps: [...this.#steps],

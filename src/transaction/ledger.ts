@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { remember, type Change, type PeerId } from '../kernel/machine.ts';
-import { textOf, type Outcome, type TransactionId } from '../replication/locks/plan.ts';
+import { textOf, type Outcome, type Plan, type TransactionId } from '../replication/locks/plan.ts';
+import { committedUnits, unitId } from '../replication/locks/units.ts';
 import {
   RUNS_MAX,
   settledOf,
@@ -73,9 +74,13 @@ export class Ledger {
     return true;
   }
 
-  noteOutcome(id: TransactionId, { isCommitted, isPresumed, isPartial }: Outcome): void {
-    if (isPresumed || isPartial) return;
-    remember(this.#outcomes, textOf(id), isCommitted, OUTCOME_COUNT_MAX);
+  /** With the plan, also notes the outcome of each of its units. */
+  noteOutcome(id: TransactionId, outcome: Outcome, plan?: Plan): void {
+    if (outcome.isPresumed) return;
+    const note = (of: TransactionId, isCommitted: boolean): void =>
+      remember(this.#outcomes, textOf(of), isCommitted, OUTCOME_COUNT_MAX);
+    if (!outcome.isPartial) note(id, outcome.isCommitted);
+    if (plan) committedUnits(plan, outcome).forEach((is, unit) => note(unitId(id, unit), is));
   }
 
   /** Null when the outcome is not known here, or forgotten. */

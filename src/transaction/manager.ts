@@ -40,7 +40,12 @@ export type CommitCall = {
   readonly deadlineMs: number;
   /** Independent writes that only share messages: those that failed have no version in the result. */
   readonly isSeparate?: boolean;
+  /** Independent transactions, as the numbers of their items: those that failed have no versions in the result. */
+  readonly units?: number[][];
 };
+
+/** `refused`: in a plan with units, the items that met a conflict. */
+type OnResult = (result: CommitResult, refused?: ReadonlySet<number>) => void;
 
 /** Minimum interval between look-ups of the views of a block of slots. */
 const LOOK_MS = 2_000;
@@ -80,7 +85,7 @@ type Running = {
   /** The home was asked to accept the outcome that most votes want, which never changes. */
   isProposed: boolean;
   /** Called once; afterwards the caller does not wait any more. */
-  onResult: ((result: CommitResult) => void) | null;
+  onResult: OnResult | null;
   leadMs: number;
   repeatMs: number;
   repeatCount: number;
@@ -133,7 +138,7 @@ export class TransactionManager {
     return this.#lateVotes.get(peer) ?? 0;
   }
 
-  commit(call: CommitCall, out: TransactionOut, onResult: (result: CommitResult) => void): void {
+  commit(call: CommitCall, out: TransactionOut, onResult: OnResult): void {
     this.#findViews(call, out, views => {
       if (this.#unsettled.size >= this.#parts.config.openCountMax) {
         out.count('transaction.tooMany');
@@ -173,11 +178,13 @@ export class TransactionManager {
     const { decided } = tally;
     if (decided) return this.#decide(running, decided, out);
     if (running.isProposed) return;
-    if (this.#withdraw(running)) running.askedMs = out.now;
+    if (!plan.units && this.#withdraw(running)) running.askedMs = out.now;
     const { wanted } = tally;
     if (!wanted) return;
-    const isHalved = tally.halved.length > 0;
-    const isAwaited = isHalved || this.#silent(running).some(peer => !this.#isAway(running, peer));
+    // Once a unit has failed, no further vote or withdrawal spares the proposal.
+    const isAwaited =
+      !(plan.units && (wanted.isPartial || !wanted.isCommitted)) &&
+      (tally.halved.length > 0 || this.#silent(running).some(peer => !this.#isAway(running, peer)));
     const leftMs = running.askedMs + this.#votePatienceMs - out.now;
     if (isAwaited && leftMs > 0) return this.#parts.wake(leftMs);
     running.isProposed = true;
@@ -375,17 +382,17 @@ export class TransactionManager {
   }
 
   #begin(
-    { items, attempt, deadlineMs, isSeparate = false }: CommitCall,
+    call: CommitCall,
     views: ReadonlyMap<number, View>,
     out: TransactionOut,
-    onResult: (result: CommitResult) => void,
+    onResult: OnResult,
   ): void {
+    const { items, deadlineMs, units = [] } = call;
     const { ring, placement } = this.#parts.replicas;
     const { peer, incarnation } = ring.self;
     const id: TransactionId = { manager: peer, incarnation, counter: this.#nextCounter++ };
-    const plan = planOf({ items, attempt, isSeparate }, ring.self, key =>
-      views.get(placement.slotOf(key)),
-    );
+    this.#nextCounter += units.length; // See `unitId`.
+    const plan = planOf(call, ring.self, key => views.get(placement.slotOf(key)));
     const values = new Map<number, Written>();
     items.forEach(({ value, earlier = [] }, item) => {
       if (value === undefined) return;
@@ -484,7 +491,7 @@ export class TransactionManager {
     // The time of a long transfer says nothing about other transactions.
     const isTransfer = running.movingMs.size > 0 && tookMs > MOVING_MS;
     if (!isTransfer) this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
-    this.#parts.ledger.noteOutcome(id, outcome);
+    this.#parts.ledger.noteOutcome(id, outcome, plan);
     if (outcome.isPresumed) this.#giveUp(running);
     const { onResult } = running;
     running.onResult = null;
@@ -496,6 +503,7 @@ export class TransactionManager {
         : isFull
           ? { type: 'full' }
           : { type: 'conflict', id, isMixed: tally.isMixed },
+      plan.units && tally.refused,
     );
     out.emit({ type: 'transaction.traced', trace: log.trace(outcome.isCommitted, false) });
     this.#settler.start({ id, plan, outcome }, out, {
@@ -513,7 +521,7 @@ export class TransactionManager {
 }
 
 function planOf(
-  { items, attempt, isSeparate }: Pick<CommitCall, 'items' | 'attempt' | 'isSeparate'>,
+  { items, attempt, isSeparate, units }: CommitCall,
   by: Plan['by'],
   viewOf: (key: string) => View | undefined,
 ): Plan {
@@ -551,5 +559,6 @@ function planOf(
     items: planned,
     home,
     ...(isSeparate && { isSeparate: true as const }),
+    ...(units && { units }),
   };
 }

@@ -248,8 +248,8 @@ export class Participant {
       // A transaction with priority over all holders of the lock waits for them, as they never wait for it.
       const again = (): void => this.#onFree(prepare, number, out);
       const waiting = { by: prepare, name: `${number} ${textOf(id)}`, again };
-      // One of many separate writes would make all the others wait, too.
-      const mayWait = rivals.length > 0 && isFirst && !plan.isSeparate;
+      // One of many separate writes or units would make all the others wait, too.
+      const mayWait = rivals.length > 0 && isFirst && !plan.isSeparate && !plan.units;
       if (mayWait && locks.wait(item.key, waiting)) return null;
       isYes = rivals.length === 0;
     }

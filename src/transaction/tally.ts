@@ -10,7 +10,8 @@ import {
   type Vote,
 } from '../replication/locks/plan.ts';
 import type { PeerId } from '../kernel/machine.ts';
-import { commitOf } from '../replication/content/version.ts';
+import { commitOf, type Version } from '../replication/content/version.ts';
+import { unitId, unitsOf } from '../replication/locks/units.ts';
 
 /** The counter that the cells agree on for an item; null for a *no*. */
 type Verdict = { readonly counter: number | null };
@@ -47,13 +48,17 @@ export class VoteTally {
     }
   }
 
-  /** The outcome that the votes decide by themselves, if any. */
+  /**
+   * The outcome that the votes decide by themselves, if any. They never decide to commit only some units: a leader of
+   * release 0.2.0 would abort them all, unless it finds that outcome accepted by the home.
+   */
   get decided(): Outcome | null {
-    return outcomeBy(this.#id, this.#plan, (item, number) => {
+    const outcome = outcomeBy(this.#id, this.#plan, (item, number) => {
       const { degree, majority, cast, counter, yesCount } = this.#count(item, number);
       if (yesCount === degree) return { counter };
       return cast - yesCount >= majority ? { counter: null } : null;
     });
+    return this.#plan.units && outcome?.isPartial ? null : outcome;
   }
 
   /** The outcome that a majority of each item's cells wants; null while missing votes could change it. */
@@ -75,6 +80,16 @@ export class VoteTally {
       const counters = [...(this.#votes.get(number)?.values() ?? [])];
       return 2 * counters.filter(counter => counter === null).length === degree ? [number] : [];
     });
+  }
+
+  /** Items that cannot get a majority because of conflicts. */
+  get refused(): Set<number> {
+    const numbers = [...this.#votes].flatMap(([number, votes]) => {
+      const degree = this.#plan.groups[this.#plan.items[number]?.group ?? 0]?.owners.length ?? 0;
+      const noCount = [...votes.values()].filter(counter => counter === null).length;
+      return 2 * noCount >= degree && !this.#full.has(number) ? number : [];
+    });
+    return new Set(numbers);
   }
 
   hasAgreed(item: number, replica: number): boolean {
@@ -140,32 +155,38 @@ function mostAgreed(
   return most;
 }
 
-/** Null while a verdict is missing that could change it. */
+/** Commits each unit whose items all have a counter. Null while a verdict is missing that could change that. */
 function outcomeBy(
   id: TransactionId,
   plan: Plan,
   judge: (item: PlannedItem, number: number) => Verdict | null,
 ): Outcome | null {
   const verdicts = plan.items.map(judge);
-  const isRefused = verdicts.some(verdict => verdict?.counter === null);
-  if (!plan.isSeparate && isRefused) return aborted(plan);
-  const counters: (number | null)[] = [];
-  for (const verdict of verdicts) {
-    if (!verdict) return null;
-    counters.push(verdict.counter);
+  const counterOf = (number: number): number => verdicts[number]?.counter ?? 0;
+  const versions = new Map<number, Version>();
+  const units = unitsOf(plan);
+  let committedCount = 0;
+  for (const [unit, numbers] of units.entries()) {
+    if (numbers.some(number => verdicts[number]?.counter === null)) continue;
+    if (numbers.some(number => !verdicts[number])) return null;
+    committedCount += 1;
+    const written = numbers.flatMap(number => {
+      const item = plan.items[number];
+      return item && item.op !== 'read' ? { item, number } : [];
+    });
+    // Versions show observers what was written together.
+    const commit = commitOf(
+      (plan.units ? unitId(id, unit) : id).counter,
+      written.map(({ item, number }) => ({ key: item.key, counter: counterOf(number) + 1 })),
+    );
+    for (const { item, number } of written) {
+      versions.set(number, versionOf(id, item, lastCounter(item, counterOf(number)), commit));
+    }
   }
-  const written = plan.items.flatMap(({ key, op }, number) =>
-    op === 'read' ? [] : [{ key, counter: (counters[number] ?? 0) + 1 }],
-  );
-  // Versions show what was written together; separate writes are independent of each other.
-  const commit = plan.isSeparate ? null : commitOf(id.counter, written);
-  const items = plan.items.map((item, number) => {
-    const counter = counters[number] ?? null;
-    const isWritten = item.op !== 'read' && counter !== null;
-    const last = lastCounter(item, counter ?? 0);
-    return { key: item.key, version: isWritten ? versionOf(id, item, last, commit) : null };
-  });
-  const isCommitted = !plan.isSeparate || items.some(({ version }) => version !== null);
-  const isPartial = plan.isSeparate && isCommitted && isRefused;
-  return { isCommitted, ...(isPartial && { isPartial: true as const }), items };
+  const isCommitted = committedCount > 0;
+  return {
+    isCommitted,
+    ...(isCommitted && committedCount < units.length && { isPartial: true as const }),
+    items: plan.items.map(({ key }, number) => ({ key, version: versions.get(number) ?? null })),
+  };
 }

@@ -133,6 +133,8 @@ export type CommitTrace = {
     readonly isRead: boolean;
     readonly participants: readonly PeerId[];
   }[];
+  /** The number of independent transactions that shared this commit. It is `'committed'` if any of them was. */
+  readonly unitCount: number;
   readonly outcome: 'committed' | 'aborted';
   readonly isSettled: boolean;
   readonly steps: readonly CommitStep[];

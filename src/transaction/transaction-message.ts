@@ -55,6 +55,8 @@ export const transactionVote = v.object({
   type: v.literal('transaction.vote'),
   id: transactionId,
   votes,
+  /** Other peers have foreground work here, so the manager should rest between large plans. */
+  hasOthers: v.exactOptional(v.literal(true)),
 });
 
 /** Manager to a participant that has agreed to an item: refuse it, too, as half of its cells have. */
@@ -215,6 +217,8 @@ export const transactionAsk = v.object({
 export const transactionResolveOk = v.object({
   type: v.literal('transaction.resolveOk'),
   outcome: v.nullable(outcome),
+  /** In answer to `transaction.ask`. A unit has no `outcome` of its own, only this. */
+  wasCommitted: v.exactOptional(v.boolean()),
 });
 
 /** These transactions are settled: forget them. */

@@ -17,6 +17,7 @@ import type { ReplicaParts } from '../replication/replica-parts.ts';
 import type { ViewFinder } from '../replication/views/view-finder.ts';
 import type { Delivery } from '../routing/router.ts';
 import { TransactionClient } from './client.ts';
+import { Foreground } from './foreground.ts';
 import { Forgetting } from './forgetting.ts';
 import { Acceptor } from './acceptor.ts';
 import { FormerLeader } from './former/leader.ts';
@@ -60,6 +61,7 @@ type From = Pick<Delivery<TransactionRouted>, 'trail' | 'request'>;
 export class Transactions {
   readonly manager: TransactionManager;
   readonly client: TransactionClient;
+  readonly foreground = new Foreground();
   readonly #parts: TransactionParts;
   readonly #participant: Participant;
   readonly #acceptor: Acceptor;
@@ -93,6 +95,9 @@ export class Transactions {
     if (!terms) throw new Error('invariant broken: a peer with replicas knows the terms');
     const { cases, strangeKeys } = ofNetwork(records, lineageOf(terms));
     this.#ledger = new Ledger(records.settled);
+    for (const { id, plan, outcome } of records.parts) {
+      if (outcome) this.#ledger.noteOutcome(id, outcome, plan);
+    }
     // Former runs of this peer cannot end their transactions any more, so this run does.
     const { peer, incarnation } = replicas.ring.self;
     this.#ledger.meet({ manager: peer, incarnation });
@@ -282,10 +287,12 @@ export class Transactions {
         const { manager, incarnation } = id;
         if (floor > 1) this.#noteSettled({ manager, incarnation, floor, settled: [] });
         this.#needSlots(payload.plan);
+        this.foreground.onPrepare(manager, payload.plan.items.length, out.now);
         this.#participant.onPrepare(payload, out);
         return this.#wake(this.#parts.config.suspectMs);
       }
       case 'transaction.vote':
+        if (payload.hasOthers) this.foreground.onReport(out.now);
         return this.manager.onVotes(payload.id, by, payload.votes, out);
       case 'transaction.moved':
         return this.manager.onMoved(payload, by, out);
@@ -368,9 +375,11 @@ export class Transactions {
   }
 
   /** Makes the votes durable with one write, then sends them. */
-  #vote(id: TransactionId, { by }: Plan, votes: readonly Vote[]): void {
+  #vote(id: TransactionId, { by, items }: Plan, votes: readonly Vote[]): void {
     this.#flush();
-    this.#tell(by.peer, by.position, { type: 'transaction.vote', id, votes: [...votes] });
+    const hasOthers = this.foreground.hasOthers(id.manager, items.length, this.#out.now);
+    const vote = { type: 'transaction.vote' as const, id, votes: [...votes] };
+    this.#tell(by.peer, by.position, { ...vote, ...(hasOthers && { hasOthers }) });
   }
 
   /** A participant has old locks of a transaction. */
@@ -387,11 +396,10 @@ export class Transactions {
 
   /** A peer asks for the outcome. */
   #onAsk(id: TransactionId): TransactionAnswer {
-    if (this.#ledger.isSettled(id)) {
-      const wasCommitted = this.#ledger.wasCommitted(id);
-      return { type: 'transaction.settled', ...(wasCommitted !== null && { wasCommitted }) };
-    }
-    return { type: 'transaction.resolveOk', outcome: this.#endOf(id) };
+    const wasCommitted = this.#ledger.wasCommitted(id);
+    const known = wasCommitted !== null && { wasCommitted };
+    if (this.#ledger.isSettled(id)) return { type: 'transaction.settled', ...known };
+    return { type: 'transaction.resolveOk', outcome: this.#endOf(id), ...known };
   }
 
   #endOf(id: TransactionId): Outcome | null {
@@ -413,8 +421,8 @@ export class Transactions {
   /** The outcome is known here: passes it to all three roles. */
   #onOutcome(decide: Pick<TransactionDecide, 'id' | 'outcome' | 'plan'>): TransactionAnswer {
     const out = this.#out;
-    const { id, outcome } = decide;
-    this.#ledger.noteOutcome(id, outcome);
+    const { id, outcome, plan = this.#parts.replicas.locks.get(id)?.plan } = decide;
+    this.#ledger.noteOutcome(id, outcome, plan);
     const done = this.#participant.onDecide(decide, out);
     this.#former.onDecided(id, outcome, out);
     if (id.manager === this.#self) this.manager.onDecided(id, outcome, out);
@@ -435,7 +443,7 @@ export class Transactions {
   /** This peer has ended a transaction of another manager. */
   #onLed(id: TransactionId, plan: Plan, outcome: Outcome): void {
     const out = this.#out;
-    this.#ledger.noteOutcome(id, outcome);
+    this.#ledger.noteOutcome(id, outcome, plan);
     this.#former.onDecided(id, outcome, out);
     this.#flush();
     this.#settler.start({ id, plan, outcome }, out, {
@@ -492,7 +500,8 @@ export class Transactions {
 /** Whether the transaction was committed, if the answer says so. */
 function outcomeIn(answer: TransactionRouted): boolean | undefined {
   if (answer.type === 'transaction.settled') return answer.wasCommitted;
-  return answer.type === 'transaction.resolveOk' ? wasCommitted(answer.outcome) : undefined;
+  if (answer.type !== 'transaction.resolveOk') return undefined;
+  return answer.wasCommitted ?? wasCommitted(answer.outcome);
 }
 
 /** Undefined also if the abort is only presumed, or if only some of the writes were committed. */

@@ -7,12 +7,14 @@ class Line {
   readonly begun: number[] = [];
   readonly givenUp = new Map<number, Waited>();
   readonly queue: CallQueue;
+  areOthersActive = false;
   #next = 1;
 
   constructor(count: number, owedCount?: () => number) {
     this.queue = new CallQueue({
       pace: { ...PACE_CONFIG, firstCount: count, countMax: count },
       ...(owedCount && { owedCount }),
+      mustRest: () => this.areOthersActive,
     });
   }
 
@@ -106,17 +108,30 @@ describe('CallQueue', () => {
     expect(line.begun).to.deep.equal([1]);
   });
 
-  it('rests after many calls at once, but never for so long that others are given up', () => {
-    const line = new Line(64);
+  /** Ends a group of many calls after 400 ms. Returns the number of calls that had begun before. */
+  function endLargeGroup(line: Line): number {
     for (let i = 0; i < 200; i++) line.enter();
     line.queue.end(1, 'done', 1);
     line.queue.end(2, 'done', 1);
     const begunCount = line.begun.length;
     expect(begunCount).to.be.above(32);
     for (const call of line.begun.slice(2)) line.queue.end(call, 'done', 400);
-    line.queue.expire(1_300);
+    return begunCount;
+  }
+
+  it('does not rest while no other user of the ring has work', () => {
+    const line = new Line(64);
+    const begunCount = endLargeGroup(line);
+    expect(line.begun).to.have.length.above(begunCount);
+  });
+
+  it('rests after many calls while others have work, but never for so long that calls are given up', () => {
+    const line = new Line(64);
+    line.areOthersActive = true;
+    const begunCount = endLargeGroup(line);
+    line.queue.expire(1_150);
     expect(line.begun).to.have.length(begunCount);
-    line.queue.expire(1_401);
+    line.queue.expire(1_201);
     expect(line.begun).to.have.length.above(begunCount);
     expect(line.givenUp.size).to.equal(0);
   });

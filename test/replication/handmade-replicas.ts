@@ -424,7 +424,7 @@ export class HandmadeReplicas {
       client.gather(key, new TextEncoder().encode(text), 10_000, onResult, this.#out(name));
       return call;
     });
-    client.putTogether(this.#out(name));
+    client.startGathered(this.#out(name));
     return calls;
   }
 
@@ -441,16 +441,29 @@ export class HandmadeReplicas {
     return call;
   }
 
+  /** One run of each transaction; they start together. */
+  commitTogether(
+    name: Name,
+    transactions: readonly (readonly CommitItem[])[],
+    { attempt = 0, timeoutMs = 10_000 } = {},
+  ): { result: CommitResult | null }[] {
+    const { client } = this.transactions(name);
+    const calls = transactions.map(items => {
+      const call: { result: CommitResult | null } = { result: null };
+      client.commit(items, attempt, timeoutMs, result => (call.result = result), this.#out(name));
+      return call;
+    });
+    client.startGathered(this.#out(name));
+    return calls;
+  }
+
   /** One run of a transaction. */
   commit(
     name: Name,
     items: readonly CommitItem[],
     { attempt = 0, timeoutMs = 3_000 } = {},
   ): { result: CommitResult | null } {
-    const call: { result: CommitResult | null } = { result: null };
-    const { client } = this.transactions(name);
-    client.commit(items, attempt, timeoutMs, result => (call.result = result), this.#out(name));
-    return call;
+    return this.commitTogether(name, [items], { attempt, timeoutMs })[0]!;
   }
 
   check(

@@ -25,6 +25,8 @@ const TRIED: readonly [name: string, options: Partial<CommitOrdersOptions>][] = 
   ['an owner of four leads', { degree: 4 }],
   ['two groups have a part in it', { scenario: 'groups' }],
   ['another transaction writes the same', { scenario: 'rivals' }],
+  ['one of two units has a rival', { scenario: 'units', degree: 4, scheduleCountMax: 100 }],
+  ['an owner that ignores units leads', { scenario: 'units-older' }],
   ['somebody else becomes an owner', { scenario: 'change' }],
   [
     'both happen, with four owners',

@@ -61,6 +61,9 @@ export class ReadPost extends OwnerPost<ReplicaRequest, ReplicaRouted> {
   #askMany(owner: PeerId, reads: readonly Asked[]): void {
     const [first] = reads;
     if (!first) return;
+    if (reads.length === 1) {
+      return super.ask(owner, first.near, first.read, first.timeoutMs, first.onAnswer);
+    }
     const groups = new Map<string, { asked: Asked[]; group: ReplicaReadMany['groups'][number] }>();
     for (const one of reads) {
       const { key, view, replicas, valueBytesMax } = one.read;

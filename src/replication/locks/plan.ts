@@ -86,7 +86,18 @@ export const plan = v.pipe(
      * transaction of its own.
      */
     isSeparate: v.exactOptional(v.literal(true)),
+    /**
+     * Independent transactions that share the plan, each as the numbers of its items. Release 0.2.0 ignores this and
+     * takes the plan for one transaction: see `VoteTally.decided`.
+     */
+    units: v.exactOptional(
+      v.pipe(
+        v.array(v.pipe(v.array(itemNumber), v.maxLength(PLAN_ITEMS_MAX))),
+        v.maxLength(PLAN_ITEMS_MAX),
+      ),
+    ),
   }),
+  v.check(({ items, units = [] }) => units.flat().every(item => item < items.length)),
   v.check(({ groups, items }) => items.every(({ group }) => group < groups.length)),
   v.check(({ items, home }) => home === undefined || items[home]?.group === 0),
   v.check(({ items }) => new Set(items.map(item => item.key)).size === items.length),
@@ -127,7 +138,7 @@ export const outcome = v.object({
   isCommitted: v.boolean(),
   /** No peer that should know a commit does: it was never committed, or it was settled and forgotten everywhere. */
   isPresumed: v.exactOptional(v.literal(true)),
-  /** Only some of the separate writes were committed: those that have a version. */
+  /** Only some of the separate writes or units were committed: those that have a version. */
   isPartial: v.exactOptional(v.literal(true)),
   items: v.pipe(
     v.array(v.object({ key, version: v.nullable(version) })),

@@ -183,7 +183,11 @@ export class ObserveServer {
       const isObserved = partition !== null && this.#byKey.has(partition);
       if (!isObserved || !version?.commit) continue;
       if (compareVersions(this.#parts.items.version(key), version) >= 0) continue;
-      expected.set(partition, [...(expected.get(partition) ?? []), { key, version }]);
+      // The units of a plan are separate commits.
+      const name = `${version.commit.counter} ${partition}`;
+      const together = expected.get(name) ?? [];
+      expected.set(name, together);
+      together.push({ key, version });
     }
     for (const together of expected.values()) this.#commits.expect(together, out.now);
     this.#setTimer(this.#commits.dueMs, out);

@@ -9,28 +9,27 @@ import type { Mail } from './commit-orders-peer.ts';
  */
 export class CommitEnds {
   readonly #majority: number;
-  /** Whether at most one of the transactions can commit. */
-  readonly #areRivals: boolean;
+  /** By key, the transaction that has written it. All have read the same version, so only one may. */
+  readonly #writers = new Map<string, string>();
   /** By transaction: its end, and the first peer that reported it. */
   readonly #ends = new Map<string, { readonly end: string; readonly by: string }>();
   /** By transaction, ballot, epoch and value: the cells that have accepted it. */
   readonly #accepted = new Map<string, Set<number>>();
   violation: string | null = null;
 
-  constructor(majority: number, areRivals: boolean) {
+  constructor(majority: number) {
     this.#majority = majority;
-    this.#areRivals = areRivals;
   }
 
-  get committedCount(): number {
-    return [...this.#ends.values()].filter(({ end }) => end !== ABORTED).length;
+  isWritten(key: string): boolean {
+    return this.#writers.has(key);
   }
 
-  onResult(of: string, result: CommitResult): void {
-    if (result.type === 'conflict') this.#note(of, ABORTED, 'its caller');
-    else if (result.type === 'committed') {
-      this.#note(of, committed(result.versions), 'its caller');
-    }
+  onResult(id: TransactionId, keys: readonly string[], result: CommitResult): void {
+    if (result.type !== 'conflict' && result.type !== 'committed') return;
+    const isCommitted = result.type === 'committed';
+    const items = keys.map((key, i) => ({ key, version: (isCommitted && result.versions[i]) || null }));
+    this.#noteOutcome(id, { isCommitted, items }, 'its caller');
   }
 
   onMail({ from, payload, asked }: Mail): void {
@@ -53,18 +52,17 @@ export class CommitEnds {
 
   #noteOutcome(id: TransactionId, { isCommitted, items }: Outcome, by: string): void {
     const end = isCommitted ? committed(items.map(({ version }) => version)) : ABORTED;
-    this.#note(textOf(id), end, by);
-  }
-
-  #note(of: string, end: string, by: string): void {
+    const of = textOf(id);
     const known = this.#ends.get(of);
     if (known && known.end !== end) {
       this.violation ??= `${of} is ${end} to ${by} and ${known.end} to ${known.by}`;
     }
     if (known) return;
     this.#ends.set(of, { end, by });
-    if (this.#areRivals && this.committedCount > 1) {
-      this.violation ??= `of two that wrote the same, both are committed: ${[...this.#ends.keys()].join(' and ')}`;
+    for (const { key } of items.filter(({ version }) => version)) {
+      const rival = this.#writers.get(key);
+      if (rival) this.violation ??= `of two that wrote the same, both are committed: ${rival} and ${of}`;
+      this.#writers.set(key, of);
     }
   }
 }

@@ -16,7 +16,6 @@ import { replaceOwner } from '../../replication/views/view.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
 import { RingState } from '../../ring/ring-state.ts';
 import type {
-  CommitItem,
   CommitResult,
   TransactionEvent,
   TransactionOut,
@@ -25,6 +24,7 @@ import type {
   TransactionAnswer,
   TransactionRequest,
 } from '../../transaction/transaction-message.ts';
+import type { CommitCall } from '../../transaction/manager.ts';
 import { Transactions } from '../../transaction/transactions.ts';
 import { chainHashes, sumHashes, textHash } from './order-hash.ts';
 import { Random } from '../world/random.ts';
@@ -151,12 +151,12 @@ export class CommitPeer {
   }
 
   commit(
-    items: readonly CommitItem[],
+    work: Pick<CommitCall, 'items' | 'units'>,
     deadlineMs: number,
     onResult: (result: CommitResult) => void,
   ): void {
     this.#step(1, () => {
-      const call = { items, attempt: 0, deadlineMs: this.nowMs + deadlineMs };
+      const call = { ...work, attempt: 0, deadlineMs: this.nowMs + deadlineMs };
       this.transactions.manager.commit(call, this.#out, result => {
         this.#sent = sumHashes(this.#sent, textHash(result.type));
         onResult(result);

@@ -1,7 +1,6 @@
 import type { Id } from '../../kernel/identifier.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import { Placement } from '../../replication/views/placement.ts';
-import { textOf } from '../../replication/locks/plan.ts';
 import type { SlotRecord } from '../../replication/views/slot-records.ts';
 import type { View } from '../../replication/views/view.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
@@ -11,10 +10,11 @@ import { chainHashes, sumHashes, textHash } from './order-hash.ts';
 import type { Choice, World } from './order-search.ts';
 
 /**
- * The explored scenarios: one write; writes of two keys in two groups; two transactions that write the same key; and
- * one write or two such transactions while another peer becomes an owner.
+ * The explored scenarios: one write; writes of two keys in two groups; two transactions that write the same key;
+ * one write or two such transactions while another peer becomes an owner; and two units of one plan, one of which has
+ * a rival. In `units-older` the first owner ignores units, as release 0.2.0 does.
  */
-export const COMMIT_SCENARIOS = ['one', 'groups', 'rivals', 'change', 'rivals-change'] as const;
+export const COMMIT_SCENARIOS = ['one', 'groups', 'rivals', 'change', 'rivals-change', 'units', 'units-older'] as const;
 
 export type CommitScenario = (typeof COMMIT_SCENARIOS)[number];
 
@@ -77,14 +77,15 @@ export class CommitWorld implements World {
     this.#options = options;
     this.#left = { late: lateCount, lead: leadCount, crash: crashCount, lost: lostCount };
     const slotCount = scenario === 'groups' ? 2 : 1;
-    const hasRivals = scenario.startsWith('rivals');
+    const hasUnits = scenario.startsWith('units');
+    const hasRivals = hasUnits || scenario.startsWith('rivals');
     const terms: RingTerms = { degree, slotCount, foundedAtMs: 0, founder: FOUNDER };
     this.#placement = new Placement(terms);
-    this.#ends = new CommitEnds(this.#placement.majority, hasRivals);
+    this.#ends = new CommitEnds(this.#placement.majority);
     this.#owners = Array.from({ length: degree }, (_, i) => `owner-${i + 1}` as PeerId);
     this.#managers = (hasRivals ? ['manager-1', 'manager-2'] : ['manager']) as PeerId[];
     const slots = Array.from({ length: slotCount }, (_, slot) => slot);
-    this.#keys = slots.map(slot => keyIn(this.#placement, slot));
+    this.#keys = hasUnits ? ['key-a', 'key-b'] : slots.map(slot => keyIn(this.#placement, slot));
     const views = slots.map(slot => this.#firstView(slot));
     const others = scenario.endsWith('change') ? [...this.#managers, NEWCOMER] : this.#managers;
     for (const name of [...this.#owners, ...others]) {
@@ -161,7 +162,8 @@ export class CommitWorld implements World {
   }
 
   unsettled(): string | null {
-    for (const [slot, key] of this.#keys.entries()) {
+    for (const key of this.#keys) {
+      const slot = this.#placement.slotOf(key);
       const view = this.#viewOf(slot);
       const contents = new Set<string>();
       for (const owner of view.owners) {
@@ -177,8 +179,7 @@ export class CommitWorld implements World {
       }
       if (contents.size > 1) return `owners have ${[...contents].join(' and ')}`;
       const isWritten = !contents.has(`1 of ${FOUNDER}`);
-      const isCommitted = this.#ends.committedCount > 0;
-      if (isWritten !== isCommitted) return `what is there is ${[...contents].join()}`;
+      if (isWritten !== this.#ends.isWritten(key)) return `what is there is ${[...contents].join()}`;
     }
     for (const { name, keeper, transactions } of this.#peers.values()) {
       if (keeper.parts.locks.size > 0) return `${name} ${transactions.leftovers().join(', ')}`;
@@ -188,13 +189,16 @@ export class CommitWorld implements World {
 
   /** Starts all transactions at once. */
   #begin(): void {
-    for (const name of this.#managers) {
+    const hasUnits = this.#options.scenario.startsWith('units');
+    for (const [number, name] of this.#managers.entries()) {
       const manager = this.#peers.get(name) as CommitPeer;
-      const items = this.#keys.map(key => ({ key, base: 1, value: new Uint8Array([2]) }));
+      const keys = hasUnits ? this.#keys.slice(number) : this.#keys;
+      const units = hasUnits && number === 0 && { units: [[0], [1]] };
+      const items = keys.map(key => ({ key, base: 1, value: new Uint8Array([2]) }));
       const id = { manager: name, incarnation: manager.incarnation, counter: 1 };
-      manager.commit(items, DEADLINE_MS, result => {
+      manager.commit({ items, ...units }, DEADLINE_MS, result => {
         this.#answered.add(name);
-        this.#ends.onResult(textOf(id), result);
+        this.#ends.onResult(id, keys, result);
       });
     }
     this.#peers.get(NEWCOMER)?.claim(0, [0]);
@@ -265,7 +269,8 @@ export class CommitWorld implements World {
 
   #deliver(mail: Mail): void {
     this.#take(mail);
-    this.#peers.get(mail.to)?.receive(mail);
+    const isOlder = this.#options.scenario === 'units-older' && mail.to === this.#owners[0];
+    this.#peers.get(mail.to)?.receive(isOlder ? withoutUnits(mail) : mail);
     // Answers to closed requests change nothing.
     this.#pending = this.#pending.filter(one => !this.#isVain(one));
   }
@@ -327,6 +332,13 @@ function choice(one: Mail, happen: () => void): Choice {
 /** A fault, whose number is limited. */
 function fault(text: string, at: PeerId, happen: () => void): Choice {
   return { text, happen, touches: [at, 'faults'], key: textHash(text) };
+}
+
+function withoutUnits(mail: Mail): Mail {
+  const { payload } = mail;
+  if (!('plan' in payload) || !payload.plan) return mail;
+  const { units: _, ...plan } = payload.plan;
+  return { ...mail, payload: { ...payload, plan } };
 }
 
 function textOfMail({ from, to, payload }: Mail): string {

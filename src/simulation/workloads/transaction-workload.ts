@@ -27,6 +27,10 @@ const TRANSACTION_MS = 10_000;
 /** The share of work that also crashes a peer in the middle of a commit. */
 const AIMED_SHARE = 0.08;
 
+/** Every so often a peer begins several transactions at once, so that they share a plan. */
+const BURST_EVERY = 6;
+const BURST_COUNT = 4;
+
 const ATTEMPTS_MAX = 40;
 
 /** The pause before a transaction is repeated; doubles each time. */
@@ -99,6 +103,8 @@ export class TransactionWorkload implements Workload {
   readonly #attempts = new Tally();
   #elementCount = 0;
   #runCount = 0;
+  #actCount = 0;
+  #sharedCount = 0;
   /** When the faults ended. */
   #calmMs = Infinity;
 
@@ -116,6 +122,10 @@ export class TransactionWorkload implements Workload {
       SETS.map(name => [name, new SetPlanner(this.#random.fork(), SET_PLAN)]),
     );
     this.#crashes = new AimedCrashes(parts.sim, this.#random.fork());
+    parts.sim.onEvent.push((_, event) => {
+      const trace = event.type === 'transaction.traced' ? event.trace : null;
+      if (trace && !trace.isSettled && trace.unitCount > 1) this.#sharedCount += 1;
+    });
   }
 
   prepare(): void {
@@ -126,7 +136,8 @@ export class TransactionWorkload implements Workload {
     if (this.#calmMs === Infinity && this.#random.next() < AIMED_SHARE) this.#crashes.arm();
     const host = this.#sim.anyMember(this.#random);
     if (!host || this.#sim.isPaused(host)) return;
-    this.#begin(host, this.#work(), 0);
+    const count = ++this.#actCount % BURST_EVERY === 0 ? BURST_COUNT : 1;
+    for (let i = 0; i < count; i++) this.#begin(host, this.#work(), 0);
   }
 
   onHealing(): void {
@@ -188,6 +199,7 @@ export class TransactionWorkload implements Workload {
       transactionAttemptsMean: this.#attempts.mean,
       transactionAttemptsMax: this.#attempts.max,
       aimedCrashes: this.#crashes.count,
+      sharedPlans: this.#sharedCount,
       views: this.#replicas.viewCount,
     };
   }
