@@ -253,5 +253,8 @@ export class Calls {
 /** Whether the operation is a deletion, which a full store accepts. */
 function makesRoom(op: PeerOp): boolean {
   if (op.type === 'put') return op.value === null;
-  return op.type === 'commit' && isDeletion(op.items.map(({ value }) => value));
+  return (
+    op.type === 'commit' &&
+    isDeletion(op.items.flatMap(({ value, batch }) => batch?.values ?? [value]))
+  );
 }

@@ -64,6 +64,12 @@ export interface TransactionPartition<T = Value> {
   put(sortKey: string, value: T & Storable<T>): void;
   /** Removes a value when the transaction commits. */
   delete(sortKey: string): void;
+  /**
+   * Stores many new rows when the transaction commits. They count as one key, and cost far less than a `put` for each.
+   * The transaction rejects with `conflict`, without another attempt, if one of them exists or the owners cannot take
+   * them as a batch; `put` them then. Throws TabringError `invalid-argument`.
+   */
+  insertAll(rows: Iterable<readonly [sortKey: string, value: T & Storable<T>]>): void;
   /** Commits only if the row still has this version; see `Transaction.assume`. */
   assume(sortKey: string, version: KeyVersion): void;
 }

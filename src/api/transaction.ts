@@ -26,6 +26,7 @@ import { aborted, giveUpAfter, type GivingUp } from './give-up.ts';
 import { checkKeyVersion, versionOf, type Base, type KeyVersion } from './key-version.ts';
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
+import { TransactionBatches } from './transaction-batches.ts';
 import type {
   Commit,
   Transaction,
@@ -138,6 +139,7 @@ class TransactionRun implements Transaction {
   /** The contents of those sets whose reads have completed. */
   readonly #contents = new Map<string, string>();
   #ranges: ReadRanges | null = null;
+  readonly #batches = new TransactionBatches();
   /** All that is read or written, without ranges. */
   readonly #keys = new Set<string>();
   #writtenBytes = 0;
@@ -170,9 +172,13 @@ class TransactionRun implements Transaction {
     }
     const { value } = result;
     const items = this.#items(true);
-    const isDone = this.#writes.size === 0 && this.#isOneMoment;
-    if (isDone || (await this.#commit(items, attempt))) return { isDone: true, value };
-    return { isDone: false };
+    const batches = this.#batches.items(items);
+    const isDone = this.#writes.size + batches.length === 0 && this.#isOneMoment;
+    if (isDone || (await this.#commit([...items, ...batches], attempt)))
+      return { isDone: true, value };
+    if (batches.length === 0) return { isDone: false };
+    const text = 'the transaction could not insert its rows as a batch; nothing was written';
+    throw new TabringError('conflict', text);
   }
 
   /** After a failed attempt: throws `conflict` if an assumed version is outdated, as no retry could succeed. */
@@ -294,6 +300,13 @@ class TransactionRun implements Transaction {
       range: async (range = {}) => this.#range(partition, range),
       put: (sortKey, value) => this.#write(keyOf(sortKey), encodeValue(value)),
       delete: sortKey => this.#write(keyOf(sortKey), null),
+      insertAll: rows => {
+        const encoded = Array.from(
+          rows,
+          ([sortKey, value]) => [checkSortKey(sortKey), encodeValue(value)] as const,
+        );
+        this.#insertAll(partition, encoded);
+      },
       assume: (sortKey, version) => this.#assume(keyOf(sortKey), version),
     };
   }
@@ -344,13 +357,18 @@ class TransactionRun implements Transaction {
     // All checks come before the write is recorded: a refused write must not be committed with the rest.
     if (!this.#keys.has(key)) this.#checkCount();
     const replaced = this.#writes.get(key)?.length ?? 0;
-    const bytes = this.#writtenBytes - replaced + (value?.length ?? 0);
-    if (bytes > WRITTEN_BYTES_MAX) {
-      throw invalid(`a transaction can write at most 1.5 MiB; this one would write ${bytes} bytes`);
-    }
-    this.#writtenBytes = bytes;
+    this.#writtenBytes = checkBytes(this.#writtenBytes - replaced + (value?.length ?? 0));
     this.#writes.set(key, value);
     this.#keys.add(key);
+  }
+
+  #insertAll(partition: string, rows: readonly (readonly [string, Uint8Array])[]): void {
+    this.#check();
+    if (rows.length === 0) return;
+    this.#checkCount();
+    const bytes = checkBytes(this.#writtenBytes + TransactionBatches.bytesOf(rows));
+    this.#batches.add(partition, rows);
+    this.#writtenBytes = bytes;
   }
 
   async #read(key: string): Promise<Read> {
@@ -377,7 +395,7 @@ class TransactionRun implements Transaction {
    * each element that is written.
    */
   #checkCount(): void {
-    if (this.#keys.size + (this.#ranges?.count ?? 0) < PLAN_ITEMS_MAX) return;
+    if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < PLAN_ITEMS_MAX) return;
     throw invalid(`a transaction can use at most ${PLAN_ITEMS_MAX} keys, set elements and ranges`);
   }
 
@@ -413,9 +431,10 @@ class TransactionRun implements Transaction {
     const result = await this.#call({ type: 'commit', items, attempt }, 'write');
     if (result.type === 'conflict') return false;
     if (result.type !== 'committed') throw this.#ports.refusal(result);
-    items.forEach(({ key, value }, i) => {
+    items.forEach(({ key, value, batch }, i) => {
       const version = result.versions[i];
-      if (version) this.#committed.set(key, { base: version.counter, wasAbsent: value === null });
+      if (version && !batch)
+        this.#committed.set(key, { base: version.counter, wasAbsent: value === null });
     });
     return true;
   }
@@ -431,6 +450,11 @@ class TransactionRun implements Transaction {
   #check(): void {
     if (this.#isOver) throw invalid('the transaction has already finished or timed out');
   }
+}
+
+function checkBytes(bytes: number): number {
+  if (bytes <= WRITTEN_BYTES_MAX) return bytes;
+  throw invalid(`a transaction can write at most 1.5 MiB; this one would write ${bytes} bytes`);
 }
 
 function olderOf(a: Base | undefined, b: Base | undefined): Base | undefined {

@@ -1,8 +1,14 @@
 /** With more of them each takes longer, and all together no less. */
 const AT_ONCE = 4;
 
+/** A batch that is written in steps may report how many of its leading rows are written. */
+type Write = (onProgress: (count: number) => void) => Promise<void>;
+
 interface Batch {
-  readonly keys: readonly string[];
+  readonly keys: ReadonlySet<string>;
+  readonly count: number;
+  /** The number of its leading rows that are written. */
+  writtenCount: number;
   state: 'open' | 'written' | 'failed';
   /** Resolves in any case. */
   end: Promise<void>;
@@ -13,7 +19,9 @@ export class Batches {
   readonly #onProgress: (count: number) => void;
   /** The first one that is not written, and all behind it. */
   readonly #begun: Batch[] = [];
+  /** The rows of the batches before these. */
   #count = 0;
+  #toldCount = 0;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(onProgress: (count: number) => void) {
@@ -21,12 +29,18 @@ export class Batches {
   }
 
   /** Begins a batch as soon as there is a place for it. Throws what an earlier one has failed with, as `end` does. */
-  async add(keys: readonly string[], write: () => Promise<void>): Promise<void> {
+  async add(keys: readonly string[], write: Write): Promise<void> {
     for (let others; (others = this.#inTheWay(keys)).length > 0;) {
       await Promise.race(others.map(({ end }) => end));
     }
     if (this.#failure) return this.end();
-    const batch: Batch = { keys, state: 'open', end: Promise.resolve() };
+    const batch: Batch = {
+      keys: new Set(keys),
+      count: keys.length,
+      writtenCount: 0,
+      state: 'open',
+      end: Promise.resolve(),
+    };
     this.#begun.push(batch);
     batch.end = this.#write(batch, write);
   }
@@ -40,12 +54,15 @@ export class Batches {
   #inTheWay(keys: readonly string[]): Batch[] {
     const open = this.#begun.filter(({ state }) => state === 'open');
     if (open.length >= AT_ONCE) return open;
-    return open.filter(other => other.keys.some(key => keys.includes(key)));
+    return open.filter(other => keys.some(key => other.keys.has(key)));
   }
 
-  async #write(batch: Batch, write: () => Promise<void>): Promise<void> {
+  async #write(batch: Batch, write: Write): Promise<void> {
     try {
-      await write();
+      await write(count => {
+        batch.writtenCount = count;
+        this.#tell();
+      });
       batch.state = 'written';
       this.#tell();
     } catch (error) {
@@ -55,10 +72,12 @@ export class Batches {
   }
 
   #tell(): void {
-    const before = this.#count;
     while (this.#begun[0]?.state === 'written') {
-      this.#count += this.#begun.shift()?.keys.length ?? 0;
+      this.#count += this.#begun.shift()?.count ?? 0;
     }
-    if (this.#count > before) this.#onProgress(this.#count);
+    const count = this.#count + (this.#begun[0]?.writtenCount ?? 0);
+    if (count <= this.#toldCount) return;
+    this.#toldCount = count;
+    this.#onProgress(count);
   }
 }

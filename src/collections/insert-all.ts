@@ -1,13 +1,14 @@
 import { Batches } from './batches.ts';
+import { sleep } from './environment.ts';
 import { CollectionError } from './errors.ts';
-import { withFolded } from './folded.ts';
 import { inParts } from './in-parts.ts';
-import { entryOf, hasEntry, rowKey } from './index-entry.ts';
-import type { Layout } from './layout.ts';
+import { rowKey } from './index-entry.ts';
+import { inBatches, insertIfNew } from './insert-new.ts';
+import type { Layout, SchemaRecord } from './layout.ts';
+import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
 import type { RowValidator } from './row-validator.ts';
-import { makeRoomFor, prepareRows, writeRow, type NewRow } from './row-writer.ts';
+import { prepareRows, writeRow, type NewRow } from './row-writer.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from './store.ts';
-import { sizeOf } from './value-size.ts';
 
 /** A transaction has at most 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
 const KEYS_MAX = 240;
@@ -16,6 +17,9 @@ const BYTES_MAX = 2 ** 20;
 /** Room is made for so many rows at once, before they are written: runs that are empty still are cheap to split. */
 const PLANNED_ROWS_MAX = 10_000;
 const PLANNED_BYTES_MAX = 2 ** 24;
+
+/** After validating so many rows the page may handle its events. */
+const ROWS_IN_ONE_TASK = 500;
 
 /** Options of `Collection.insertAll`. `timeoutMs` applies to each transaction. */
 export interface InsertAllOptions extends StoreCallOptions {
@@ -36,62 +40,87 @@ interface Context {
   readonly validator: RowValidator;
 }
 
-interface SizedRow extends NewRow {
-  readonly byteCount: number;
+interface Job extends Context {
+  /** The schema by which the rows were planned. */
+  readonly schema: SchemaRecord;
+  readonly options: BatchOptions;
 }
 
 /** Returns how many rows were written. */
 export async function insertInBatches(
   inputs: Iterable<unknown>,
-  { layout, validator }: Context,
+  context: Context,
   options: BatchOptions,
 ): Promise<number> {
-  const { indexes } = await layout.schema(1);
+  const { layout, validator } = context;
   const batches = new Batches(written => options.onProgress?.(written));
+  let schema = await layout.schema(1);
   let count = 0;
-  const write = async (rows: readonly SizedRow[]): Promise<void> => {
-    count += rows.length;
-    const used = indexes.filter(index =>
-      rows.some(({ row }) => hasEntry(index, withFolded(indexes, row))),
-    );
-    // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
-    const copies = options.replace && layout.rows.journal?.isActive ? 2 : 1;
-    const keysPerRow = 1 + copies + used.length * (options.replace ? 4 : 2);
-    const rowsMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
-    await makeRoomFor(layout, rows);
-    for (const batch of inParts(rows, { countMax: rowsMax, bytesMax: BYTES_MAX / copies })) {
-      const keys = batch.map(({ id }) => rowKey(id));
-      await batches.add(keys, () => writeBatch({ layout, validator }, batch, options));
-    }
-  };
   try {
-    let [rows, bytes]: [SizedRow[], number] = [[], 0];
+    let [rows, bytes]: [PlannedRow[], number] = [[], 0];
     for (const input of inputs) {
       const next = await (options.validate === false
         ? validator.accept(input)
         : validator.validate(input));
-      const byteCount = sizeOf(next.row) + indexes.length * sizeOf(entryOf(next.id, next.row));
-      rows.push({ ...next, byteCount });
-      bytes += byteCount;
+      const row = planRow(layout, schema, next);
+      rows.push(row);
+      bytes += row.byteCount;
+      if (++count % ROWS_IN_ONE_TASK === 0) await sleep(layout.environment, 0);
       if (rows.length < PLANNED_ROWS_MAX && bytes < PLANNED_BYTES_MAX) continue;
-      await write(rows);
-      [rows, bytes] = [[], 0];
+      await begin(batches, rows, { ...context, schema, options });
+      [rows, bytes, schema] = [[], 0, await layout.schema(1)];
     }
-    await write(rows);
+    await begin(batches, rows, { ...context, schema, options });
   } finally {
     await batches.end(); // Whatever happens, nothing is being written any more when the caller hears of it.
   }
   return count;
 }
 
-async function writeBatch(
-  context: Context,
-  rows: readonly NewRow[],
-  options: BatchOptions,
+/** Adds the rows to the batches. Most rows of an import are new, so that is tried first. */
+async function begin(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
+  const { layout, schema, options } = job;
+  await makeRoomForAll(rows);
+  for await (const batch of inBatches(rows)) {
+    const keys = keysOf(batch.rows);
+    await batches.add(keys, async onProgress => {
+      for (const key of keys) options.onWrite(key);
+      // A single row may be larger than a batch, and gains nothing from one.
+      if (keys.length > 1 && (await insertIfNew(layout, schema, batch, bulkOptions(options))))
+        return;
+      await writeEach(batch.rows, job, onProgress);
+    });
+  }
+}
+
+/** Reads each row before it writes it, in several small transactions. */
+async function writeEach(
+  rows: readonly PlannedRow[],
+  job: Job,
+  onProgress: (count: number) => void,
 ): Promise<void> {
-  for (const { id } of rows) options.onWrite(rowKey(id));
-  const work = (tx: StoreTransaction): Promise<void> => writeRows(context, tx, rows, options);
-  await context.layout.store.transaction(work, bulkOptions(options));
+  const { layout, options } = job;
+  const usedCount = new Set(rows.flatMap(({ entries }) => entries.map(({ map }) => map))).size - 1;
+  // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
+  const copies = options.replace && layout.rows.journal?.isActive ? 2 : 1;
+  const keysPerRow = 1 + copies + usedCount * (options.replace ? 4 : 2);
+  const countMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
+  const batches = new Batches(onProgress);
+  for (const part of inParts(rows, { countMax, bytesMax: BYTES_MAX / copies })) {
+    const keys = keysOf(part);
+    await batches.add(keys, () => {
+      for (const key of keys) options.onWrite(key);
+      return layout.store.transaction(
+        tx => writeRows(job, tx, part, options),
+        bulkOptions(options),
+      );
+    });
+  }
+  await batches.end();
+}
+
+function keysOf(rows: readonly NewRow[]): string[] {
+  return rows.map(({ id }) => rowKey(id));
 }
 
 async function writeRows(

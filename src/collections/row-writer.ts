@@ -10,6 +10,7 @@ import {
   type StoredRow,
 } from './index-entry.ts';
 import type { IndexDeclaration, IndexRecord, Layout } from './layout.ts';
+import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
 import { RowTurns } from './row-turns.ts';
 import { isSameValue } from './same-value.ts';
 import type { StoreTransaction } from './store.ts';
@@ -24,11 +25,7 @@ const UPKEEP_PAUSE_MS = 200;
 /** How often a change may find that its own transaction has changed the same row meanwhile. */
 const TURNS_MAX = 256;
 
-/** A row that is to be written, and what it is called by. */
-export interface NewRow {
-  readonly id: RowId;
-  readonly row: StoredRow;
-}
+export type { NewRow };
 
 /** What becomes of a row: undefined when it is to be deleted. */
 export type RowChange = (
@@ -43,23 +40,9 @@ export const refusedBy = new WeakMap<object, IndexRecord>();
  * far as that is possible: it would have to run again.
  */
 export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Promise<void> {
-  const { indexes } = await layout.schema(1);
-  const entries = rows.map(({ id, row }) => ({
-    id,
-    row: withFolded(indexes, row),
-    byteCount: sizeOf(entryOf(id, row)),
-  }));
+  const schema = await layout.schema(1);
   // All keys before the first call: what cannot be indexed is refused here.
-  const writes = indexes.map(index =>
-    entries
-      .filter(({ row }) => hasEntry(index, row))
-      .map(({ id, row, byteCount }) => ({ key: indexKey(index, row, id), byteCount })),
-  );
-  const own = rows.map(({ id, row }) => ({ key: rowKey(id), byteCount: sizeOf(row) }));
-  await Promise.all([
-    layout.rows.makeRoom(own),
-    ...indexes.map((index, i) => layout.entries(index).makeRoom(writes[i] ?? [])),
-  ]);
+  await makeRoomForAll(rows.map(row => planRow(layout, schema, row)));
 }
 
 /**

@@ -139,6 +139,11 @@ export class SortedMap {
     return this.#directory.list(from, to, options);
   }
 
+  /** The run of a key as far as this tab knows. It may have been split since. */
+  async runNameOf(key: string): Promise<string> {
+    return (await this.#directory.find(key, false, {})).name;
+  }
+
   /** Where a key belongs, if it does not matter what is there. */
   async runOf(tx: StoreTransaction, key: string): Promise<RunPlace> {
     return this.#untilCurrent(key, false, {}, async entry => {

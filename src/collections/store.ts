@@ -58,6 +58,8 @@ export interface StoreTransactionPartition {
   range(range: StoreRange): Promise<StorePage>;
   put(sortKey: string, value: Value): void;
   delete(sortKey: string): void;
+  /** A faster way to put many new entries. The transaction rejects with `conflict` if one of them exists. */
+  insertAll?(entries: readonly (readonly [sortKey: string, value: Value])[]): void;
 }
 
 /** The part of a transaction that collections use. */

@@ -64,7 +64,13 @@ export type CallQueueOptions = {
 };
 
 /** Calls that have begun together: the group is over when no more than `overCount` of them are open. */
-type Group = { readonly sinceMs: number; openCount: number; overCount: number; weight: number; itemCount: number };
+type Group = {
+  readonly sinceMs: number;
+  openCount: number;
+  overCount: number;
+  weight: number;
+  itemCount: number;
+};
 
 /**
  * A group that takes much longer than others did, and at least this time, is held up by something that need not

@@ -13,6 +13,7 @@ import {
   type PlannedItem,
 } from '../replication/locks/plan.ts';
 import { unitsOf } from '../replication/locks/units.ts';
+import { writesOf } from '../replication/locks/written.ts';
 import type { Item } from '../replication/replica-message.ts';
 import { agreedBy } from '../replication/locks/cast-votes.ts';
 import { recordsOf, type SlotRecord } from '../replication/views/slot-records.ts';
@@ -122,14 +123,16 @@ function writtenBy({ id, plan, values, votes = [], outcome }: Open): Item[] {
   const counters = (number: number): (number | null)[] =>
     votes.filter(({ item }) => item === number).map(({ counter }) => counter);
   const refused = new Set(votes.flatMap(({ item, counter }) => (counter === null ? item : [])));
-  const failed = new Set(unitsOf(plan).flatMap(unit => (unit.some(one => refused.has(one)) ? unit : [])));
-  return values.flatMap(({ item: number, value }) => {
+  const failed = new Set(
+    unitsOf(plan).flatMap(unit => (unit.some(one => refused.has(one)) ? unit : [])),
+  );
+  return values.flatMap(({ item: number, ...written }) => {
     const item: PlannedItem | undefined = plan.items[number];
     if (!item || (!outcome && failed.has(number))) return [];
     const agreed = agreedBy(counters(number), item);
     const expected = agreed === null ? null : versionOf(id, item, lastCounter(item, agreed), null);
     const version = outcome ? (outcome.items[number]?.version ?? null) : expected;
-    return version ? [{ key: item.key, version, value }] : [];
+    return version ? writesOf(item.key, written).map(write => ({ ...write, version })) : [];
   });
 }
 

@@ -1,6 +1,7 @@
 import type { Change } from '../kernel/machine.ts';
 import type { PartRecord } from '../replication/locks/lock-table.ts';
 import { textOf, type TransactionId } from '../replication/locks/plan.ts';
+import { valuesIn } from '../replication/locks/written.ts';
 import type { Item } from '../replication/replica-message.ts';
 import { PLACE_KEY } from './place.ts';
 
@@ -91,7 +92,7 @@ export function mayUseReserve(changes: readonly Change[]): boolean {
 /** The values that an item or a transaction's record holds; null is a deletion. */
 function valuesOf(change: Change): (Uint8Array | null)[] {
   if (change.table === 'items') return change.value ? [(change.value as Item).value] : [];
-  return partOf(change)?.values.flatMap(({ value, earlier = [] }) => [value, ...earlier]) ?? [];
+  return partOf(change)?.values.flatMap(valuesIn) ?? [];
 }
 
 /** The change as a participant's record, if it is one. The core has just made it, so it need not be validated. */

@@ -161,6 +161,8 @@ export class PeerModules {
           isSuspected: peer => detector.isSuspected(peer),
           isGone: peer => !links.isOpen(peer) || detector.isSuspected(peer),
           positionOf: peer => this.roster.positionOf(peer),
+          isOlder: peer =>
+            this.roster.isOlder(peer) || (links.isOpen(peer) && !this.roster.cardOf(peer)),
           locate: (peer, onFound) => this.#locate(peer, onFound),
         },
         placing: {

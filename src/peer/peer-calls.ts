@@ -129,8 +129,7 @@ export class PeerCalls {
       });
     };
     const key = op.type === 'put' ? op.key : null;
-    // A rest after one large transaction would delay the person who waits for the next.
-    const itemCount = op.type === 'commit' && op.priority === 'background' ? op.items.length : 1;
+    const itemCount = bulkItemCount(op);
     queue.enter(
       { call, key, weight: this.#weightOf(op), itemCount, timeoutMs, begin, giveUp: end },
       op.priority ?? 'normal',
@@ -178,7 +177,8 @@ export class PeerCalls {
   #weightOf(op: PeerOp): number {
     if (op.type === 'get' && this.#areValuesSmall) return ITEM_WEIGHT;
     const items = op.type === 'put' ? [op] : op.type === 'commit' ? op.items : [];
-    if (items.length === 0 || items.length > UNIT_ITEMS_MAX) return 1;
+    if (items.length === 0 || items.length > UNIT_ITEMS_MAX || items.some(one => 'batch' in one))
+      return 1;
     const bytes = items.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     return Math.min(1, Math.max(items.length * ITEM_WEIGHT, bytes / SHARED_BYTES_MAX));
   }
@@ -296,6 +296,13 @@ function kindOf(op: PeerOp): 'read' | 'write' | null {
   if (op.type === 'put' || op.type === 'commit') return 'write';
   if (op.type === 'getSet' || op.type === 'getRange') return 'read';
   return op.type === 'get' && !op.isLocal ? 'read' : null;
+}
+
+/** A commit of normal priority counts once: a rest after it would delay the person who waits for the next. */
+function bulkItemCount(op: RankedOp): number {
+  return op.type === 'commit' && op.priority === 'background'
+    ? op.items.reduce((sum, { batch }) => sum + (batch?.elements.length ?? 1), 0)
+    : 1;
 }
 
 function hasEnded({ type }: PeerResult): CallEnd {

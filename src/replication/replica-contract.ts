@@ -147,6 +147,8 @@ export interface Whereabouts {
   positionOf?(peer: PeerId): Id | null;
   isSuspected(peer: PeerId): boolean;
   isGone(peer: PeerId): boolean;
+  /** Whether the peer seems to run release 0.2.0. Only a hint. */
+  isOlder?(peer: PeerId): boolean;
 }
 
 /**

@@ -164,6 +164,7 @@ export class ReplicaKeeper {
       apply: (items, durability, out) => this.#stored.apply(items, durability, out),
       confirm: (item, out) => this.observed.onConfirmed(item, out),
       together: (items, out) => this.observed.onDecided(items, out),
+      copy: (source, slot, out, onEnd) => copier.copy(source, [slot], out, onEnd),
       drop: (keys, out) => this.#stored.drop(keys, out),
       empty: (slots, out) => this.#stored.empty(slots, out),
       wake: out => this.#wake(out),

@@ -78,6 +78,8 @@ export const viewPrepare = v.object({
   type: v.literal('view.prepare'),
   ballot,
   groups: groups(slotsOfView),
+  /** The proposer can take over the locks of batches. Release 0.2.0 cannot. */
+  knowsBatches: v.exactOptional(v.literal(true)),
 });
 
 export const viewPrepareOk = v.object({
@@ -133,6 +135,8 @@ export const replicaPull = v.object({
   after: v.nullable(key),
   /** The first slot's transactions up to this one have been sent, in the order of `textOf`. */
   toldTo: v.exactOptional(transactionId),
+  /** As in `view.prepare`. */
+  knowsBatches: v.exactOptional(v.literal(true)),
 });
 
 export const replicaPullOk = v.object({

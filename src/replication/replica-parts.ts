@@ -37,6 +37,8 @@ export type ReplicaParts = {
     items: readonly { readonly key: string; readonly version: Version | null }[],
     out: ReplicaOut,
   ): void;
+  /** Copies the slot's newer items from another owner. */
+  copy(source: PeerId, slot: number, out: ReplicaOut, onEnd: () => void): void;
   /** Forgets keys of a slot. */
   drop(keys: readonly string[], out: ReplicaOut): void;
   /** Drops all items of slots that other peers own. */

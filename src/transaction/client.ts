@@ -1,5 +1,7 @@
 import { conflictPauseMs } from '../kernel/conflict-pause.ts';
-import { EARLIER_MAX, PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
+import type { PeerId } from '../kernel/machine.ts';
+import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
+import { EARLIER_MAX } from '../replication/locks/written.ts';
 import type { RegisterClient } from '../replication/content/register-client.ts';
 import type { Version } from '../replication/content/version.ts';
 import type {
@@ -167,13 +169,21 @@ export class TransactionClient {
     onResult: (result: CommitResult) => void,
     out: TransactionOut,
   ): void {
+    const deadlineMs = out.now + timeoutMs;
+    if (items.some(({ batch }) => batch)) {
+      // An owner of release 0.2.0 would not vote, and the locks would stay until a timeout.
+      const isOlder = ({ key, batch }: CommitItem): boolean =>
+        batch !== undefined && this.#ownersOf(key).some(owner => this.#parts.post.isOlder(owner));
+      if (items.some(isOlder)) return onResult({ type: 'conflict', id: null, isMixed: false });
+      return this.#manager.commit({ items, attempt, deadlineMs }, out, onResult);
+    }
     // The content of a partition can only be compared under a lock, which fixes one moment for all of its items.
     const isRead = items.every(
       ({ value, content, ranges }) =>
         value === undefined && content === undefined && ranges === undefined,
     );
     if (isRead && attempt < CHECK_COUNT) return this.#check(items, timeoutMs, onResult, out);
-    this.#shared.add({ items, attempt, deadlineMs: out.now + timeoutMs, onResult });
+    this.#shared.add({ items, attempt, deadlineMs, onResult });
   }
 
   #commitAlone({ items, attempt, deadlineMs, onResult }: Unit, out: TransactionOut): void {
@@ -265,10 +275,14 @@ export class TransactionClient {
   /** Whether a majority of the key's owners seems reachable now. */
   #isNear(key: string): boolean {
     const { post, replicas } = this.#parts;
-    const { slots, placement, ring } = replicas;
-    const owners = slots.view(placement.slotOf(key))?.owners ?? [];
-    const near = owners.filter(owner => owner === ring.self.peer || !post.isGone(owner));
+    const { placement, ring } = replicas;
+    const near = this.#ownersOf(key).filter(one => one === ring.self.peer || !post.isGone(one));
     return near.length >= placement.majority;
+  }
+
+  #ownersOf(key: string): readonly PeerId[] {
+    const { slots, placement } = this.#parts.replicas;
+    return slots.view(placement.slotOf(key))?.owners ?? [];
   }
 
   /**

@@ -1,3 +1,5 @@
+import type { Plan } from '../replication/locks/plan.ts';
+
 /** A plan with more items is bulk work: no person waits for each of them. */
 const FOREGROUND_ITEMS_MAX = 16;
 
@@ -14,16 +16,17 @@ export class Foreground {
   #reportedMs = -Infinity;
 
   /** This peer takes part in a transaction. */
-  onPrepare(manager: string, itemCount: number, nowMs: number): void {
-    if (itemCount > FOREGROUND_ITEMS_MAX) return;
+  onPrepare(plan: Plan, nowMs: number): void {
+    if (isBulk(plan)) return;
+    const manager = plan.by.peer;
     const other = this.#seen.find(one => one.manager !== manager);
     this.#seen = [{ manager, atMs: nowMs }, ...(other ? [other] : [])];
   }
 
-  /** Whether a vote for this manager reports the foreground work of others. */
-  hasOthers(manager: string, itemCount: number, nowMs: number): boolean {
-    if (itemCount <= FOREGROUND_ITEMS_MAX) return false;
-    return this.#seen.some(one => one.manager !== manager && nowMs - one.atMs < ACTIVE_MS);
+  /** Whether a vote on this plan reports the foreground work of others. */
+  hasOthers(plan: Plan, nowMs: number): boolean {
+    if (!isBulk(plan)) return false;
+    return this.#seen.some(one => one.manager !== plan.by.peer && nowMs - one.atMs < ACTIVE_MS);
   }
 
   /** A vote has reported foreground work. */
@@ -35,4 +38,8 @@ export class Foreground {
   areOthersActive(nowMs: number): boolean {
     return nowMs - this.#reportedMs < ACTIVE_MS;
   }
+}
+
+function isBulk({ items }: Plan): boolean {
+  return items.reduce((sum, { rowCount = 1 }) => sum + rowCount, 0) > FOREGROUND_ITEMS_MAX;
 }

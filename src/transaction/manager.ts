@@ -10,8 +10,8 @@ import {
   type PlannedItem,
   type TransactionId,
   type Vote,
-  type Written,
 } from '../replication/locks/plan.ts';
+import type { Written } from '../replication/locks/written.ts';
 import { viewKey } from '../replication/replica-parts.ts';
 import { slotsOf } from '../replication/views/slot-runs.ts';
 import type { View } from '../replication/views/view.ts';
@@ -394,7 +394,8 @@ export class TransactionManager {
     this.#nextCounter += units.length; // See `unitId`.
     const plan = planOf(call, ring.self, key => views.get(placement.slotOf(key)));
     const values = new Map<number, Written>();
-    items.forEach(({ value, earlier = [] }, item) => {
+    items.forEach(({ value, earlier = [], batch }, item) => {
+      if (batch) values.set(item, { batch });
       if (value === undefined) return;
       values.set(item, { value, ...(earlier.length > 0 && { earlier: [...earlier] }) });
     });
@@ -526,19 +527,19 @@ function planOf(
   viewOf: (key: string) => View | undefined,
 ): Plan {
   const groups = new Map<string, { readonly view: View; readonly number: number }>();
-  const written = items.findIndex(({ value }) => value !== undefined);
+  const written = items.findIndex(({ value, batch }) => value !== undefined || batch);
   const home = Math.max(0, written);
   const homeView = viewOf(items[home]?.key ?? '');
   if (homeView) groups.set(viewKey(homeView), { view: homeView, number: 0 });
   const planned = items.map(
-    ({ key, base, value, wasAbsent = false, content, ranges, writer, earlier = [] }) => {
+    ({ key, base, value, wasAbsent = false, content, ranges, writer, earlier = [], batch }) => {
       const view = viewOf(key);
       if (!view) throw new Error('invariant broken: a transaction begins when all views are known');
       const name = viewKey(view);
       const group = groups.get(name) ?? { view, number: groups.size };
       groups.set(name, group);
       const op: PlannedItem['op'] =
-        value === undefined ? 'read' : base === null ? 'blind' : 'write';
+        value === undefined && !batch ? 'read' : base === null ? 'blind' : 'write';
       return {
         key,
         op,
@@ -549,6 +550,7 @@ function planOf(
         ...(ranges && { content: RANGES_CONTENT, ranges: [...ranges] }),
         ...(writer !== undefined && { writer }),
         ...(earlier.length > 0 && { earlierCount: earlier.length }),
+        ...(batch && { rowCount: batch.elements.length }),
       };
     },
   );

@@ -10,8 +10,10 @@ import {
   type TransactionId,
   type Vote,
 } from '../replication/locks/plan.ts';
+import { writesOf, type Written } from '../replication/locks/written.ts';
 import { counterOf, isForgotten, ViewGroups } from '../replication/replica-parts.ts';
 import { holdingReplicas } from '../replication/views/slot-table.ts';
+import { partitionOf } from '../replication/content/partition-key.ts';
 import { compareVersions, type Version } from '../replication/content/version.ts';
 import { isSameEpoch } from '../replication/views/view.ts';
 import { activeCells } from './active-cells.ts';
@@ -113,11 +115,12 @@ export class Participant {
       const tookMs = out.now - part.sinceMs;
       this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
     }
-    this.#parts.replicas.together(outcome.items, out);
+    this.#parts.replicas.together(withRows(outcome, part), out);
     const done: TransactionDecideOk['done'] = [];
     let isWhole: boolean = true;
-    outcome.items.forEach(({ key, version }, item) => {
-      const isDone: boolean = version === null || this.#apply(part, item, { key, version }, out);
+    outcome.items.forEach(({ key, version, isBatch = false }, item) => {
+      const isDone: boolean =
+        version === null || this.#apply(part?.values.get(item), { key, version, isBatch }, out);
       isWhole &&= isDone;
       const known = slots.get(placement.slotOf(key));
       // A frozen cell may be copied as it is now, so it acknowledges only once it is active.
@@ -237,13 +240,18 @@ export class Participant {
     const [earlier] = locks.get(id)?.votes.get(number)?.values() ?? [];
     const isSame = earlier === undefined || earlier === counter;
     const isRead = item.op === 'read';
+    const written = values.find(one => one.item === number);
+    const rows = written?.batch && writesOf(item.key, written).map(({ key }) => key);
     let isYes = isSame && (item.op === 'blind' || this.#isAsRead(item, counter));
+    if (rows) isYes &&= this.#mayInsert(item, rows, counter);
     const isFull =
       isYes &&
       !(hasRoom(items, prepare, number) && isWithinLimits(this.#parts.replicas, prepare, number));
     if (isFull) return { counter: null, isFull: true };
     if (isYes) {
-      const rivals = locks.rivals(item.key, isRead, id, item.ranges);
+      const rivals = (rows ?? [item.key]).flatMap(key =>
+        locks.rivals(key, isRead, id, item.ranges),
+      );
       const isFirst = rivals.every(rival => comparePriorities(prepare, rival) > 0);
       // A transaction with priority over all holders of the lock waits for them, as they never wait for it.
       const again = (): void => this.#onFree(prepare, number, out);
@@ -255,7 +263,6 @@ export class Participant {
     }
     if (!isYes) return { counter: null };
     const part = locks.open(id, plan, out.now);
-    const written = values.find(one => one.item === number);
     if (written) {
       const { item: _, ...what } = written;
       part.values.set(number, what);
@@ -293,15 +300,32 @@ export class Participant {
     return counter <= base && !(wasAbsent === true && isThere);
   }
 
+  /** Whether none of the batch's rows has a value here, and one new counter is right for all of them. */
+  #mayInsert({ key, op }: PlannedItem, rows: readonly string[], counter: number): boolean {
+    const { replicas } = this.#parts;
+    const { items, slots, placement } = replicas;
+    // The promise may be to a peer of release 0.2.0, which got it because no batch was locked here.
+    if (slots.get(placement.slotOf(key))?.promised) return false;
+    if (op !== 'blind' || partitionOf(key) === null || rows[0] !== key) return false;
+    return rows.every(row => !items.get(row)?.value && counterOf(replicas, row) === counter);
+  }
+
   /** Applies the version; returns false when its value is missing here and has to be fetched first. */
   #apply(
-    part: Part | null,
-    number: number,
-    { key, version }: { key: string; version: Version },
+    written: Written | undefined,
+    { key, version, isBatch }: { key: string; version: Version; isBatch: boolean },
     out: TransactionOut,
   ): boolean {
     const { items, slots, placement, apply, confirm } = this.#parts.replicas;
-    const written = part?.values.get(number);
+    if (written?.batch) {
+      const rows = writesOf(key, written).map(write => ({ ...write, version }));
+      // Some rows may be here already, by repair or in newer versions.
+      for (const row of rows) {
+        if (compareVersions(items.version(row.key), version) >= 0) confirm(row, out);
+      }
+      apply(rows, 'relaxed', out);
+      return true;
+    }
     const value = written?.value;
     const { earlier = [] } = written ?? {};
     // The earlier values count as versions for observers, though they could never be read.
@@ -324,12 +348,15 @@ export class Participant {
     }
     // This peer has no cells of the slot, so it does not need the value.
     if ((slots.get(slot)?.cells.size ?? 0) === 0) return true;
-    this.#fetch(key, version, out);
+    this.#fetch(key, version, isBatch, out);
     return false;
   }
 
-  /** Fetches the value from the other owners: a majority received it with the lock. */
-  #fetch(key: string, version: Version, out: TransactionOut): void {
+  /**
+   * Fetches the value from the other owners: a majority received it with the lock. For a batch it copies the whole
+   * slot, because only the first row is known here.
+   */
+  #fetch(key: string, version: Version, isBatch: boolean, out: TransactionOut): void {
     if (this.#fetching.has(key)) return;
     this.#fetching.add(key);
     const { replicas, config } = this.#parts;
@@ -340,6 +367,7 @@ export class Participant {
       const owner = owners.shift();
       const isHere = compareVersions(items.version(key), version) >= 0;
       if (owner === undefined || isHere) return void this.#fetching.delete(key);
+      if (isBatch) return replicas.copy(owner, slot, out, next);
       const cell = placement.cell(slot, Math.max(0, slots.view(slot)?.owners.indexOf(owner) ?? 0));
       post.ask(
         owner,
@@ -389,6 +417,15 @@ export class Participant {
       this.#over.delete(oldest);
     }
   }
+}
+
+/** The outcome's items, with each locked batch replaced by its rows. */
+function withRows({ items }: Outcome, part: Part | null): Outcome['items'] {
+  if (!part || part.rowKeys.size === 0) return items;
+  return items.flatMap(
+    (item, number) =>
+      part.rowKeys.get(number)?.map(key => ({ key, version: item.version })) ?? item,
+  );
 }
 
 function isDecided(part: Part | null): boolean {

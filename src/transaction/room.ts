@@ -6,6 +6,8 @@ import {
   PARTITION_ITEMS_MAX,
 } from '../replication/content/sort-key.ts';
 import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
+import { unitsOf } from '../replication/locks/units.ts';
+import { BATCH_ROWS_MAX, writesOf } from '../replication/locks/written.ts';
 import type { ReplicaParts } from '../replication/replica-parts.ts';
 import type { TransactionPrepare } from './transaction-message.ts';
 
@@ -27,14 +29,17 @@ export function hasRoom(
   if (partition === null || isElement(key) || writer !== undefined) return true;
   const size = items.sizeOf(partition);
   const isFar =
-    size.count + PLAN_ITEMS_MAX <= PARTITION_ITEMS_MAX &&
+    size.count + PLAN_ITEMS_MAX + BATCH_ROWS_MAX <= PARTITION_ITEMS_MAX &&
     size.bytes + WRITTEN_BYTES_MAX <= PARTITION_BYTES_MAX;
   if (isFar) return true;
   let { count, bytes } = size;
-  for (const { item, value } of values) {
-    const { key: other = '' } = plan.items[item] ?? {};
+  const writes = values.flatMap(written => {
+    const { key: first = '' } = plan.items[written.item] ?? {};
     // Among separate writes, earlier ones take their room first.
-    if (!isItemOf(partition, other) || (plan.isSeparate && item > number)) continue;
+    const counts = isItemOf(partition, first) && !(plan.isSeparate && written.item > number);
+    return counts ? writesOf(first, written) : [];
+  });
+  for (const { key: other, value } of writes) {
     const keyBytes = other.length - partition.length;
     const before = items.get(other)?.value ?? null;
     count += Number(value !== null) - Number(before !== null);
@@ -56,8 +61,10 @@ export function isWithinLimits(
   const isLarge = items.memoryBytes >= config.memoryBytesMax;
   if (!isLarge && items.valueCount < config.valueCountMax) return true;
   const { key = '', writer } = plan.items[number] ?? {};
-  const value = values.find(({ item }) => item === number)?.value;
-  const isDeletion = !plan.isSeparate && values.some(one => one.value === null);
+  const { value, batch } = values.find(({ item }) => item === number) ?? {};
+  if (batch) return false;
+  const unit = unitsOf(plan).find(numbers => numbers.includes(number)) ?? [];
+  const isDeletion = values.some(one => one.value === null && unit.includes(one.item));
   if (!value || isDeletion || writer !== undefined) return true;
   const before = items.get(key)?.value;
   return Boolean(before) && (!isLarge || value.length <= (before?.length ?? 0));

@@ -177,7 +177,7 @@ function outcomeBy(
     // Versions show observers what was written together.
     const commit = commitOf(
       (plan.units ? unitId(id, unit) : id).counter,
-      written.map(({ item, number }) => ({ key: item.key, counter: counterOf(number) + 1 })),
+      written.map(({ item, number }) => ({ ...item, counter: counterOf(number) + 1 })),
     );
     for (const { item, number } of written) {
       versions.set(number, versionOf(id, item, lastCounter(item, counterOf(number)), commit));
@@ -187,6 +187,10 @@ function outcomeBy(
   return {
     isCommitted,
     ...(isCommitted && committedCount < units.length && { isPartial: true as const }),
-    items: plan.items.map(({ key }, number) => ({ key, version: versions.get(number) ?? null })),
+    items: plan.items.map(({ key, rowCount }, number) => ({
+      key,
+      version: versions.get(number) ?? null,
+      ...(rowCount !== undefined && { isBatch: true as const }),
+    })),
   };
 }

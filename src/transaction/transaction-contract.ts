@@ -2,6 +2,7 @@ import type { Outbox, PeerId } from '../kernel/machine.ts';
 import type { UsualTime } from '../kernel/usual-time.ts';
 import type { OwnerPost } from '../replication/views/owner-post.ts';
 import type { ReadRange, TransactionId } from '../replication/locks/plan.ts';
+import type { Batch } from '../replication/locks/written.ts';
 import type { NameRouter, ReplicaEvent } from '../replication/replica-contract.ts';
 import type { ReplicaParts } from '../replication/replica-parts.ts';
 import type { Version } from '../replication/content/version.ts';
@@ -58,6 +59,8 @@ export type CommitItem = {
   readonly ranges?: readonly ReadRange[];
   /** Undefined: it was only read. Null: it is deleted. */
   readonly value: Uint8Array | null | undefined;
+  /** New rows of a partition, instead of a value. `key` is that of the first one, and `base` is null. */
+  readonly batch?: Batch;
   /** Values to be written before this one, each as a version of its own. */
   readonly earlier?: readonly (Uint8Array | null)[];
   /** The writer recorded in the new version, if not this peer. */

@@ -287,7 +287,7 @@ export class Transactions {
         const { manager, incarnation } = id;
         if (floor > 1) this.#noteSettled({ manager, incarnation, floor, settled: [] });
         this.#needSlots(payload.plan);
-        this.foreground.onPrepare(manager, payload.plan.items.length, out.now);
+        this.foreground.onPrepare(payload.plan, out.now);
         this.#participant.onPrepare(payload, out);
         return this.#wake(this.#parts.config.suspectMs);
       }
@@ -375,9 +375,10 @@ export class Transactions {
   }
 
   /** Makes the votes durable with one write, then sends them. */
-  #vote(id: TransactionId, { by, items }: Plan, votes: readonly Vote[]): void {
+  #vote(id: TransactionId, plan: Plan, votes: readonly Vote[]): void {
+    const { by } = plan;
     this.#flush();
-    const hasOthers = this.foreground.hasOthers(id.manager, items.length, this.#out.now);
+    const hasOthers = this.foreground.hasOthers(plan, this.#out.now);
     const vote = { type: 'transaction.vote' as const, id, votes: [...votes] };
     this.#tell(by.peer, by.position, { ...vote, ...(hasOthers && { hasOthers }) });
   }

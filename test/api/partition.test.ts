@@ -1,5 +1,11 @@
 import { expect } from 'chai';
-import type { RangeOptions, RangePage, Tabring } from '../../src/index.ts';
+import type {
+  RangeOptions,
+  RangePage,
+  Tabring,
+  TransactionPartition,
+  Value,
+} from '../../src/index.ts';
 import { codeOf, join, leaveAll } from './rings.ts';
 
 /** Chosen so that UTF-16 would order the last two the other way round. */
@@ -26,6 +32,51 @@ function keysOf({ entries }: RangePage<unknown>): string[] {
 describe('partitions in one page', function () {
   this.timeout(30_000);
   afterEach(leaveAll);
+
+  it('take more new rows in one transaction than it has keys, and report them as one commit', async () => {
+    const a = await join();
+    const rows = Array.from({ length: 600 }, (_, i) => [`row/${1_000 + i}`, i] as const);
+    const reports: number[] = [];
+    const stop = a.partition('room').observe({}, changes => reports.push(changes.length));
+    await waitFor(() => reports.length > 0);
+    await a.transaction(tx => tx.partition('room').insertAll(rows));
+    await waitFor(() => reports.length > 1);
+    stop();
+    expect(reports).to.deep.equal([0, 600]);
+    expect((await a.partition('room').range({ limit: 1_000 })).entries).to.deep.equal(rows);
+    let runCount = 0;
+    const again = a.transaction(tx => {
+      runCount += 1;
+      tx.put('other', 1);
+      tx.partition('room').insertAll([['new', 0], rows[7]!]);
+    });
+    expect([await codeOf(again), runCount]).to.deep.equal(['conflict', 1]);
+    expect([await a.get('other'), await a.partition('room').get('new')]).to.deep.equal([
+      undefined,
+      undefined,
+    ]);
+  });
+
+  it('refuse rows for insertAll that repeat, are too many, or are used otherwise in the transaction', async () => {
+    const a = await join();
+    const rows = (count: number, value: Value = 0): [string, Value][] =>
+      Array.from({ length: count }, (_, i) => [`${i}`, value]);
+    const works: ((room: TransactionPartition) => unknown)[] = [
+      room => room.insertAll([...rows(2), ...rows(1)]),
+      room => room.insertAll(rows(4_097)),
+      room => room.insertAll(rows(4, new Uint8Array(2 ** 19))),
+      room => room.insertAll([['', 0]]),
+      room => [room.insertAll(rows(1)), room.insertAll([['more', 0]])],
+      room => [room.insertAll(rows(2)), room.put('1', 0)],
+      room => room.get('1').then(() => room.insertAll(rows(2))),
+      room => room.range().then(() => room.insertAll(rows(2))),
+    ];
+    for (const work of works) {
+      const code = await codeOf(a.transaction(tx => work(tx.partition('room'))));
+      expect(code, String(work)).to.equal('invalid-argument');
+    }
+    expect((await a.partition('room').range()).entries).to.deep.equal([]);
+  });
 
   it('keep values by their sort keys, apart from keys and other partitions', async () => {
     const a = await join();

@@ -1,4 +1,5 @@
 import { broadcastsArea } from './broadcasts.ts';
+import { bulkArea } from './bulk.ts';
 import { continuationArea } from './continuation.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
@@ -40,6 +41,7 @@ export const AREAS: readonly Area[] = [
   storeArea,
   transactionsArea,
   commitOrdersArea,
+  bulkArea,
   formerTransactionsArea,
   loadArea,
   objectsArea,

@@ -14,7 +14,7 @@ export const loadArea: Area = {
     {
       name: 'any-number-under-way',
       file: 'src/peer/call-queue.ts',
-      source: `while (this.#hasRoom() && this.#owedCount() < owedCountMax) {`,
+      source: `while (this.#hasRoom(group) && this.#owedCount() < owedCountMax) {`,
       replacement: `while (this.#begunWeight < Infinity || owedCountMax > 0) {`,
       why: 'An import floods the ring, and everybody waits for all of it.',
     },

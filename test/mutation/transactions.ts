@@ -40,7 +40,7 @@ const participants: readonly Mutant[] = [
   {
     name: 'acknowledges-without-the-value',
     file: 'src/transaction/participant.ts',
-    source: `    this.#fetch(key, version, out);
+    source: `    this.#fetch(key, version, isBatch, out);
     return false;`,
     replacement: `    return true;`,
     why: 'Everything is forgotten, and one replica has never got it.',
@@ -66,8 +66,8 @@ const locks: readonly Mutant[] = [
   {
     name: 'read-locks-let-writers-in',
     file: 'src/replication/locks/lock-table.ts',
-    source: `if (!(isRead && mode === 'read')) rivals.add(part);`,
-    replacement: `if (mode !== 'read') rivals.add(part);`,
+    source: `if (!isRead || isWrite(part, number)) rivals.add(part);`,
+    replacement: `if (isWrite(part, number)) rivals.add(part);`,
     why: 'Two that each read what the other writes both commit: write skew.',
   },
   {

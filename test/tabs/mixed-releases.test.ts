@@ -107,6 +107,54 @@ describe('tabs of an earlier release and of today’s', () => {
       }));
   }
 
+  it('keep batches and shared plans whole while old tabs join in the middle of them', () =>
+    withLab({ pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const writer = await browser.openTab(ringPath());
+      await untilJoined(writer);
+      const writing = writer.evaluate(async () => {
+        const ring = window.ring!;
+        const rows = Array.from({ length: 50 }, (_, row) => [`row ${row}`, row] as const);
+        const transfer = (from: number, to: number): Promise<void> =>
+          ring.transaction(async tx => {
+            const keys = [`account ${from % 20}`, `account ${to % 20}`];
+            const [one = 0, other = 0] = await tx.getAll<number>(keys);
+            tx.put(keys[0]!, one - 1);
+            tx.put(keys[1]!, other + 1);
+          });
+        const written: boolean[] = [];
+        while (!localStorage.getItem('over') && written.length < 1_000) {
+          const round = written.length;
+          const batch = ring
+            .transaction(tx => tx.partition(`batch ${round}`).insertAll(rows))
+            .then(
+              () => true,
+              (error: { code: string }) => error.code !== 'conflict' && Promise.reject(error),
+            );
+          await Promise.all([0, 1, 2, 3].map(i => transfer(round + 5 * i, round + 5 * i + 2)));
+          written.push(await batch);
+        }
+        return written;
+      });
+      const olds: Tab[] = [];
+      for (let i = 0; i < 2; i++) await untilJoined((olds[i] = await browser.openTab(FIRST)));
+      for (const old of olds)
+        await old.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
+      await writer.evaluate(() => localStorage.setItem('over', '1'));
+      const written = await writing;
+      assert.ok(written.includes(true) && written.includes(false), written.join());
+      await writer.close();
+      const found = await olds[0]!.evaluate(async count => {
+        const ring = window.ring!;
+        const numbers = (length: number): number[] => Array.from({ length }, (_, i) => i);
+        const pages = numbers(count).map(round => ring.partition(`batch ${round}`).range());
+        const accounts = await Promise.all(numbers(20).map(i => ring.get<number>(`account ${i}`)));
+        const sum = accounts.reduce<number>((all, one = 0) => all + one, 0);
+        return { sum, counts: (await Promise.all(pages)).map(({ entries }) => entries.length) };
+      }, written.length);
+      assert.deepEqual(found, { sum: 0, counts: written.map(is => (is ? 50 : 0)) });
+    }));
+
   it(
     'do not fight for cells across browsers, and go on when the old browser is killed',
     ONLY_LONG,

@@ -58,8 +58,8 @@ describe('Settler', () => {
     const { world } = committed();
     world.gone.add('C');
     world.take('C', 'transaction.decide').answer(null);
-    world.commit('X', [over4]);
-    vote(world, prepared(world), [4, 4, 4]);
+    world.commit('X', [{ ...over4, base: 5 }]);
+    vote(world, prepared(world), [5, 5, 5]);
     world.run(1);
     expect(world.takeAll('A', 'transaction.decide')).to.have.length(2);
     expect(world.takeAll('C', 'transaction.decide')).to.deep.equal([]);

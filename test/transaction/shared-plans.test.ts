@@ -1,9 +1,10 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../src/kernel/machine.ts';
 import { partitionKey } from '../../src/replication/content/sort-key.ts';
-import type { TransactionId } from '../../src/replication/locks/plan.ts';
+import type { Plan, TransactionId } from '../../src/replication/locks/plan.ts';
 import { Foreground } from '../../src/transaction/foreground.ts';
 import type { CommitItem, CommitResult } from '../../src/transaction/transaction-contract.ts';
+import { planOf } from './handmade-plans.ts';
 import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../replication/handmade-replicas.ts';
 
 const VIEW = viewOf(3, 'A B C');
@@ -173,15 +174,19 @@ describe('transactions that share a plan', () => {
 
 describe('Foreground', () => {
   it('reports the small transactions of other managers with votes on large plans, for a while', () => {
+    const plan = (peer: string, rowCount: number): Plan => {
+      const made = planOf([VIEW], [{ key: 'a', rowCount }]);
+      return { ...made, by: { ...made.by, peer: peer as PeerId } };
+    };
     const foreground = new Foreground();
-    foreground.onPrepare('importer', 1, 0);
-    foreground.onPrepare('second importer', 200, 0);
-    expect(foreground.hasOthers('importer', 200, 10)).to.equal(false);
-    foreground.onPrepare('person', 1, 10);
-    foreground.onPrepare('importer', 1, 20);
-    foreground.onPrepare('importer', 1, 30);
-    expect(foreground.hasOthers('importer', 200, 40)).to.equal(true);
-    expect(foreground.hasOthers('importer', 2, 40)).to.equal(false);
-    expect(foreground.hasOthers('importer', 200, 5_000)).to.equal(false);
+    foreground.onPrepare(plan('importer', 1), 0);
+    foreground.onPrepare(plan('second importer', 200), 0);
+    expect(foreground.hasOthers(plan('importer', 200), 10)).to.equal(false);
+    foreground.onPrepare(plan('person', 1), 10);
+    foreground.onPrepare(plan('importer', 1), 20);
+    foreground.onPrepare(plan('importer', 1), 30);
+    expect(foreground.hasOthers(plan('importer', 200), 40)).to.equal(true);
+    expect(foreground.hasOthers(plan('importer', 2), 40)).to.equal(false);
+    expect(foreground.hasOthers(plan('importer', 200), 5_000)).to.equal(false);
   });
 });

@@ -171,14 +171,12 @@ export class BusyCollector {
 
   /** Whether no key without a value here can get a counter up to the floor any more. */
   #isSealed(slot: number, { view, floor }: Goal): boolean {
-    const { items, locks, placement } = this.#parts;
+    const { items, locks } = this.#parts;
     const known = activeSlot(this.#parts, slot, view);
     if (!known || known.raised < floor) return false;
-    const mayGetLowCounter = ({ key }: { readonly key: string }): boolean =>
-      placement.slotOf(key) === slot &&
-      !items.get(key)?.value &&
-      locks.pendingCounter(key) <= floor;
-    return !locks.lockingIn(slot).some(({ plan }) => plan.items.some(mayGetLowCounter));
+    const mayGetLowCounter = (key: string): boolean =>
+      !items.get(key)?.value && locks.pendingCounter(key) <= floor;
+    return !locks.keysIn(slot).some(mayGetLowCounter);
   }
 
   #othersOf(goals: ReadonlyMap<number, Goal>): Set<PeerId> {

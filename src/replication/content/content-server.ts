@@ -2,6 +2,7 @@ import type { Delivery } from '../../routing/router.ts';
 import { itemBytes } from './item-table.ts';
 import type { HeldItem } from './large-values.ts';
 import { textOf, type Pending, type TransactionId } from '../locks/plan.ts';
+import { valuesIn } from '../locks/written.ts';
 import { answer, contentDigest, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import {
@@ -186,6 +187,8 @@ export class ContentServer {
         if (!known) continue;
         const own = holdersOf(known);
         if (own.length === 0) continue;
+        // The asker could not take over the lock. It asks again, or copies from other cells.
+        if (!pull.knowsBatches && locks.hasBatch(slot)) continue;
         for (const holder of own) {
           holders.add(`${holder.epoch} ${holder.replicas.join()}`, slot, holder);
         }
@@ -380,7 +383,7 @@ function queryOf(read: ReplicaReadSet | ReplicaReadRange): RangeQuery {
 
 function pendingBytes({ plan, values, outcome, accepted }: Pending): number {
   const written = values
-    .flatMap(({ value, earlier = [] }) => [value, ...earlier])
+    .flatMap(one => [...valuesIn(one), ...(one.batch?.elements ?? [])])
     .reduce((sum, value) => sum + (value?.length ?? 0), 0);
   const keys = plan.items.reduce((sum, item) => sum + item.key.length, 0);
   const ranges = plan.items

@@ -117,6 +117,7 @@ export class Copier {
       groups,
       digests,
       after,
+      knowsBatches: true,
       ...(toldTo && { toldTo }),
     } as const;
     const { post } = this.#parts;

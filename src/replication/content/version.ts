@@ -30,14 +30,19 @@ export const version = v.object({
 export type Version = v.InferOutput<typeof version>;
 export type VersionCommit = v.InferOutput<typeof commit>;
 
-/** The description of a commit of these items for their versions; null for a single item. */
+/** The description of a commit of these items for their versions; null for a single item. A batch counts as its rows. */
 export function commitOf(
   counter: number,
-  items: readonly { readonly key: string; readonly counter: number }[],
+  items: readonly {
+    readonly key: string;
+    readonly counter: number;
+    readonly rowCount?: number | undefined;
+  }[],
 ): VersionCommit | null {
-  if (items.length < 2) return null;
-  const known = { counter, itemCount: items.length };
-  if (items.length > COMMIT_ITEMS_MAX) return known;
+  const itemCount = items.reduce((sum, { rowCount = 1 }) => sum + rowCount, 0);
+  if (itemCount < 2) return null;
+  const known = { counter, itemCount };
+  if (itemCount > Math.min(items.length, COMMIT_ITEMS_MAX)) return known;
   return { ...known, items: items.map(item => [hashOf(item.key), item.counter]) };
 }
 

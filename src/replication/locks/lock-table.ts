@@ -13,8 +13,8 @@ import {
   type Pending,
   type Plan,
   type TransactionId,
-  type Written,
 } from './plan.ts';
+import { writesOf, type Written } from './written.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
 import { isItemOf, partitionOf, type ElementRange } from '../content/partition-key.ts';
@@ -46,6 +46,8 @@ export type Part = {
   readonly votes: CastVotes;
   /** Items that are locked here. */
   readonly locked: Set<number>;
+  /** For each locked batch, the keys of its rows. Each of them is locked like an item. */
+  readonly rowKeys: Map<number, readonly string[]>;
   /** If this peer has cells of the transaction's home: no ballot below this one is accepted. */
   promised: Ballot | null;
   /** If this peer has cells of the transaction's home: the outcome accepted last, with its ballot. */
@@ -77,10 +79,10 @@ export class LockTable {
   readonly #placement: Placement;
   readonly #parts = new Map<string, Part>();
   /**
-   * By key, the transactions that have locked it, and whether each reads or writes. There are several writers only if
+   * By key, the transactions that have locked it, each with the number of its item. There are several writers only if
    * this peer has taken over the locks of several owners: at most one of them can commit.
    */
-  readonly #holders = new Map<string, Map<Part, 'read' | 'write'>>();
+  readonly #holders = new Map<string, Map<Part, number>>();
   readonly #bySlot = new Map<number, Map<Part, Set<number>>>();
   /** Transactions that have ended and are not settled, by the slots of their items. */
   readonly #ended = new Map<number, Set<Part>>();
@@ -132,6 +134,7 @@ export class LockTable {
       values: new Map(),
       votes: new Map(),
       locked: new Set(),
+      rowKeys: new Map(),
       promised: null,
       accepted: null,
       outcome: null,
@@ -155,8 +158,8 @@ export class LockTable {
   ): Part[] {
     const own = this.get(id);
     const rivals = new Set<Part>();
-    for (const [part, mode] of this.#holders.get(key) ?? []) {
-      if (!(isRead && mode === 'read')) rivals.add(part);
+    for (const [part, number] of this.#holders.get(key) ?? []) {
+      if (!isRead || isWrite(part, number)) rivals.add(part);
     }
     const partition = partitionOf(key);
     if (partition !== null) {
@@ -173,10 +176,13 @@ export class LockTable {
     const slot = this.#placement.slotOf(partition);
     const inSlot = this.#bySlot.get(slot) ?? new Map<Part, Set<number>>();
     return [...inSlot].flatMap(([part, numbers]) => {
-      const isWriter = [...numbers].some(number => {
-        const { key = '', op = 'read' } = part.plan.items[number] ?? {};
-        return op !== 'read' && isItemOf(partition, key) && isInAny(ranges, partition, key);
-      });
+      const isWriter = [...numbers].some(
+        number =>
+          isWrite(part, number) &&
+          keysOf(part, number).some(
+            key => isItemOf(partition, key) && isInAny(ranges, partition, key),
+          ),
+      );
       return isWriter ? [part] : [];
     });
   }
@@ -190,7 +196,21 @@ export class LockTable {
   }
 
   isWriteLocked(key: string): boolean {
-    return [...(this.#holders.get(key)?.values() ?? [])].includes('write');
+    return [...(this.#holders.get(key) ?? [])].some(([part, number]) => isWrite(part, number));
+  }
+
+  /** The keys that are locked in the slot. */
+  keysIn(slot: number): string[] {
+    return [...(this.#bySlot.get(slot) ?? [])].flatMap(([part, numbers]) =>
+      [...numbers].flatMap(number => keysOf(part, number)),
+    );
+  }
+
+  /** Whether a batch is locked in the slot. Release 0.2.0 cannot take over such a lock. */
+  hasBatch(slot: number): boolean {
+    return [...(this.#bySlot.get(slot) ?? [])].some(([{ rowKeys }, numbers]) =>
+      [...numbers].some(number => rowKeys.has(number)),
+    );
   }
 
   /** Whether a transaction that has locked the key may still write a version before this one. */
@@ -201,10 +221,9 @@ export class LockTable {
   /** The lowest counter that a transaction holding the key's lock may write; Infinity without one. */
   pendingCounter(key: string): number {
     let lowest = Infinity;
-    for (const [{ plan, votes: cast }, mode] of this.#holders.get(key) ?? []) {
-      const number = plan.items.findIndex(item => item.key === key);
+    for (const [{ plan, votes: cast }, number] of this.#holders.get(key) ?? []) {
       const item = plan.items[number];
-      if (mode === 'read' || !item) continue;
+      if (!item || item.op === 'read') continue;
       const counters = [...(cast.get(number)?.values() ?? [])].filter(one => one !== null);
       const base =
         item.op !== 'blind' ? item.base : counters.length > 0 ? Math.min(...counters) : 0;
@@ -213,12 +232,22 @@ export class LockTable {
     return lowest;
   }
 
+  /** The part must have the item's values by now: they name the rows of a batch. */
   lock(part: Part, number: number): void {
     const item = part.plan.items[number];
     if (!item || part.locked.has(number)) return;
     part.locked.add(number);
-    const holders = this.#holders.get(item.key) ?? new Map<Part, 'read' | 'write'>();
-    this.#holders.set(item.key, holders.set(part, item.op === 'read' ? 'read' : 'write'));
+    const written = part.values.get(number);
+    if (written?.batch) {
+      part.rowKeys.set(
+        number,
+        writesOf(item.key, written).map(({ key }) => key),
+      );
+    }
+    for (const key of keysOf(part, number)) {
+      const holders = this.#holders.get(key) ?? new Map<Part, number>();
+      this.#holders.set(key, holders.set(part, number));
+    }
     const slot = this.#placement.slotOf(item.key);
     const inSlot = this.#bySlot.get(slot) ?? new Map<Part, Set<number>>();
     inSlot.set(part, (inSlot.get(part) ?? new Set()).add(number));
@@ -344,10 +373,10 @@ export class LockTable {
     const { id, plan, locked, values, outcome: told } = of;
     const end = this.get(id)?.outcome;
     if (end) {
-      return values.flatMap(({ item, value }) => {
-        const written = end.items[item];
-        const isOfSlot = written && this.#placement.slotOf(written.key) === slot;
-        return isOfSlot && written.version ? [{ ...written, version: written.version, value }] : [];
+      return values.flatMap(written => {
+        const { key = '', version = null } = end.items[written.item] ?? {};
+        if (!version || this.#placement.slotOf(key) !== slot) return [];
+        return writesOf(key, written).map(write => ({ ...write, version }));
       });
     }
     const part = this.open(id, plan, nowMs);
@@ -444,9 +473,12 @@ export class LockTable {
   }
 
   #unlock(part: Part, number: number, key: string): void {
-    const holders = this.#holders.get(key);
-    holders?.delete(part);
-    if (holders?.size === 0) this.#holders.delete(key);
+    for (const locked of keysOf(part, number)) {
+      const holders = this.#holders.get(locked);
+      holders?.delete(part);
+      if (holders?.size === 0) this.#holders.delete(locked);
+    }
+    part.rowKeys.delete(number);
     const slot = this.#placement.slotOf(key);
     const inSlot = this.#bySlot.get(slot);
     const numbers = inSlot?.get(part);
@@ -454,6 +486,15 @@ export class LockTable {
     if (numbers?.size === 0) inSlot?.delete(part);
     if (inSlot?.size === 0) this.#bySlot.delete(slot);
   }
+}
+
+function isWrite({ plan }: Part, number: number): boolean {
+  return (plan.items[number]?.op ?? 'read') !== 'read';
+}
+
+/** The keys that the item's lock covers. */
+function keysOf({ plan, rowKeys }: Part, number: number): readonly string[] {
+  return rowKeys.get(number) ?? [plan.items[number]?.key ?? ''];
 }
 
 function isInAny(ranges: readonly ElementRange[], partition: string, key: string): boolean {

@@ -1,16 +1,14 @@
 import * as v from 'valibot';
 import type { PeerId } from '../../kernel/machine.ts';
-import { count, key, peerId, peerRef, valueBytes } from '../../kernel/schema.ts';
+import { count, key, peerId, peerRef } from '../../kernel/schema.ts';
 import { hash } from '../content/hash.ts';
 import { elementRange, partitionOf } from '../content/partition-key.ts';
 import { version, type Version, type VersionCommit } from '../content/version.ts';
 import { ballot, isSameLineage, replicasOf, view, type Lineage } from '../views/view.ts';
+import { EARLIER_MAX, written } from './written.ts';
 
 /** Maximum number of items that one transaction reads and writes. */
 export const PLAN_ITEMS_MAX = 256;
-
-/** Maximum number of versions of one key that are written before the last one in one transaction. */
-export const EARLIER_MAX = 63;
 
 /**
  * Maximum number of ranges of partitions that one transaction reads: with their bounds they must fit into a message.
@@ -63,6 +61,8 @@ const plannedItem = v.object({
   writer: v.exactOptional(peerId),
   /** The number of versions that are written before the last one; observers see each of them. */
   earlierCount: v.exactOptional(v.pipe(count, v.minValue(1), v.maxValue(EARLIER_MAX))),
+  /** The item is a blind write of a batch with this many rows. */
+  rowCount: v.exactOptional(v.pipe(count, v.minValue(1))),
 });
 
 /**
@@ -111,14 +111,13 @@ export const plan = v.pipe(
   ),
 );
 
-/** New values of items by their numbers, with the values of earlier versions; null is a deletion. */
+/** What is written for items, by their numbers. */
 export const writtenValues = v.pipe(
   v.array(
-    v.object({
-      item: itemNumber,
-      value: v.nullable(valueBytes),
-      earlier: v.exactOptional(v.pipe(v.array(v.nullable(valueBytes)), v.maxLength(EARLIER_MAX))),
-    }),
+    v.pipe(
+      v.object({ item: itemNumber, ...written.entries }),
+      v.check(({ value, batch }) => (value === undefined) !== (batch === undefined)),
+    ),
   ),
   v.maxLength(PLAN_ITEMS_MAX),
 );
@@ -141,7 +140,9 @@ export const outcome = v.object({
   /** Only some of the separate writes or units were committed: those that have a version. */
   isPartial: v.exactOptional(v.literal(true)),
   items: v.pipe(
-    v.array(v.object({ key, version: v.nullable(version) })),
+    v.array(
+      v.object({ key, version: v.nullable(version), isBatch: v.exactOptional(v.literal(true)) }),
+    ),
     v.minLength(1),
     v.maxLength(PLAN_ITEMS_MAX),
   ),
@@ -172,8 +173,6 @@ export type TransactionId = v.InferOutput<typeof transactionId>;
 export type ReadRange = v.InferOutput<typeof readRange>;
 export type PlannedItem = v.InferOutput<typeof plannedItem>;
 export type Plan = v.InferOutput<typeof plan>;
-/** The new value of an item, and the values of the versions before it. */
-export type Written = Omit<v.InferOutput<typeof writtenValues>[number], 'item'>;
 export type Vote = v.InferOutput<typeof vote>;
 export type Outcome = v.InferOutput<typeof outcome>;
 export type AcceptedEnd = v.InferOutput<typeof acceptedEnd>;

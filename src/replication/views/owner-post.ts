@@ -37,6 +37,10 @@ export class OwnerPost<Request, Routed> {
     return this.#whereabouts.isGone(peer);
   }
 
+  isOlder(peer: PeerId): boolean {
+    return this.#whereabouts.isOlder?.(peer) ?? false;
+  }
+
   /** Asks this peer only; null if it has not answered in time. */
   ask(
     owner: PeerId,

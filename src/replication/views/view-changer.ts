@@ -169,7 +169,12 @@ export class ViewChanger {
     for (const [owner, changes] of byOwner(begun)) {
       const groups = new ViewGroups();
       for (const { slot, base } of changes) groups.add(slot, base);
-      const message = { type: 'view.prepare', ballot, groups: groups.toMessage() } as const;
+      const message = {
+        type: 'view.prepare',
+        ballot,
+        groups: groups.toMessage(),
+        knowsBatches: true,
+      } as const;
       this.#ask(owner, changes, message, out, answer => {
         if (answer?.type === 'view.prepareOk') this.#onPrepared(owner, ballot, answer, out);
         const asked = changes.filter(({ proposal }) => !proposal);

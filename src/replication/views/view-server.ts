@@ -53,7 +53,7 @@ export class ViewServer {
     });
   }
 
-  onPrepare({ ballot, groups }: ViewPrepare, from: From, out: ReplicaOut): void {
+  onPrepare({ ballot, groups, knowsBatches }: ViewPrepare, from: From, out: ReplicaOut): void {
     const { slots, router } = this.#parts;
     const promised = new SlotGroups<{ replicas: number[]; accepted: Accepted | null }>();
     const refused = new SlotGroups<Ballot>();
@@ -63,6 +63,8 @@ export class ViewServer {
         const known = this.#inEpoch(slot, view, newer, out);
         const replicas = known ? holdingReplicas(known) : [];
         if (!known || replicas.length === 0) continue; // Learning cells have no vote.
+        // Its new cells could not copy the slot before the batch is decided, and the decision might need them.
+        if (!knowsBatches && this.#parts.locks.hasBatch(slot)) continue;
         // A proposer that owns no cell needs a majority.
         if (!view.owners.includes(ballot.peer)) this.#parts.need(slot, out);
         if (compareBallots(ballot, known.promised) < 0 && known.promised) {

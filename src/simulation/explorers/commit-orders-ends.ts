@@ -28,7 +28,10 @@ export class CommitEnds {
   onResult(id: TransactionId, keys: readonly string[], result: CommitResult): void {
     if (result.type !== 'conflict' && result.type !== 'committed') return;
     const isCommitted = result.type === 'committed';
-    const items = keys.map((key, i) => ({ key, version: (isCommitted && result.versions[i]) || null }));
+    const items = keys.map((key, i) => ({
+      key,
+      version: (isCommitted && result.versions[i]) || null,
+    }));
     this.#noteOutcome(id, { isCommitted, items }, 'its caller');
   }
 
@@ -61,7 +64,8 @@ export class CommitEnds {
     this.#ends.set(of, { end, by });
     for (const { key } of items.filter(({ version }) => version)) {
       const rival = this.#writers.get(key);
-      if (rival) this.violation ??= `of two that wrote the same, both are committed: ${rival} and ${of}`;
+      if (rival)
+        this.violation ??= `of two that wrote the same, both are committed: ${rival} and ${of}`;
       this.#writers.set(key, of);
     }
   }

@@ -14,7 +14,15 @@ import type { Choice, World } from './order-search.ts';
  * one write or two such transactions while another peer becomes an owner; and two units of one plan, one of which has
  * a rival. In `units-older` the first owner ignores units, as release 0.2.0 does.
  */
-export const COMMIT_SCENARIOS = ['one', 'groups', 'rivals', 'change', 'rivals-change', 'units', 'units-older'] as const;
+export const COMMIT_SCENARIOS = [
+  'one',
+  'groups',
+  'rivals',
+  'change',
+  'rivals-change',
+  'units',
+  'units-older',
+] as const;
 
 export type CommitScenario = (typeof COMMIT_SCENARIOS)[number];
 
@@ -179,7 +187,8 @@ export class CommitWorld implements World {
       }
       if (contents.size > 1) return `owners have ${[...contents].join(' and ')}`;
       const isWritten = !contents.has(`1 of ${FOUNDER}`);
-      if (isWritten !== this.#ends.isWritten(key)) return `what is there is ${[...contents].join()}`;
+      if (isWritten !== this.#ends.isWritten(key))
+        return `what is there is ${[...contents].join()}`;
     }
     for (const { name, keeper, transactions } of this.#peers.values()) {
       if (keeper.parts.locks.size > 0) return `${name} ${transactions.leftovers().join(', ')}`;

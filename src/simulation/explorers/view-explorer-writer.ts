@@ -94,6 +94,7 @@ export class ExploredWriter implements ExploredNode {
       whenKept: () => undefined,
       need: () => undefined,
       doubt: () => undefined,
+      copy: () => undefined,
     };
     this.#out = newOut(() => this.#nowMs, {
       setTimer: () => undefined,

@@ -14,6 +14,7 @@ import type { SerializabilityViolation } from '../checkers/serializability.ts';
 import {
   rowsOf,
   type ReadValues,
+  type SimulatedBatch,
   type SimulatedTransaction,
 } from '../world/simulated-transaction.ts';
 
@@ -33,11 +34,17 @@ const PAGE_SHARE = 0.4;
 const DELETE_SHARE = 0.3;
 const STEP_COUNT_MAX = 3;
 
+/** The share of first attempts that insert a batch, and of batches that include one of the usual rows. */
+const BATCH_SHARE = 0.35;
+const USUAL_ROW_SHARE = 0.2;
+
 /** More than the number of rows that can exist. */
-const ROW_COUNT_MAX = 100;
+const ROW_COUNT_MAX = 1_000;
 
 type Row = readonly number[];
 type Rows = Map<string, Row>;
+
+type FreshRow = { readonly sortKey: string; readonly element: number };
 
 type Plan = {
   readonly partition: string;
@@ -61,6 +68,7 @@ export class RangeWork {
   readonly #random: Random;
   readonly #history: RangeTransaction[] = [];
   #elementCount = 0;
+  #batchCount = 0;
 
   constructor(random: Random) {
     this.#random = random;
@@ -73,19 +81,26 @@ export class RangeWork {
     const random = this.#random;
     const partitions = random.sample(PARTITIONS, random.next() < BOTH_SHARE ? 2 : 1);
     const plans = partitions.map(partition => this.#plan(partition));
+    let hasBatches = random.next() < BATCH_SHARE;
     return () => {
       const parts = plans.map(plan => {
-        return { plan, elements: plan.steps.map(() => ++this.#elementCount) };
+        const elements = plan.steps.map(() => ++this.#elementCount);
+        return { plan, elements, fresh: hasBatches ? this.#freshRows(plan) : [] };
       });
+      hasBatches = false; // A batch is not repeated: one of its rows may exist.
       let puts: RangeOp[] = [];
+      let batches: SimulatedBatch[] = [];
       const transaction: SimulatedTransaction = {
         reads: plans.flatMap(keysOf),
         ranges: plans.filter(({ isRowApart }) => !isRowApart).map(queryOf),
         write: values => {
           const changes = parts.map(({ plan, elements }) => changesOf(plan, elements, values));
-          puts = changes.flatMap(part => part.puts);
+          const inserts = parts.flatMap(({ plan, fresh }) => insertOf(plan, fresh, values));
+          puts = [...changes, ...inserts].flatMap(part => part.puts);
+          batches = inserts;
           return new Map(changes.flatMap(part => [...part.written]));
         },
+        inserts: () => batches,
       };
       return {
         transaction,
@@ -99,6 +114,17 @@ export class RangeWork {
 
   check(): readonly SerializabilityViolation[] {
     return checkRanges(this.#history).violations;
+  }
+
+  /** Rows for a batch. Batches that begin soon after each other have sort keys in common. */
+  #freshRows({ steps }: Plan): FreshRow[] {
+    const random = this.#random;
+    this.#batchCount += 1;
+    const near = [0, 1, 2].map(() => `m${3 * this.#batchCount + random.below(12)}`);
+    const usual = random.next() < USUAL_ROW_SHARE ? [random.pick(SORT_KEYS)] : [];
+    return [...new Set([...near, ...usual])]
+      .filter(sortKey => !steps.some(step => step.sortKey === sortKey))
+      .map(sortKey => ({ sortKey, element: ++this.#elementCount }));
   }
 
   #plan(partition: string): Plan {
@@ -192,6 +218,23 @@ function changesOf(
   });
   if (isLogged) written.set(keyOf(plan.partition, LOG), JSON.stringify([...deleted]));
   return { written, puts };
+}
+
+/** The batch that inserts these rows, if there are any. Nothing but the commit checks that they are absent. */
+function insertOf(
+  plan: Plan,
+  fresh: readonly FreshRow[],
+  values: ReadValues,
+): (SimulatedBatch & { readonly puts: RangeOp[] })[] {
+  if (fresh.length === 0) return [];
+  const { partition } = plan;
+  const { deleted } = seenBy(plan, values);
+  const rows = fresh.map(({ sortKey, element }): [string, string] => [
+    toElement(sortKey),
+    JSON.stringify([...(deleted.get(sortKey) ?? []), element]),
+  ]);
+  const puts = fresh.map((row): RangeOp => ({ type: 'put', partition, ...row }));
+  return [{ partition: partitionKey(partition), rows: new Map(rows), puts }];
 }
 
 function readOf(plan: Plan, values: ReadValues): RangeOp {

@@ -105,6 +105,7 @@ export class TransactionWorkload implements Workload {
   #runCount = 0;
   #actCount = 0;
   #sharedCount = 0;
+  #batchCount = 0;
   /** When the faults ended. */
   #calmMs = Infinity;
 
@@ -200,6 +201,7 @@ export class TransactionWorkload implements Workload {
       transactionAttemptsMax: this.#attempts.max,
       aimedCrashes: this.#crashes.count,
       sharedPlans: this.#sharedCount,
+      batchCommits: this.#batchCount,
       views: this.#replicas.viewCount,
     };
   }
@@ -215,6 +217,8 @@ export class TransactionWorkload implements Workload {
     runSimulated(sim, host, open.run.transaction, attempt, leftMs, end => {
       this.#open.delete(open);
       this.#record(open, end, sim.nowMs);
+      if (end.outcome === 'committed' && open.run.transaction.inserts?.().length)
+        this.#batchCount += 1;
       if (!end.isConflict || attempt >= ATTEMPTS_MAX || leftMs < 1_000) {
         return this.#onEnd(open, end.outcome, attempt, beganMs);
       }

@@ -12,6 +12,12 @@ const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 /** The values of the keys that were read; null for none. For sets use `elementsOf`, for ranges `rowsOf`. */
 export type ReadValues = ReadonlyMap<string, string | null>;
 
+/** New rows of a partition, by their elements. */
+export type SimulatedBatch = {
+  readonly partition: string;
+  readonly rows: ReadonlyMap<string, string>;
+};
+
 export type SimulatedTransaction = {
   readonly reads: readonly string[];
   /** Sets that are read as a whole, by their keys. */
@@ -20,6 +26,8 @@ export type SimulatedTransaction = {
   readonly ranges?: readonly RangeQuery[];
   /** Returns the values to write, which may depend on those that were read; null deletes a key. */
   write(values: ReadValues): ReadonlyMap<string, string | null>;
+  /** The batches to insert. Called after `write`. */
+  readonly inserts?: () => readonly SimulatedBatch[];
 };
 
 /** The elements of a set; null when it was not read. */
@@ -96,7 +104,7 @@ class Readings {
 export function runSimulated(
   sim: Simulation,
   host: SimulatedPeer,
-  { reads, sets = [], ranges = [], write }: SimulatedTransaction,
+  { reads, sets = [], ranges = [], write, inserts }: SimulatedTransaction,
   attempt: number,
   timeoutMs: number,
   onEnd: (end: TransactionEnd) => void,
@@ -110,10 +118,12 @@ export function runSimulated(
       return onEnd({ outcome: 'aborted', isConflict: false, values: null });
     }
     const written = write(values);
-    if (readings.isOneMoment && written.size === 0) {
+    const batches = inserts?.() ?? [];
+    if (readings.isOneMoment && written.size + batches.length === 0) {
       return onEnd({ outcome: 'committed', isConflict: false, values });
     }
-    const op = { type: 'commit', items: readings.items(reads, written), attempt } as const;
+    const items = [...readings.items(reads, written), ...batches.map(batchItem)];
+    const op = { type: 'commit', items, attempt } as const;
     const onResult = (result: PeerResult): void =>
       onEnd({ outcome: outcomeOf(result), isConflict: result.type === 'conflict', values });
     sim.call(host, op, onResult, Math.max(1, untilMs - sim.nowMs));
@@ -137,6 +147,17 @@ export function runSimulated(
   for (const query of ranges) {
     read({ type: 'getRange', ...query }, result => readings.addRange(query, result));
   }
+}
+
+function batchItem({ partition, rows }: SimulatedBatch): CommitItem {
+  const elements = [...rows.keys()];
+  const values = Array.from(rows.values(), text => new TextEncoder().encode(text));
+  return {
+    key: partition + elements[0],
+    base: null,
+    value: undefined,
+    batch: { elements, values },
+  };
 }
 
 /** The condition that the rows of the range are the same, without additional ones. */

@@ -77,7 +77,8 @@ export class CardWork {
   async act(page: Page): Promise<void> {
     const chance = this.#random.next();
     try {
-      if (chance < 0.25) await this.#insert(page);
+      if (chance < 0.06) await this.#insertTogether(page);
+      else if (chance < 0.25) await this.#insert(page);
       else if (chance < 0.3) await this.#insertMany(page);
       else if (chance < 0.6) await this.#update(page);
       else if (chance < 0.7) await this.#delete(page);
@@ -122,6 +123,13 @@ export class CardWork {
       return ring.transaction(tx => Promise.all(added.map(card => cards.in(tx).insert(card))));
     });
     this.#inserted.push(...ids);
+  }
+
+  /** Transactions that begin together share a plan. */
+  async #insertTogether(page: Page): Promise<void> {
+    const ends = await Promise.allSettled([0, 1, 2].map(() => this.#insert(page)));
+    for (const end of ends)
+      if (end.status === 'rejected' && !isExpected(end.reason)) throw end.reason;
   }
 
   async #insertMany({ cards }: Page): Promise<void> {

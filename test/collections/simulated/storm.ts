@@ -54,7 +54,7 @@ class Storm {
   readonly #work: CardWork;
   readonly #pages = { old: new Map<Tabring, Page>(), new: new Map<Tabring, Page>() };
   readonly #lives = new Map<Live['field'], Live>();
-  readonly #counts = { faults: 0, splits: 0, liveUpdates: 0 };
+  readonly #counts = { faults: 0, splits: 0, liveUpdates: 0, sharedPlans: 0 };
 
   constructor(seed: number) {
     const [degree, config] = [3 + (seed % 3), { replicas: COLLECTING }];
@@ -73,6 +73,10 @@ class Storm {
     this.#watch = new RingWatch(sim);
     this.#guard = new LossGuard(sim, new ReplicaWatch(sim, found => this.#watch.report(found)));
     sim.application = async tab => void this.#rings.set(tab, await sim.join(JOIN, { tab }));
+    sim.onEvent.push((_, event) => {
+      const trace = event.type === 'transaction.traced' ? event.trace : null;
+      if (trace && !trace.isSettled && trace.unitCount > 1) this.#counts.sharedPlans += 1;
+    });
     this.#work = new CardWork(sim.random.fork(), text => this.#report(text));
   }
 
