@@ -16,7 +16,7 @@ export const QUESTIONS = [
   'what is written is kept',
 ] as const;
 
-async function serveTabring(): Promise<Server> {
+export async function serveTabring(): Promise<Server> {
   const server = await SignalingProcess.start({ port: 0, host: '127.0.0.1' });
   return { address: server.url, close: () => server.stop() };
 }

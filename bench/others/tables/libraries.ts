@@ -1,4 +1,5 @@
 import type { Library } from '../comparison.ts';
+import { serveTabring } from '../libraries.ts';
 import { version } from '../versions.ts';
 
 export const TABLE_QUESTIONS = [
@@ -13,6 +14,7 @@ export const TABLE_QUESTIONS = [
 export const TABLE_LIBRARY: Readonly<Record<string, Library>> = {
   tabring: {
     title: 'tabring',
+    serve: serveTabring,
     isConfirming: true,
     promises: [
       'a majority of its 4 replicas has it on disk',

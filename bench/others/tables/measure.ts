@@ -1,5 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Lab, Tab } from '../../../scripts/lab/lab.ts';
+import type { Lab, Tab, TabBrowser } from '../../../scripts/lab/lab.ts';
 import type { Figures } from '../comparison.ts';
 import { inTime } from '../in-time.ts';
 import type {} from './pages/page.ts';
@@ -8,6 +8,7 @@ import type {} from './pages/page.ts';
 export const TABLE_MEASURES = {
   fillHere: '10,000 rows with two indexes at once, until this tab has them',
   fillThere: 'the same, until another tab has all',
+  fillApart: 'the same in two browsers linked by WebRTC, until the other one has all',
   add: 'one more row',
   read: 'a row by its key',
   page: 'the first 100 rows of an owner, sorted by an index',
@@ -27,16 +28,30 @@ const FILL_LATE_MS = 180_000;
 
 const WATCHED = 'watched';
 
-async function openTabs(lab: Lab): Promise<readonly [Tab, Tab, ...Tab[]]> {
-  const browser = await lab.launch({ profile: true });
+/** Opens the tabs in these browsers by turns. */
+async function openTabs(
+  browsers: readonly TabBrowser[],
+  server?: string,
+): Promise<readonly [Tab, Tab, ...Tab[]]> {
   const tabs: Tab[] = [];
   while (tabs.length < TAB_COUNT) {
-    const tab = await browser.openTab('/page.html');
-    await tab.waitFor(() => window.table !== undefined);
-    await tab.evaluate(() => window.table.join());
-    tabs.push(tab);
+    for (const browser of browsers) {
+      const tab = await browser.openTab('/page.html');
+      await tab.waitFor(() => window.table !== undefined);
+      await tab.evaluate(address => window.table.join(address), server);
+      tabs.push(tab);
+    }
   }
+  await wait(SETTLE_MS);
   return tabs as [Tab, Tab, ...Tab[]];
+}
+
+/** The same rows in two browsers, for a library that can link them. */
+async function fillApart(lab: Lab, server: string, isConfirming: boolean): Promise<number> {
+  const browsers = [await lab.launch({ profile: true }), await lab.launch({ profile: true })];
+  const [one, other] = await openTabs(browsers, server);
+  const [, thereMs] = await fill(one, other, isConfirming);
+  return thereMs;
 }
 
 /** How long it takes until one tab has added all rows, and until the other one has them. */
@@ -71,20 +86,20 @@ async function change(from: Tab, to: Tab): Promise<number[]> {
   return began.map((beganMs, i) => (seen?.[i] ?? Infinity) - beganMs);
 }
 
-/** Measures the tabs of one browser once, in the same way whatever library it is that they use. */
+/** Measures the tabs once, in the same way whatever library it is that they use. */
 export async function measureTables(
   lab: Lab,
-  _address: string,
+  server: string,
   isConfirming: boolean,
 ): Promise<Figures<keyof typeof TABLE_MEASURES>> {
-  const [one, other] = await openTabs(lab);
-  await wait(SETTLE_MS);
+  const browser = await lab.launch({ profile: true });
+  const [one, other] = await openTabs([browser]);
   const [fillHere, fillThere] = await fill(one, other, isConfirming);
   await wait(SETTLE_MS);
   const samples = [SAMPLE_COUNT, ROW_COUNT] as const;
   const add = await one.evaluate(([count, from]) => window.table.add(count, from), samples);
   await wait(SETTLE_MS);
-  return {
+  const figures = {
     fillHere: [fillHere],
     fillThere: [fillThere],
     add,
@@ -94,4 +109,6 @@ export async function measureTables(
     // The first one makes the copy that all others search.
     search: (await other.evaluate(() => window.table.search())).slice(1),
   };
+  await browser.close();
+  return { ...figures, fillApart: server ? [await fillApart(lab, server, isConfirming)] : [] };
 }

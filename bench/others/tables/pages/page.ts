@@ -42,17 +42,18 @@ function check(tasks: readonly Task[], owner: string): void {
 }
 
 export class TimedTable {
-  readonly #connect: () => Promise<Table>;
+  readonly #connect: (server?: string) => Promise<Table>;
   #table: Table | undefined;
   #countedMs: Promise<number> = Promise.resolve(NaN);
   #seenMs: Promise<readonly number[]> = Promise.resolve([]);
 
-  constructor(connect: () => Promise<Table>) {
+  constructor(connect: (server?: string) => Promise<Table>) {
     this.#connect = connect;
   }
 
-  async join(): Promise<void> {
-    this.#table = await this.#connect();
+  /** `server` introduces the tabs of different browsers. */
+  async join(server?: string): Promise<void> {
+    this.#table = await this.#connect(server);
   }
 
   /** Adds all at once; when that began, and when it was done. */

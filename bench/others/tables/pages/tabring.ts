@@ -5,8 +5,9 @@ import { taskCollection } from './task-collection.ts';
 /** A call may take this long, however many rows it is about. */
 const PATIENCE_MS = 600_000;
 
-async function connect(): Promise<Table> {
-  const tasks = taskCollection(await Tabring.join({ network: 'bench of tables' }));
+async function connect(signaling?: string): Promise<Table> {
+  const linking = signaling ? { signaling, role: 'member' as const } : {};
+  const tasks = taskCollection(await Tabring.join({ network: 'bench of tables', ...linking }));
   const agenda = (owner: string) => tasks.where({ owner }).orderBy(['done', 'due']);
   return {
     async addAll(all) {
