@@ -14,7 +14,7 @@ const PAUSE_MS = 100;
 
 const ring = Tabring.join({ network: 'bench of bulk work' });
 let longestTaskMs = 0;
-let isBystanding = false;
+let bystanding = new AbortController();
 
 new PerformanceObserver(list => {
   for (const { duration } of list.getEntries()) longestTaskMs = Math.max(longestTaskMs, duration);
@@ -54,14 +54,14 @@ const bench = {
   async bystand(): Promise<number[]> {
     const joined = await ring;
     const times: number[] = [];
-    for (isBystanding = true; isBystanding; await rest(PAUSE_MS)) {
+    for (bystanding = new AbortController(); !bystanding.signal.aborted; await rest(PAUSE_MS)) {
       times.push(await timeOf(() => joined.put(`bystander ${times.length}`, 'x'.repeat(100))));
     }
     return times;
   },
 
   stop(): void {
-    isBystanding = false;
+    bystanding.abort();
   },
 
   /** The longest task since the last call; 0 if none took over 50 ms. */

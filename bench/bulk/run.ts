@@ -86,7 +86,7 @@ async function bystand([importer, bystander]: Tabs, count: number): Promise<Row[
     const stop = (): Promise<void> => bystander.evaluate(() => window.bulkBench.stop());
     const [times] = await Promise.all([
       bystander.evaluate(() => window.bulkBench.bystand()),
-      work().finally(stop),
+      work().then(stop),
     ]);
     return median(times);
   };

@@ -174,8 +174,9 @@ class TransactionRun implements Transaction {
     const items = this.#items(true);
     const batches = this.#batches.items(items);
     const isDone = this.#writes.size + batches.length === 0 && this.#isOneMoment;
-    if (isDone || (await this.#commit([...items, ...batches], attempt)))
+    if (isDone || (await this.#commit([...items, ...batches], attempt))) {
       return { isDone: true, value };
+    }
     if (batches.length === 0) return { isDone: false };
     const text = 'the transaction could not insert its rows as a batch; nothing was written';
     throw new TabringError('conflict', text);
@@ -433,8 +434,9 @@ class TransactionRun implements Transaction {
     if (result.type !== 'committed') throw this.#ports.refusal(result);
     items.forEach(({ key, value, batch }, i) => {
       const version = result.versions[i];
-      if (version && !batch)
+      if (version && !batch) {
         this.#committed.set(key, { base: version.counter, wasAbsent: value === null });
+      }
     });
     return true;
   }

@@ -86,8 +86,9 @@ async function begin(batches: Batches, rows: readonly PlannedRow[], job: Job): P
     await batches.add(keys, async onProgress => {
       for (const key of keys) options.onWrite(key);
       // A single row may be larger than a batch, and gains nothing from one.
-      if (keys.length > 1 && (await insertIfNew(layout, schema, batch, bulkOptions(options))))
+      if (keys.length > 1 && (await insertIfNew(layout, schema, batch, bulkOptions(options)))) {
         return;
+      }
       await writeEach(batch.rows, job, onProgress);
     });
   }

@@ -177,8 +177,9 @@ export class PeerCalls {
   #weightOf(op: PeerOp): number {
     if (op.type === 'get' && this.#areValuesSmall) return ITEM_WEIGHT;
     const items = op.type === 'put' ? [op] : op.type === 'commit' ? op.items : [];
-    if (items.length === 0 || items.length > UNIT_ITEMS_MAX || items.some(one => 'batch' in one))
+    if (items.length === 0 || items.length > UNIT_ITEMS_MAX || items.some(one => 'batch' in one)) {
       return 1;
+    }
     const bytes = items.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     return Math.min(1, Math.max(items.length * ITEM_WEIGHT, bytes / SHARED_BYTES_MAX));
   }

@@ -138,8 +138,9 @@ describe('tabs of an earlier release and of today’s', () => {
       });
       const olds: Tab[] = [];
       for (let i = 0; i < 2; i++) await untilJoined((olds[i] = await browser.openTab(FIRST)));
-      for (const old of olds)
+      for (const old of olds) {
         await old.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
+      }
       await writer.evaluate(() => localStorage.setItem('over', '1'));
       const written = await writing;
       assert.ok(written.includes(true) && written.includes(false), written.join());

@@ -64,8 +64,9 @@ export class CommitEnds {
     this.#ends.set(of, { end, by });
     for (const { key } of items.filter(({ version }) => version)) {
       const rival = this.#writers.get(key);
-      if (rival)
+      if (rival) {
         this.violation ??= `of two that wrote the same, both are committed: ${rival} and ${of}`;
+      }
       this.#writers.set(key, of);
     }
   }

@@ -187,8 +187,9 @@ export class CommitWorld implements World {
       }
       if (contents.size > 1) return `owners have ${[...contents].join(' and ')}`;
       const isWritten = !contents.has(`1 of ${FOUNDER}`);
-      if (isWritten !== this.#ends.isWritten(key))
+      if (isWritten !== this.#ends.isWritten(key)) {
         return `what is there is ${[...contents].join()}`;
+      }
     }
     for (const { name, keeper, transactions } of this.#peers.values()) {
       if (keeper.parts.locks.size > 0) return `${name} ${transactions.leftovers().join(', ')}`;

@@ -217,8 +217,9 @@ export class TransactionWorkload implements Workload {
     runSimulated(sim, host, open.run.transaction, attempt, leftMs, end => {
       this.#open.delete(open);
       this.#record(open, end, sim.nowMs);
-      if (end.outcome === 'committed' && open.run.transaction.inserts?.().length)
+      if (end.outcome === 'committed' && open.run.transaction.inserts?.().length) {
         this.#batchCount += 1;
+      }
       if (!end.isConflict || attempt >= ATTEMPTS_MAX || leftMs < 1_000) {
         return this.#onEnd(open, end.outcome, attempt, beganMs);
       }

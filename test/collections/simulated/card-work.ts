@@ -128,8 +128,9 @@ export class CardWork {
   /** Transactions that begin together share a plan. */
   async #insertTogether(page: Page): Promise<void> {
     const ends = await Promise.allSettled([0, 1, 2].map(() => this.#insert(page)));
-    for (const end of ends)
+    for (const end of ends) {
       if (end.status === 'rejected' && !isExpected(end.reason)) throw end.reason;
+    }
   }
 
   async #insertMany({ cards }: Page): Promise<void> {
