@@ -178,6 +178,25 @@ describe('damage to a store with blocks', () => {
     }));
 });
 
+describe('a peer that hands many items over', () => {
+  it('drops them in several steps', () => {
+    const sim = new Simulation({ seed: 1, slotCount: 16, hasCodec: false });
+    const host = sim.addPeer();
+    sim.run(1_000);
+    const version = { counter: 1, writer: host.id, incarnation: 1 };
+    const { items } = host.peer!.keeper!;
+    for (let i = 0; i < 3_000; i++)
+      items.put({ key: `key ${i}`, version, value: Uint8Array.of(1) });
+    const heir = sim.addPeer();
+    sim.run(5_000);
+    const sizes = new Set<number>();
+    sim.onStep.push(() => sizes.add(items.size));
+    sim.leave(host);
+    expect(sim.runUntil(() => host.peer === null, 20_000)).to.equal(true);
+    expect([sizes.size, items.size, heir.peer!.keeper!.items.size]).to.deep.equal([4, 0, 3_000]);
+  });
+});
+
 describe('a tab at its limit', () => {
   const refusal = (writing: Promise<unknown>): Promise<unknown> =>
     writing.then(

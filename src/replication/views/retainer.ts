@@ -8,6 +8,9 @@ import { isNewer, isSameEpoch, replicasOf, type View } from './view.ts';
 const ASK_MS = 250;
 const ASK_MS_MAX = 4_000;
 
+/** About so many items are dropped in one step: more would block the page. */
+const DROPPED_COUNT_MAX = 1_000;
+
 /**
  * Retains the data of cells with new owners until all of these have it, and drops it then. A former owner may be the
  * only one that has some value.
@@ -91,9 +94,11 @@ export class Retainer {
   }
 
   #release(kept: readonly number[], out: ReplicaOut): void {
-    const { slots, placement } = this.#parts;
+    const { slots, items, placement } = this.#parts;
     const released: number[] = [];
+    let droppedCount = 0;
     for (const slot of kept) {
+      if (droppedCount >= DROPPED_COUNT_MAX) break; // The other slots follow in the next step.
       const known = slots.get(slot);
       const held = this.#holding.get(slot);
       if (!known || held?.epoch !== known.view.epoch) continue;
@@ -102,6 +107,7 @@ export class Retainer {
       if (all.size < placement.degree) continue;
       slots.release(slot);
       released.push(slot);
+      if (known.cells.size === 0) droppedCount += items.countIn(slot);
     }
     if (released.length === 0) return;
     slots.flush(out);
