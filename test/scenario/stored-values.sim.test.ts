@@ -185,8 +185,9 @@ describe('a peer that hands many items over', () => {
     sim.run(1_000);
     const version = { counter: 1, writer: host.id, incarnation: 1 };
     const { items } = host.peer!.keeper!;
-    for (let i = 0; i < 3_000; i++)
+    for (let i = 0; i < 3_000; i++) {
       items.put({ key: `key ${i}`, version, value: Uint8Array.of(1) });
+    }
     const heir = sim.addPeer();
     sim.run(5_000);
     const sizes = new Set<number>();

@@ -203,6 +203,18 @@ describe('the journal and the blocks of a store', () => {
     }
   });
 
+  it('delete the record of a large transaction as soon as it shrinks or ends', () => {
+    const disk = new SimulatedBlocks(LAYOUT);
+    const part = { table: 'transactions', key: 'part' } as const;
+    for (const value of ['decided', undefined]) {
+      disk.write([{ ...part, value: new Uint8Array(300_000) }]);
+      expect(disk.table('transactions').size).to.equal(1);
+      disk.write([{ ...part, value }]);
+      expect(disk.table('transactions').size).to.equal(0);
+      expect(contentOf(disk.open()).get('transactions part')).to.equal(value);
+    }
+  });
+
   it('sort the items of a block', () => {
     const disk = compacted(['c', 'a', 'd', 'b'], LAYOUT);
     const [[number, block] = []] = disk.table('blocks');

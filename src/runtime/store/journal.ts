@@ -233,15 +233,12 @@ export class Journal {
   /** Adds the request to the change's table, if it needs one, and returns its row, if it has one. */
   #rowOf(change: SealedChange, requests: StoreRequest[]): Row | null {
     const { table, key, value, head } = change;
-    if (table === 'transactions') {
-      const isLarge = value !== undefined && value.length > LARGE_TRANSACTION_BYTES;
-      if (isLarge) requests.push(this.#toTable(change));
-      return [1, key, isLarge || (value ?? null)];
-    }
-    if (table !== 'items' || head) requests.push(this.#toTable(change));
-    // The former value is deleted at once: a full store needs the room.
+    const number = JOURNALED.findIndex(one => one === table);
+    const isLarge = table === 'transactions' && (value?.length ?? 0) > LARGE_TRANSACTION_BYTES;
+    if (number < 0 || isLarge || head) requests.push(this.#toTable(change));
+    // The former value is deleted at once: a full store needs the room, and a start would read a transaction's.
     else if (this.#inTable.has(placeOf(table, key))) requests.push(this.#toTable({ table, key }));
-    return table === 'items' ? [0, key, head ?? value ?? null] : null;
+    return number < 0 ? null : [number, key, isLarge || (head ?? value ?? null)];
   }
 
   #add(rows: readonly Row[]): StoreRequest {
