@@ -2,13 +2,14 @@
 import { runCrowd } from './crowd.ts';
 import { median } from '../quantile.ts';
 
-const CROWD = { seed: 1, readerCount: 200, pieceCount: 48, freeRiderRatio: 0.25 };
+const CROWD = { readerCount: 200, pieceCount: 48, freeRiderRatio: 0.25 };
 const LINES = { uplinkKbps: 4_000, seedKbps: 16_000 };
 
 const CASES = [
-  ['tit-for-tat, finished readers leave', { isChoking: true, leaves: true }],
-  ['no choking, finished readers leave', { isChoking: false, leaves: true }],
-  ['tit-for-tat, finished readers stay', { isChoking: true, leaves: false }],
+  ['tit-for-tat, run 1', { seed: 1, leaves: true }],
+  ['tit-for-tat, run 2', { seed: 2, leaves: true }],
+  ['no choking', { seed: 1, leaves: true, isChoking: false }],
+  ['tit-for-tat, finished readers stay', { seed: 1, leaves: false }],
 ] as const;
 
 console.log('| 200 readers | uploaders | free riders | ratio | received twice |');

@@ -36,6 +36,14 @@ describe('the choker', () => {
     expect([...new Set(rounds.flat())]).to.have.members(KEYS);
   });
 
+  it('ends a turn after three rounds, or sooner on a fast uplink', () => {
+    const firstServed = (rate: number): number[] =>
+      served(4, () => ({}), { rateOf: () => rate }).map(([first]) => first!);
+    const [slow, fast] = [firstServed(100), firstServed(2_000)];
+    expect(slow.map(first => first === slow[0])).to.eql([true, true, true, false]);
+    expect(fast[1]).to.not.equal(fast[0]);
+  });
+
   it('gives repair one place in four, and all of them if no reader waits', () => {
     for (const keys of served(6, key => ({ isRepair: key < 4 }))) {
       expect(keys.map(key => key < 4)).to.eql([true, false, false, false]);

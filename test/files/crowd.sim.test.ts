@@ -17,7 +17,7 @@ describe('a crowd of readers', () => {
   }
 
   itLong('is served whole by a seed that has too few pipes, if no reader uploads', async () => {
-    const options = { seed: 1, readerCount: 24, pieceCount: 1, uplinkKbps: 8_000 };
+    const options = { seed: 1, readerCount: 24, pieceCount: 4, uplinkKbps: 8_000 };
     const { seedCopies } = await runCrowd({ ...options, freeRiderRatio: 1 });
     expect(seedCopies).to.be.within(24, 25);
   });

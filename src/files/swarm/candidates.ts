@@ -17,6 +17,8 @@ type Candidate = {
   /** Failures since the peer last delivered. */
   failureCount: number;
   retryMs: number;
+  /** Whether it had the whole file when it last was a source. */
+  isComplete?: boolean;
 };
 
 /** The peers that may have a file, and when each of them may be asked. It does no I/O. */
@@ -47,6 +49,12 @@ export class Candidates {
     if (candidate) Object.assign(candidate, { failure: null, failureCount: 0, retryMs: 0 });
   }
 
+  /** Records that the peer has the whole file. It is then worth waiting for while it is busy. */
+  markComplete(peer: PeerId): void {
+    const candidate = this.#get(peer);
+    if (candidate) candidate.isComplete = true;
+  }
+
   fail(peer: PeerId, failure: Failure, { nowMs, random }: { nowMs: number; random: number }): void {
     const candidate = this.#get(peer);
     if (!candidate) return;
@@ -73,8 +81,9 @@ export class Candidates {
 
   /** The peers that are worth waiting for: those that have not failed, and holders that are only busy. */
   promising(): PeerId[] {
-    const named = [...this.#named.values()].filter(c => isPromising(c) || c.failure === 'busy');
-    return [...named, ...[...this.#readers.values()].filter(isPromising)].map(({ peer }) => peer);
+    return [...this.#named.values(), ...this.#readers.values()]
+      .filter(c => isPromising(c) || (c.failure === 'busy' && (c.isComplete || this.isNamed(c.peer))))
+      .map(({ peer }) => peer);
   }
 
   /** Whether the last attempt with any peer ended in this way. */

@@ -1,8 +1,14 @@
 /** Three places go by merit, and one by lot. */
 const PLACE_COUNT_MIN = 4;
 
-/** The lot is drawn again, and readers of equal merit take turns, after this many rounds. */
+export const CHOKE_ROUND_MS = 2_000;
+
+/**
+ * The lot is drawn again, and readers of equal merit take turns, after this many rounds or this many bytes for each
+ * place. A reader that gets many pieces from a seed in one turn needs long to pass them on.
+ */
 const TURN_ROUNDS = 3;
+const TURN_BYTES = 512 * 1024;
 
 /** All readers are served for one round in this many, which measures the uplink again. */
 const MEASURE_ROUNDS = 30;
@@ -49,6 +55,7 @@ export class Choker<K> implements ChokePolicy<K> {
   #capacity = 0;
   /** The number of rounds since all applicants were served. */
   #limitedRounds = 0;
+  #turn = { roundCount: 0, bytes: 0 };
 
   constructor(random: () => number) {
     this.#random = random;
@@ -61,11 +68,19 @@ export class Choker<K> implements ChokePolicy<K> {
       this.#limitedRounds >= MEASURE_ROUNDS ||
       (this.#limitedRounds === 0 && !wasBacklogged);
     if (!isOpen) this.#resize(bytesPerMs);
-    this.#queue(keys, this.#limitedRounds % TURN_ROUNDS === 0);
+    this.#queue(keys, this.#endsTurn(bytesPerMs));
     this.#served = isOpen ? keys : this.#choose(applicants);
     const choked = new Set([...keys].filter(key => !this.#served.has(key)));
     this.#limitedRounds = choked.size > 0 ? this.#limitedRounds + 1 : 0;
     return choked;
+  }
+
+  #endsTurn(bytesPerMs: number): boolean {
+    const roundCount = this.#turn.roundCount + 1;
+    const bytes = this.#turn.bytes + (bytesPerMs * CHOKE_ROUND_MS) / this.#placeCount;
+    const isOver = this.#limitedRounds === 0 || roundCount >= TURN_ROUNDS || bytes >= TURN_BYTES;
+    this.#turn = isOver ? { roundCount: 0, bytes: 0 } : { roundCount, bytes };
+    return isOver;
   }
 
   #resize(bytesPerMs: number): void {

@@ -71,7 +71,10 @@ export class Download {
         for (const peer of peers as PeerId[]) this.candidates.refer(peer);
         this.#connect();
       },
-      onFailure: (source, failure) => this.#fail(source.peer, failure),
+      onFailure: ({ peer, isActive, pieces }, failure) => {
+        if (isActive && pieces.isFull) this.candidates.markComplete(peer);
+        this.#fail(peer, failure);
+      },
     };
   }
 
@@ -136,7 +139,7 @@ export class Download {
 
   #replaceSource(nowMs: number): void {
     this.#progressMs = nowMs;
-    if (this.#freeCount() > 0 || this.#untried().length === 0) return;
+    if (this.#freeCount(false) > 0 || this.#untried().length === 0) return;
     const { copy } = this.#ports;
     const { windows } = this.#ports.wishes();
     const isWanted = (index: number): boolean =>
@@ -159,8 +162,11 @@ export class Download {
     return peer !== this.#ports.context.ring.id && !this.#ports.neighbours.isBanned(peer);
   }
 
-  /** How many more peers may be asked now. A small file needs few. */
-  #freeCount(): number {
+  /**
+   * How many more peers may be asked now. A small file needs few. One pipe is reserved for a named holder, which
+   * may be busy now and is the only one that is sure to have every piece.
+   */
+  #freeCount(isForHolder: boolean): number {
     const { manifest } = this.#ports.copy;
     const wanted = Math.max(DIALED_COUNT_MIN, Math.ceil((manifest?.pieceCount ?? 0) / 2));
     const own = [...this.#sources.values()].filter(({ peer }) => !this.#guests.has(peer));
@@ -169,14 +175,16 @@ export class Download {
       ...own.map(s => (s.isActive ? Infinity : s.heardMs)),
     ];
     const promptCount = sinceMs.filter(atMs => this.#nowMs - atMs < SLOW_MS).length;
-    return Math.min(wanted - promptCount, DIALED_COUNT_MAX - sinceMs.length);
+    const peers = [...this.#dialing.keys(), ...this.#sources.keys()];
+    const reservedCount = isForHolder || peers.some(p => this.candidates.isNamed(p)) ? 0 : 1;
+    return Math.min(wanted - promptCount, DIALED_COUNT_MAX - reservedCount - sinceMs.length);
   }
 
   #connect(): void {
     const { neighbours, context } = this.#ports;
-    if (!this.#ports.wishes().isWanting) return;
+    if (!this.#ports.wishes().isWanting || this.#freeCount(true) <= 0) return;
     for (const peer of this.#untried()) {
-      if (this.#freeCount() <= 0) return;
+      if (this.#freeCount(this.candidates.isNamed(peer)) <= 0) return;
       if (!neighbours.canUse(peer)) continue;
       const neighbour = neighbours.find(peer);
       if (neighbour) this.#subscribe(neighbour);

@@ -1,5 +1,5 @@
 import type { PeerId, Pipe } from '../../index.ts';
-import type { ChokePolicy } from './choker.ts';
+import { CHOKE_ROUND_MS, type ChokePolicy } from './choker.ts';
 import type { Context } from './context.ts';
 import { Neighbour, type NeighbourEvents } from './neighbour.ts';
 import { Recent } from './recent.ts';
@@ -12,8 +12,6 @@ const READER_PIPE_COUNT_MAX = 20;
 /** An unused pipe stays open for the next file; only briefly if the tab has too many. */
 const IDLE_MS = 5_000;
 const CROWDED_IDLE_MS = 500;
-
-const CHOKE_ROUND_MS = 2_000;
 
 /** The share of a disk's merit that is left after each round: half in about six seconds. */
 const MERIT_DECAY = 0.8;

@@ -2,11 +2,11 @@ import type { PeerId } from '../../index.ts';
 import type { FileId } from '../types.ts';
 import type { Context } from './context.ts';
 import { Download, type DownloadPorts, type Wishes } from './download.ts';
+import { Handouts } from './handouts.ts';
 import { LocalCopy } from './local-copy.ts';
 import type { Neighbour } from './neighbour.ts';
 import type { Neighbours } from './neighbours.ts';
 import type { Window } from './picker.ts';
-import { Recent } from './recent.ts';
 import { Upload, type UploadPorts } from './upload.ts';
 
 /** One call's interest in a file. */
@@ -40,7 +40,7 @@ export class Share {
     this.#uploading = {
       ...common,
       uploads: new Set(),
-      given: new Recent(1_024),
+      handouts: new Handouts(),
       refer: peer => ports.refer(id, peer),
       onReader: peer => this.download.meet(peer),
     };

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../index.ts';
-import { MANIFEST_BYTES_MAX, PIECE_COUNT_MAX, type Bytes } from '../manifest.ts';
+import { MANIFEST_BYTES_MAX, type Bytes } from '../manifest.ts';
 import type { FileId } from '../types.ts';
 import { Bitmap } from './bitmap.ts';
 import type { Context } from './context.ts';
@@ -37,7 +37,7 @@ export interface SourceEvents {
 /** This tab's subscription to one file of one neighbour. */
 export class Source implements Incoming, Supplier {
   readonly neighbour: Neighbour;
-  pieces = new Bitmap(PIECE_COUNT_MAX);
+  pieces = new Bitmap(0);
   /** Whether the holder has accepted the subscription. */
   isActive = false;
   /** Whether the holder has found a damaged piece on its disk. */
@@ -172,16 +172,19 @@ export class Source implements Incoming, Supplier {
   #onOffer({ bitmap, peers, manifest }: Extract<ReaderMessage, { type: 'offer' }>): void {
     this.isActive = true;
     this.usefulMs = this.#nowMs;
-    this.pieces = new Bitmap(this.pieces.length, bitmap);
+    this.pieces = new Bitmap(8 * bitmap.length, bitmap);
     // A lone reader fetches in order, which is faster for the disk. Several readers must not all want the same piece.
-    if (peers.length > 0) this.#scatter();
+    if (peers.length > 0) {
+      this.cursor = Math.floor(this.#context.ring.environment.random() * this.pieces.length);
+    }
     this.#void();
     if (manifest) this.#events.onManifest(this, manifest.slice());
     this.#events.onReferral(peers);
     this.#events.onChange(this);
   }
 
-  #onRefuse({ reason, peers }: Extract<ReaderMessage, { type: 'refuse' }>): void {
+  #onRefuse({ reason, peers, manifest }: Extract<ReaderMessage, { type: 'refuse' }>): void {
+    if (manifest) this.#events.onManifest(this, manifest.slice());
     this.#events.onReferral(peers);
     this.#events.onFailure(this, reason);
   }
@@ -216,7 +219,7 @@ export class Source implements Incoming, Supplier {
     const { type, piece } = message;
     if (type === 'defer') {
       this.#deferredUntilMs.set(piece, this.#nowMs + DEFER_MS);
-      this.#scatter();
+      this.cursor = message.instead;
     } else if (this.pieces.set(piece, type === 'have') && type === 'have') {
       this.usefulMs = this.#nowMs;
     }
@@ -226,11 +229,6 @@ export class Source implements Incoming, Supplier {
       this.#events.onVoid(this, piece);
     }
     this.#events.onChange(this);
-  }
-
-  #scatter(): void {
-    const pieceCount = this.pieces.bytes.findLastIndex(byte => byte !== 0) * 8 + 8;
-    this.cursor = Math.floor(this.#context.ring.environment.random() * pieceCount);
   }
 
   #void(): void {

@@ -119,7 +119,8 @@ export class Swarm {
     if (isKnown && neighbour.outgoing.size < UPLOAD_COUNT_MAX) {
       this.#open(id).serve(neighbour, isRepair);
     } else {
-      neighbour.send({ type: 'refuse', id, reason: isKnown ? 'busy' : 'missing', peers: [] });
+      const reason = isKnown ? 'busy' : 'missing';
+      neighbour.send({ type: 'refuse', id, reason, peers: [], manifest: null });
     }
   }
 

@@ -2,6 +2,7 @@ import { bytesToHex } from '@noble/hashes/utils.js';
 import type { PeerId } from '../../index.ts';
 import { FilesError } from '../errors.ts';
 import type { Context } from './context.ts';
+import type { Handouts, Taker } from './handouts.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Neighbour, Outgoing } from './neighbour.ts';
 import type { Neighbours } from './neighbours.ts';
@@ -25,17 +26,13 @@ const SHORT_MANIFEST_BYTES = 4_200;
 const PROOF_MS = 15_000;
 const GRANT_MS = 60_000;
 
-/** For this long, a seed expects the reader of a piece to pass it on. */
-const SPREAD_MS = 8_000;
-
 /** What the uploads of one file share. */
 export interface UploadPorts {
   readonly context: Context;
   readonly neighbours: Neighbours;
   readonly copy: LocalCopy;
   readonly uploads: Set<Upload>;
-  /** The reader to which each piece was given first, lately. */
-  readonly given: Recent<number, { readonly to: Upload; readonly atMs: number }>;
+  readonly handouts: Handouts;
   /** Other recent readers of the file. The peer is remembered as one. */
   refer(peer: PeerId): string[];
   /** Called when a reader has been admitted. */
@@ -43,13 +40,14 @@ export interface UploadPorts {
 }
 
 /** Serves one file to one neighbour. */
-export class Upload implements Outgoing {
+export class Upload implements Outgoing, Taker {
   isAdmitted = false;
   isRepair: boolean;
   readonly #ports: UploadPorts;
   readonly #neighbour: Neighbour;
   /** Pieces for which the reader was sent to other readers, and when. */
   readonly #deferred = new Recent<number, number>(256);
+  #wasServed = false;
   #access:
     | { readonly type: 'challenged'; readonly nonce: string; readonly untilMs: number }
     | { readonly type: 'deciding' | 'granted'; readonly untilMs: number } = {
@@ -63,12 +61,21 @@ export class Upload implements Outgoing {
     this.#ports = ports;
   }
 
+  get isServed(): boolean {
+    return this.#isOpen && !this.#neighbour.isChoked;
+  }
+
   get #isOpen(): boolean {
     return this.#ports.uploads.has(this);
   }
 
   get #nowMs(): number {
     return this.#ports.context.ring.environment.now();
+  }
+
+  get #shortManifest(): Uint8Array | null {
+    const bytes = this.#ports.copy.manifest?.bytes;
+    return bytes && bytes.length <= SHORT_MANIFEST_BYTES ? bytes : null;
   }
 
   start(): void {
@@ -94,12 +101,14 @@ export class Upload implements Outgoing {
   }
 
   async answer(block: number): Promise<Message | null> {
-    const { copy, context } = this.#ports;
+    const { copy, context, handouts } = this.#ports;
     try {
       const piece = await copy.read(pieceOf(block));
       if (!piece) return this.#stateOf(pieceOf(block), false);
       const offset = (block % BLOCKS_PER_PIECE) * BLOCK_BYTES;
       const bytes = piece.subarray(offset, offset + BLOCK_BYTES);
+      this.#wasServed = true;
+      if (offset + BLOCK_BYTES >= piece.length) handouts.complete(pieceOf(block), this);
       return { type: 'block', id: copy.id, block, bytes };
     } catch (error) {
       // The reader turns to other holders.
@@ -163,23 +172,37 @@ export class Upload implements Outgoing {
     }
     if (!this.#isOpen) return;
     const peers = this.#ports.refer(this.#neighbour.peer);
+    if (!neighbours.canAdmit(this.#neighbour)) this.#makeRoom();
     if (!neighbours.canAdmit(this.#neighbour)) return this.#refuse('busy', peers);
     this.isAdmitted = true;
     this.#offer(peers);
     this.#ports.onReader(this.#neighbour.peer);
   }
 
+  /**
+   * Dismisses a reader that has had its turn, and from which this tab fetches nothing. Otherwise a seed would serve
+   * only its first readers, which mostly know each other, and pieces would reach the rest of a crowd late.
+   */
+  #makeRoom(): void {
+    for (const upload of this.#ports.uploads) {
+      const { isChoked, incoming, outgoing, peer } = upload.#neighbour;
+      if (!upload.#wasServed || !isChoked || incoming.size > 0 || outgoing.size > 1) continue;
+      upload.#refuse('busy', this.#ports.refer(peer));
+      return this.#neighbour.setChoked(true); // The newcomer waits for its turn.
+    }
+  }
+
   #offer(peers: string[]): void {
-    const { id, manifest, pieces } = this.#ports.copy;
-    const short = manifest && manifest.bytes.length <= SHORT_MANIFEST_BYTES ? manifest.bytes : null;
+    const [{ id, pieces }, manifest] = [this.#ports.copy, this.#shortManifest];
     this.#neighbour.dequeue(this, () => true); // An offer makes the reader repeat its requests.
-    this.#neighbour.send({ type: 'offer', id, bitmap: pieces.bytes, peers, manifest: short });
+    this.#neighbour.send({ type: 'offer', id, bitmap: pieces.bytes, peers, manifest });
   }
 
   #refuse(reason: Refusal, peers: string[] = []): void {
     if (!this.#isOpen) return;
     this.onEnd();
-    this.#neighbour.send({ type: 'refuse', id: this.#ports.copy.id, reason, peers });
+    const manifest = reason === 'busy' ? this.#shortManifest : null;
+    this.#neighbour.send({ type: 'refuse', id: this.#ports.copy.id, reason, peers, manifest });
   }
 
   #sendManifest(offset: number): void {
@@ -189,7 +212,7 @@ export class Upload implements Outgoing {
   }
 
   #onRequest(block: number): void {
-    const [{ copy }, neighbour, piece] = [this.#ports, this.#neighbour, pieceOf(block)];
+    const [{ copy, context, handouts }, neighbour, piece] = [this.#ports, this.#neighbour, pieceOf(block)];
     neighbour.didRequest = true;
     if (neighbour.isChoked) return;
     // Requests that cross a `choke` or an `offer` are repeated, so twice the limit can be honest.
@@ -198,7 +221,8 @@ export class Upload implements Outgoing {
     } else if (!copy.pieces.has(piece)) {
       neighbour.send(this.#stateOf(piece, false));
     } else if (this.#defers(block)) {
-      neighbour.send({ type: 'defer', id: copy.id, piece });
+      const instead = handouts.leastRecent(copy.pieces.length, context.ring.environment.random());
+      neighbour.send({ type: 'defer', id: copy.id, piece, instead });
     } else {
       neighbour.enqueue(this, block);
     }
@@ -206,15 +230,11 @@ export class Upload implements Outgoing {
 
   /** A busy seed gives unsent pieces first. A reader that asks again after its pause gets the piece anyway. */
   #defers(block: number): boolean {
-    const { copy, given, neighbours } = this.#ports;
+    const { copy, handouts, neighbours } = this.#ports;
     const [piece, nowMs] = [pieceOf(block), this.#nowMs];
     if (!copy.pieces.isFull || this.#neighbour.pipe.isLocal) return false;
-    const first = given.get(piece);
-    if (!first || !first.to.#isOpen || nowMs - first.atMs > SPREAD_MS) {
-      given.set(piece, { to: this, atMs: nowMs });
-      return false;
-    }
-    if (first.to === this || !neighbours.isBusyBeside(this.#neighbour)) return false;
+    const taker = handouts.assign(piece, this, nowMs);
+    if (taker === this || !neighbours.isBusyBeside(this.#neighbour)) return false;
     const deferredMs = this.#deferred.get(piece);
     if (deferredMs === undefined) this.#deferred.set(piece, nowMs);
     return nowMs - (deferredMs ?? nowMs) < DEFER_MS / 2;

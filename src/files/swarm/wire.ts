@@ -30,6 +30,7 @@ const piece = upTo(PIECE_COUNT_MAX - 1);
 const block = upTo(PIECE_COUNT_MAX * BLOCKS_PER_PIECE - 1);
 const offset = upTo(MANIFEST_BYTES_MAX);
 const peers = v.pipe(v.array(text(256)), v.maxLength(REFERRAL_COUNT_MAX));
+const shortManifest = v.nullable(binary(MANIFEST_PART_BYTES));
 
 const TO_HOLDER = [
   /** Subscribes to a file. The holder answers with `offer` or `refuse`, possibly after a `challenge`. */
@@ -57,22 +58,23 @@ const TO_READER = [
     id,
     bitmap: binary(PIECE_COUNT_MAX / 8),
     peers,
-    manifest: v.nullable(binary(MANIFEST_PART_BYTES)),
+    manifest: shortManifest,
   }),
-  /** Refuses or ends a subscription. */
+  /** Refuses or ends a subscription. `busy` comes with what the reader needs to turn to other readers. */
   v.object({
     type: v.literal('refuse'),
     id,
     reason: v.picklist(['missing', 'denied', 'busy']),
     peers,
+    manifest: shortManifest,
   }),
   /** A part of the manifest. A part that is shorter than `MANIFEST_PART_BYTES` is the last one. */
   v.object({ type: v.literal('manifest'), id, offset, bytes: binary(MANIFEST_PART_BYTES) }),
   v.object({ type: v.literal('have'), id, piece }),
   /** The holder no longer has a piece, and drops the requests for it. */
   v.object({ type: v.literal('lack'), id, piece, isDamaged: v.boolean() }),
-  /** The holder has just given this piece to another reader, and asks for a different request. */
-  v.object({ type: v.literal('defer'), id, piece }),
+  /** The holder has just given this piece to another reader, and suggests a different one. */
+  v.object({ type: v.literal('defer'), id, piece, instead: piece }),
   v.object({ type: v.literal('block'), id, block, bytes: binary(BLOCK_BYTES) }),
 ] as const;
 
