@@ -2,6 +2,7 @@ import type { Files } from '../files/index.ts';
 import type { Environment, PeerId } from '../index.ts';
 import { Slot, type Entry, type Stored } from './directory.ts';
 import { matchesIntegrity } from './integrity.ts';
+import { Lottery } from './lottery.ts';
 import { Patience } from './patience.ts';
 import { BODY_BYTES_MAX, freshnessOf, isActive, isFresh, sharedHeaders } from './responses.ts';
 
@@ -12,6 +13,12 @@ const CLAIM_FACTOR = 20;
 
 /** Requests that compete for a claim are this much more patient: their transactions conflict, and they share one holder. */
 const CROWD_FACTOR = 5;
+
+/**
+ * A tab makes this many claims at a time, in random order. Tabs that want the same URLs then claim different ones,
+ * instead of conflicting on each.
+ */
+const CLAIMING_COUNT_MAX = 3;
 
 /** How long a URL whose response was not shared is left to the origin. */
 const PASS_MS = 10_000;
@@ -44,6 +51,7 @@ export class SharedCache {
   readonly #environment: Environment;
   readonly #patience: Patience;
   readonly #patienceMs: number;
+  readonly #claiming: Lottery;
   readonly #fetch: typeof fetch;
 
   constructor(files: Files, patienceMs: number, fetchOrigin: typeof fetch) {
@@ -51,6 +59,7 @@ export class SharedCache {
     this.#environment = files.ring.environment;
     this.#patience = new Patience(files);
     this.#patienceMs = patienceMs;
+    this.#claiming = new Lottery(CLAIMING_COUNT_MAX, () => this.#environment.random());
     this.#fetch = fetchOrigin;
   }
 
@@ -75,17 +84,25 @@ export class SharedCache {
       run(factor, signal => this.#read(slot, entry, { ...wanted, signal }));
     const first = await run(1, signal => slot.read({ signal }));
     if (first?.type !== 'claim' && this.#isFresh(first)) return read(1, first);
-    const { token } = wanted;
     const claimMs = CLAIM_FACTOR * this.#patienceMs;
-    const claim = (former: Entry | undefined): Entry | undefined =>
-      this.#isFresh(former) ? former : { type: 'claim', token, ...this.#lasting(claimMs) };
     const entry = this.#isFresh(first)
       ? first
-      : await run(CROWD_FACTOR, signal => slot.update(claim, { signal }));
+      : await run(CROWD_FACTOR, signal => this.#claim(slot, { ...wanted, signal }, claimMs));
     if (entry?.type !== 'claim') return read(CROWD_FACTOR, entry);
-    if (entry.token === token) return null;
+    if (entry.token === wanted.token) return null;
     const limit = AbortSignal.any([wanted.signal, this.#environment.timeout(claimMs)]);
     return read(CROWD_FACTOR, await slot.afterClaim(limit));
+  }
+
+  /** Enters the request's claim, unless there is a fresh entry. Resolves to the entry that then stands. */
+  #claim(slot: Slot, { token, signal }: Wanted, claimMs: number): Promise<Entry | undefined> {
+    const claim = (former: Entry | undefined): Entry | undefined =>
+      this.#isFresh(former) ? former : { type: 'claim', token, ...this.#lasting(claimMs) };
+    return this.#claiming.run(signal, async didWait => {
+      // Another tab has probably claimed the URL meanwhile, and a read costs less than a transaction.
+      const entry = didWait ? await slot.read({ signal }) : undefined;
+      return this.#isFresh(entry) ? entry : slot.update(claim, { signal });
+    });
   }
 
   /** The whole body is read first, so that the origin can still take over. */
