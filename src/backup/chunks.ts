@@ -1,5 +1,3 @@
-import type { Environment } from '../index.ts';
-
 /** The unit of comparison: a change in place, or at a file's end, sends only the chunks that it touches. */
 export const CHUNK_BYTES = 2 ** 20;
 
@@ -11,13 +9,6 @@ export function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
     at += part.length;
   }
   return whole;
-}
-
-export async function hashOf(
-  environment: Environment,
-  bytes: Uint8Array<ArrayBuffer>,
-): Promise<Uint8Array<ArrayBuffer>> {
-  return new Uint8Array(await environment.external(crypto.subtle.digest('SHA-256', bytes)));
 }
 
 /** Cuts a stream into chunks of `size` bytes and a shorter last one. An empty stream has no chunk. */

@@ -1,6 +1,6 @@
 import { base64url } from 'jose';
-import { FilesError, type FileId, type Files } from '../files/index.ts';
-import { concat, hashOf } from './chunks.ts';
+import { FilesError, hashOf, type FileId, type Files } from '../files/index.ts';
+import { concat } from './chunks.ts';
 import { BackupError } from './errors.ts';
 import type { Keys } from './keys.ts';
 import type { SnapshotRecord } from './records.ts';
@@ -70,7 +70,7 @@ export class Packer {
   }
 
   async add(bytes: Uint8Array<ArrayBuffer>): Promise<Chunk> {
-    const hash = await hashOf(this.#files.ring.environment, bytes);
+    const hash = await hashOf(bytes, this.#files.ring.environment);
     const key = base64url.encode(hash);
     let place = this.#places.get(key);
     if (!place || !(await this.#isAvailable(place.pack))) {

@@ -1,6 +1,5 @@
-import type { FileId } from '../files/index.ts';
+import { hashOf, type FileId } from '../files/index.ts';
 import type { Environment } from '../index.ts';
-import { hashOf } from './chunks.ts';
 import { BackupError } from './errors.ts';
 import type { Chunk, Item } from './snapshot-index.ts';
 import type { RestoredItem } from './types.ts';
@@ -22,7 +21,7 @@ export async function* restoreItems(
     cache.set(position, pack);
     for (const oldest of [...cache.keys()].slice(0, -CACHED_PACKS)) cache.delete(oldest);
     const bytes = pack.slice(offset, offset + length);
-    if (String(await hashOf(environment, bytes)) === String(hash)) return new Blob([bytes]);
+    if (String(await hashOf(bytes, environment)) === String(hash)) return new Blob([bytes]);
     throw new BackupError('damaged', `a part of "${path}" fails its hash`);
   }
 

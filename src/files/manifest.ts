@@ -24,9 +24,9 @@ export interface Manifest {
   readonly bytes: Bytes;
 }
 
-/** SHA-256. Pages on plain HTTP have no WebCrypto, and use a slower implementation. */
-export async function hashOf(bytes: Bytes, environment: Environment): Promise<Uint8Array> {
-  if (!('subtle' in crypto)) return sha256(bytes);
+/** The SHA-256 hash of the bytes. Pages on plain HTTP have no WebCrypto, and use a slower implementation. */
+export async function hashOf(bytes: Bytes, environment: Environment): Promise<Bytes> {
+  if (!('subtle' in crypto)) return new Uint8Array(sha256(bytes));
   return new Uint8Array(await environment.external(crypto.subtle.digest('SHA-256', bytes)));
 }
 

@@ -1,7 +1,6 @@
 import { css, html, LitElement, type PropertyValues, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
-import mime from 'mime/lite';
 import { customElement, theme } from '../../elements/index.ts';
 import type { Files } from '../../files/index.ts';
 import type { FileEntry } from '../types.ts';
@@ -105,6 +104,7 @@ export class DrivePreview extends LitElement {
   async #fetch(signal: AbortSignal): Promise<Content> {
     const { files, entry } = this;
     if (entry.size === 0) return note('This file is empty.');
+    const { default: mime } = await import('mime/lite');
     // `.ts` is a registered type of video, but more often source code.
     const type = (!entry.name.endsWith('.ts') && mime.getType(entry.name)) || '';
     const medium = (['image', 'video', 'audio'] as const).find(each => type.startsWith(`${each}/`));
