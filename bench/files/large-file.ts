@@ -59,6 +59,7 @@ export async function largeFile(
         if (!isSame) throw new Error('the file has arrived with other content');
       })
     : 'not run: needs Linux';
+  console.error(`more memory: ${growth}`); // Progress.
   const tabs = { seed, reader, reopen: () => openSwarm(lab, second) };
   const { twiceRatio } = await killHalfWay(tabs, { size: sizes.killedBytes, seed: 2 });
   return [

@@ -1,3 +1,4 @@
+import { openDisk, PIECE_BYTES } from '../../src/files/disk/index.ts';
 import { openFiles } from '../../src/files/index.ts';
 import { Tabring } from '../../src/index.ts';
 
@@ -7,8 +8,10 @@ const PERIOD_WORDS = 1_000_003;
 const signaling = new URLSearchParams(location.search).get('signaling') ?? undefined;
 const ring = await Tabring.join({ network: 'swarm', signaling, role: 'member' });
 
+const disk = await openDisk(ring);
+
 // No browser keeps another's files, so every transfer is one that the test has asked for.
-const files = await openFiles(ring, { space: 0, copies: 1 });
+const files = await openFiles(ring, { space: 0, copies: 1, disk });
 
 /** The content of a made-up file. Its size is a multiple of four. */
 export type Content = { readonly size: number; readonly seed: number };
@@ -42,11 +45,19 @@ async function timeFetch(id: string): Promise<number> {
   return performance.now() - beganMs;
 }
 
-const swarm = { ring, files, add, hasContent, timeFetch };
+/** How much of a file has been flushed to this browser's disk. Its size is a multiple of a piece. */
+function storedBytes(id: string): number {
+  const file = disk.file(id);
+  return file ? file.size - file.missing * PIECE_BYTES : 0;
+}
+
+const swarm = { ring, files, add, hasContent, timeFetch, storedBytes };
 
 declare global {
   interface Window {
     swarm: typeof swarm;
+    /** The result of a read that takes longer than a call to the page may. */
+    outcome: string | undefined;
   }
 }
 

@@ -67,12 +67,14 @@ function overWebTorrent(tracker: string, pair: Pair): Way {
     });
 }
 
-/** The tabs stay open for all rounds, as their ring must outlive them. */
-async function overFiles(lab: Lab, [first, second]: Pair): Promise<Way> {
+/** The tabs stay open for all rounds, as their ring must outlive them. The rates of `add` go to the list. */
+async function overFiles(lab: Lab, [first, second]: Pair, addRates: number[]): Promise<Way> {
   const [sender, receiver] = [await openSwarm(lab, first), await openSwarm(lab, second)];
   await untilSettled([sender, receiver]);
   return async (size, seed) => {
+    const beganMs = performance.now();
     const id = await addTo(sender, { size, seed });
+    addRates.push(size / 1_000 / (performance.now() - beganMs));
     return receiver.evaluate(file => window.swarm.timeFetch(file), id);
   };
 }
@@ -91,8 +93,9 @@ export async function rates(
   { size, roundCount, tracker }: { size: number; roundCount: number; tracker: string },
 ): Promise<Row[]> {
   const pair = [await lab.launch({ profile: true }), await lab.launch({ profile: true })] as const;
+  const addRates: number[] = [];
   const ways = [
-    await overFiles(lab, pair),
+    await overFiles(lab, pair, addRates),
     overBareChannel(lab, pair),
     overWebTorrent(tracker, pair),
   ];
@@ -109,6 +112,7 @@ export async function rates(
   const against = (other: number[]): string =>
     `${(median(files) / median(other)).toFixed(2)} × (${shown(other)} MB/s)`;
   return [
+    [`${size / MIB} MiB added: hashed and stored`, `${shown(addRates)} MB/s`, ''],
     [`${size / MIB} MiB between two browsers, checked and stored`, `${shown(files)} MB/s`, ''],
     ['relative to a bare data channel', against(bare), '≥ 0.7 ×'],
     [`relative to WebTorrent ${version('webtorrent')}`, against(torrent), '≥ 1.3 ×'],

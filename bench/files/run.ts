@@ -15,8 +15,8 @@ export type Parts = {
 
 const FULL: Parts = {
   rates: { size: 256 * MIB, roundCount: 3 },
-  largeFile: { largeBytes: 1_024 * MIB, killedBytes: 256 * MIB },
-  sharedBytes: 32 * MIB,
+  largeFile: { largeBytes: 1_024 * MIB, killedBytes: 128 * MIB },
+  sharedBytes: 12 * MIB,
 };
 
 const tableOf = (rows: readonly Row[]): string =>

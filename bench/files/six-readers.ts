@@ -3,7 +3,8 @@ import { addTo, MIB, openSwarm, untilSettled } from './tabs.ts';
 import type { Row } from './row.ts';
 
 const READER_COUNT = 6;
-const UPLOAD_KBPS = 12_000;
+/** Low enough that seven tabs on two cores are limited by their uplinks. */
+const UPLOAD_KBPS = 4_000;
 
 /** One seed gives a file to one reader, and then another file to six. Each tab has its own browser context. */
 export async function sixReaders(lab: Lab, size: number): Promise<Row[]> {

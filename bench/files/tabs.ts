@@ -51,12 +51,25 @@ export function addTo(tab: Tab, content: Content): Promise<string> {
   return tab.evaluate(given => window.swarm.add(given), content);
 }
 
-export function hasContent(tab: Tab, id: string, content: Content): Promise<boolean> {
-  return tab.evaluate(given => window.swarm.hasContent(...given), [id, content] as const);
+export async function hasContent(tab: Tab, id: string, content: Content): Promise<boolean> {
+  const begin = (given: readonly [string, Content]): void => {
+    window.outcome = undefined;
+    void window.swarm
+      .hasContent(...given)
+      .then(String, String)
+      .then(outcome => (window.outcome = outcome));
+  };
+  await tab.evaluate(begin, [id, content] as const);
+  await tab.waitFor(() => window.outcome !== undefined, {
+    timeoutMs: 60_000 + content.size / 1_000,
+  });
+  const outcome = await tab.evaluate(() => window.outcome);
+  if (outcome !== 'true' && outcome !== 'false') throw new Error(outcome);
+  return outcome === 'true';
 }
 
 /**
- * Kills a reader's tab when half of a file has arrived, and reads the file in a new tab of its browser. Resolves to
+ * Kills a reader's tab when half of a file is on its disk, and reads the file in a new tab of its browser. Resolves to
  * that tab, and to the share of the file that the seed has sent twice.
  */
 export async function killHalfWay(
@@ -67,8 +80,8 @@ export async function killHalfWay(
     seed.evaluate(() => window.swarm.files.metrics().bytesOut);
   const [id, before] = [await addTo(seed, content), await sentBytes()];
   await reader.evaluate(file => void window.swarm.files.prefetch(file), id);
-  const half = { arg: before + content.size / 2, timeoutMs: 120_000 };
-  await seed.waitFor(bytes => window.swarm.files.metrics().bytesOut >= bytes, half);
+  const half = { arg: { id, bytes: content.size / 2 }, timeoutMs: 120_000 };
+  await reader.waitFor(wanted => window.swarm.storedBytes(wanted.id) >= wanted.bytes, half);
   await reader.kill();
   const next = await reopen();
   if (await next.evaluate(file => window.swarm.files.has(file), id)) {

@@ -13,7 +13,7 @@ import { withOrigin } from './origin.ts';
 const PAGE = '/bench/playback/page.html';
 const FILM = { seconds: 120, height: 360, kbps: 3000 };
 const ROUNDS = 3;
-const CROWD = { browserCount: 8, urlCount: 50 };
+const CROWD = { browserCount: 8, urlCount: 50, patiencesMs: [300, 300, 2_000] };
 
 type Row = readonly [figure: string, measured: string, target: string];
 
@@ -40,15 +40,20 @@ function startAndSeek(viewer: Tab, url: string): Promise<number[]> {
 const urlOf = (viewer: Tab, id: string): Promise<string> =>
   viewer.evaluate(file => window.servedFiles.url(file, { type: 'video/mp4' }), id);
 
-async function* measureFilm(lab: Lab): AsyncGenerator<Row> {
+/** Opens browsers with profiles on disk. The first one gets the service worker. */
+async function openViewerAndHolders(lab: Lab, holderCount: number): Promise<Tab[]> {
   const tabs: Tab[] = [];
-  for (let i = 0; i < 3; i++) {
+  for (let i = 0; i <= holderCount; i++) {
     tabs.push(await (await lab.launch({ profile: true })).openTab(PAGE));
     await openFilesIn(lab, tabs[i]!, { copies: 1, space: 0 });
   }
-  const [holder, second, viewer] = tabs as [Tab, Tab, Tab];
   await untilSettled(tabs);
-  await viewer.evaluate(() => window.playback.registerFileWorker('/tabring-worker.js'));
+  await tabs[0]!.evaluate(() => window.playback.registerFileWorker('/tabring-worker.js'));
+  return tabs;
+}
+
+async function* measureFilm(lab: Lab): AsyncGenerator<Row> {
+  const [viewer, holder] = (await openViewerAndHolders(lab, 1)) as [Tab, Tab];
   const base64 = await holder.evaluate(async options => {
     const reader = new FileReader();
     reader.readAsDataURL(await window.playback.makeFilm(options));
@@ -73,11 +78,11 @@ async function* measureFilm(lab: Lab): AsyncGenerator<Row> {
     const [ours, theirs] = [ring, local].map(rounds => inMs(rounds.map(times => times[i]!)));
     yield [what, `${ours}; local HTTP server: ${theirs}`, 'at most 1 s more'];
   }
-  yield await measureDeath(holder, second, viewer);
 }
 
 /** Two holders with slow uplinks, so that the viewer has little in reserve when the one that added the film dies. */
-async function measureDeath(holder: Tab, second: Tab, viewer: Tab): Promise<Row> {
+async function* measureDeath(lab: Lab): AsyncGenerator<Row> {
+  const [viewer, holder, second] = (await openViewerAndHolders(lab, 2)) as [Tab, Tab, Tab];
   const id = await addFilm(holder);
   const size = await second.evaluate(async file => (await window.servedFiles.blob(file)).size, id);
   const uploadKbps = Math.round((1.5 * size * 8) / FILM.seconds / 1000);
@@ -100,7 +105,7 @@ async function measureDeath(holder: Tab, second: Tab, viewer: Tab): Promise<Row>
   await playUntil(fetched + 12);
   const stalls = await viewer.evaluate(() => window.playback.player.stalls);
   const figure = 'Stalls when one of two holders is killed; each may send 1.5 × the bit rate';
-  return [figure, `${stalls}, played 12 s beyond the buffer`, '0'];
+  yield [figure, `${stalls}, played 12 s beyond the buffer`, '0'];
 }
 
 async function* measureCache(lab: Lab): AsyncGenerator<Row> {
@@ -109,23 +114,27 @@ async function* measureCache(lab: Lab): AsyncGenerator<Row> {
   while (tabs.length < CROWD.browserCount) tabs.push(await openBrowser(lab, browser, PAGE));
   await untilSettled(tabs);
   yield* await withOrigin(publicResource, async origin => {
-    for (const tab of tabs) {
-      await tab.evaluate(url => {
-        window.cachedFetch = window.playback.webCache(window.servedFiles, { prefixes: [url] });
-      }, origin.url);
-    }
     const rows: Row[] = [];
-    for (const round of ['first', 'second']) {
+    for (const [round, patienceMs] of CROWD.patiencesMs.entries()) {
+      for (const tab of tabs) {
+        await tab.evaluate(
+          options => {
+            window.cachedFetch?.close();
+            window.cachedFetch = window.playback.webCache(window.servedFiles, options);
+          },
+          { prefixes: [origin.url], patienceMs },
+        );
+      }
       const paths = Array.from({ length: CROWD.urlCount }, (_, i) => `/${round}/${i}`);
       const { requestsPerUrl, tookMs } = await fetchInCrowd(tabs, origin, paths);
-      const figure = `Origin requests for each URL; ${tabs.length} browsers, ${paths.length} URLs at once, ${round} time`;
+      const figure = `Origin requests for each URL; ${tabs.length} browsers, ${paths.length} URLs at once, patience ${patienceMs} ms`;
       rows.push([figure, `${requestsPerUrl.toFixed(2)}, in ${inMs([tookMs])}`, 'at most 1.2']);
     }
     return rows;
   });
 }
 
-const PARTS = { film: measureFilm, cache: measureCache };
+const PARTS = { film: measureFilm, death: measureDeath, cache: measureCache };
 
 /** Measures playback and the web cache in real browsers. Returns a Markdown table. */
 export async function measure(names: readonly string[] = Object.keys(PARTS)): Promise<string> {

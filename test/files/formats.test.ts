@@ -74,7 +74,13 @@ const anyMessage: fc.Arbitrary<Message> = fc.oneof(
   fc.record({ type: of('leave'), id }),
   fc.record({ type: of('challenge'), id, nonce: fc.string() }),
   fc.record({ type: of('offer'), id, bitmap: bytes, peers, manifest: fc.option(bytes) }),
-  fc.record({ type: of('refuse'), id, reason: of('missing', 'denied', 'busy'), peers, manifest: fc.option(bytes) }),
+  fc.record({
+    type: of('refuse'),
+    id,
+    reason: of('missing', 'denied', 'busy'),
+    peers,
+    manifest: fc.option(bytes),
+  }),
   fc.record({ type: of('manifest'), id, offset: index, bytes }),
   fc.record({ type: of('have'), id, piece: index }),
   fc.record({ type: of('defer'), id, piece: index, instead: index }),
@@ -114,7 +120,13 @@ describe('a message of the swarm', () => {
       { type: 'have', ...file, piece: 32_768 },
       { type: 'leave', id: '../x' },
       { type: 'block', ...file, block: 0, bytes: new Uint8Array(65_537) },
-      { type: 'refuse', ...file, reason: 'busy', peers: Array<string>(9).fill('peer'), manifest: null },
+      {
+        type: 'refuse',
+        ...file,
+        reason: 'busy',
+        peers: Array<string>(9).fill('peer'),
+        manifest: null,
+      },
     ];
     for (const message of wrong) expect(decode(pack(message))).to.equal(null);
   });

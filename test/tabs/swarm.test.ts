@@ -23,9 +23,10 @@ async function transfer(lab: Lab): Promise<void> {
   await seed.evaluate(() => window.swarm.ring.configure({ uploadKbps: 16_000 }));
   const content = { size: 12 * MIB, seed: 2 };
   const tabs = { seed, reader, reopen: () => openSwarm(lab, second) };
-  const { next, id, twiceRatio } = await killHalfWay(tabs, content);
-  // A transfer that began anew would repeat half of the file. The benchmark measures the exact share.
-  assert.ok(twiceRatio < 0.45, `${twiceRatio} of the file was sent twice`);
+  const { next, id } = await killHalfWay(tabs, content);
+  // What was in flight at the kill depends on the machine's load. What was stored must not be fetched again.
+  const { bytesIn } = await next.evaluate(() => window.swarm.files.metrics());
+  assert.ok(bytesIn <= content.size / 2, `the new tab has fetched ${bytesIn} bytes`);
   assert.equal(await hasContent(next, id, content), true);
 }
 

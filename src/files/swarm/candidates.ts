@@ -82,7 +82,9 @@ export class Candidates {
   /** The peers that are worth waiting for: those that have not failed, and holders that are only busy. */
   promising(): PeerId[] {
     return [...this.#named.values(), ...this.#readers.values()]
-      .filter(c => isPromising(c) || (c.failure === 'busy' && (c.isComplete || this.isNamed(c.peer))))
+      .filter(
+        c => isPromising(c) || (c.failure === 'busy' && (c.isComplete || this.isNamed(c.peer))),
+      )
       .map(({ peer }) => peer);
   }
 

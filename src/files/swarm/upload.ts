@@ -212,7 +212,11 @@ export class Upload implements Outgoing, Taker {
   }
 
   #onRequest(block: number): void {
-    const [{ copy, context, handouts }, neighbour, piece] = [this.#ports, this.#neighbour, pieceOf(block)];
+    const [{ copy, context, handouts }, neighbour, piece] = [
+      this.#ports,
+      this.#neighbour,
+      pieceOf(block),
+    ];
     neighbour.didRequest = true;
     if (neighbour.isChoked) return;
     // Requests that cross a `choke` or an `offer` are repeated, so twice the limit can be honest.
