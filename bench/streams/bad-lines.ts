@@ -39,7 +39,7 @@ export async function* measureSlowLine(studio: Studio): AsyncGenerator<Row> {
   await sleep(SETTLE_MS);
 
   line.downKbps = 300;
-  const { source, viewers } = await studio.record([far, ...others], SLOW_MS);
+  const { source, viewers, otherLoad } = await studio.record([far, ...others], SLOW_MS);
   const { level, bufferMs } = await far.call('viewer');
   line.downKbps = Infinity;
   const startMs = performance.now();
@@ -57,6 +57,7 @@ export async function* measureSlowLine(studio: Studio): AsyncGenerator<Row> {
   yield ['Its time with sound after the first 5 s', percent(heardShare(later)), 'sound goes on'];
   yield ['Its wrong pictures', String(pictures.filter(isWrong).length), '0'];
   yield ['Frames that the others lose', percent(lost), '< 1 %'];
+  yield ['Load of other programs', percent(otherLoad), ''];
   yield ['Back at the top level after', ms(recoveryMs), '≤ 30 s'];
 }
 

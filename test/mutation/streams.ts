@@ -5,6 +5,8 @@ export const streamsArea: Area = {
   name: 'streams',
   tests: [
     'test/streams/tree/search.test.ts',
+    'test/streams/tree/relay.test.ts',
+    'test/streams/tree/slow-line.test.ts',
     'test/streams/tree/upload.sim.test.ts',
     'test/streams/tree/faults.sim.test.ts',
   ],
@@ -29,6 +31,13 @@ export const streamsArea: Area = {
       source: `if (this.level > 0 && this.#hasWaited(nowMs)) this.#stepUp(nowMs);`,
       replacement: `if (this.level > 0) this.#stepUp(nowMs);`,
       why: 'The level of a slow viewer rises whenever its queue is empty, and never comes to rest.',
+    },
+    {
+      name: 'whole-key-frames-on-slow-line',
+      file: 'src/streams/tree/edge.ts',
+      source: `if (isTaken && this.level === KEY_FRAMES) this.#trickle.add(packet, nowMs);`,
+      replacement: `if (isTaken && this.level > KEY_FRAMES) this.#trickle.add(packet, nowMs);`,
+      why: 'Each key frame fills a slow line for a second, and the sound waits behind it.',
     },
     {
       name: 'no-upload-limit',

@@ -9,7 +9,7 @@ import type {
 } from '../../../src/streams/tree/messages.ts';
 import type { Link, LinkListener, Network } from '../../../src/streams/tree/network.ts';
 import type { Node } from '../../../src/streams/tree/ring-network.ts';
-import { PART_BYTES } from '../../../src/streams/tree/wire.ts';
+import { PART_BYTES, partBytesOf, pieceBytes } from '../../../src/streams/tree/wire.ts';
 import type { PeerId } from '../../../src/index.ts';
 import { Clock, type Task } from './clock.ts';
 import { UploadCheck } from './upload-check.ts';
@@ -37,6 +37,13 @@ const CONTROL_BYTES: Partial<Record<Message['type'], number>> = {
   report: 900,
   info: 900,
 };
+
+const SLOW_KBPS = 1_000;
+
+function bytesOf(message: Message): number {
+  if (message.type === 'packet') return packetBytes(message);
+  return message.type === 'piece' ? pieceBytes(message) : (CONTROL_BYTES[message.type] ?? 400);
+}
 
 export interface Line {
   uplinkKbps: number;
@@ -217,15 +224,18 @@ class End implements Link, Task<Message | null> {
 
   send(message: Message): void {
     if (!this.#isOpen) return;
-    const isPacket = message.type === 'packet';
-    const bytes = isPacket ? packetBytes(message) : (CONTROL_BYTES[message.type] ?? 400);
-    if (isPacket && !this.isLocal) this.#from.upload.add(bytes, this.#clock.nowMs);
+    const bytes = bytesOf(message);
+    const isMedia = message.type === 'packet' || message.type === 'piece';
+    if (isMedia && !this.isLocal) this.#from.upload.add(bytes, this.#clock.nowMs);
     if (message.type === 'status' && !this.isLocal && message.kbps !== this.#kbps) {
       this.#from.upload.update(this.#kbps === null ? 1 : 0, message.kbps, this.#clock.nowMs);
       this.#kbps = message.kbps;
     }
+    // Small parts matter only on a slow line, and each costs the model time.
+    const kbps = Math.min(this.#from.line.uplinkKbps, this.#to.line.downlinkKbps);
+    const partBytes = kbps < SLOW_KBPS ? partBytesOf(message) : PART_BYTES;
     let rest = bytes;
-    for (; rest > PART_BYTES; rest -= PART_BYTES) this.#sendPart({ type: 'beat' }, PART_BYTES);
+    for (; rest > partBytes; rest -= partBytes) this.#sendPart({ type: 'beat' }, partBytes);
     this.#sendPart(message, rest);
   }
 

@@ -28,8 +28,8 @@ export class AudioPlayer {
   readonly #contextOffset = new WindowMinimum(CLOCK_WINDOW_MS);
   #node: AudioWorkletNode | null = null;
   #decoder: AudioDecoder | null = null;
-  /** The capture times of the packets in the decoder. Browsers differ in the times of its output. */
-  #pending: number[] = [];
+  /** The packets in the decoder. Browsers differ in the times of its output. */
+  #pending: { readonly captureMs: number; readonly sinceMs: number }[] = [];
   #packetCount = 0;
   #report: SoundReport = null;
 
@@ -62,10 +62,12 @@ export class AudioPlayer {
     if (!this.#node || this.#context.state !== 'running') return;
     const decoder = this.#decoder?.state === 'configured' ? this.#decoder : this.#openDecoder();
     // A decoder that has fallen behind on a busy page would otherwise deliver only late sound.
-    const dueMs = this.#options.buffer.positionAt(this.#options.environment.now());
-    if (Math.min(captureMs, this.#pending[0] ?? Infinity) < dueMs) return;
+    // In the burst after a stall the first packet may be late, but the later ones are not.
+    const nowMs = this.#options.environment.now();
+    const backlogMs = nowMs - (this.#pending[0]?.sinceMs ?? nowMs);
+    if (captureMs < this.#options.buffer.positionAt(nowMs + backlogMs)) return;
     const timestamp = this.#packetCount++ * PACKET_MS * 1_000;
-    this.#pending.push(captureMs);
+    this.#pending.push({ captureMs, sinceMs: nowMs });
     decoder.decode(new EncodedAudioChunk({ type: 'key', timestamp, data }));
   }
 
@@ -110,7 +112,7 @@ export class AudioPlayer {
     const samples = new Float32Array(sound.numberOfFrames);
     sound.copyTo(samples, { planeIndex: 0, format: 'f32-planar' });
     sound.close();
-    const captureMs = this.#pending.shift();
+    const captureMs = this.#pending.shift()?.captureMs;
     if (captureMs === undefined || samples.length === 0) return;
     const nowMs = this.#options.environment.now();
     const offsetMs = this.#options.buffer.positionAt(nowMs) - this.#contextMs(nowMs);

@@ -7,6 +7,8 @@ import { VideoPlayer } from './video-player.ts';
 
 /** A track counts as absent when the other has run this long without it. Key frames are 2 s apart. */
 const ABSENT_MS = 3_000;
+/** Pictures take longer to encode than sound, but not this much. */
+const OVERTAKEN_MS = 200;
 
 export interface PlayoutOptions {
   readonly environment: Environment;
@@ -52,7 +54,10 @@ export class Playout {
   push(frame: Frame): void {
     if (frame.epoch !== this.#epoch) this.#startEpoch(frame.epoch);
     const hasSound = this.#audio !== null && this.hasAudio;
-    this.buffer.add(frame.captureMs, this.#options.environment.now(), hasSound);
+    // On a slow line the sound overtakes key frames. It must not wait for them here.
+    const isOvertaken =
+      this.buffer.isLevelLowered && frame.captureMs < this.#newestMs.audio - OVERTAKEN_MS;
+    if (!isOvertaken) this.buffer.add(frame.captureMs, this.#options.environment.now(), hasSound);
     if (frame.kind === 'video') this.video.push(frame);
     else this.#audio?.push(frame);
     this.#noteTrack(frame);
@@ -88,9 +93,11 @@ export class Playout {
   }
 
   #noteTrack({ kind, captureMs }: Frame): void {
-    this.#newestMs[kind] = captureMs;
-    const hasVideo = this.#newestMs.video > captureMs - ABSENT_MS;
-    const hasAudio = this.#newestMs.audio > captureMs - ABSENT_MS;
+    // An overtaken picture counts from its arrival.
+    const newestMs = Math.max(captureMs, this.#newestMs.audio);
+    this.#newestMs[kind] = newestMs;
+    const hasVideo = this.#newestMs.video > newestMs - ABSENT_MS;
+    const hasAudio = this.#newestMs.audio > newestMs - ABSENT_MS;
     if (hasVideo === this.hasVideo && hasAudio === this.hasAudio) return;
     this.hasVideo = hasVideo;
     this.hasAudio = hasAudio;

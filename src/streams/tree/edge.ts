@@ -1,12 +1,15 @@
 import { packetBytes, type EncodedVideo, type Packet } from '../frame.ts';
-import { includes, LevelLoop } from './level-loop.ts';
+import { Hold } from './hold.ts';
+import { includes, KEY_FRAMES, LevelLoop } from './level-loop.ts';
 import { TICK_MS } from './limits.ts';
 import type { Address, Message, MessageOf } from './messages.ts';
 import type { Link } from './network.ts';
 import type { Position } from './position.ts';
 import type { RateMeter } from './rate-meter.ts';
 import { References } from './references.ts';
+import { Trickle } from './trickle.ts';
 import type { UploadWindow } from './upload-window.ts';
+import { pieceBytes } from './wire.ts';
 
 /** Behind a longer queue nothing is sent. */
 const QUEUE_MS_MAX = 2_000;
@@ -16,11 +19,8 @@ const SAVED_MS_MAX = 600;
 /** How far each layer may overdraw the share, so that upper layers are dropped first. The base layer of a group that fits the share always passes. */
 const OVERDRAFT_MS = [1_400, 450, 300] as const;
 
-/** A base frame or audio waits this long for room in the node's budget. Upper layers do not wait. */
-const HOLD_MS_MAX = 600;
-
 const STATUS_MS = 1_000;
-/** While the pipe has a queue, more statuses let the child measure it. */
+/** While the pipe has a queue, more statuses let the child measure it. One more shows that it has drained. */
 const QUEUED = { ms: 100, statusMs: 150 };
 
 /** A child reports each second. */
@@ -51,6 +51,7 @@ export class Edge implements Caller {
   heardAtMs: number;
   /** An orphan has named this child as its failed parent, and it has not reported since. */
   isSuspected = false;
+  isAskedToMove = false;
   /** This edge's part of the upload budget. */
   shareKbps = Infinity;
   /** Whether the child came at a lower level, and has not reached the top since. */
@@ -58,16 +59,17 @@ export class Edge implements Caller {
 
   readonly #loop: LevelLoop;
   readonly #references: References;
+  readonly #trickle = new Trickle();
   /** Null within a browser. */
   readonly #upload: Upload | null;
-  /** The packets that wait for room in the budget, oldest first. */
-  #held: { readonly packet: Packet; readonly untilMs: number }[] | null = null;
+  readonly #hold: Hold;
   #sequence: number;
   #sentAtMs: number;
   #savedMs = SAVED_MS_MAX;
   #savedAtMs: number;
   #status: MessageOf<'status'> | null = null;
   #statusAtMs = 0;
+  #wasQueued = false;
   #loweredAtMs = 0;
 
   constructor(caller: Caller, attach: MessageOf<'attach'>, upload: Upload, nowMs: number) {
@@ -77,6 +79,7 @@ export class Edge implements Caller {
     this.isLocal = caller.isLocal;
     this.places = attach.places;
     this.isKnownSlow = attach.level > 0;
+    this.#hold = new Hold(caller.link);
     this.#loop = new LevelLoop(attach.level, nowMs);
     this.#references = new References(attach.references);
     this.#sequence = attach.after ?? -1;
@@ -100,16 +103,21 @@ export class Edge implements Caller {
   /** Sends what the child can take of the packet, which has `bytes`. */
   forward(packet: Packet, bytes: number, nowMs: number): void {
     this.#release(nowMs);
-    if (!this.#held && this.#offer(packet, bytes, nowMs, true)) return;
-    (this.#held ??= []).push({ packet, untilMs: nowMs + HOLD_MS_MAX });
+    if (this.level === KEY_FRAMES) this.#sendPiece(nowMs);
+    if (this.#hold.isEmpty && this.#offer(packet, bytes, nowMs, true)) return;
+    this.#hold.add(packet, nowMs);
+    // Only later messages let the transport notice a lost one before its timeout.
+    if (this.#hold.blockedMs(nowMs) > 0) this.tell({ type: 'beat' });
   }
 
   /** Runs the edge loop, and keeps the child informed. */
   tick(position: Position, nowMs: number): void {
     this.#release(nowMs);
     const before = this.level;
-    this.#loop.update(this.link.queuedMs, nowMs);
+    this.#loop.update(this.link.queuedMs, this.#trickle.isLineSlow(nowMs), nowMs);
+    if (this.#loop.isOverflowing) this.#hold.onOverflow();
     if (before === 0 && this.level > 0) this.#loweredAtMs = nowMs;
+    if (this.level !== KEY_FRAMES) this.#trickle.cancel();
     if (this.level === 0) this.isKnownSlow = false;
     this.tellStatus(position, nowMs);
     if (nowMs - this.#sentAtMs > TICK_MS) this.tell({ type: 'beat' });
@@ -126,12 +134,16 @@ export class Edge implements Caller {
       last.level === level &&
       last.edgeLevel === edgeLevel &&
       last.kbps === kbps;
-    const { queuedMs } = this.link;
-    const periodMs = queuedMs > QUEUED.ms ? QUEUED.statusMs : STATUS_MS;
+    const queuedMs = this.#hold.queuedMs(nowMs);
+    const isQueued = queuedMs > QUEUED.ms;
+    const periodMs = isQueued || this.#wasQueued ? QUEUED.statusMs : STATUS_MS;
     if (queuedMs > QUEUE_MS_MAX || (isSame && nowMs - this.#statusAtMs < periodMs)) return;
-    const stream = { kbps, depthGoal, sentMs: nowMs, clockOffsetMs };
+    // The child measures the queue by this time, and the held packets are part of that queue.
+    const sentMs = nowMs - this.#hold.blockedMs(nowMs);
+    const stream = { kbps, depthGoal, sentMs, clockOffsetMs };
     this.#status = { type: 'status', path, level, edgeLevel, isLocal: this.isLocal, ...stream };
     this.#statusAtMs = nowMs;
+    this.#wasQueued = isQueued;
     this.link.send(this.#status);
   }
 
@@ -141,11 +153,17 @@ export class Edge implements Caller {
   }
 
   #release(nowMs: number): void {
-    if (!this.#held) return;
-    const waiting = this.#held.findIndex(
-      ({ packet, untilMs }) => !this.#offer(packet, packetBytes(packet), nowMs, nowMs < untilMs),
-    );
-    this.#held = waiting < 0 ? null : this.#held.slice(waiting);
+    if (this.#hold.isEmpty) return;
+    const offer = (packet: Packet, canWait: boolean): boolean =>
+      this.#offer(packet, packetBytes(packet), nowMs, canWait);
+    this.#hold.release(offer, nowMs);
+  }
+
+  #sendPiece(nowMs: number): void {
+    const piece = this.#trickle.next(this.link, this.#status?.kbps ?? 0, nowMs);
+    if (!piece) return;
+    if (this.#spend(pieceBytes(piece), nowMs)) this.link.send(piece);
+    else this.#trickle.cancel();
   }
 
   /** Sends the packet, or its audio, or nothing. Returns false if the packet should wait instead. */
@@ -155,8 +173,12 @@ export class Edge implements Caller {
     this.#savedAtMs = nowMs;
     const { video } = packet;
     if (!video) return this.#send(packet, bytes, nowMs) || !canWait;
-    if (this.#takes(video, bytes, nowMs)) {
+    const isTaken = this.#takes(video, bytes, nowMs);
+    if (isTaken && this.level === KEY_FRAMES) this.#trickle.add(packet, nowMs);
+    else if (isTaken) {
+      if (canWait && this.#hold.blocks(this.level, nowMs)) return false;
       if (this.#send(packet, bytes, nowMs)) return true;
+      // Upper layers do not wait for the budget.
       if (video.layer === 0 && canWait) return false;
     }
     // An empty packet still tells the child that the source is there.
@@ -173,14 +195,19 @@ export class Edge implements Caller {
 
   /** Returns false if the budget has no room for the packet. */
   #send(packet: Packet, bytes: number, nowMs: number): boolean {
-    if (this.#upload?.window.fits(bytes, nowMs) === false) return false;
-    this.#upload?.window.add(bytes, nowMs);
-    this.#upload?.meter.add(bytes);
+    if (!this.#spend(bytes, nowMs)) return false;
     if (packet.video) this.#references.add(packet.video);
     this.#sequence = packet.sequence;
     this.#sentAtMs = nowMs;
-    this.#savedMs -= (bytes * 8) / this.shareKbps;
     this.link.send(packet);
+    return true;
+  }
+
+  #spend(bytes: number, nowMs: number): boolean {
+    if (this.#upload?.window.fits(bytes, nowMs) === false) return false;
+    this.#upload?.window.add(bytes, nowMs);
+    this.#upload?.meter.add(bytes);
+    this.#savedMs -= (bytes * 8) / this.shareKbps;
     return true;
   }
 }

@@ -1,15 +1,13 @@
 import type { EncodedVideo } from '../frame.ts';
 import { LEVELS } from './contract.ts';
 
-const KEY_FRAMES = LEVELS.indexOf('key-frames');
+export const KEY_FRAMES = LEVELS.indexOf('key-frames');
 const LOWEST = LEVELS.length - 1;
 
 /** A longer queue is congestion, unless it is short-lived. */
 const QUEUE_MS_MAX = 200;
 /** A key frame or a retransmission makes a queue that drains within this time. */
 const BURST_MS = 600;
-/** A line that carries only key frames may take longer, but must not hold audio up beyond the playout buffer. */
-const KEY_FRAME_MS_MAX = 800;
 /**
  * A queue of this length, after this time of congestion, stops the video until it has drained, so
  * that audio gets through. The queue is measured at its head: a new message would wait much longer.
@@ -46,24 +44,24 @@ export class LevelLoop {
     this.#calmSinceMs = nowMs;
   }
 
-  update(queuedMs: number, nowMs: number): void {
+  /** `isLineSlow`: the line is known not to carry more than key frames. */
+  update(queuedMs: number, isLineSlow: boolean, nowMs: number): void {
     if (queuedMs <= QUEUE_MS_MAX) {
       this.#congestedSinceMs = null;
       this.isOverflowing = false;
+      if (this.level === KEY_FRAMES && isLineSlow) return;
       if (this.level > 0 && this.#hasWaited(nowMs)) this.#stepUp(nowMs);
       return;
     }
     this.#congestedSinceMs ??= nowMs;
     const isSlow = this.level >= KEY_FRAMES;
     const congestedMs = nowMs - this.#congestedSinceMs;
-    const isStanding = isSlow
-      ? queuedMs > KEY_FRAME_MS_MAX || congestedMs >= 2 * BURST_MS
-      : congestedMs >= BURST_MS;
+    const isStanding = congestedMs >= (isSlow ? 2 : 1) * BURST_MS;
     const overflows =
       !this.isOverflowing && queuedMs > OVERFLOW.queuedMs && congestedMs >= OVERFLOW.congestedMs;
     if (overflows) this.isOverflowing = true;
     // An overflow empties the queue by itself, which must not pass for a level that fits.
-    if (isStanding || (overflows && !isSlow)) this.#stepDown(nowMs);
+    if (isStanding || (overflows && !isSlow)) this.#stepDown(overflows, nowMs);
   }
 
   #hasWaited(nowMs: number): boolean {
@@ -77,11 +75,14 @@ export class LevelLoop {
     this.#calmSinceMs = this.#raisedAtMs = nowMs;
   }
 
-  #stepDown(nowMs: number): void {
+  #stepDown(hasOverflowed: boolean, nowMs: number): void {
     if (nowMs - this.#raisedAtMs < 2 * CALM_MS) {
       const lastMs = this.#failed.level === this.level ? this.#failed.waitMs : CALM_MS;
       const waitMs = Math.min(lastMs + CALM_MS, RETRY_MS_MAX);
       this.#failed = { level: this.level, waitMs, untilMs: nowMs + waitMs };
+    } else if (hasOverflowed && this.level > 0) {
+      // Fewer frames have not helped. Each level above `KEY_FRAMES` sends the same key frames whole.
+      this.level = Math.max(this.level, KEY_FRAMES - 1);
     }
     this.level = Math.min(this.level + 1, LOWEST);
     this.#raisedAtMs = -Infinity;

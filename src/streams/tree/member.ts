@@ -6,6 +6,7 @@ import { Position } from './position.ts';
 import { RateMeter } from './rate-meter.ts';
 import { References } from './references.ts';
 import { Relay } from './relay.ts';
+import type { Loss } from './search.ts';
 import { bestClimber, bestOffers } from './subtree.ts';
 import { Upstream, type UpstreamHost } from './upstream.ts';
 
@@ -82,13 +83,13 @@ export class Member implements UpstreamHost {
     this.upstream.close();
   }
 
-  attachment(failed: Address | null): MessageOf<'attach'> {
+  attachment(loss: Loss): MessageOf<'attach'> {
     return {
       type: 'attach',
       places: this.relay.places,
       strength: this.strength,
       level: this.position.edgeLevel,
-      failed,
+      ...loss,
       after: this.#sequence,
       references: this.#references.numbers,
     };

@@ -59,7 +59,7 @@ const profile = v.object({
 });
 export type Profile = v.InferOutput<typeof profile>;
 
-/** The messages of a pipe other than packets. The viewer that opened the pipe sends the first four. */
+/** The messages of a pipe other than packets and pieces. The viewer that opened the pipe sends the first four. */
 export const control = v.variant('type', [
   /** Opens every pipe. The answer is `info`. */
   v.object({ type: v.literal('probe'), epoch: count, address }),
@@ -71,7 +71,9 @@ export const control = v.variant('type', [
     places,
     strength: places,
     level,
-    /** The parent that has just failed. An orphan may use the extra place. */
+    /** Whether the viewer has just lost its parent. An orphan may use the extra place. */
+    isOrphan: v.boolean(),
+    /** That parent, unless it has dismissed the viewer and so is known to live. */
     failed: v.nullable(address),
     /** The last packet that the viewer has, and the pictures that its next ones may depend on. */
     after: v.nullable(count),
@@ -99,6 +101,7 @@ export const control = v.variant('type', [
   }),
   /** Confirms `standby`, and is repeated when the path changes. */
   v.object({ type: v.literal('standing'), path }),
+  /** Answers `attach`, or dismisses a child whose place is needed. */
   v.object({ type: v.literal('refused') }),
   /** Sent each second and after changes. `level` is what the child gets, `edgeLevel` what its own pipe allows. */
   v.object({
@@ -125,7 +128,15 @@ export const control = v.variant('type', [
   v.object({ type: v.literal('end') }),
 ]);
 
-export type Message = v.InferOutput<typeof control> | Packet;
+/** A range of an encoded packet of `total` bytes. Other messages may come between its pieces. */
+export interface Piece {
+  readonly type: 'piece';
+  readonly offset: number;
+  readonly total: number;
+  readonly data: Uint8Array;
+}
+
+export type Message = v.InferOutput<typeof control> | Packet | Piece;
 export type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
 /** A viewer's request to the source. `isWaiting`: an earlier answer has led to no place. */

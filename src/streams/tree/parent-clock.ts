@@ -2,7 +2,7 @@
 const DRIFT_RATIO = 0.001;
 /** A status that is later than this shows a queue on the pipe. */
 const QUEUE_MS = 250;
-/** After a key frame or a retransmission, the late statuses arrive within this time. */
+/** After a key frame or a retransmission, a punctual status follows the late ones within this time. */
 const BURST_MS = 300;
 
 /**
@@ -21,8 +21,8 @@ export class ParentClock {
   }
 
   /** Whether that queue is more than a burst. */
-  get isCongested(): boolean {
-    return this.#sampledAtMs - (this.#queuedSinceMs ?? Infinity) >= BURST_MS;
+  isCongested(nowMs: number): boolean {
+    return nowMs - (this.#queuedSinceMs ?? Infinity) >= BURST_MS;
   }
 
   sample(sentMs: number, nowMs: number): void {

@@ -45,7 +45,8 @@ export interface RelayOptions {
  *
  * 1. It admits no node that is on its own path.
  * 2. It admits at most one child beyond its places: an orphan, or a relay that is stronger than one
- *    of its children. It then asks the weakest child to move, and drops it after `EXTRA_MS_MAX`.
+ *    of its children. It then asks the weakest child to move, and dismisses it after `EXTRA_MS_MAX`.
+ *    While that place is in use, an orphan replaces a failed child, or a weaker one without children.
  * 3. It invites the strongest viewer of its subtree into a free place, or that of a weaker child.
  * 4. Its packets of any 5 s fit the upload budget, plus one copy if the extra place was in use.
  */
@@ -197,17 +198,17 @@ export class Relay implements LobbyHost {
     const earlier = this.#children.find(({ address }) => address === caller.address);
     if (earlier) this.#drop(earlier);
     if (!this.#canAdmit(caller, attach, nowMs)) return false;
-    // There is only one extra place. If it is in use, the orphan gets that of a failed child.
     const isOver = !caller.isLocal && this.#remote.length > this.places;
-    const failed = isOver ? this.#remote.find(child => child.isSuspected) : undefined;
-    if (failed) this.#drop(failed);
+    const evicted = isOver ? this.#evictableBy(attach) : undefined;
+    if (evicted) this.#dismiss(evicted);
     const child = new Edge(caller, attach, this.upload, nowMs);
     child.link.listener = {
       onMessage: message => this.#onMessage(child, message),
       onClose: () => this.#drop(child),
     };
-    this.#setChildren([...this.#children, child]);
+    // The status admits the child, so it must precede a request to move.
     child.tellStatus(this.position, nowMs);
+    this.#setChildren([...this.#children, child]);
     this.#tellRelays(child);
     for (const packet of this.#cache.since(attach.after, attach.level > 0)) {
       child.forward(packet, packetBytes(packet), nowMs);
@@ -224,9 +225,23 @@ export class Relay implements LobbyHost {
     if (isOnPath(path, caller.address) || path.length >= PATH_LENGTH_MAX) return false;
     if (!this.position.isFed(nowMs)) return false;
     if (caller.isLocal) return this.#hasLocalRoom;
-    if (attach.failed === null) return suits(this.#ownOffer(), attach.strength);
+    if (!attach.isOrphan) return suits(this.#ownOffer(), attach.strength);
     const living = this.#remote.filter(child => !child.isSuspected).length;
-    return this.places > 0 && living <= this.places;
+    if (this.places === 0) return false;
+    const isOverByOne = this.#remote.length === this.places + 1;
+    return living <= this.places || (isOverByOne && this.#evictableBy(attach) !== undefined);
+  }
+
+  /**
+   * The child whose place an orphan gets while the extra place is in use: a failed one, or a weaker
+   * one without children. When many relays fail together, leaves would otherwise keep the places
+   * that the rest of the tree must grow from, and find no others to move to.
+   */
+  #evictableBy({ strength }: MessageOf<'attach'>): Edge | undefined {
+    const isWeakLeaf = ({ places, report }: Edge): boolean =>
+      places < strength && (places === 0 || report?.totals.viewers === 1);
+    const [weakest] = this.#remote.filter(isWeakLeaf).sort((a, b) => a.places - b.places);
+    return this.#remote.find(child => child.isSuspected) ?? weakest;
   }
 
   #ownOffer(): Offer {
@@ -245,6 +260,12 @@ export class Relay implements LobbyHost {
     child.heardAtMs = this.#network.now();
     child.isSuspected = false;
     this.hasNews ||= message.isNews;
+  }
+
+  /** Without notice, the child would report this node as failed, and it could lose its own place. */
+  #dismiss(child: Edge): void {
+    child.tell({ type: 'refused' });
+    this.#drop(child);
   }
 
   #drop(child: Edge): void {
@@ -283,15 +304,23 @@ export class Relay implements LobbyHost {
     const excess = this.#remote.length - this.places;
     const isOverBudget = this.#excessOverBudget() > 0;
     this.#overBudgetSinceMs = isOverBudget ? (this.#overBudgetSinceMs ?? nowMs) : null;
-    if (excess <= 0) return [];
+    if (excess <= 0) {
+      for (const child of this.#remote) child.isAskedToMove = false;
+      return [];
+    }
     const worth = (child: Edge): number => (child.isSilent(nowMs) ? -1 : child.places);
-    const size = ({ report }: Edge): number => report?.totals.viewers ?? Number.MAX_SAFE_INTEGER;
+    // A child that is already looking for a place stays the choice, or two would move.
+    const size = ({ report, isAskedToMove }: Edge): number =>
+      isAskedToMove ? 0 : (report?.totals.viewers ?? Number.MAX_SAFE_INTEGER);
     const surplus = [...this.#remote]
       .sort((a, b) => worth(a) - worth(b) || size(a) - size(b))
       .slice(0, excess);
     const offers = this.places > 0 ? bestOffers(this.offers(), () => 0) : [];
     const isUrgent = this.position.isBehind;
-    for (const child of surplus) child.tell({ type: 'move', offers, isUrgent });
+    for (const child of surplus) {
+      child.isAskedToMove = true;
+      child.tell({ type: 'move', offers, isUrgent });
+    }
     return surplus;
   }
 
@@ -313,7 +342,7 @@ export class Relay implements LobbyHost {
     const surplus = this.#shed(nowMs);
     // The next update would be too late.
     if (nowMs - (this.#overBudgetSinceMs ?? nowMs) > EXTRA_MS_MAX - 1_100) {
-      for (const child of surplus.slice(0, this.#excessOverBudget())) this.#drop(child);
+      for (const child of surplus.slice(0, this.#excessOverBudget())) this.#dismiss(child);
     }
     if (nowMs - this.#invitedAtMs >= INVITE_PERIOD_MS) this.#invite(nowMs);
     if (nowMs - this.#relaysToldAtMs < RELAYS_PERIOD_MS) return;

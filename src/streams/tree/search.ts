@@ -34,10 +34,15 @@ const OFFERS_STALE_MS = 800;
 const UNREACHABLE_MS = 5_000;
 const UNREACHABLE_RETRY_MS = 2_000;
 
+/** What a viewer tells a new parent about its former one. */
+export type Loss = Pick<MessageOf<'attach'>, 'isOrphan' | 'failed'>;
+
 /** What a search looks for, and where it starts. */
 export interface Goal {
   /** The parent that has failed. The search then takes the first node that answers. */
   readonly failed?: Address;
+  /** Whether that parent lives, and has dismissed the viewer. */
+  readonly isDismissed?: boolean;
   /** An open link to try first. */
   readonly spare?: Probe | null;
   /** Nodes to try before those that the source names. */
@@ -60,7 +65,7 @@ export interface SearchHost {
   readonly needsParent: boolean;
   readonly strength: number;
   parentDepthMax(slack: number): number;
-  attachment(failed: Address | null): MessageOf<'attach'>;
+  attachment(loss: Loss): MessageOf<'attach'>;
   /** A node has admitted the viewer. The search has ended, and the host owns the probe. */
   onAdmitted(probe: Probe, status: MessageOf<'status'>): void;
   onGivenUp(): void;
@@ -104,6 +109,11 @@ export class Search implements ProbeListener {
 
   get isRescue(): boolean {
     return this.#goal.failed !== undefined;
+  }
+
+  /** Whether a node has been asked to go on from the viewer's last packet, and has not answered. */
+  get isAttaching(): boolean {
+    return this.#attaching !== null;
   }
 
   /** Takes the next step, if there is one. Call it after the constructor, and at each tick. */
@@ -205,7 +215,8 @@ export class Search implements ProbeListener {
 
   #attach(probe: Probe): void {
     this.#attaching = { probe, sinceMs: this.#network.now() };
-    probe.ask(this.#host.attachment(this.#failed));
+    const failed = this.#goal.isDismissed ? null : this.#failed;
+    probe.ask(this.#host.attachment({ isOrphan: this.#failed !== null, failed }));
   }
 
   #expire(nowMs: number): void {

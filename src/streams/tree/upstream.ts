@@ -5,10 +5,11 @@ import type { Network } from './network.ts';
 import { ParentClock } from './parent-clock.ts';
 import { isOnPath, type Position } from './position.ts';
 import type { Probe, ProbeListener } from './probe.ts';
-import { Search, type Goal, type SearchHost } from './search.ts';
+import { Search, type Goal, type Loss, type SearchHost } from './search.ts';
 import { Silence } from './silence.ts';
 import { Spare } from './spare.ts';
 import { suits } from './subtree.ts';
+import { PieceReader } from './trickle.ts';
 
 /** A starved parent has this long, and up to as much again, to find a parent for its whole subtree. */
 const ESCAPE_MS = 1_500;
@@ -30,7 +31,7 @@ export interface UpstreamHost {
   readonly source: Address;
   readonly position: Position;
   readonly strength: number;
-  attachment(failed: Address | null): MessageOf<'attach'>;
+  attachment(loss: Loss): MessageOf<'attach'>;
   onPacket(packet: Packet, nowMs: number): void;
   /** The position has changed. */
   onPosition(isNewParent: boolean): void;
@@ -51,9 +52,12 @@ export class Upstream implements ProbeListener, SearchHost {
   readonly #position: Position;
   readonly #spare: Spare;
   readonly #silence = new Silence();
+  readonly #pieces = new PieceReader();
   readonly #escapeMs: number;
   #parent: Probe | null = null;
   #search: Search | null = null;
+  /** What the parent has sent since the viewer asked another node to take over. */
+  #deferred: Packet[] = [];
   #isParentSilent = false;
   #attachedAtMs = 0;
   #climbedAtMs = -Infinity;
@@ -132,8 +136,8 @@ export class Upstream implements ProbeListener, SearchHost {
     this.#search = this.#parent = this.#position.parent = null;
   }
 
-  attachment(failed: Address | null): MessageOf<'attach'> {
-    return this.#host.attachment(failed);
+  attachment(loss: Loss): MessageOf<'attach'> {
+    return this.#host.attachment(loss);
   }
 
   onAdmitted(probe: Probe, status: MessageOf<'status'>): void {
@@ -143,6 +147,7 @@ export class Upstream implements ProbeListener, SearchHost {
     this.#parent = probe;
     probe.listener = this;
     this.#search = null;
+    this.#deferred = [];
     this.moves++;
     this.#isParentSilent = false;
     this.#askedToMoveAtMs = -Infinity;
@@ -164,9 +169,12 @@ export class Upstream implements ProbeListener, SearchHost {
     const nowMs = this.#network.now();
     this.#silence.hear(nowMs);
     if (this.#isParentSilent) this.#callOffRescue();
+    if (message.type === 'beat') this.#judgeQueue(nowMs);
     switch (message.type) {
       case 'packet':
-        return this.#host.onPacket(message, nowMs);
+        return this.#onPacket(this.#pieces.complete(message), nowMs);
+      case 'piece':
+        return this.#pieces.add(message) ? undefined : this.onClose(parent);
       case 'status':
         return this.#onStatus(parent, message);
       case 'relays':
@@ -179,6 +187,8 @@ export class Upstream implements ProbeListener, SearchHost {
         return this.#onInvite(message, nowMs);
       case 'end':
         return this.#host.onEnd();
+      case 'refused':
+        return this.#leave(parent, true);
       case 'beat':
         return;
       default:
@@ -187,9 +197,25 @@ export class Upstream implements ProbeListener, SearchHost {
   }
 
   onClose(parent: Probe): void {
+    this.#leave(parent, false);
+  }
+
+  /**
+   * A parent that has fallen behind sends packets without their pictures. The viewer must not take
+   * those while it is leaving, or the new parent's whole packets would count as repeats.
+   */
+  #onPacket(packet: Packet, nowMs: number): void {
+    if (this.#search?.isRescue && this.#search.isAttaching) return void this.#deferred.push(packet);
+    if (this.#deferred.length > 0) {
+      for (const earlier of this.#deferred.splice(0)) this.#host.onPacket(earlier, nowMs);
+    }
+    this.#host.onPacket(packet, nowMs);
+  }
+
+  #leave(parent: Probe, isDismissed: boolean): void {
     parent.close();
     this.#parent = this.#position.parent = null;
-    this.#rescue(parent.address);
+    this.#rescue(parent.address, isDismissed);
   }
 
   #onStatus(parent: Probe, status: MessageOf<'status'>): void {
@@ -198,9 +224,10 @@ export class Upstream implements ProbeListener, SearchHost {
     const { path, level, edgeLevel, isLocal, kbps } = status;
     if (isOnPath(path, address) || path.length >= PATH_LENGTH_MAX) return this.onClose(parent);
     const clock = this.#clock;
-    clock.sample(status.sentMs, this.#network.now());
+    const nowMs = this.#network.now();
+    clock.sample(status.sentMs, nowMs);
     position.clockOffsetMs = status.clockOffsetMs + clock.offsetMs + parent.roundTripMs / 2;
-    position.isBehind = edgeLevel > 0 || clock.isCongested;
+    position.isBehind = edgeLevel > 0 || clock.isCongested(nowMs);
     const isSamePath =
       path.length === position.depth && path.every((node, i) => node === position.path[i]);
     if (!isSamePath) position.path = [...path, address];
@@ -214,6 +241,13 @@ export class Upstream implements ProbeListener, SearchHost {
     position.kbps = kbps;
     position.depthGoal = status.depthGoal;
     this.#host.onPosition(isNewParent);
+  }
+
+  /** The next status may be a second away, behind the key frame whose parts are arriving. */
+  #judgeQueue(nowMs: number): void {
+    if (this.#position.isBehind || !this.#clock.isCongested(nowMs)) return;
+    this.#position.isBehind = true;
+    this.#host.onPosition(false);
   }
 
   #onMove({ offers, isUrgent }: MessageOf<'move'>, nowMs: number): void {
@@ -270,7 +304,7 @@ export class Upstream implements ProbeListener, SearchHost {
     }
   }
 
-  #rescue(failed: Address): void {
+  #rescue(failed: Address, isDismissed = false): void {
     // A silent parent is closed later, which is no news.
     if (this.#search?.isRescue) return;
     const hints = this.#position.uncles;
@@ -278,7 +312,7 @@ export class Upstream implements ProbeListener, SearchHost {
     const nowMs = this.#network.now();
     const wasAsked = nowMs - this.#askedToMoveAtMs <= EXTRA_MS_MAX + 1_000;
     const depth = wasAsked ? { depthMax: Infinity } : {};
-    this.#look({ failed, spare: this.#spare.take(), hints, ...depth });
+    this.#look({ failed, isDismissed, spare: this.#spare.take(), hints, ...depth });
   }
 
   /** The parent was only slow to speak. */

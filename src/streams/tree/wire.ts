@@ -1,17 +1,22 @@
 import * as v from 'valibot';
 import { decodePacket, encodePacket, PACKET_TAG, VIDEO_BYTES_MAX } from '../frame.ts';
-import { control, type Message } from './messages.ts';
+import { control, type Message, type Piece } from './messages.ts';
 
-/** The first byte of a control message in JSON, of a part of a long message, and of its last part. */
+/** The first byte of a control message in JSON, of a part of a long message, of its last part, and of a piece. */
 const CONTROL_TAG = 2;
 const PART_TAG = 3;
 const LAST_PART_TAG = 4;
+const PIECE_TAG = 5;
+/** A piece is: tag u8, offset u32, total u32, data. */
+const PIECE_HEADER_BYTES = 9;
 
-/**
- * A longer message is sent in parts of this size. On a slow line a key frame takes a second, and its
- * parts show the child that the parent lives.
- */
+/** A longer message is sent in parts of this size, which show the child that the parent lives. */
 export const PART_BYTES = 10 * 1024;
+/**
+ * The parts of a key frame fill two network packets. When a line becomes slow, the burst of a key
+ * frame loses packets. A larger part would then take so long that the child asks its spare to send too.
+ */
+export const KEY_PART_BYTES = 2_300;
 /** The largest picture, with room for the audio that travels with it. */
 const MESSAGE_BYTES_MAX = VIDEO_BYTES_MAX + 512 * 1024;
 
@@ -21,18 +26,50 @@ let last: { readonly message: Message; readonly parts: readonly Uint8Array[] } |
 /** Encodes a message as one or more messages of a pipe. */
 export function encodeMessage(message: Message): readonly Uint8Array[] {
   if (last?.message === message) return last.parts;
-  const bytes =
-    message.type === 'packet'
-      ? encodePacket(message)
-      : tagged(CONTROL_TAG, new TextEncoder().encode(JSON.stringify(message)));
-  last = { message, parts: bytes.length <= PART_BYTES ? [bytes] : split(bytes) };
+  const [bytes, partBytes] = [encode(message), partBytesOf(message)];
+  last = { message, parts: bytes.length <= partBytes ? [bytes] : split(bytes, partBytes) };
   return last.parts;
 }
 
-function split(bytes: Uint8Array): Uint8Array[] {
+/** The size of the parts in which a message is sent. */
+export function partBytesOf(message: Message): number {
+  return message.type === 'packet' && message.video?.config ? KEY_PART_BYTES : PART_BYTES;
+}
+
+/** The length of an encoded piece. */
+export function pieceBytes({ data }: Piece): number {
+  return PIECE_HEADER_BYTES + data.length;
+}
+
+function encode(message: Message): Uint8Array {
+  if (message.type === 'packet') return encodePacket(message);
+  if (message.type === 'piece') return encodePiece(message);
+  return tagged(CONTROL_TAG, new TextEncoder().encode(JSON.stringify(message)));
+}
+
+function encodePiece(piece: Piece): Uint8Array {
+  const bytes = new Uint8Array(pieceBytes(piece));
+  const view = new DataView(bytes.buffer);
+  view.setUint8(0, PIECE_TAG);
+  view.setUint32(1, piece.offset);
+  view.setUint32(5, piece.total);
+  bytes.set(piece.data, PIECE_HEADER_BYTES);
+  return bytes;
+}
+
+function decodePiece(bytes: Uint8Array): Piece | null {
+  if (bytes.length <= PIECE_HEADER_BYTES) return null;
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  const [offset, total] = [view.getUint32(1), view.getUint32(5)];
+  const data = bytes.subarray(PIECE_HEADER_BYTES);
+  if (total > MESSAGE_BYTES_MAX || offset + data.length > total) return null;
+  return { type: 'piece', offset, total, data };
+}
+
+function split(bytes: Uint8Array, partBytes: number): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  for (let start = 0; start < bytes.length; start += PART_BYTES - 1) {
-    const end = start + PART_BYTES - 1;
+  for (let start = 0; start < bytes.length; start += partBytes - 1) {
+    const end = start + partBytes - 1;
     parts.push(tagged(end < bytes.length ? PART_TAG : LAST_PART_TAG, bytes.subarray(start, end)));
   }
   return parts;
@@ -57,9 +94,13 @@ export class MessageReader {
     this.#length += bytes.length - 1;
     if (this.#length > MESSAGE_BYTES_MAX) return null;
     this.#parts.push(bytes.subarray(1));
-    if (tag === PART_TAG) return bytes.length === PART_BYTES ? 'partial' : null;
+    if (tag === PART_TAG) return bytes.length >= KEY_PART_BYTES ? 'partial' : null;
     const whole = new Uint8Array(this.#length);
-    for (const [i, part] of this.#parts.entries()) whole.set(part, i * (PART_BYTES - 1));
+    let offset = 0;
+    for (const part of this.#parts) {
+      whole.set(part, offset);
+      offset += part.length;
+    }
     this.#parts = [];
     this.#length = 0;
     return decode(whole);
@@ -68,6 +109,7 @@ export class MessageReader {
 
 function decode(bytes: Uint8Array): Message | null {
   if (bytes[0] === PACKET_TAG) return decodePacket(bytes);
+  if (bytes[0] === PIECE_TAG) return decodePiece(bytes);
   if (bytes[0] !== CONTROL_TAG) return null;
   try {
     const result = v.safeParse(control, JSON.parse(new TextDecoder().decode(bytes.subarray(1))));

@@ -5,6 +5,8 @@ import { Tabring } from '../../../src/index.ts';
 import { RingBroadcast, RingWatch } from '../../../src/streams/elements/index.ts';
 import { openPictureTrack } from '../../../src/streams/picture-track.ts';
 import { publish, testPicture, watch, type Player } from '../../../src/streams/index.ts';
+import { AudioPlayer } from '../../../src/streams/playout/audio-player.ts';
+import { PlayoutBuffer } from '../../../src/streams/playout/playout-buffer.ts';
 import { openSource } from '../../../src/streams/tree/open-source.ts';
 
 const SMALL = { height: 180, frameRate: 15 };
@@ -107,6 +109,34 @@ describe('streams in one page', () => {
     );
     await until(() => sizes.length >= 3);
     expect(new Set(sizes)).to.deep.equal(new Set(['180 × 320']));
+  });
+
+  it('decodes the whole burst of sound after a stall, although its first packet becomes late', async () => {
+    let nowMs = 0;
+    let decodedCount = 0;
+    override(AudioDecoder.prototype, 'decode', () => decodedCount++);
+    override(BaseAudioContext.prototype, 'state', 'running'); // No click has allowed sound.
+    const buffer = new PlayoutBuffer();
+    const environment = { now: () => nowMs } as Tabring['environment'];
+    const audio = new AudioPlayer({ environment, buffer, onChange: () => {}, onError: () => {} });
+    undo.push(() => audio.stop());
+    const push = (captureMs: number): void => {
+      buffer.add(captureMs, nowMs, true);
+      const data = new Uint8Array(1);
+      audio.push({ kind: 'audio', epoch: 0, number: 0, captureMs, channels: 1, data });
+    };
+    await until(() => {
+      push(0);
+      return decodedCount > 0;
+    });
+    audio.reset();
+    decodedCount = 0;
+    // The packets of 800 ms arrive together, and the page takes 5 ms for each.
+    for (let i = 1; i <= 20; i++) {
+      nowMs = 800 + 5 * i;
+      push(40 * i);
+    }
+    expect(decodedCount).to.equal(20);
   });
 
   it('refuses wrong arguments, and keeps its settings', async () => {

@@ -84,8 +84,12 @@ for (const seed of seedsTo(isLong ? 10 : 1)) {
       slow.tab.line.downlinkKbps = 300;
       audience.run(10_000);
       const changesBefore = audience.levelChanges;
+      const picturesBefore = slow.screen.pictures;
+      slow.screen.soundGapMsMax = 0;
       audience.run(30_000);
-      expect(audience.levelChanges - changesBefore, 'changes of level').to.be.at.most(8);
+      expect(audience.levelChanges - changesBefore, 'changes of level').to.be.at.most(2);
+      expect(slow.screen.pictures - picturesBefore, 'its key frames').to.be.at.least(8);
+      expect(slow.screen.soundGapMsMax, 'the longest wait for sound').to.be.below(400);
       expect(slow.node.stats).to.include({ children: 0, places: 0 });
       expect(slow.screen.sounds, 'its sound').to.be.above(0.95 * 40 * 50);
       const others = but(audience, slow);
@@ -144,7 +148,8 @@ for (const seed of seedsTo(isLong ? 10 : 1)) {
     it('lowers the bitrate to make places, lets the rest wait, and raises it when they leave', () => {
       const audience = new Audience(seed);
       audience.gather(4, 1_000, { uploadKbps: 0 });
-      audience.run(2_000);
+      audience.run(6_000); // Their own catch-up stays in the source's upload window for 5 s.
+      audience.resetScreens();
       const early = [...audience.viewers];
       audience.gather(6, 1_000, { uploadKbps: 0 });
       audience.run(70_000);

@@ -13,6 +13,8 @@ class Script implements Network {
   readonly browser = 'browser';
   /** The types of the messages that each dialled node has got, and `close`. */
   readonly received = new Map<Address, string[]>();
+  /** The latest message that the viewer has sent. */
+  last: Message | null = null;
   nowMs = 0;
   readonly #links = new Map<Address, Link>();
 
@@ -33,8 +35,8 @@ class Script implements Network {
 
   connect(to: Address, done: (link: Link) => void): void {
     const types: string[] = [];
-    const send = ({ type }: { type: string }): void => void types.push(type);
-    const close = (): void => send({ type: 'close' });
+    const send = (message: Message): void => void types.push((this.last = message).type);
+    const close = (): void => void types.push('close');
     const link = { listener: null, isLocal: false, queuedMs: 0, send, close };
     this.received.set(to, types);
     this.#links.set(to, link);
@@ -75,7 +77,7 @@ function searchOn(script: Script, goal: Goal, needsParent = true): Search {
       needsParent,
       strength: 3,
       parentDepthMax: slack => position.parentDepthMax(slack),
-      attachment: failed => ({ type: 'attach', failed, ...attach }),
+      attachment: loss => ({ type: 'attach', ...loss, ...attach }),
       onAdmitted: () => {},
       onGivenUp: () => expect.fail('the search has given up'),
     },
@@ -93,6 +95,15 @@ describe('the search of an orphan', () => {
     script.nowMs = 500;
     search.advance();
     expect(script.received.size).to.equal(6);
+  });
+
+  it('does not report a parent as failed that has dismissed it', () => {
+    for (const [isDismissed, failed] of [[false, 'parent'] as const, [true, null] as const]) {
+      const script = new Script();
+      searchOn(script, { failed: 'parent', isDismissed, hints: ['uncle'] });
+      script.info('uncle', 1);
+      expect(script.last).to.include({ type: 'attach', isOrphan: true, failed });
+    }
   });
 
   it('keeps asking a starved node, and attaches once that is fed', () => {
