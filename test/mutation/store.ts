@@ -111,6 +111,13 @@ const mutants: readonly Mutant[] = [
     why: 'All large values that were used stay in memory.',
   },
   {
+    name: 'drops-all-slots-at-once',
+    file: 'src/replication/views/retainer.ts',
+    source: `if (droppedCount >= DROPPED_COUNT_MAX) break;`,
+    replacement: ``,
+    why: 'A hand-over of many items blocks the page.',
+  },
+  {
     name: 'tab-has-no-limit',
     file: 'src/transaction/room.ts',
     source: `if (!isLarge && items.valueCount < config.valueCountMax) return true;`,
