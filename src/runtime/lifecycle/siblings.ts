@@ -15,6 +15,12 @@ const SEEK_MS = 2 * GIVE_MS;
 /** Interval of the checks whether a page that is adopting a peer offers it. */
 const LOOK_MS = 50;
 
+/**
+ * The kinds of locks by which pages offer peers: that of this version, and that of 0.2.0. Pages of 0.2.0 cannot open a
+ * store that a later version has opened, so they must not see its offers.
+ */
+export const OFFER_KINDS = ['adopted', 'hosted'] as const;
+
 export type SiblingsOptions = {
   readonly network: string;
   readonly locks: LockManager | null;
@@ -34,7 +40,6 @@ export class Siblings {
 
   readonly #locks: LockManager | null;
   readonly #network: string;
-  readonly #prefix: string;
   readonly #clock: Clock;
   readonly #channel: BroadcastChannel | null;
   readonly #given = new Set<(peer: PeerId, to: string) => void>();
@@ -45,7 +50,6 @@ export class Siblings {
     this.#locks = locks;
     this.#clock = clock;
     this.#network = network;
-    this.#prefix = `tabring/hosted/${network}/`;
     this.#channel = locks && openPageChannel(nameOfChannel(network));
     if (this.#channel === null) return;
     this.#channel.onmessage = ({ data }: MessageEvent<unknown>) => this.#take(data);
@@ -64,7 +68,7 @@ export class Siblings {
 
   /** Offers the peer to other pages, until the returned function is called. */
   offer(peer: PeerId): () => void {
-    return this.#hold(this.#prefix + peer);
+    return this.#hold(`tabring/${OFFER_KINDS[0]}/${this.#network}/${peer}`);
   }
 
   /** Marks the page's own peer: a duplicate of the tab, which remembers the same peer, need not wait for it. */
@@ -139,9 +143,10 @@ export class Siblings {
   }
 
   #offeredOf(names: readonly string[]): PeerId[] {
-    return names
-      .filter(name => name.startsWith(this.#prefix))
-      .map(name => name.slice(this.#prefix.length))
+    return OFFER_KINDS.map(kind => `tabring/${kind}/${this.#network}/`)
+      .flatMap(prefix =>
+        names.map(name => (name.startsWith(prefix) ? name.slice(prefix.length) : '')),
+      )
       .filter(peer => isPeerIdOfStore(peer));
   }
 

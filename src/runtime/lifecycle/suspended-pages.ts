@@ -6,6 +6,7 @@ import { openPageChannel } from '../page-channel.ts';
 import { stealStore, type LockedStoreClaim } from '../store/store-claims.ts';
 import { peerOfStoreName, storeNameOf } from '../store/store-name.ts';
 import { Deferred, pause } from '../wait.ts';
+import { OFFER_KINDS } from './siblings.ts';
 
 /** A page counts as suspended when it has not answered for this many rounds. */
 const ROUND_COUNT = 10;
@@ -94,7 +95,7 @@ export class SuspendedPages {
     const held = await this.#held();
     const own = held.find(({ name }) => name === this.#name)?.clientId;
     const members = held.filter(({ name }) => this.#isOfKind(name, 'member', 1));
-    const marks = new Set([this.#lockName('own', peer), this.#lockName('hosted', peer)]);
+    const marks = new Set(['own', ...OFFER_KINDS].map(kind => this.#lockName(kind, peer)));
     return held.some(
       ({ name, clientId }) =>
         marks.has(name) && clientId !== own && !members.some(one => one.clientId === clientId),
