@@ -8,8 +8,8 @@ export type Cell = number;
 /** Cells from `first` to `last`, both included, going clockwise; may pass 0. */
 export type CellRun = { readonly first: Cell; readonly last: Cell };
 
-/** Keys and partitions whose slots are cached, as each one takes a hash. */
-const SLOTS_KNOWN_MAX = 1_024;
+/** Keys and partitions whose slots are cached, as each one takes a hash: more than an import has under way. */
+const SLOTS_KNOWN_MAX = 8_192;
 
 /**
  * Symmetric replication in slots: the circle is cut into `degree · slotCount` equal cells; cell c is replica `⌊c /
