@@ -256,7 +256,7 @@ for (const lab of LABS) {
         unique: { note: ['note'] },
       } as const;
       const invoices = collection(await lab.openTab(), 'invoices', options);
-      const count = Math.round(3_000 * lab.scale);
+      const count = 1_000; // More than one transaction holds.
       const rows = Array.from({ length: count }, (_, at) => ({
         ...ROWS[1]!,
         id: `k${at}`,
