@@ -13,6 +13,7 @@ export const LAYERS = [
   'management',
   'offline',
   'store',
+  'bulk',
 ] as const;
 
 export const PARTS = [
@@ -65,7 +66,7 @@ Measures tabring, and prints tables.
                            bare data channel and a bare IndexedDB put (some minutes)
                   collections  a collection of rows in real tabs, next to put and get of the same run
                            (some minutes)
-                  objects, queues, pipes, streams, files, playback, management
+                  objects, queues, pipes, streams, files, playback, management, offline, store, bulk
                            each layer against its targets (some minutes each; pipes needs root)
                   overlay  simulated rings of growing size: hops, tables, messages, joins, churn,
                            broadcasts, crashes, merges (minutes: a ring of 10,000 takes most of them)

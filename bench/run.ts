@@ -149,6 +149,7 @@ const LAYER_BENCHMARKS = {
   management: () => import('./management/run.ts'),
   offline: () => import('./offline/run.ts'),
   store: () => import('./store/run.ts'),
+  bulk: () => import('./bulk/run.ts'),
 };
 
 async function runLayers({ parts }: BenchOptions): Promise<void> {
