@@ -144,7 +144,8 @@ describe('tabs of an earlier release and of today’s', () => {
       await writer.evaluate(() => localStorage.setItem('over', '1'));
       const written = await writing;
       assert.ok(written.includes(true) && written.includes(false), written.join());
-      await writer.close();
+      // Old tabs cannot adopt its store, so after this they have only what they have copied.
+      await writer.evaluate(() => window.ring!.leave());
       const found = await olds[0]!.evaluate(async count => {
         const ring = window.ring!;
         const numbers = (length: number): number[] => Array.from({ length }, (_, i) => i);
