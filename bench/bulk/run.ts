@@ -66,6 +66,7 @@ async function importRows(
   const found = await tabs[1].evaluate(of => window.bulkBench.countRows(of), name);
   if (found !== count) throw new Error(`another tab finds ${found} rows instead of ${count}`);
   const longest = (taskMs: number): string => (taskMs === 0 ? 'under 50 ms' : ms(taskMs));
+  console.error(`${count} rows: ${ms(tookMs)}`); // Progress: the large import takes minutes.
   const tasks = `${longest(own)}; ${longest(Math.max(...others))}`;
   const rows: Row[] = [
     [`${count.toLocaleString('en')} rows with two indexes`, ms(tookMs), ''],
