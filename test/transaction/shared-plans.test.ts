@@ -84,6 +84,14 @@ describe('transactions that share a plan', () => {
     expect([sent('prepare'), sent('accept')]).to.deep.equal([3, 3]);
   });
 
+  it('report no unit as committed while the home has not accepted that another one failed', () => {
+    const { world } = group();
+    world.isLost = (_, __, { type }) => type === 'transaction.accept';
+    const calls = world.commitTogether('D', [[write(0, 3)], [write(1)]]);
+    world.run(200);
+    expect(typesOf(calls)).to.deep.equal([undefined, undefined]);
+  });
+
   it('share an item that all have only read, unless they found different versions', () => {
     const { world, sent } = group();
     const calls = world.commitTogether('D', [
