@@ -25,6 +25,10 @@ const INHERITED_BYTES_MAX = 4 * RUN_BYTES_MAX;
 const PART_ROWS_MAX = 160;
 const PART_BYTES_MAX = (2 / 3) * RUN_BYTES_MAX;
 
+/** An import of so many entries fills its runs further: the fewer runs there are, the more rows fit into a commit. */
+const IMPORT_COUNT = 5_000;
+const IMPORT_PART_ROWS_MAX = 220;
+
 /**
  * A run with so many entries stays as it is when others are written behind them: they go into new ones. Several tabs may
  * have added some more than there should be before one of them looks.
@@ -152,7 +156,8 @@ function cutsOf(all: readonly PlannedWrite[], entries: readonly Entry[]): readon
   const behind = all.findIndex(({ key }) => last !== undefined && compareKeys(key, last) > 0);
   const rest = isFull && behind > 0 ? all.slice(behind) : all;
   if (rest !== all && rest[0]) cuts.push(rest[0].key);
-  const countMax = evenly(rest.length, PART_ROWS_MAX);
+  const isImport = all.length - entries.length >= IMPORT_COUNT;
+  const countMax = evenly(rest.length, isImport ? IMPORT_PART_ROWS_MAX : PART_ROWS_MAX);
   const bytesMax = evenly(bytesIn(rest), PART_BYTES_MAX);
   let [count, bytes] = [0, 0];
   for (const { key, byteCount } of rest) {
