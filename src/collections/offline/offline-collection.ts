@@ -108,7 +108,9 @@ export class OfflineCollection implements OfflineRows {
       throw new CollectionError('timeout', text);
     }
     const result = await direct();
-    await this.#refresh();
+    // The ring has just answered. A first reading may have begun before the write, and its observers may come late.
+    if (!this.#isOnline) this.#table.ring.suspect();
+    await within(this.#ports.environment, this.#ports.synchronizer.nextRound(), PATIENCE_MS);
     return result;
   }
 

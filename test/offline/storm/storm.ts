@@ -61,7 +61,11 @@ class Storm {
   async begin({ hasAlwaysOn }: { readonly hasAlwaysOn: boolean }): Promise<void> {
     if (hasAlwaysOn) await this.#sim.join({ ...JOIN, role: 'always-on' });
     for (const person of [...this.#people, this.#people[0]!]) await person.open();
-    await this.#people[0]!.tabs[0]!.app!.notes.insertAll([{ id: 'shared' }]);
+    const { notes } = this.#people[0]!.tabs[0]!.app!;
+    await notes.insertAll([{ id: 'shared' }]);
+    if (!(await notes.get('shared', { optimistic: true }))) {
+      this.#history.violations.push('a tab does not find the row that it has just inserted');
+    }
     await this.#sim.sleep(500);
   }
 
