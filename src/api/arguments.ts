@@ -32,7 +32,7 @@ const SECRET_LENGTH_MAX = 1_024;
 /** The longest timeout of a message: other peers remember its id for no longer than this. */
 const MESSAGE_TIMEOUT_MS_MAX = 600_000;
 
-function invalid(message: string): TabringError {
+export function invalid(message: string): TabringError {
   return new TabringError('invalid-argument', message);
 }
 

@@ -1,8 +1,8 @@
-import { TabringError } from '../kernel/errors.ts';
 import { utf8Length } from '../kernel/schema.ts';
 import { partitionOf } from '../replication/content/partition-key.ts';
 import { BATCH_ROWS_MAX } from '../replication/locks/written.ts';
 import type { CommitItem } from '../transaction/transaction-contract.ts';
+import { invalid } from './arguments.ts';
 
 type Row = readonly [element: string, value: Uint8Array];
 
@@ -51,8 +51,4 @@ export class TransactionBatches {
       return { key: partition + batch.elements[0], base: null, value: undefined, batch };
     });
   }
-}
-
-function invalid(message: string): TabringError {
-  return new TabringError('invalid-argument', message);
 }

@@ -20,6 +20,7 @@ import {
   decodeValue,
   describe,
   encodeValue,
+  invalid,
 } from './arguments.ts';
 import type { Calls } from './calls.ts';
 import { aborted, giveUpAfter, type GivingUp } from './give-up.ts';
@@ -477,8 +478,4 @@ function versionsOf(
     const base = bases.find(map => map.has(key))?.get(key);
     return base && versionOf(key, base, lineage);
   };
-}
-
-function invalid(message: string): TabringError {
-  return new TabringError('invalid-argument', message);
 }
