@@ -51,6 +51,7 @@ export async function registerFileWorker(
     const onChange = (): void => void (isControlled() && settle());
     const timer = setTimeout(settle, CONTROL_MS);
     container.addEventListener('controllerchange', onChange);
-    registration.active?.postMessage(CLAIM);
+    // A message would restart a worker that is being replaced, and its successor would wait until it is idle again.
+    if (registration.active?.scriptURL === href) registration.active.postMessage(CLAIM);
   });
 }

@@ -116,6 +116,14 @@ export function testPlayback(shared: World): void {
     assert.equal(await viewer.evaluate(register), true);
   });
 
+  it('replaces a worker of another URL', async () => {
+    // A message to the old worker holds up about one replacement in twelve.
+    for (let version = 1; version <= 40; version++) {
+      const url = `/tabring-worker.js?${version}`;
+      assert.equal(await holder.evaluate(to => window.playback.registerFileWorker(to), url), true);
+    }
+  });
+
   it("answers ranges of another browser's file", async () => {
     await checkRanges(inViewer, await holder.evaluate(addSample, 600_000));
   });
