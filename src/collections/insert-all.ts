@@ -3,11 +3,12 @@ import { sleep } from './environment.ts';
 import { CollectionError } from './errors.ts';
 import { inParts } from './in-parts.ts';
 import { rowKey } from './index-entry.ts';
-import { inBatches, insertIfNew } from './insert-new.ts';
+import { areScattered, inBatches, insertIfNew } from './insert-new.ts';
 import type { Layout, SchemaRecord } from './layout.ts';
 import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
 import type { RowValidator } from './row-validator.ts';
 import { prepareRows, writeRow, type NewRow } from './row-writer.ts';
+import { groupedByRuns } from './scattered-rows.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from './store.ts';
 
 /** A transaction has at most 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
@@ -15,8 +16,11 @@ const KEYS_MAX = 240;
 const BYTES_MAX = 2 ** 20;
 
 /** Room is made for so many rows at once, before they are written: runs that are empty still are cheap to split. */
-const PLANNED_ROWS_MAX = 10_000;
-const PLANNED_BYTES_MAX = 2 ** 24;
+const PLANNED_ROWS_MAX = 100_000;
+const PLANNED_BYTES_MAX = 2 ** 27;
+
+/** Scattered rows change places within such a part. Its progress shows only at its end. Few rows gain nothing. */
+const REORDERED = { countMax: 10_000, bytesMax: 2 ** 24, countMin: 1_000 };
 
 /** After validating so many rows the page may handle its events. */
 const ROWS_IN_ONE_TASK = 500;
@@ -77,10 +81,37 @@ export async function insertInBatches(
   return count;
 }
 
-/** Adds the rows to the batches. Most rows of an import are new, so that is tried first. */
+/** Adds the rows to the batches, in their order unless they are scattered over many runs. */
 async function begin(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
   const { layout, schema, options } = job;
-  await makeRoomForAll(rows);
+  await makeRoomForAll(layout, rows);
+  // A replaced row may give up a unique value that a later row takes.
+  const keepsOrder = options.replace && schema.indexes.some(({ isUnique }) => isUnique);
+  for (const part of inParts(rows, REORDERED)) {
+    const gains = !keepsOrder && part.length >= REORDERED.countMin && (await areScattered(part));
+    const grouped = gains ? await groupedByRuns(part) : null;
+    if (grouped) await addAsOne(batches, grouped, job);
+    else await addInOrder(batches, part, job);
+  }
+}
+
+/** Writes the rows after all earlier ones and before all later ones. They count as stored when all of them are. */
+async function addAsOne(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
+  await batches.end();
+  await batches.add(keysOf(rows), async () => {
+    const own = new Batches(() => {});
+    try {
+      await addInOrder(own, rows, job);
+    } finally {
+      await own.end();
+    }
+  });
+  await batches.end();
+}
+
+/** Most rows of an import are new, so that is tried first. */
+async function addInOrder(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
+  const { layout, schema, options } = job;
   for await (const batch of inBatches(rows)) {
     const keys = keysOf(batch.rows);
     await batches.add(keys, async onProgress => {

@@ -35,11 +35,22 @@ export async function* inBatches(rows: readonly PlannedRow[]): AsyncGenerator<Ro
       [batch, entryCount, bytes] = [{ rows: [], runs: new Map() }, 0, 0];
     }
     batch.rows.push(row);
-    for (const entry of entries) append(batch.runs, await entry.map.runNameOf(entry.key), entry);
+    for (const entry of entries) {
+      append(batch.runs, (await entry.map.knownRunOf(entry.key)).name, entry);
+    }
     entryCount += entries.length;
     bytes += byteCount;
   }
   if (batch.rows.length > 0) yield batch;
+}
+
+/** Whether the first rows fall into so many runs that a transaction carries fewer than it could. */
+export async function areScattered(rows: readonly PlannedRow[]): Promise<boolean> {
+  for await (const batch of inBatches(rows)) {
+    const next = rows[batch.rows.length];
+    return next !== undefined && batch.runs.size + next.entries.length > RUNS_MAX;
+  }
+  return false;
 }
 
 /**

@@ -1,10 +1,14 @@
 import type { Value } from '../index.ts';
+import { sleep } from './environment.ts';
 import { withFolded } from './folded.ts';
 import { entryOf, hasEntry, indexKey, rowKey, type RowId, type StoredRow } from './index-entry.ts';
 import type { Layout, SchemaRecord } from './layout.ts';
 import type { PlannedWrite } from './run-split.ts';
+import { compareKeys } from './sort-key.ts';
 import type { SortedMap } from './sorted-map.ts';
 import { sizeOf } from './value-size.ts';
+
+const SORTED_IN_ONE_TASK = 10_000;
 
 /** A row that is to be written, and its primary key. */
 export interface NewRow {
@@ -44,14 +48,27 @@ export function planRow(
 }
 
 /** Splits the runs that are too small for these rows. */
-export async function makeRoomForAll(rows: readonly PlannedRow[]): Promise<void> {
+export async function makeRoomForAll(layout: Layout, rows: readonly PlannedRow[]): Promise<void> {
   const byMap = new Map<SortedMap, Entry[]>();
   for (const { entries } of rows) for (const entry of entries) append(byMap, entry.map, entry);
-  await Promise.all([...byMap].map(([map, entries]) => map.makeRoom(entries)));
+  const makeRoom = async ([map, entries]: [SortedMap, Entry[]]): Promise<void> =>
+    map.makeRoom(await sortedInSteps(layout, entries));
+  await Promise.all([...byMap].map(makeRoom));
 }
 
-export function append<Key>(lists: Map<Key, Entry[]>, key: Key, entry: Entry): void {
+/** A merge sort that lets the page handle its events. The engine's sort merges two sorted halves in one pass. */
+async function sortedInSteps(layout: Layout, entries: Entry[]): Promise<Entry[]> {
+  const byKey = (a: Entry, b: Entry): number => compareKeys(a.key, b.key);
+  if (entries.length <= SORTED_IN_ONE_TASK) return entries.sort(byKey);
+  const half = entries.length >> 1;
+  const first = await sortedInSteps(layout, entries.slice(0, half));
+  const second = await sortedInSteps(layout, entries.slice(half));
+  await sleep(layout.environment, 0);
+  return [...first, ...second].sort(byKey);
+}
+
+export function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
   const list = lists.get(key);
-  if (list) list.push(entry);
-  else lists.set(key, [entry]);
+  if (list) list.push(item);
+  else lists.set(key, [item]);
 }

@@ -42,7 +42,10 @@ export const refusedBy = new WeakMap<object, IndexRecord>();
 export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Promise<void> {
   const schema = await layout.schema(1);
   // All keys before the first call: what cannot be indexed is refused here.
-  await makeRoomForAll(rows.map(row => planRow(layout, schema, row)));
+  await makeRoomForAll(
+    layout,
+    rows.map(row => planRow(layout, schema, row)),
+  );
 }
 
 /**

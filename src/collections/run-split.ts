@@ -104,13 +104,14 @@ export async function makeRoomIn(
     };
     const runs = await store.transaction(split, { timeoutMs: UPKEEP_TIMEOUT_MS });
     if (origin) await journal?.afterSplit(origin, runs);
-    for (const run of runs) {
-      const within = all.filter(({ key }) => isWithin(key, run));
-      room.set(run.name, Math.max(0, RUN_ROWS_MAX - within.length));
+    for (const { name: upper, low, high } of runs) {
+      const taken = countBelow(all, high) - countBelow(all, low);
+      room.set(upper, Math.max(0, RUN_ROWS_MAX - taken));
     }
     // Without runs another tab was faster: what is coming may belong elsewhere.
     const [first] = runs;
-    if (first && !entries.some(([key]) => compareKeys(key, first.low) >= 0)) break;
+    const hasMoved = first && entries.some(([key]) => compareKeys(key, first.low) >= 0);
+    if (runs.length === cuts.length && !hasMoved) break;
     coming = first ? coming.filter(({ key }) => compareKeys(key, first.low) < 0) : [];
   }
   return room;
@@ -144,6 +145,16 @@ function withComing(
     if (!all.has(key)) all.set(key, { key, byteCount: bytesOf(entry) });
   }
   return [...all.values()].sort((a, b) => compareKeys(a.key, b.key));
+}
+
+function countBelow(sorted: readonly PlannedWrite[], key: string): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (compareKeys(sorted[middle]?.key ?? '', key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Where new runs are to begin, in order; none when the run may stay as it is. */

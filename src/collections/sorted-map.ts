@@ -140,8 +140,8 @@ export class SortedMap {
   }
 
   /** The run of a key as far as this tab knows. It may have been split since. */
-  async runNameOf(key: string): Promise<string> {
-    return (await this.#directory.find(key, false, {})).name;
+  knownRunOf(key: string): Promise<RunEntry> {
+    return this.#directory.find(key, false, {});
   }
 
   /** Where a key belongs, if it does not matter what is there. */
@@ -174,7 +174,7 @@ export class SortedMap {
     // One look at the directory, instead of one for each run that this tab does not know.
     if (writes.length > MANY_COUNT) await this.#directory.list(KEY_START, KEY_END, {});
     for (const write of writes) {
-      const run = await this.#directory.find(write.key, false, {});
+      const run = await this.knownRunOf(write.key);
       const known = runs.get(run.name) ?? { run, writes: [] };
       known.writes.push(write);
       runs.set(run.name, known);

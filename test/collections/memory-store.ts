@@ -51,7 +51,11 @@ export class MemoryStore implements PartitionStore {
   /** Whatever is read or written waits for this. */
   gate: Promise<void> | undefined;
 
-  constructor({ random = Math.random }: { random?: () => number } = {}) {
+  /** Whether transactions have `insertAll`, which a store may lack. */
+  readonly hasBatches: boolean;
+
+  constructor({ random = Math.random, hasBatches = false } = {}) {
+    this.hasBatches = hasBatches;
     this.#random = random;
   }
 
@@ -285,7 +289,19 @@ class TransactionRun implements StoreTransaction {
       },
       put: (sortKey, value) => this.#write(name, sortKey, encodeValue(value)),
       delete: sortKey => this.#write(name, sortKey, null),
+      ...(this.#store.hasBatches && { insertAll: entries => this.#insertAll(name, entries) }),
     };
+  }
+
+  #insertAll(partition: string, entries: readonly (readonly [string, Value])[]): void {
+    this.#count(`batch of ${partition}`);
+    for (const [sortKey, value] of entries) {
+      if (this.#store.item(partition, sortKey)) throw new TabringError('conflict', 'a row exists');
+      const id = idOf(partition, sortKey);
+      const now = (): string => String(this.#store.item(partition, sortKey)?.version ?? 0);
+      this.#reads.set(id, { now, before: '0' });
+      this.#writes.set(id, { partition, sortKey, bytes: encodeValue(value) });
+    }
   }
 
   async #begin(): Promise<void> {
