@@ -143,6 +143,7 @@ export class Member implements UpstreamHost {
     const delayMs = Math.max(0, nowMs + position.clockOffsetMs - sentMs);
     const weight = Math.max(DELAY_WEIGHT, 1 / ++this.#delayCount);
     position.delayMs += weight * (delayMs - position.delayMs);
+    position.lagMs = delayMs - position.delayMs;
   }
 
   #profile(): Profile {

@@ -29,6 +29,8 @@ export class Position {
   /** The hops from this node to the end of its subtree. */
   height = 0;
   delayMs = 0;
+  /** The delay of the latest packet minus `delayMs`, which is a mean. */
+  lagMs = 0;
   /** The source's clock minus this node's. */
   clockOffsetMs = 0;
   /** When the latest new packet came. */

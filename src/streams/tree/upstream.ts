@@ -16,6 +16,7 @@ const ESCAPE_MS = 1_500;
 /** A viewer that is behind for this long tries another parent. Each further try waits four times as long. */
 const BEHIND_MS = 3_000;
 const BEHIND_MS_MAX = 600_000;
+const CALM_LAG_MS = 200;
 /** The pause between two promotions. */
 const CLIMB_PAUSE_MS = 10_000;
 /** How much longer a viewer that is too deep waits than its parent. */
@@ -281,7 +282,7 @@ export class Upstream implements ProbeListener, SearchHost {
     if (this.#search) return;
     if (nowMs - Math.max(fedAtMs, this.#attachedAtMs) > this.#escapeMs) {
       this.#look({ spare: this.#spare.take() });
-    } else if (nowMs - (this.#behindSinceMs ?? nowMs) > this.#behindMsMax) {
+    } else if (nowMs - (this.#behindSinceMs ?? nowMs) > this.#behindMsMax && this.#isCalm(nowMs)) {
       this.#behindSinceMs = nowMs;
       this.#behindMsMax = Math.min(4 * this.#behindMsMax, BEHIND_MS_MAX);
       this.#look({ spare: this.#spare.take() });
@@ -291,6 +292,11 @@ export class Upstream implements ProbeListener, SearchHost {
     } else {
       this.#judgeDepth(nowMs);
     }
+  }
+
+  /** Behind a queue the known level is out of date, and a new parent would start with too much. */
+  #isCalm(nowMs: number): boolean {
+    return this.#position.isFed(nowMs) && this.#position.lagMs < CALM_LAG_MS;
   }
 
   /** The highest viewer below the goal moves first, because it takes its subtree along. */

@@ -4,6 +4,7 @@ import type { Link, Network } from '../../../src/streams/tree/network.ts';
 import { Position } from '../../../src/streams/tree/position.ts';
 import { Search, type Goal } from '../../../src/streams/tree/search.ts';
 import { Spare } from '../../../src/streams/tree/spare.ts';
+import { Upstream } from '../../../src/streams/tree/upstream.ts';
 
 /* A viewer's choice of parents and spares. The test plays the other nodes. */
 
@@ -161,5 +162,45 @@ describe('a spare', () => {
     spare.tick(200);
     expect(script.received.get('deep')).to.eql(['probe', 'standby', 'close']);
     expect(script.received.get('high')).to.eql(['probe']);
+  });
+});
+
+describe('a viewer that is behind', () => {
+  it('looks for another parent only once its packets are punctual again', () => {
+    const script = new Script();
+    const position = new Position('viewer');
+    const attach = { places: 0, strength: 0, level: 1, after: null, references: [] };
+    const upstream = new Upstream(script, {
+      epoch: 0,
+      source: 'source',
+      position,
+      strength: 0,
+      attachment: loss => ({ type: 'attach', ...attach, ...loss }),
+      onPacket: () => {},
+      onPosition: () => {},
+      onInvite: () => {},
+      onEnd: () => {},
+    });
+    const offer = (address: Address): void => {
+      const offers = [{ address, depth: 0, free: 1, weakest: 8 }];
+      script.places = { offers, local: [], retryMs: 1_000 };
+    };
+    const run = (durationMs: number, lagMs: number): void => {
+      for (const endMs = script.nowMs + durationMs; script.nowMs < endMs; script.nowMs += 100) {
+        const stream = { kbps: 600, sentMs: script.nowMs, clockOffsetMs: 0, depthGoal: 5 };
+        const levels = { level: 1, edgeLevel: 1, isLocal: false };
+        script.reply('parent', { type: 'status', path: ['parent'], ...levels, ...stream });
+        Object.assign(position, { fedAtMs: script.nowMs, lagMs });
+        upstream.tick(script.nowMs);
+      }
+    };
+    offer('parent');
+    upstream.start();
+    script.info('parent', 0);
+    offer('other');
+    run(5_000, 900);
+    expect([upstream.parent, script.received.has('other')]).to.eql(['parent', false]);
+    run(100, 0);
+    expect(script.received.has('other')).to.equal(true);
   });
 });
