@@ -29,6 +29,9 @@ const LONG_TIMEOUT_MS = 90 * 60_000;
 /** How long a stopped runner may take to close its browser. */
 const STOP_TIMEOUT_MS = 10_000;
 
+/** Simulations make much short-lived garbage, and take a fifth longer with Node's default. */
+const YOUNG_HEAP = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
+
 interface Options {
   readonly help: boolean;
   readonly isLong: boolean;
@@ -115,7 +118,7 @@ function runProcess(args: readonly string[], timeoutMs: number): Promise<string>
   const guard = ['--import', loader, '--import', './scripts/node-guard.ts'];
   // Nothing may wait for a keyboard, and a log file wants no colours.
   const colours = process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: undefined };
-  const child = spawn(process.execPath, [...guard, ...args], {
+  const child = spawn(process.execPath, [...YOUNG_HEAP, ...guard, ...args], {
     cwd: ROOT,
     env: { ...process.env, ...colours },
     stdio: ['ignore', 'inherit', 'inherit'],
