@@ -1,12 +1,7 @@
 // node --import tsx bench/import.ts [LINES]: how long an import blocks the page. The target is 100 ms at most.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { build } from 'vite';
-import { inBuild } from '../scripts/build/config.ts';
-import { ROOT } from '../scripts/root.ts';
 import { withLab } from '../scripts/lab/lab.ts';
 import type {} from './pages/import.ts';
+import { withBuilt } from './with-built.ts';
 
 const PAGE = 'bench/pages/import.html';
 
@@ -14,9 +9,7 @@ const lineCount = Number(process.argv[2] ?? 100_000);
 if (!(Number.isInteger(lineCount) && lineCount > 0)) {
   throw new Error('LINES must be a positive integer');
 }
-const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-try {
-  await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+await withBuilt([PAGE], async folder => {
   await withLab({ folder }, async lab => {
     const tab = await (await lab.launch({ profile: true })).openTab(`/${PAGE}`);
     await tab.waitFor(() => window.importing !== undefined, { timeoutMs: 30_000 });
@@ -24,6 +17,4 @@ try {
     await tab.waitFor(() => window.importReport !== undefined, { timeoutMs: 1_200_000 });
     console.log(`${lineCount} lines\n${await tab.evaluate(() => window.importReport)}`);
   });
-} finally {
-  rmSync(folder, { recursive: true, force: true });
-}
+});

@@ -1,14 +1,9 @@
 // node --import tsx bench/priority.ts [RECORDS]: how long a put waits behind an import of the same tab, in eight tabs.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { build } from 'vite';
-import { inBuild } from '../scripts/build/config.ts';
 import { withLab, type Tab } from '../scripts/lab/lab.ts';
-import { ROOT } from '../scripts/root.ts';
 import type { Priority } from '../src/index.ts';
 import type {} from './pages/bench.ts';
 import { median, ms } from './quantile.ts';
+import { withBuilt } from './with-built.ts';
 
 const PAGE = 'bench/pages/bench.html';
 const TAB_COUNT = 8;
@@ -41,9 +36,7 @@ function measure(tab: Tab, run: { count: number; priority: Priority }): Promise<
 
 const count = Number(process.argv[2] ?? 3_000);
 if (!(Number.isInteger(count) && count > 0)) throw new Error('RECORDS must be a positive integer');
-const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-try {
-  await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+await withBuilt([PAGE], async folder => {
   await withLab({ folder }, async lab => {
     const browser = await lab.launch({ profile: true });
     const tabs: Tab[] = [];
@@ -66,6 +59,4 @@ try {
       );
     }
   });
-} finally {
-  rmSync(folder, { recursive: true, force: true });
-}
+});

@@ -1,13 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
 import { median, ms } from '../quantile.ts';
 import { table } from '../tables.ts';
+import { withBuilt } from '../with-built.ts';
 import type {} from './page.ts';
 
 const PAGE = 'bench/bulk/page.html';
@@ -24,9 +19,7 @@ type Tabs = readonly [importer: Tab, bystander: Tab, ...others: Tab[]];
 export async function measure(
   size: Size = { rowCount: 10_000, largeCount: 100_000 },
 ): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+  return withBuilt([PAGE], async folder => {
     const rows = await withLab({ folder }, async lab => {
       const tabs = await openTabs(lab);
       await importRows(tabs, 'warm', size.rowCount / 10);
@@ -35,9 +28,7 @@ export async function measure(
       return [...small.rows, ...bystanding, ...(await importMore(tabs, size, small.tookMs))];
     });
     return table(['bulk work', 'result', 'target'], rows);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 async function openTabs(lab: Lab): Promise<Tabs> {

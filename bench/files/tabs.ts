@@ -1,11 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { BrowserContext } from 'playwright-core';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
+import { withBuilt } from '../with-built.ts';
 import type { Content } from './page.ts';
 
 const SWARM_PAGE = 'bench/files/page.html';
@@ -13,18 +8,11 @@ const SWARM_PAGE = 'bench/files/page.html';
 export const MIB = 2 ** 20;
 
 /** Builds the page of files, and any further ones, into a folder that is removed after the work. */
-export async function withPages<T>(
+export function withPages<T>(
   further: readonly string[],
   work: (folder: string) => Promise<T>,
 ): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    const input = [SWARM_PAGE, ...further].map(page => join(ROOT, page));
-    await build(inBuild(folder, { build: { rolldownOptions: { input } } }));
-    return await work(folder);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  return withBuilt([SWARM_PAGE, ...further], work);
 }
 
 export async function openSwarm(

@@ -1,11 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Tab } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
 import { median, ms } from '../quantile.ts';
+import { withBuilt } from '../with-built.ts';
 import type { Mode } from './policy.ts';
 import {
   importSlowly,
@@ -25,15 +20,11 @@ const RECORD_COUNT = 3_000;
 const LOAD_MS = 15_000;
 
 async function inTabs(count: number, measure: (tabs: Tab[]) => Promise<Row[]>): Promise<Row[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
-    return await withLab({ folder }, async lab =>
+  return withBuilt([PAGE], folder =>
+    withLab({ folder }, async lab =>
       measure(await openManaged(await lab.launch({ profile: true }), `/${PAGE}`, count)),
-    );
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+    ),
+  );
 }
 
 async function balance(tabs: Tab[]): Promise<Row[]> {

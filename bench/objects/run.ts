@@ -1,15 +1,10 @@
 // Durable objects in eight real tabs, beside plain transactions and Comlink.
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Tab, type TabBrowser } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
 import { rest } from '../others/pages/clock.ts';
 import { median, ms } from '../quantile.ts';
 import { table } from '../tables.ts';
+import { withBuilt } from '../with-built.ts';
 import type { Load, Single } from './page.ts';
 
 const PAGE = 'bench/objects/page.html';
@@ -162,13 +157,7 @@ async function measureIn(browser: TabBrowser, size: Size): Promise<string> {
 
 /** Returns the figures as Markdown tables. */
 export async function measure(size: Size = FULL): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
-    return await withLab({ folder }, async lab =>
-      measureIn(await lab.launch({ profile: true }), size),
-    );
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  return withBuilt([PAGE], folder =>
+    withLab({ folder }, async lab => measureIn(await lab.launch({ profile: true }), size)),
+  );
 }

@@ -1,11 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
 import { median, ms, quantile } from '../quantile.ts';
+import { withBuilt } from '../with-built.ts';
 import type { Edit } from './page.ts';
 
 const PAGE = 'bench/offline/page.html';
@@ -22,18 +17,14 @@ type Row = readonly [what: string, result: string, target: string];
 
 /** Measures an offline collection in a browser with a profile on disk. Resolves to a Markdown table. */
 export async function measure(size: Size = FULL): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+  return withBuilt([PAGE], async folder => {
     const rows = [
       [`offline, ${size.rowCount.toLocaleString('en')} rows`, 'result', 'target'],
       ['---', '---', '---'],
       ...(await withLab({ folder, signaling: true }, lab => measureIn(lab, size))),
     ];
     return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 async function measureIn(lab: Lab, { rowCount, openCount, editCount }: Size): Promise<Row[]> {

@@ -1,13 +1,10 @@
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { median, ms, quantile } from '../quantile.ts';
+import { withBuilt } from '../with-built.ts';
 import type { SlowLineFigures } from './slow-line.ts';
 import { joined, PAGE, pageUrl, settled, type Member } from './tabs.ts';
 
@@ -23,9 +20,7 @@ type Row = readonly [what: string, result: string, target: string];
 
 /** Measures pipes between real browsers. Resolves to a Markdown table. */
 export async function measure(size: Size = FULL): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+  return withBuilt([PAGE], async folder => {
     const rows = [
       ['pipes', 'result', 'target'],
       ['---', '---', '---'],
@@ -33,9 +28,7 @@ export async function measure(size: Size = FULL): Promise<string> {
       ...(await throughSlowLine(folder, size)),
     ];
     return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 async function betweenBrowsers(lab: Lab, size: Size): Promise<Row[]> {

@@ -1,11 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
+import { withBuilt } from '../with-built.ts';
 import { openBrowser, openFilesIn, untilSettled } from './browsers.ts';
 import { fetchInCrowd, publicResource } from './crowd.ts';
 import { withOrigin } from './origin.ts';
@@ -138,10 +133,8 @@ const PARTS = { film: measureFilm, death: measureDeath, cache: measureCache };
 
 /** Measures playback and the web cache in real browsers. Returns a Markdown table. */
 export async function measure(names: readonly string[] = Object.keys(PARTS)): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
   const lines = ['| Figure | Measured | Target |', '| --- | --- | --- |'];
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+  await withBuilt([PAGE], async folder => {
     for (const [, part] of Object.entries(PARTS).filter(([name]) => names.includes(name))) {
       await withLab({ folder, signaling: ['--grace-ms', '0'] }, async lab => {
         for await (const row of part(lab)) {
@@ -150,9 +143,7 @@ export async function measure(names: readonly string[] = Object.keys(PARTS)): Pr
         }
       });
     }
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  });
   return lines.join('\n');
 }
 

@@ -1,15 +1,10 @@
 // Queues in eight real tabs: their rate beside that of `put`, a lone message, kills, and overload.
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
 import { withLab, type Tab, type TabBrowser } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
 import { median, ms } from '../quantile.ts';
 import { table } from '../tables.ts';
+import { withBuilt } from '../with-built.ts';
 import type {} from './page.ts';
 
 const PAGE = 'bench/queues/page.html';
@@ -193,10 +188,8 @@ async function measureKills(browser: TabBrowser, tabs: Tab[], { killCount }: Siz
 }
 
 export async function measure(size: Size = FULL): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
-    return await withLab({ folder }, async lab => {
+  return withBuilt([PAGE], folder =>
+    withLab({ folder }, async lab => {
       const browser = await lab.launch({ profile: true });
       const tabs: Tab[] = [];
       while (tabs.length < TAB_COUNT) {
@@ -210,8 +203,6 @@ export async function measure(size: Size = FULL): Promise<string> {
         ...(await measureKills(browser, tabs, size)),
       ];
       return table(['queues in eight tabs', 'measured', 'target'], rows);
-    });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+    }),
+  );
 }

@@ -1,11 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { build } from 'vite';
-import { inBuild } from '../../scripts/build/config.ts';
+import { readFileSync } from 'node:fs';
 import { withLab, type Lab, type Tab, type TabBrowser } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
 import { median, ms } from '../quantile.ts';
+import { withBuilt } from '../with-built.ts';
 import { withTasks, type Timing } from './longest-task.ts';
 import type {} from './page.ts';
 
@@ -21,9 +17,7 @@ type Row = readonly [what: string, result: string, target: string];
 
 /** Measures the start of tabs with large stores, in a profile on disk. Resolves to a Markdown table. Linux only. */
 export async function measure(size: Size = FULL): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    await build(inBuild(folder, { build: { rolldownOptions: { input: join(ROOT, PAGE) } } }));
+  return withBuilt([PAGE], async folder => {
     const rows = [
       ['a large store', 'result', 'target'],
       ['---', '---', '---'],
@@ -31,9 +25,7 @@ export async function measure(size: Size = FULL): Promise<string> {
       ...(await withLab({ folder }, lab => largeValues(lab, size.largeCount))),
     ];
     return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 async function manyItems(lab: Lab, count: number): Promise<Row[]> {

@@ -1,11 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build } from 'vite';
 import { withLab } from '../../scripts/lab/lab.ts';
-import { ROOT } from '../../scripts/root.ts';
-import viteConfig from '../../vite.config.ts';
+import { withBuilt } from '../with-built.ts';
 import { AUDIENCES, measureAudience } from './audience.ts';
 import { measureLoss, measureLowBitrate, measureSlowLine } from './bad-lines.ts';
 import { measureFaults } from './faults.ts';
@@ -30,23 +25,11 @@ const DEFAULT_PARTS: readonly Part[] = ['six', 'source', 'faults', 'loss', 'slow
 
 /** Measures live streams in real browsers. Linux only. Returns a Markdown table. */
 export async function measure(parts: readonly Part[] = DEFAULT_PARTS): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
   const rows: Row[] = [
     ['Figure', 'Measured', 'Target'],
     ['---', '---', '---'],
   ];
-  try {
-    await build({
-      ...viteConfig,
-      configFile: false,
-      logLevel: 'warn',
-      build: {
-        outDir: folder,
-        emptyOutDir: true,
-        target: 'es2022',
-        rolldownOptions: { input: join(ROOT, PAGE) },
-      },
-    });
+  await withBuilt([PAGE], async folder => {
     for (const part of parts) {
       await withLab({ folder, signaling: ['--grace-ms', '0'] }, async lab => {
         for await (const row of PARTS[part](await Studio.open(lab))) {
@@ -55,9 +38,7 @@ export async function measure(parts: readonly Part[] = DEFAULT_PARTS): Promise<s
         }
       });
     }
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  });
   return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
 }
 
