@@ -52,7 +52,8 @@ async function importRows(
     Promise.all(tabs.map(tab => tab.evaluate(() => window.bulkBench.takeLongestTask())));
   await longestTasks();
   const given = [name, count] as const;
-  const tookMs = await tabs[0].evaluate(of => window.bulkBench.importRows(...of), given);
+  // The large import takes longer than a tab's `evaluate` waits. Each of its transactions has a timeout.
+  const tookMs = await tabs[0].page.evaluate(of => window.bulkBench.importRows(...of), given);
   const [own = 0, ...others] = await longestTasks();
   const found = await tabs[1].evaluate(of => window.bulkBench.countRows(of), name);
   if (found !== count) throw new Error(`another tab finds ${found} rows instead of ${count}`);
