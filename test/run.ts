@@ -114,11 +114,12 @@ async function runRunner(
 
 /** Runs one of our scripts to its end; tells how it ended. */
 function runProcess(args: readonly string[], timeoutMs: number): Promise<string> {
-  const loader = args[0] === 'test/runner/core.ts' ? './test/runner/strip-types.mjs' : 'tsx';
+  const isCore = args[0] === 'test/runner/core.ts';
+  const loader = isCore ? './test/runner/strip-types.mjs' : 'tsx';
   const guard = ['--import', loader, '--import', './scripts/node-guard.ts'];
   // Nothing may wait for a keyboard, and a log file wants no colours.
   const colours = process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: undefined };
-  const child = spawn(process.execPath, [...YOUNG_HEAP, ...guard, ...args], {
+  const child = spawn(process.execPath, [...(isCore ? YOUNG_HEAP : []), ...guard, ...args], {
     cwd: ROOT,
     env: { ...process.env, ...colours },
     stdio: ['ignore', 'inherit', 'inherit'],
