@@ -1,4 +1,5 @@
 import type { Value } from '../index.ts';
+import { countLeading } from './count-leading.ts';
 import { CollectionError } from './errors.ts';
 import { behind, compareKeys } from './sort-key.ts';
 import { pagesOf, type PartitionStore, type StoreCallOptions } from './store.ts';
@@ -85,14 +86,11 @@ export class RunDirectory {
   }
 
   #indexOf(key: string, isBelow: boolean): number {
-    let [low, high] = [0, this.#known.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const order = compareKeys(this.#known[middle]?.low ?? '', key);
-      if (isBelow ? order < 0 : order <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+    const beginsBefore = ({ low }: RunEntry): boolean => {
+      const order = compareKeys(low, key);
+      return isBelow ? order < 0 : order <= 0;
+    };
+    return countLeading(this.#known, beginsBefore) - 1;
   }
 
   /** The first run that ends above this key. */

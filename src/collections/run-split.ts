@@ -1,4 +1,5 @@
 import type { Value } from '../index.ts';
+import { countLeading } from './count-leading.ts';
 import { environmentOf, sleep } from './environment.ts';
 import { directoryValue, isWithin, type RunEntry } from './run-directory.ts';
 import type { RunJournal } from './run-journal.ts';
@@ -148,13 +149,7 @@ function withComing(
 }
 
 function countBelow(sorted: readonly PlannedWrite[], key: string): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (compareKeys(sorted[middle]?.key ?? '', key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countLeading(sorted, write => compareKeys(write.key, key) < 0);
 }
 
 /** Where new runs are to begin, in order; none when the run may stay as it is. */

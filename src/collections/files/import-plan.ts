@@ -1,3 +1,4 @@
+import { countLeading } from '../count-leading.ts';
 import { CollectionError } from '../errors.ts';
 import { sourceOf, withFolded } from '../folded.ts';
 import { indexKey, rowKey, type IndexEntry, type RowId, type StoredRow } from '../index-entry.ts';
@@ -182,11 +183,5 @@ async function findStored(
 
 /** How many of the sorted keys are not above this one. */
 function countUpTo(sorted: readonly string[], key: string): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (compareKeys(sorted[middle] ?? '', key) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countLeading(sorted, other => compareKeys(other, key) <= 0);
 }
