@@ -8,7 +8,7 @@ import { read } from '../documentation/pages.ts';
 const TOLERANCE = 0.04;
 
 describe('the sizes quoted in README.md and BENCHMARKS.md', () => {
-  // The build writes the sizes; `.ci/run` builds before it tests.
+  // The build writes the sizes; `.ci/run` builds before it runs the system tests.
   it('are those of the last build', { skip: !existsSync(SIZES_FILE) && 'not built yet' }, () => {
     for (const { page, entry, pattern } of QUOTES) {
       const quoted = Number(pattern.exec(read(page))?.[0]);

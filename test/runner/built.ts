@@ -69,7 +69,9 @@ export async function servedTests(files: readonly string[]): Promise<Middleware>
       sourcemap: true, // The runner finds the lines of a failure by it.
       rolldownOptions: {
         input,
-        preserveEntrySignatures: 'allow-extension',
+        // The runner adds a query to a test file's address. A chunk that imported shared code from that file would
+        // load a second copy of it.
+        preserveEntrySignatures: 'strict',
         output: { entryFileNames: '[name]', chunkFileNames: 'built/[name]-[hash].js' },
       },
     },

@@ -74,7 +74,8 @@ class CoreReporter extends Mocha.reporters.Base {
 
 const mocha = new Mocha({
   parallel: true,
-  jobs: availableParallelism(),
+  jobs: Math.max(2, availableParallelism()), // With one job, Mocha starts no worker.
+  require: [resolve(ROOT, 'test/runner/import-tests.mjs')],
   timeout: TEST_TIMEOUT_MS,
   reporter: CoreReporter,
 });

@@ -1,4 +1,7 @@
 import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
 import { isSystemTest, ROOT, runnerOf, testFiles } from './files.ts';
@@ -38,6 +41,37 @@ describe('npm test', () => {
     });
     expect(lastLine).to.equal('0 passed, 1 failed');
     expect(status).to.equal(1);
+  });
+});
+
+/** Runs a test file with this text in the core runner, and returns the output. */
+function runCoreFile(text: string): string {
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-core-'));
+  try {
+    const file = join(folder, 'example.test.ts');
+    writeFileSync(file, text);
+    const runner = ['--import', './test/runner/strip-types.mjs', 'test/runner/core.ts'];
+    const args = [...runner, join(folder, 'summary.json'), file];
+    return spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', timeout: 60_000 })
+      .stdout;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+describe('the core runner', () => {
+  it('shows why a test file cannot be imported', () => {
+    const output = runCoreFile(`import './missing.ts';\nconst typed: number = 1;`);
+    expect(output).to.match(/^FAIL .*example\.test\.ts: 0 passed, 1 failed/);
+    expect(output).to.match(/Cannot find module .*missing\.ts/);
+    expect(output).not.to.include('SyntaxError');
+  });
+
+  it('resolves the names of the package to its sources', () => {
+    const output = runCoreFile(
+      `it('prints', () => console.log(import.meta.resolve('tabring/objects')));`,
+    );
+    expect(output).to.include('/src/objects/index.ts');
   });
 });
 

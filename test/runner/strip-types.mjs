@@ -7,10 +7,19 @@ import { register } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
 
+const TSCONFIG = new URL('../../tsconfig.json', import.meta.url);
+const { paths } = JSON.parse(await readFile(TSCONFIG, 'utf8')).compilerOptions;
+
 // Node loads this file a second time, in the thread that runs module hooks.
 if (isMainThread) {
   register(import.meta.url);
   process.setSourceMapsEnabled(true);
+}
+
+/** The demo imports the package by name. As in tsx and Vite, the names lead to the sources, not to a build. */
+export function resolve(specifier, context, next) {
+  const isEntry = Object.hasOwn(paths, specifier);
+  return next(isEntry ? new URL(paths[specifier][0], TSCONFIG).href : specifier, context);
 }
 
 export async function load(url, context, next) {
