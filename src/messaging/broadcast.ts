@@ -5,6 +5,7 @@ import type { LinkTable } from '../ring/link-table.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { AnswerSum, MergeAnswers } from './answer-sum.ts';
+import { BroadcastLimits } from './broadcast-limits.ts';
 import type { BroadcastDelegate, BroadcastDone, Interval, Question } from './broadcast-message.ts';
 import type { Budgets } from './budgets.ts';
 import { joinIntervals } from './join-intervals.ts';
@@ -25,7 +26,7 @@ export type BroadcastConfig = {
   readonly delegateShare: number;
   /** The share of the remaining time after which a delegate's part is given to another peer. */
   readonly patienceShare: number;
-  /** Maximum number of parts of one job that are given to another peer. */
+  /** Maximum number of parts of one broadcast that this peer gives to another peer. */
   readonly retryCountMax: number;
   /** Whether this peer has an application to receive broadcasts: if not, it only passes them on. */
   readonly isAttended: boolean;
@@ -57,8 +58,8 @@ const RETRY_MS_MIN = 300;
  */
 const ANSWER_SHARE = 0.85;
 
-/** The fields of a broadcast that every peer passes on unchanged. */
-type Content = Pick<BroadcastDelegate, 'origin' | 'number' | 'payload'>;
+/** The fields that all tasks of a job have in common. */
+type Content = Pick<BroadcastDelegate, 'origin' | 'number' | 'payload' | 'attempt'>;
 
 /** The part of the circle that a task covers; see the message. */
 type Part = Pick<BroadcastDelegate, 'at' | 'lo' | 'hi'>;
@@ -97,7 +98,6 @@ type Job = {
   /** The latest repetition of a routed task, which gets the report. */
   delivery: Delivery<BroadcastDelegate> | null;
   reached: number;
-  retryCount: number;
   isDone: boolean;
 };
 
@@ -117,7 +117,7 @@ type Job = {
  * peer; a peer that is a member throughout and that some peer with a part around it can route to is reached;
  * one that joins meanwhile may not be. Parts that no peer took over in time are reported. `reached` counts each
  * peer once as long as no part was given twice; otherwise it may be off by the peers that were reached both
- * ways.
+ * ways. `BroadcastLimits` keeps tasks from circling and retries from multiplying.
  *
  * A question is a broadcast whose reports carry answers, merged at each peer on their way. Each peer's answer
  * is in the result at most once, even if parts were given twice: see `OwnAnswers`.
@@ -130,6 +130,7 @@ export class Broadcast {
   readonly #shortcuts: () => Iterable<PeerRef>;
   readonly #config: BroadcastConfig;
   readonly #delivered: Repeats;
+  readonly #limits: BroadcastLimits;
   readonly #budgets: Budgets;
   readonly #questions: () => QuestionParts;
   /** Null before the first question. */
@@ -161,6 +162,7 @@ export class Broadcast {
     this.#budgets = parts.budgets;
     this.#config = config;
     this.#delivered = new Repeats(repeats);
+    this.#limits = new BroadcastLimits(config.retryCountMax);
   }
 
   get jobCount(): number {
@@ -260,9 +262,10 @@ export class Broadcast {
       isOwn || this.#budgets.admitBroadcast(origin, number, payload.length, out.now);
     // The origin waits for its timeout. A relay must not: its table of jobs would fill up.
     if (!isAdmitted && giver === origin.peer) return out.count('broadcast.overBudget');
+    const attempt = delivery ? this.#nextNumber(out) : message.attempt;
     const job = this.#newJob(out, {
       name,
-      content: { origin, number, payload },
+      content: { origin, number, payload, ...(attempt !== undefined && { attempt }) },
       hops,
       deadlineMs: out.now + message.withinMs * (question ? ANSWER_SHARE : 1),
       isAgain,
@@ -359,7 +362,12 @@ export class Broadcast {
     if (isCore && lo !== null) pieces.push(...this.#back(lo));
     else if (this.#ring.isSelf(succ)) pieces.push(...this.#back(self.position));
     if (isFirst) pieces.push(...this.#branches(giver));
-    for (const piece of pieces) this.#give(job, { ...piece, isAgain: job.isAgain }, out);
+    const { content, isAgain } = job;
+    for (const piece of pieces) {
+      if (this.#limits.admitTask({ ...content, ...piece.part, isAgain })) {
+        this.#give(job, { ...piece, isAgain }, out);
+      } else out.count('broadcast.givenBefore');
+    }
     this.#concludeIfDone(job, out);
   }
 
@@ -460,11 +468,10 @@ export class Broadcast {
 
   #retry(job: Job, part: Part, out: MessagingOut): void {
     const leftMs = job.deadlineMs - out.now;
-    if (leftMs < RETRY_MS_MIN || job.retryCount >= this.#config.retryCountMax) {
+    if (leftMs < RETRY_MS_MIN || !this.#limits.admitRetry(job.content)) {
       job.unreached.push(intervalOf(part));
       return;
     }
-    job.retryCount += 1;
     this.#give(job, { part, to: null, isAgain: true }, out);
   }
 
@@ -527,7 +534,6 @@ export class Broadcast {
       unreached: [],
       delivery: null,
       reached: 0,
-      retryCount: 0,
       isDone: false,
     };
     this.#jobs.set(job.name, job);

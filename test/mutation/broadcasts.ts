@@ -6,6 +6,7 @@ export const broadcastsArea: Area = {
   tests: [
     'test/ring/ring-state.test.ts',
     'test/messaging/broadcast.sim.test.ts',
+    'test/messaging/broadcast-churn.sim.test.ts',
     'test/messaging/ask.sim.test.ts',
     'test/messaging/own-answers.test.ts',
   ],
@@ -37,6 +38,13 @@ export const broadcastsArea: Area = {
       source: `hi: refs[i + 1]?.position ?? hi };`,
       replacement: `hi: refs[i + 2]?.position ?? hi };`,
       why: 'Two are given the same part: everybody there is told twice.',
+    },
+    {
+      name: 'tasks-circle',
+      file: 'src/messaging/broadcast-limits.ts',
+      source: `if (this.#given.has(name)) return false;`,
+      replacement: ``,
+      why: 'In a ring that has just closed, tasks go around without end.',
     },
     {
       name: 'whoever-is-asked-again-answers-again',
