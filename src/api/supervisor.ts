@@ -311,9 +311,14 @@ export class Supervisor {
   #openSession(): Session {
     const { tab, dispatch, onMedia, onPipeFrame } = this.#ports;
     const isCurrent = (): boolean => this.#session === session;
+    // Before `join` resolves there are no listeners.
+    const onObstacle = (error: TabringError): void =>
+      this.#hasJoined ? this.#report(error) : this.#options.onObstacle?.(error);
+    // An always-on peer that has lost its store must not replace its network by an empty one.
+    const hasNetwork = tab.role === 'always-on' && this.#hasJoined;
     const session: Session = tab.openSession({
       config: this.#config(),
-      mayFound: this.#options.mayFound && tab.role !== 'guest',
+      mayFound: this.#options.mayFound && tab.role !== 'guest' && !hasNetwork,
       isReturning: this.#hasJoined,
       onEvent: event => isCurrent() && this.#onEvent(event),
       onMedia: (from, bytes) => isCurrent() && onMedia(from, bytes),
@@ -328,9 +333,8 @@ export class Supervisor {
       onStoreRoom: () => isCurrent() && this.#onStoreRoom(),
       onFatal: error => isCurrent() && !this.#isOver() && this.#finish(error),
       onRestart: why => isCurrent() && !this.#isOver() && void this.#restart(why),
-      // Before `join` resolves there are no listeners.
-      onOtherRelease: error =>
-        this.#hasJoined ? this.#report(error) : this.#options.onObstacle?.(error),
+      onOtherRelease: onObstacle,
+      onAlwaysOnAway: onObstacle,
       onNoRoute: error => this.#hasJoined || this.#options.onObstacle?.(error),
       onTrace: (topic, text) => this.trace(topic, text),
     });
@@ -368,10 +372,13 @@ export class Supervisor {
   async #keepJoining(turn: number): Promise<void> {
     const { environment } = this.#ports;
     for (let attempt = 0; turn === this.#turn; attempt++) {
+      const deadline = environment.timeout(JOIN_TIMEOUT_MS);
       try {
-        return await this.#begin(environment.timeout(JOIN_TIMEOUT_MS));
+        return await this.#begin(deadline);
       } catch (thrown) {
         if (turn !== this.#turn) return;
+        // The wait for the always-on peer has been reported, and is not a failure.
+        if (deadline.aborted && this.#session?.refusal?.code === 'always-on-away') continue;
         const error = asTabringError(thrown);
         this.#isReadyAwaited = false;
         this.#ready.fail(error);

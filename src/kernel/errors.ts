@@ -23,6 +23,8 @@
  *   this one. The message says which side to reload; the data that they have stored is available to both.
  * - `nobody-there`: thrown when no peer is in the network, this browser never was, and the network must not
  *   be founded.
+ * - `always-on-away`: reported to `onObstacle`, or as a `problem`, while a browser without data of the network
+ *   waits for the network's always-on peer. No call rejects with it.
  * - `handler-failed`: thrown when the other peer's handler threw, or returned something that is not a valid
  *   value, or one that is too large: the message is that of its error. The handler is not run again.
  * - `no-handler`: thrown when the other peer handles no requests.
@@ -52,6 +54,7 @@ export type TabringErrorCode =
   | 'unreachable'
   | 'other-release'
   | 'nobody-there'
+  | 'always-on-away'
   | 'handler-failed'
   | 'no-handler'
   | 'busy'

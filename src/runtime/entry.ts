@@ -256,3 +256,9 @@ export function nobodyThere(): TabringError {
     'no tab of this network is open, and this tab may not found it (it is a guest, or mayFound is false): check the name and the secret';
   return new TabringError('nobody-there', text);
 }
+
+export function alwaysOnAway(): TabringError {
+  const text =
+    'this network has an always-on peer, which is not online, and this browser has no data of the network: waiting for that peer or another member';
+  return new TabringError('always-on-away', text);
+}

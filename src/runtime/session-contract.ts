@@ -24,7 +24,7 @@ export type SessionDriver = Pick<
 export interface Session {
   /** The driver of the tab's own peer; null until the store is open. */
   readonly driver: SessionDriver | null;
-  /** Why a page that answered cannot be joined. */
+  /** Why the session has to wait: a page that answered cannot be joined, or the always-on peer is away. */
   readonly refusal: TabringError | null;
   readonly storage: PeerStore['kind'] | null;
   /** The adopted peers of closed tabs. */
@@ -65,5 +65,7 @@ export type SessionListener = {
   onOtherRelease(error: TabringError): void;
   /** A member answers through the signaling server, but WebRTC finds no route to it. */
   onNoRoute?(error: TabringError): void;
+  /** No member is online, and the page waits for the network's always-on peer instead of founding. */
+  onAlwaysOnAway?(error: TabringError): void;
   onTrace(topic: 'bootstrap' | 'store' | 'lifecycle', text: string): void;
 };

@@ -40,6 +40,11 @@ const TEXTS: Readonly<Record<TabringErrorCode, ErrorText>> = {
     title: 'Network not found',
     advice: 'No other tab is online. Check the name of the network and its secret.',
   },
+  'always-on-away': {
+    title: 'Waiting for the always-on peer',
+    advice:
+      'This device has no data yet. It joins as soon as that peer or another member is online.',
+  },
   'handler-failed': {
     title: 'The request failed',
     advice: 'The other tab received the request and answered with an error.',

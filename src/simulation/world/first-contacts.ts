@@ -6,6 +6,7 @@ import type { IndexedSet } from './indexed-set.ts';
 import type { Network } from './network.ts';
 import type { PeerRun } from './peer-run.ts';
 import type { Random } from './random.ts';
+import type { SimulatedSignaling } from './simulated-signaling.ts';
 
 /** Duration of a first contact, from the request to the open link. */
 const FIRST_CONTACT_MS = 200;
@@ -16,6 +17,9 @@ const ENTER_RETRY_MS = 100;
 /** How long a page waits for a member when it finds only pages without a place. */
 const FOUNDING_PATIENCE_MS = 3_000;
 
+/** How long a page tries to reach a signaling server that is down. */
+const SIGNALING_PATIENCE_MS = 2_000;
+
 /** How long an isolated peer waits before it searches for members. */
 const ISOLATED_MS = 1_000;
 
@@ -24,6 +28,9 @@ export interface ContactWorld {
   now(): number;
   readonly network: Network;
   readonly random: Random;
+  readonly signaling: SimulatedSignaling;
+  /** Whether the signaling server knows that this network has an always-on peer. */
+  isMarked(): boolean;
   /** The terms of the next network to be founded. */
   terms(): Pick<RingTerms, 'degree' | 'slotCount'>;
   /** Whether each part of a partitioned network may found its own ring. */
@@ -58,11 +65,16 @@ export class FirstContacts {
     if (run.peer.ring.state.standing !== 'idle') return;
     const contacts = this.#findMembers(run, 2);
     if (contacts.length === 0) {
-      const hasWaited = world.now() - sinceMs >= FOUNDING_PATIENCE_MS;
-      const isFounder = hasWaited && this.#isHeir(run) ? this.#isFirst(run) : this.#isOnly(run);
-      if (isFounder) return this.#found(run, position);
+      const verdict = this.#decideAlone(run, world.now() - sinceMs);
+      if (verdict === 'found') return this.#found(run, position);
+      if (verdict === 'noServer') return run.owner?.onNoSignaling();
+      if (verdict === 'awaitAlwaysOn') {
+        if (run.owner?.mayFound === false) return run.owner.onNobodyThere();
+        run.owner?.onAlwaysOnAway();
+      }
       return world.after(ENTER_RETRY_MS, again);
     }
+    run.owner?.onMembersFound();
     for (const contact of contacts) world.open(run, contact);
     world.command(run, { type: 'join', position });
   }
@@ -78,17 +90,55 @@ export class FirstContacts {
 
   /** Tries a first contact with one of these peers, or with any member when the list is empty. */
   onProbe(run: PeerRun, peers: readonly PeerId[]): void {
-    const { runs, network } = this.#world;
+    const { runs } = this.#world;
     this.#world.after(FIRST_CONTACT_MS, () => {
       if (run.isOver) return;
       const named = peers.map(peer => runs.get(peer));
       const others = peers.length > 0 ? named : this.#findMembers(run, 1);
       const other = others.find(
-        found => found && this.#isPlacedMember(found) && network.canOpen(run, found),
+        found => found && this.#isPlacedMember(found) && this.#canMeet(run, found),
       );
       if (!other || run.links.get(other.id)?.isOver === false) return;
       this.#world.open(run, other);
     });
+  }
+
+  /** What a peer does that has found no member for `waitedMs`. */
+  #decideAlone(run: PeerRun, waitedMs: number): 'found' | 'wait' | 'awaitAlwaysOn' | 'noServer' {
+    const { signaling } = this.#world;
+    if (!signaling.isUp) {
+      if (waitedMs < SIGNALING_PATIENCE_MS || !run.owner) return 'wait';
+      return run.owner.isReturning && run.peer.formerPlace ? 'found' : 'noServer';
+    }
+    if (!signaling.namesFounders) return 'wait';
+    if (this.#awaitsAlwaysOn(run)) {
+      const isFounderNear = this.#rivalsOf(run).some(other => this.#canMeet(run, other));
+      return isFounderNear ? 'wait' : 'awaitAlwaysOn';
+    }
+    const hasWaited = waitedMs >= FOUNDING_PATIENCE_MS;
+    const isFounder = hasWaited && this.#isHeir(run) ? this.#isFirst(run) : this.#isOnly(run);
+    return isFounder ? 'found' : 'wait';
+  }
+
+  /** Whether the peer is a new device in a network with an always-on peer. */
+  #awaitsAlwaysOn({ peer, host }: PeerRun): boolean {
+    const hasPlace = peer.formerPlace !== null || peer.ring.state.isOnRing;
+    return !hasPlace && host.profile.role !== 'always-on' && this.#world.isMarked();
+  }
+
+  /** The other peers that could found the ring. */
+  #rivalsOf(run: PeerRun): PeerRun[] {
+    return [...this.#world.runs.values()].filter(
+      other => other !== run && !this.#awaitsAlwaysOn(other),
+    );
+  }
+
+  /** Whether a first contact is possible. Tabs of one browser need no signaling server. */
+  #canMeet(run: PeerRun, other: PeerRun): boolean {
+    const { network, signaling } = this.#world;
+    const isKnown =
+      signaling.listsMembers || run.host.profile.browser === other.host.profile.browser;
+    return isKnown && network.canOpen(run, other);
   }
 
   #found(run: PeerRun, position: Id | null): void {
@@ -107,14 +157,12 @@ export class FirstContacts {
 
   /** Whether the bootstrap reaches no other member. Only one of several such pages founds a ring. */
   #isOnly(run: PeerRun): boolean {
-    const { runs, network, hasManyFounders } = this.#world;
-    if (runs.size <= 1) return !this.#world.hasOneNetwork || this.#isHeir(run);
+    const { network, hasManyFounders } = this.#world;
+    const rivals = this.#rivalsOf(run);
+    if (rivals.length === 0) return !this.#world.hasOneNetwork || this.#isHeir(run);
     const mayFound = hasManyFounders || run.peer.formerPlace !== null;
     if (network.isWhole || !mayFound) return false;
-    for (const other of runs.values()) {
-      if (other !== run && network.canOpen(run, other)) return false;
-    }
-    return true;
+    return !rivals.some(other => network.canOpen(run, other));
   }
 
   /** Whether the peer may found the ring: it had a place before, or no peer has one or can return with one. */
@@ -131,7 +179,7 @@ export class FirstContacts {
   /** Whether this peer founds the ring: the first of those that may, and that can reach each other. */
   #isFirst(run: PeerRun): boolean {
     const isAnyone = run.peer.formerPlace === null; // Then no peer had a place.
-    for (const other of this.#world.runs.values()) {
+    for (const other of this.#rivalsOf(run)) {
       const isHeir = isAnyone || other.peer.formerPlace !== null;
       const isEarlier = isHeir && other.number < run.number;
       if (isEarlier && this.#world.network.canOpen(run, other)) return false;
@@ -141,10 +189,10 @@ export class FirstContacts {
 
   /** Random members to which the bootstrap can connect this peer. */
   #findMembers(run: PeerRun, count: number): PeerRun[] {
-    const { members, network, random } = this.#world;
+    const { members, random } = this.#world;
     const found: PeerRun[] = [];
     const isFit = (other: PeerRun) =>
-      other !== run && !found.includes(other) && network.canOpen(run, other);
+      other !== run && !found.includes(other) && this.#canMeet(run, other);
     // In a large ring nearly every member is suitable, so random draws are enough.
     for (let i = 0; i < 4 * count && found.length < count && members.size > 0; i++) {
       const other = members.at(random.below(members.size));

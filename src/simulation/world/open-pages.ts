@@ -22,6 +22,7 @@ export class OpenPages {
   /** The former peers of tabs that are down. */
   readonly #formerHosts = new Map<SimulatedPeer, readonly SimulatedPeer[]>();
   #network: string | null = null;
+  #secret: string | null = null;
 
   constructor(world: OpenPagesWorld) {
     this.#world = world;
@@ -29,6 +30,11 @@ export class OpenPages {
 
   get count(): number {
     return this.#byHost.size;
+  }
+
+  /** The name of the network; null until a page joins. */
+  get network(): string | null {
+    return this.#network;
   }
 
   at(host: SimulatedPeer): Page | undefined {
@@ -61,7 +67,7 @@ export class OpenPages {
     const { check, joinIn } = await this.#world.loop.external(loading);
     if (page.isOver) return never();
     const checked = check(options);
-    this.#checkNetwork(JSON.stringify([checked.network, checked.secret]));
+    this.#checkNetwork(checked.network, JSON.stringify(checked.secret));
     const { signal: _signal, ...lasting } = options;
     this.#options.set(page.host, lasting);
     const ring = await joinIn(this.#world, page, { options, checked });
@@ -93,9 +99,10 @@ export class OpenPages {
     for (const lost of [host, ...page.formerHosts]) this.#world.discard(lost);
   }
 
-  #checkNetwork(network: string): void {
+  #checkNetwork(network: string, secret: string): void {
     this.#network ??= network;
-    if (network === this.#network) return;
+    this.#secret ??= secret;
+    if (network === this.#network && secret === this.#secret) return;
     const text = 'all tabs of a simulation must join with the same network and secret';
     throw new TabringError('invalid-argument', text);
   }

@@ -35,6 +35,8 @@ export type RunOwner = {
   /** The replication degree of a network that this run founds; null for that of the simulation. */
   readonly degree: number | null;
   readonly mayFound: boolean;
+  /** Whether the peer was on the ring until just now. */
+  readonly isReturning: boolean;
   readonly meter: TrafficMeter;
   /** Whether the owner has told the peer to leave, and ends the run itself. */
   isLeaving: boolean;
@@ -49,6 +51,11 @@ export type RunOwner = {
   onRestart(why: string): void;
   /** There is no member, and the peer may not found the network. */
   onNobodyThere(): void;
+  /** There is no member, and the signaling server is down. */
+  onNoSignaling(): void;
+  /** There is no member, and the peer waits for the always-on peer. Called at each attempt. */
+  onAlwaysOnAway(): void;
+  onMembersFound(): void;
 };
 
 /** One run of one peer, from its start to its end. */

@@ -1,8 +1,9 @@
 import type { SessionRequest } from '../../api/platform.ts';
+import { TabringError } from '../../kernel/errors.ts';
 import type { PeerEvent, PeerInput } from '../../peer/contract.ts';
 import { isSameNetwork } from '../../ring/ring-message.ts';
 import type { Hosted } from '../../runtime/adoption/adoption.ts';
-import { nobodyThere } from '../../runtime/entry.ts';
+import { alwaysOnAway, nobodyThere } from '../../runtime/entry.ts';
 import { OpenCalls } from '../../runtime/open-calls.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import { Deferred, unlessAborted } from '../../runtime/wait.ts';
@@ -20,7 +21,7 @@ export type SimulatedSessionOptions = SessionRequest &
 /** A session whose peer the simulation runs, on simulated links and a simulated disk. */
 export class SimulatedSession implements Session {
   driver: SessionDriver | null = null;
-  readonly refusal = null;
+  refusal: TabringError | null = null;
   readonly #world: SessionWorld;
   readonly #page: Page;
   readonly #options: SimulatedSessionOptions;
@@ -103,12 +104,13 @@ export class SimulatedSession implements Session {
   }
 
   #begin(): void {
-    const { config, degree, version, mayFound, ...listener } = this.#options;
+    const { config, degree, version, mayFound, isReturning, ...listener } = this.#options;
     const owner: RunOwner = {
       config,
       degree,
       version,
       mayFound,
+      isReturning,
       meter: new TrafficMeter(),
       isLeaving: false,
       onEvent: event => this.#post(() => this.#onEvent(event)),
@@ -119,6 +121,9 @@ export class SimulatedSession implements Session {
       onStoreRoom: () => this.#post(() => listener.onStoreRoom()),
       onRestart: why => this.#post(() => listener.onRestart(why)),
       onNobodyThere: () => this.#post(() => this.#placed.fail(nobodyThere())),
+      onNoSignaling: () => this.#post(() => this.#placed.fail(signalingDown())),
+      onAlwaysOnAway: () => this.#onAlwaysOnAway(),
+      onMembersFound: () => void (this.refusal = null),
     };
     const world = this.#world;
     const run = world.start(this.#page.host, owner);
@@ -140,6 +145,13 @@ export class SimulatedSession implements Session {
       pipeLink: peer => world.pipeLink(run, peer),
       flush: () => new Promise(resolve => run.disk.whenDurable(() => this.#post(resolve))),
     };
+  }
+
+  #onAlwaysOnAway(): void {
+    if (this.refusal) return;
+    const error = alwaysOnAway();
+    this.refusal = error;
+    this.#post(() => this.#options.onAlwaysOnAway?.(error));
   }
 
   #step(input: PeerInput): void {
@@ -174,4 +186,8 @@ export class SimulatedSession implements Session {
     }
     environment.after(LOOK_MS, () => this.#handOverFormer());
   }
+}
+
+function signalingDown(): TabringError {
+  return new TabringError('signaling-unreachable', 'The signaling server cannot be reached.');
 }

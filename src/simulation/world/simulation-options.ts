@@ -43,6 +43,11 @@ export type SimulationOptions = {
    */
   readonly hasOneNetwork?: boolean;
   /**
+   * The networks that the signaling server marks as having an always-on peer, as with `tabring-signaling --always-on`.
+   * A new device waits for a member of such a network instead of founding it.
+   */
+  readonly alwaysOn?: readonly string[];
+  /**
    * Called with every message before it is sent; may change it, or drop it by returning null: a planted defect, to
    * test whether a check detects it.
    */

@@ -36,6 +36,7 @@ import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import { Random } from './random.ts';
 import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
 import { pipeLinkOf } from './simulated-pipe-link.ts';
+import { SimulatedSignaling } from './simulated-signaling.ts';
 import { SimulatedStore, type SimulatedImage } from './simulated-store.ts';
 import type {
   DriveOptions,
@@ -109,6 +110,7 @@ export class Simulation {
   /** Null if processors are infinitely fast. */
   readonly #busy: BusyPages | null;
   readonly #dialings: Dialings;
+  readonly #signaling: SimulatedSignaling;
   readonly #contacts: FirstContacts;
   readonly #queue = new EventQueue<Happening>();
   readonly #loop = new EventLoop({
@@ -178,11 +180,14 @@ export class Simulation {
       open: (a, b, session) => this.#open(a, b, session),
     });
     this.terms = { degree: options.degree ?? 4, slotCount: options.slotCount ?? 1_024 };
+    this.#signaling = new SimulatedSignaling(now, options.alwaysOn ?? []);
     this.#contacts = new FirstContacts({
       now,
       after,
       network,
       random: this.random,
+      signaling: this.#signaling,
+      isMarked: () => this.#signaling.isMarked(this.#pages.network),
       terms: () => this.terms,
       hasManyFounders: options.hasManyFounders ?? false,
       hasOneNetwork: options.hasOneNetwork ?? false,
@@ -562,6 +567,16 @@ export class Simulation {
     this.#network.unblock(from, to);
     this.#refreshLinksOf(from);
     this.#refreshLinksOf(to);
+  }
+
+  /** Stops the signaling server. Links stay, but tabs of different browsers make no first contact. */
+  stopSignaling(): void {
+    this.#signaling.stop();
+  }
+
+  /** Starts the signaling server again, with its marks. It lists members after 1.5 s, and names founders after 3 s. */
+  startSignaling(): void {
+    this.#signaling.start();
   }
 
   /** Closes the channel between two peers; both notice. Returns false when there was none. */

@@ -1,0 +1,48 @@
+/** After the server's start, members are listed again within this time. */
+const RECONNECT_MS = 1_500;
+
+/** After its start, the server names no founder for this long. */
+const GRACE_MS = 3_000;
+
+/** The state of the signaling server: whether it runs, and which networks it marks as having an always-on peer. */
+export class SimulatedSignaling {
+  readonly #now: () => number;
+  readonly #alwaysOn: readonly string[];
+  /** Infinity while the server is down. */
+  #startedAtMs = -Infinity;
+
+  /** Throws `TypeError` unless `alwaysOn` is a list of names. */
+  constructor(now: () => number, alwaysOn: readonly string[]) {
+    if (!Array.isArray(alwaysOn) || alwaysOn.some(name => typeof name !== 'string')) {
+      throw new TypeError("alwaysOn must be an array of network names, such as ['my-app']");
+    }
+    this.#now = now;
+    this.#alwaysOn = alwaysOn;
+  }
+
+  get isUp(): boolean {
+    return this.#startedAtMs !== Infinity;
+  }
+
+  /** Whether it connects tabs of different browsers. */
+  get listsMembers(): boolean {
+    return this.#now() >= this.#startedAtMs + RECONNECT_MS;
+  }
+
+  get namesFounders(): boolean {
+    return this.#now() >= this.#startedAtMs + GRACE_MS;
+  }
+
+  /** `network` is null among bare peers, whose network has no name: then any mark counts. */
+  isMarked(network: string | null): boolean {
+    return network === null ? this.#alwaysOn.length > 0 : this.#alwaysOn.includes(network);
+  }
+
+  stop(): void {
+    this.#startedAtMs = Infinity;
+  }
+
+  start(): void {
+    if (!this.isUp) this.#startedAtMs = this.#now();
+  }
+}
