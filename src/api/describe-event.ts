@@ -82,6 +82,18 @@ export function describeEvent(event: PeerEvent): Line | null {
         topic: 'store',
         text: `both networks have a value for key ${JSON.stringify(event.key)}`,
       };
+    case 'lineage.mergeConflict':
+      return {
+        data: event,
+        topic: 'store',
+        text: `the merging network ${event.lineageId} has another value for key ${JSON.stringify(event.key)}`,
+      };
+    case 'lineage.merged':
+      return {
+        data: event,
+        topic: 'store',
+        text: `the network ${event.lineageId} has been merged into this one`,
+      };
     case 'version.outdated':
       return {
         data: event,

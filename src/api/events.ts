@@ -61,6 +61,13 @@ export type TraceData =
   | { readonly type: 'lineage.heir' | 'lineage.over' }
   /** Both networks have a value for this key. */
   | { readonly type: 'lineage.conflict'; readonly key: string }
+  /**
+   * The lineage `lineageId` merges into this one, and has another value for the key. Logged by always-on peers, and by
+   * the tab that receives the value.
+   */
+  | { readonly type: 'lineage.mergeConflict'; readonly lineageId: string; readonly key: string }
+  /** The lineage `lineageId` has been merged into this one. Logged by always-on peers, and by one other tab at most. */
+  | { readonly type: 'lineage.merged'; readonly lineageId: string }
   /** Most tabs run `version` of the page, which is later than this tab's. */
   | { readonly type: 'version.outdated'; readonly version: string }
   /**

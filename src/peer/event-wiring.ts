@@ -30,6 +30,7 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
       fingers.onLinkFailed(event.peer, out);
       return ring.onLinkFailed(event.peer, out);
     case 'roster.changed':
+      lineages.onRosterChanged(out);
       return keeper?.onRosterChanged(event.dropped, out);
     case 'roster.heard':
       return keeper?.onPeerHeard(event.peer, out);

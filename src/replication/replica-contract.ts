@@ -38,6 +38,10 @@ export type ReplicaEvent =
       readonly theirs: Uint8Array | null;
       readonly kept: Uint8Array | null;
     }
+  /** The network `lineageId` merges into this peer's, and has another value of the key. */
+  | { readonly type: 'lineage.mergeConflict'; readonly lineageId: string; readonly key: string }
+  /** All data of the network `lineageId` has been merged into this peer's. */
+  | { readonly type: 'lineage.merged'; readonly lineageId: string }
   | ObserveEvent;
 
 /**

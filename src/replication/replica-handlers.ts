@@ -6,6 +6,7 @@ import type { ContentServer } from './content/content-server.ts';
 import type { ManyReader } from './content/read-post.ts';
 import type { Absences } from './lineage/absences.ts';
 import type { Dissolver } from './lineage/dissolver.ts';
+import type { MergeReports } from './lineage/merge-reports.ts';
 import type { ObserveClient } from './observation/observe-client.ts';
 import type { ObserveServer } from './observation/observe-server.ts';
 import type { ReplicaOut } from './replica-contract.ts';
@@ -28,6 +29,7 @@ export type ReplicaServers = {
   readonly busyCollector: BusyCollector;
   readonly dissolver: Dissolver;
   readonly absences: Absences;
+  readonly reports: MergeReports;
   readonly observed: ObserveServer;
   readonly observing: ObserveClient;
 };
@@ -91,6 +93,8 @@ export function handleDelivery(
       return servers.dissolver.onSurvey(payload, delivery, out);
     case 'lineage.blocked':
       return servers.absences.onBlocked(payload, out);
+    case 'lineage.report':
+      return servers.reports.onReport(payload, out);
     case 'observe.subscribe':
       return servers.observed.onSubscribe(payload, delivery, out);
     case 'observe.recall':

@@ -19,6 +19,7 @@ import { Learner } from './content/learner.ts';
 import { LineageHost } from './lineage/lineage-host.ts';
 import { LineageNotes } from './lineage/lineage-notes.ts';
 import { lineageOf } from './lineage/lineage-tag.ts';
+import { MergeReports } from './lineage/merge-reports.ts';
 import { LockTable } from './locks/lock-table.ts';
 import { ObserveClient } from './observation/observe-client.ts';
 import { OBSERVE_CONFIG } from './observation/observe-contract.ts';
@@ -76,6 +77,7 @@ export class ReplicaKeeper {
   readonly partitions: PartitionReader;
   /** Takes in networks that merge into this one. */
   readonly host: LineageHost;
+  readonly reports: MergeReports;
   /** Merges this network into an older one. */
   readonly dissolver: Dissolver;
   readonly absences: Absences;
@@ -195,6 +197,7 @@ export class ReplicaKeeper {
       this.register,
     );
     this.host = new LineageHost(this.parts, this.register, ports.write);
+    this.reports = new MergeReports(router, placing?.roster ?? null);
     this.dissolver = new Dissolver(
       this.parts,
       { changer: this.#changer, copier, finder },
@@ -230,6 +233,7 @@ export class ReplicaKeeper {
       busyCollector: this.#busyCollector,
       dissolver: this.dissolver,
       absences,
+      reports: this.reports,
       observed: this.observed,
       observing: this.observing,
     };

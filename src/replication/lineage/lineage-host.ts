@@ -1,7 +1,7 @@
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
-import { isTagOf, lineageOf, overKey, staysKey, tagOf } from './lineage-tag.ts';
+import { ALWAYS_ON_KEY, isTagOf, lineageOf, overKey, staysKey, tagOf } from './lineage-tag.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
-import { reunionItem } from './reunions.ts';
+import { mergeNotes } from './reunions.ts';
 import { compareDescents, Origins, type Origin } from './origins.ts';
 import type { RegisterClient } from '../content/register-client.ts';
 import type { ItemWriter, ReplicaOut } from '../replica-contract.ts';
@@ -43,17 +43,12 @@ export class LineageHost {
 
   /** Whether all data of the lineage has been put back here; null if that cannot be known now. */
   isOver(of: Lineage, onAnswer: (isOver: boolean | null) => void, out: ReplicaOut): void {
-    this.#register.get(
-      overKey(of),
-      TIMEOUT_MS,
-      result => onAnswer(result.type === 'value' ? result.value !== null : null),
-      out,
-    );
+    this.#has(overKey(of), onAnswer, out);
   }
 
   /**
-   * Whether this network stays, and the other one merges into it. Decided once for all: by `isFit`, unless there is a
-   * decision already. Null if that cannot be known now.
+   * Whether this network stays, and the other one merges into it. It stays if `isFit`, or if it has had an always-on
+   * peer. The first decision is final. Null if that cannot be known now.
    */
   stays(
     [own, other]: readonly [Lineage, Lineage],
@@ -69,14 +64,32 @@ export class LineageHost {
       found => {
         if (found.type !== 'value') return onAnswer(null);
         if (found.value) return onAnswer(found.value[0] === 1);
-        const item = {
-          key,
-          value: Uint8Array.of(isFit ? 1 : 0),
-          base: found.base,
-          wasAbsent: true,
+        const decide = (isStaying: boolean | null): void => {
+          if (isStaying === null) return onAnswer(null);
+          const value = Uint8Array.of(isStaying ? 1 : 0);
+          this.#write({ key, value, base: found.base, wasAbsent: true }, deadlineMs, result =>
+            onAnswer(result === 'written' ? isStaying : null),
+          );
         };
-        this.#write(item, deadlineMs, result => onAnswer(result === 'written' ? isFit : null));
+        if (isFit) decide(true);
+        else this.#has(ALWAYS_ON_KEY, decide, out);
       },
+      out,
+    );
+  }
+
+  /** Records that this network has had an always-on peer. */
+  markAlwaysOn(onDone: (isWritten: boolean) => void, out: ReplicaOut): void {
+    const mark = { key: ALWAYS_ON_KEY, value: Uint8Array.of(1) };
+    this.#overwrite(mark, out, ({ type }) => onDone(type === 'settled'));
+  }
+
+  /** Whether the key has a value; null if that cannot be known now. */
+  #has(key: string, onAnswer: (hasValue: boolean | null) => void, out: ReplicaOut): void {
+    this.#register.get(
+      key,
+      TIMEOUT_MS,
+      result => onAnswer(result.type === 'value' ? result.value !== null : null),
       out,
     );
   }
@@ -107,13 +120,17 @@ export class LineageHost {
 
   #settleOne(of: Lineage, item: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
     if (isOriginsKey(item.key)) return this.#settleOrigins(item, out, onOutcome);
-    const isRelated = item.origins !== undefined || this.#continues(of);
-    if (item.key !== overKey(of) || !isRelated) return this.#settleItem(of, item, out, onOutcome);
-    // The application hears of the reunion first: after the last record, no peer would repeat this.
-    this.#overwrite(reunionItem(of), out, outcome => {
-      if (outcome.type === 'settled') this.#settleItem(of, item, out, onOutcome);
-      else onOutcome(outcome);
-    });
+    if (item.key !== overKey(of)) return this.#settleItem(of, item, out, onOutcome);
+    // The notes for applications come first: after the last record, no peer would repeat this.
+    const notes = mergeNotes(of, item.origins !== undefined || this.#continues(of));
+    const next = (): void => {
+      const note = notes.shift();
+      if (!note) return this.#settleItem(of, item, out, onOutcome);
+      this.#overwrite(note, out, outcome =>
+        outcome.type === 'settled' ? next() : onOutcome(outcome),
+      );
+    };
+    next();
   }
 
   #settleItem(of: Lineage, item: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {

@@ -165,6 +165,17 @@ export const lineageBlocked = v.object({
   missing: missingPeers,
 });
 
+/**
+ * For always-on peers of the network that stays; not answered. `conflicts`: keys of the merging network `of` that have
+ * another value here. `isOver`: the merge is complete.
+ */
+export const lineageReport = v.object({
+  type: v.literal('lineage.report'),
+  of: lineage,
+  conflicts: v.pipe(v.array(key), v.maxLength(SETTLE_ITEMS_MAX)),
+  isOver: v.boolean(),
+});
+
 const lineageSchemas = [
   lineageMet,
   lineageAway,
@@ -181,6 +192,7 @@ export const lineageRoutedSchemas = [
   lineageSurvey,
   lineageSurveyOk,
   lineageBlocked,
+  lineageReport,
 ] as const;
 
 export type Heir = v.InferOutput<typeof heir>;
@@ -188,6 +200,7 @@ export type LineageMet = v.InferOutput<typeof lineageMet>;
 export type LineageAway = v.InferOutput<typeof lineageAway>;
 export type LineageKin = v.InferOutput<typeof lineageKin>;
 export type LineageBlocked = v.InferOutput<typeof lineageBlocked>;
+export type LineageReport = v.InferOutput<typeof lineageReport>;
 export type LineageAsk = v.InferOutput<typeof lineageAsk>;
 export type LineageAskOk = v.InferOutput<typeof lineageAskOk>;
 export type LineageSettle = v.InferOutput<typeof lineageSettle>;
@@ -208,8 +221,8 @@ export type LineageMessage =
   | LineageSettle
   | LineageSettleOk;
 
-/** Routed messages about closed and blocked slots. */
-export type LineageRequest = LineageMark | LineageSurvey | LineageBlocked;
+/** Routed messages about closed and blocked slots, and reports of merges. */
+export type LineageRequest = LineageMark | LineageSurvey | LineageBlocked | LineageReport;
 export type LineageAnswer = LineageMarkOk | v.InferOutput<typeof lineageSurveyOk>;
 
 /** The routed messages of this file belong to `REPLICA_MESSAGES`. */

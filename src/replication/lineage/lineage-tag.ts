@@ -17,7 +17,8 @@ export function lineageOf({
   return { foundedAtMs, id: founder };
 }
 
-function nameOf({ foundedAtMs, id }: Lineage): string {
+/** The lineage as text, which is also its id in the API. */
+export function nameOf({ foundedAtMs, id }: Lineage): string {
   return `${foundedAtMs}/${id}`;
 }
 
@@ -30,6 +31,9 @@ export function overKey(lineage: Lineage): string {
 export function staysKey(own: Lineage, other: Lineage): string {
   return `${RESERVED_KEY_PREFIX}stays/${nameOf(own)}/${nameOf(other)}`;
 }
+
+/** Present in a network that has had an always-on peer. */
+export const ALWAYS_ON_KEY = `${RESERVED_KEY_PREFIX}always-on`;
 
 /** The writer recorded in the version of an item that was put back from that lineage. */
 export function tagOf(from: Lineage, version: Version): PeerId {

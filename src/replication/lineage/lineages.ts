@@ -3,6 +3,7 @@ import { HOPS_MAX } from '../../kernel/schema.ts';
 import type { LinkMessage } from '../../ring/link-message.ts';
 import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
+import { AlwaysOnMark } from './always-on-mark.ts';
 import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
 import type {
@@ -19,7 +20,7 @@ import { lineageOf } from './lineage-tag.ts';
 import type { Gate } from './put-back.ts';
 import type { ReplicaEvent } from '../replica-contract.ts';
 import { SettlePost } from './settle-post.ts';
-import { browserCount, isLarger } from './two-founders.ts';
+import { browserCount, hasAlwaysOn, isLarger } from './two-founders.ts';
 import { compareLineages, isSameLineage, type Lineage } from '../views/view.ts';
 
 type Out = LinkOutbox<LineageMessage | LinkMessage, LineageEvent | LinkEvent | ReplicaEvent>;
@@ -74,10 +75,10 @@ type Refused = { readonly contact: PeerId; readonly untilMs: number; kin: PeerId
 
 /**
  * Merges networks of one name that were founded independently. Of two networks the older one decides which stays:
- * itself, unless the other is much larger and not new. It writes that down before anything else, and never changes it. The peers of
- * the other one learn of it at first contacts and pass it on from neighbour to neighbour; each of them looks for a link
- * to the network that stays, and puts back the data that it owns (`Dissolver`). When all data is there, they restart as
- * new peers of that network.
+ * itself, unless it has never had an always-on peer and the other is much larger and not new. It writes that down
+ * before anything else, and never changes it. The peers of the other one learn of it at first contacts and pass it on
+ * from neighbour to neighbour; each of them looks for a link to the network that stays, and puts back the data that it
+ * owns (`Dissolver`). When all data is there, they restart as new peers of that network.
  *
  * A peer whose store belongs to another network than those that it can join does not join them before that: it is a
  * ring of one until it meets peers of its own network. A network that lacks its majority waits for its peers, as it
@@ -88,6 +89,7 @@ export class Lineages {
   readonly #foreign = new Map<PeerId, Foreign>();
   readonly #post = new SettlePost();
   readonly #kin: KinFinder;
+  readonly #mark: AlwaysOnMark;
   /** The network into which ours merges, and a peer of it. */
   #heir: Heir | null = null;
   /** The peer of another network to which a link is being made. */
@@ -103,6 +105,7 @@ export class Lineages {
   constructor(parts: LineageParts) {
     this.#parts = parts;
     this.#kin = new KinFinder(parts);
+    this.#mark = new AlwaysOnMark(parts);
   }
 
   /** The network into which ours merges; null if there is none. */
@@ -149,6 +152,11 @@ export class Lineages {
     this.#refused = null;
     for (const peer of this.#foreign.keys()) if (this.#isUsable(peer)) this.#parts.greet(peer);
     this.#wake(out);
+  }
+
+  /** This peer's role may have changed. */
+  onRosterChanged(out: Out): void {
+    if (this.#mark.isDue) this.#wake(out);
   }
 
   onLinkUp(peer: PeerId, out: Out): void {
@@ -198,6 +206,10 @@ export class Lineages {
     }
     const { own } = this;
     if (!own) return;
+    if (this.#mark.isDue) {
+      this.#mark.advance(out);
+      this.#wake(out);
+    }
     if (this.#considerAll(own, out)) this.#wake(out);
     if (!this.#heir) return;
     this.#giveWay(own, this.#heir, out);
@@ -454,9 +466,9 @@ export class Lineages {
     if (keeper.isClosing && isFree()) return onDecided(false);
     // Slots closed there could not be put back here now, so their data would be served nowhere.
     if (keeper.awaited().share > 0) return onDecided(null);
-    const ownCount = browserCount(this.#parts.ring, this.#parts.roster);
-    const isFit = !isLarger(size, ownCount) || !this.#parts.isSettled(of);
-    keeper.host.stays([own, of], isFit, onDecided, out);
+    const { ring, roster } = this.#parts;
+    const isOutnumbered = isLarger(size, browserCount(ring, roster)) && this.#parts.isSettled(of);
+    keeper.host.stays([own, of], !isOutnumbered || hasAlwaysOn(roster), onDecided, out);
   }
 
   /** The oldest known network that is older than the asker's, which may know only ours. */
@@ -527,7 +539,10 @@ export class Lineages {
     const { batch } = settle;
     keeper.host.settle(
       settle,
-      outcomes => out.send(from, { type: 'lineage.settleOk', batch, outcomes }),
+      outcomes => {
+        out.send(from, { type: 'lineage.settleOk', batch, outcomes });
+        keeper.reports.onSettled(settle, outcomes, out);
+      },
       out,
     );
   }

@@ -1,17 +1,24 @@
 import { encode } from '../../kernel/codec.ts';
 import { partitionKey } from '../content/sort-key.ts';
 import type { Lineage } from '../views/view.ts';
+import { nameOf } from './lineage-tag.ts';
 
 /**
- * The partition `tabring/reunions` tells applications that the changes of two related networks have been mixed key by
- * key, so that data which is derived from other keys may need repair. Its contents describe one network, and are never
- * put back into another.
+ * The partition `tabring/reunions` tells applications that another network has been merged into this one key by key, so
+ * that data which is derived from other keys may need repair. Its contents describe one network, and are never put back
+ * into another.
  */
 const PARTITION = partitionKey('tabring/reunions');
 
-/** The item that names the latest network that was reunited with this one. */
-export function reunionItem({ foundedAtMs, id }: Lineage): { key: string; value: Uint8Array } {
-  return { key: `${PARTITION}latest`, value: encode(`${foundedAtMs}/${id}`) };
+type Note = { readonly key: string; readonly value: Uint8Array };
+
+/**
+ * The items to write, in order, when all data of a network is here. `merged` names the last network of any kind, and
+ * `latest` the last one that shares a history with this one.
+ */
+export function mergeNotes(of: Lineage, isRelated: boolean): Note[] {
+  const names = isRelated ? ['latest', 'merged'] : ['merged'];
+  return names.map(name => ({ key: PARTITION + name, value: encode(nameOf(of)) }));
 }
 
 export function isReunionKey(key: string): boolean {
