@@ -8,7 +8,7 @@ export type RunnerName = 'core' | 'page' | 'node';
 
 /** What is tested without any browser: protocols, and the simulator that runs them. */
 const CORE =
-  /^test\/(backup|cache|claims|drive|files|grants|kernel|management|messaging|objects|offline|peer|pipes|queues|replication|ring|routing|scenario|simulation|sites|streams|transaction)\//;
+  /^test\/(backup|cache|claims|drive|files|grants|kernel|management|messaging|month|objects|offline|peer|pipes|queues|replication|ring|routing|scenario|simulation|sites|streams|transaction)\//;
 
 /** Files that drive whole browsers, servers, commands or packages. `.ci/run` runs them after the others. */
 const SYSTEM = [

@@ -89,6 +89,11 @@ export class Work {
     ])();
   }
 
+  /** The last id is not used again. Call this before a day passes, after which an object forgets an id. */
+  forgetId(): void {
+    this.#repeatable = null;
+  }
+
   /** Every id is used twice, as a rule by two pages. */
   #callWithId(space: Space, fresh: Ref<Account>): Promise<void> {
     const { ref, name } = this.#repeatable ?? { ref: fresh, name: `id-${this.#nameCount++}` };
