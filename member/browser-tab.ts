@@ -46,14 +46,14 @@ export class BrowserTab {
     return new BrowserTab(devTools, targetId, sessionId);
   }
 
-  /** Loads the site's page. Rejects if its server cannot be reached. */
-  async load(site: Site, listener: TabListener): Promise<void> {
+  /** Loads the site's page. `mayFound`: see `Settings`. Rejects if its server cannot be reached. */
+  async load(site: Site, mayFound: boolean, listener: TabListener): Promise<void> {
     this.#listen(site, listener);
     await Promise.all([
       this.send('Page.enable'),
       this.send('Runtime.enable'),
       this.send('Runtime.addBinding', { name: REPORT_NAME }),
-      this.send('Page.addScriptToEvaluateOnNewDocument', { source: site.hostScript }),
+      this.send('Page.addScriptToEvaluateOnNewDocument', { source: site.hostScript(mayFound) }),
       this.send('Fetch.enable', { patterns: [{ urlPattern: `${ORIGIN}/*` }] }),
     ]);
     const { errorText } = await this.send<{ errorText?: string }>('Page.navigate', {

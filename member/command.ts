@@ -1,5 +1,13 @@
+import { randomUUID } from 'node:crypto';
 import { whenParentEnds } from './parent.ts';
-import { startSignaling, type SignalingServer } from '../signaling/server.ts';
+import { checkToken } from '../signaling/marks.ts';
+import {
+  startSignaling,
+  type SignalingOptions,
+  type SignalingServer,
+} from '../signaling/server.ts';
+import { closedNetwork } from '../src/runtime/closed-network.ts';
+import { DataFolder } from './data-folder.ts';
 import { Member, messageOf } from './member.ts';
 import {
   DEFAULT_SIGNALING,
@@ -36,7 +44,21 @@ export async function runCommand(installation: Installation): Promise<void> {
 async function run(options: CommandOptions, installation: Installation): Promise<void> {
   const { network, tabCount, data, degree, space, application } = options;
   const stopRequested = whenAskedToStop();
-  const server = options.serve && (await serve(options.serve));
+  const secret = process.env['TABRING_SECRET'] || undefined;
+  const signalingToken = tokenOf(options);
+  const folder = new DataFolder(data);
+  // The name marks the network before the browser runs. The token does so if the application has the secret.
+  const name = secret === undefined ? network : (await closedNetwork(network, secret)).network;
+  // An application's page may have an earlier release, which cannot found a marked network.
+  const isFoundingPage = folder.mayFound && application !== null && application.type !== 'module';
+  const server =
+    options.serve &&
+    (await serve({
+      ...options.serve,
+      alwaysOn: isFoundingPage ? [] : [name],
+      operatorToken: signalingToken,
+      marksFile: folder.marksFile,
+    }));
   try {
     const signaling = options.signaling ?? server?.url;
     const shown = signaling ?? `${application ? "the application's, or " : ''}${DEFAULT_SIGNALING}`;
@@ -46,10 +68,15 @@ async function run(options: CommandOptions, installation: Installation): Promise
       installation.findChromium(),
       installation.pageFolder(),
     ]);
-    const secret = process.env['TABRING_SECRET'] || undefined;
     const settings = { network, signaling, defaultSignaling: DEFAULT_SIGNALING, secret, degree };
-    const site = new Site(pageFolder, application, { ...settings, space });
-    const member = await Member.start({ ...options, site, executable, report: console.log });
+    const site = new Site(pageFolder, application, { ...settings, signalingToken, space });
+    const member = await Member.start({
+      ...options,
+      folder,
+      site,
+      executable,
+      report: console.log,
+    });
     console.log('  press Ctrl+C to stop');
     await stopRequested;
     console.log('shutting down');
@@ -58,6 +85,13 @@ async function run(options: CommandOptions, installation: Installation): Promise
     await server?.close();
   }
   console.log('ended');
+}
+
+/** The operator's token; otherwise a random one for the command's own signaling server. */
+function tokenOf(options: CommandOptions): string | undefined {
+  const given = process.env['TABRING_SIGNALING_TOKEN'];
+  if (given) return checkToken(given);
+  return options.serve ? randomUUID() : undefined;
 }
 
 /** Further signals are ignored: npm repeats Ctrl+C, and stopping is bounded. */
@@ -69,9 +103,9 @@ function whenAskedToStop(): Promise<void> {
   });
 }
 
-async function serve(address: NonNullable<CommandOptions['serve']>): Promise<SignalingServer> {
+async function serve(options: SignalingOptions): Promise<SignalingServer> {
   try {
-    const server = await startSignaling({ ...address, onError: console.error });
+    const server = await startSignaling({ ...options, onError: console.error });
     console.log(`tabring signaling server: ${server.url}`);
     return server;
   } catch (cause) {

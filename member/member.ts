@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
-import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { peerName } from '../src/elements/shared/names.ts';
 import { settlesWithin } from './bounded.ts';
 import { BrowserTab } from './browser-tab.ts';
 import { Browser } from './browser.ts';
+import type { DataFolder } from './data-folder.ts';
 import { CONTROL_NAME, type Report } from './page/report.ts';
 import type { Site } from './site.ts';
 
@@ -23,7 +23,7 @@ export interface MemberOptions {
   readonly site: Site;
   readonly tabCount: number;
   /** The folder of the browser's profile, with the replicas in it. */
-  readonly data: string;
+  readonly folder: DataFolder;
   /** The path of Chromium or Chrome. */
   readonly executable: string;
   readonly browserFlags: readonly string[];
@@ -48,7 +48,6 @@ export class Member {
 
   /** Resolves when the browser runs; its tabs open and join by themselves. */
   static async start(options: MemberOptions): Promise<Member> {
-    prepareFolder(options.data);
     const member = new Member(options);
     member.#supervising = member.#supervise(await member.#launch());
     return member;
@@ -59,7 +58,7 @@ export class Member {
     return [...this.#tabs.values()];
   }
 
-  /** Hands the replicas to other members, if any are present, and ends the browser. */
+  /** Ends the browser. With `leaveMs` above 0, first hands the replicas to other members, if any are present. */
   async stop(): Promise<void> {
     const { tabs } = this;
     this.#stopping.abort();
@@ -90,8 +89,13 @@ export class Member {
   }
 
   async #launch(): Promise<Browser> {
-    const { executable, data, browserFlags: flags, site } = this.#options;
-    this.#browser = await Browser.launch({ executable, data, flags, origin: site.origin });
+    const { executable, folder, browserFlags: flags, site } = this.#options;
+    this.#browser = await Browser.launch({
+      executable,
+      data: folder.path,
+      flags,
+      origin: site.origin,
+    });
     return this.#browser;
   }
 
@@ -147,6 +151,7 @@ export class Member {
 
   /** Loads the page; resolves to the reason when the tab must be replaced, or when the signal fires. */
   async #run(number: number, tab: BrowserTab, signal: AbortSignal): Promise<string> {
+    const { site, folder } = this.#options;
     const over = new AbortController();
     let timer: NodeJS.Timeout | undefined;
     try {
@@ -156,11 +161,12 @@ export class Member {
         });
         timer = setTimeout(onEnd, BEGIN_TIMEOUT_MS, NOT_BEGUN);
         const onReport = (report: Report): void => {
+          if (report.type === 'status') folder.onJoined();
           if (report.type === 'began') clearTimeout(timer);
           else if (report.type === 'ended') onEnd(`has ended: ${report.text}`);
-          else if (!over.signal.aborted) this.#say(number, describe(report));
+          else if (!over.signal.aborted) this.#say(number, describe(report, folder));
         };
-        tab.load(this.#options.site, { onReport, onEnd }).catch(reject);
+        tab.load(site, folder.mayFound, { onReport, onEnd }).catch(reject);
       });
     } finally {
       clearTimeout(timer);
@@ -185,7 +191,16 @@ const STATUS_TEXTS: Readonly<Record<string, string>> = {
   paused: 'is paused',
 };
 
-function describe(report: Exclude<Report, { type: 'began' | 'ended' }>): string {
+function describe(
+  report: Exclude<Report, { type: 'began' | 'ended' }>,
+  folder: DataFolder,
+): string {
+  if (report.type === 'empty') {
+    const why = folder.mayFound
+      ? 'its page joins with mayFound: false'
+      : `the folder has belonged to a network. Check the name and the secret. To found an empty network, create the file ${folder.mayFoundFile} and restart`;
+    return `waits for a member: it has no data of this network, and ${why}`;
+  }
   if (report.type === 'status') return `${STATUS_TEXTS[report.status]} (${peerName(report.id)})`;
   return report.type === 'failed' ? `could not join, retrying: ${report.text}` : report.text;
 }
@@ -215,14 +230,6 @@ class BackOff {
 /** Ends early when the signal fires. */
 async function pause(waitMs: number, signal: AbortSignal): Promise<void> {
   await sleep(waitMs, undefined, { signal }).catch(() => {});
-}
-
-function prepareFolder(data: string): void {
-  try {
-    mkdirSync(data, { recursive: true, mode: 0o700 });
-  } catch (cause) {
-    throw new Error(`Cannot create the data folder ${data}: ${messageOf(cause)}`, { cause });
-  }
 }
 
 export function messageOf(error: unknown): string {

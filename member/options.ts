@@ -9,7 +9,6 @@ import type { Application } from './site.ts';
 export const DEFAULT_SIGNALING = 'http://127.0.0.1:9000/signaling';
 
 const TAB_COUNT_MAX = 64;
-const LEAVE_MS = 30_000;
 const LEAVE_MS_MAX = 3_600_000;
 
 export const USAGE = `tabring-member --network NAME [--signaling URL] [OPTION …]
@@ -20,19 +19,21 @@ Runs an always-on peer: headless tabs that keep a network's data available.
   --signaling URL       the application's signaling server (default ${DEFAULT_SIGNALING})
   --serve-signaling [HOST:]PORT
                         runs the signaling server too, at /signaling (default host 127.0.0.1); it reads
-                        the STUN and TURN variables of tabring-signaling
+                        the STUN and TURN variables of tabring-signaling, and makes new devices wait for
+                        this peer
   --data FOLDER         where the replicas are stored (default member-data/NAME in this folder)
   --tabs N              number of tabs, 1 to ${TAB_COUNT_MAX} (default 1); all of them are lost with this machine
   --degree N            replicas of each value, 1 to 8, if this peer founds the network (default 4)
   --space SIZE          keeps copies of the application's files, up to this size, such as 500M or 50G
   --module FILE         an ES module whose default export is called with the ring
   --page URL|FILE       the application's own page; its Tabring.join becomes the always-on peer
-  --leave-ms N          time to hand the replicas over at shutdown (default ${LEAVE_MS}); with 0 they
-                        stay in the folder
+  --leave-ms N          above 0: at shutdown, hands the replicas to the members that are online, within this
+                        time (default 0: they stay in the folder)
   --browser-flag=FLAG   an extra flag for the browser; may be repeated
   --help                print this help
-Environment: TABRING_SECRET, the secret of a closed network; CHROME_PATH, the path of Chromium or Chrome.
-On Ctrl+C or SIGTERM it hands its replicas to other members; if none is online they stay in the folder.`;
+Environment: TABRING_SECRET, the secret of a closed network; TABRING_SIGNALING_TOKEN, the token of a separate
+signaling server; CHROME_PATH, the path of Chromium or Chrome.
+On Ctrl+C or SIGTERM it keeps its replicas, and keys wait until it is back with the same folder.`;
 
 export class UsageError extends Error {}
 
@@ -93,7 +94,7 @@ function parse(args: readonly string[], home: string): CommandOptions | null {
     degree: degree === undefined ? undefined : checkDegree(integer('--degree', degree, [1, 8])),
     space: spaceOf(values),
     application: applicationOf(values),
-    leaveMs: integer('--leave-ms', values['leave-ms'] ?? `${LEAVE_MS}`, [0, LEAVE_MS_MAX]),
+    leaveMs: integer('--leave-ms', values['leave-ms'] ?? '0', [0, LEAVE_MS_MAX]),
     browserFlags: values['browser-flag'] ?? [],
   };
 }

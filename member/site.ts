@@ -47,13 +47,17 @@ export class Site {
   readonly origin: string;
   /** Whether tabs run code of the application. */
   readonly isApplication: boolean;
-  /** Runs before the page's own scripts. */
-  readonly hostScript: string;
+  readonly #hostCode: string;
+  readonly #settings: Omit<Settings, 'mayFound'>;
   readonly #ownFolder: string;
   readonly #applicationFolder: string | null;
 
   /** `ownFolder`: the built files of `page/`. */
-  constructor(ownFolder: string, application: Application | null, given: Omit<Settings, 'module'>) {
+  constructor(
+    ownFolder: string,
+    application: Application | null,
+    given: Omit<Settings, 'module' | 'mayFound'>,
+  ) {
     const file = application?.type === 'url' ? null : application;
     const fileUrl = file && `${ORIGIN}/${encodeURIComponent(basename(file.path))}`;
     const pageUrl = file?.type === 'page' ? fileUrl : null;
@@ -62,12 +66,13 @@ export class Site {
     this.isApplication = application !== null;
     this.#ownFolder = ownFolder;
     this.#applicationFolder = file && dirname(file.path);
-    const settings: Settings = { ...given, module: file?.type === 'module' ? fileUrl : null };
-    this.hostScript = hostScript(
-      readFileSync(join(ownFolder, 'host.js'), 'utf8'),
-      this.origin,
-      settings,
-    );
+    this.#settings = { ...given, module: file?.type === 'module' ? fileUrl : null };
+    this.#hostCode = readFileSync(join(ownFolder, 'host.js'), 'utf8');
+  }
+
+  /** The script that runs before the page's own scripts. */
+  hostScript(mayFound: boolean): string {
+    return hostScript(this.#hostCode, this.origin, { ...this.#settings, mayFound });
   }
 
   /** The file at a URL of `ORIGIN`; null if there is none. */

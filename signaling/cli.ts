@@ -1,8 +1,9 @@
 #!/usr/bin/env node
 import { parseArgs } from 'node:util';
+import { checkMarkedName } from './marks.ts';
 import { pathOf, startSignaling, type SignalingOptions } from './server.ts';
 
-const USAGE = `tabring-signaling [--port 9000] [--host 127.0.0.1] [--path /signaling]
+const USAGE = `tabring-signaling [--port 9000] [--host 127.0.0.1] [--path /signaling] [--always-on NAME]
 In a clone of the repository: npm run signaling -- [--port 9000] …
 
 Runs the signaling server, through which tabs of different browsers find each other.
@@ -11,7 +12,14 @@ Runs the signaling server, through which tabs of different browsers find each ot
   --path PATH    base path of all routes (default /signaling)
   --grace-ms N   how long founding a network is delayed after the server starts or loses a member,
                  so that existing members can reconnect first (default 3000)
+  --always-on NAME
+                 marks a network as having an always-on peer: a new device waits for a member instead
+                 of founding an empty network; may be repeated
+  --marks FILE   keeps the marks that peers set with the token across restarts
   --help         print this help
+Environment, for closed networks, whose names the server does not know:
+  TABRING_SIGNALING_TOKEN          an always-on peer that presents this token marks its network;
+                                   16 to 256 characters; needs --marks
 Environment, for links across networks (by default tabs get no STUN or TURN server):
   STUN_URLS, TURN_URLS             addresses, separated by commas
   TURN_SECRET or TURN_SECRET_FILE  coturn's static-auth-secret; tabs get credentials that expire
@@ -24,10 +32,21 @@ const GRACE_MS_MAX = 60_000;
 class UsageError extends Error {}
 
 function parseOptions(args: readonly string[]): SignalingOptions | null {
-  const { port = '9000', host, path, help, 'grace-ms': grace } = parse(args);
+  const { port = '9000', host, path, help, 'grace-ms': grace, ...marking } = parse(args);
   if (help === true) return null;
-  checkPath(path);
+  const { 'always-on': alwaysOn = [], marks: marksFile } = marking;
+  checkFlag(() => pathOf(path === undefined ? {} : { path }));
+  checkFlag(() => alwaysOn.map(checkMarkedName));
+  if (marksFile === '') throw new UsageError('--marks must be the path of a file');
+  const operatorToken = process.env['TABRING_SIGNALING_TOKEN'] || undefined;
+  if (operatorToken !== undefined && marksFile === undefined) {
+    const why = 'a restart while the always-on peer is away would lose its mark';
+    throw new UsageError(`TABRING_SIGNALING_TOKEN needs --marks FILE: without it, ${why}`);
+  }
   return {
+    alwaysOn,
+    operatorToken,
+    marksFile,
     port: integer('--port', port, 65_535),
     ...(host === undefined ? {} : { host }),
     ...(path === undefined ? {} : { path }),
@@ -46,6 +65,8 @@ function parse(args: readonly string[]) {
         host: { type: 'string' },
         path: { type: 'string' },
         'grace-ms': { type: 'string' },
+        'always-on': { type: 'string', multiple: true },
+        marks: { type: 'string' },
         help: { type: 'boolean', short: 'h' },
       },
     }).values;
@@ -54,9 +75,10 @@ function parse(args: readonly string[]) {
   }
 }
 
-function checkPath(path: string | undefined): void {
+/** Runs a check whose message begins with the name of a flag. */
+function checkFlag(check: () => unknown): void {
   try {
-    pathOf(path === undefined ? {} : { path });
+    check();
   } catch (error) {
     throw new UsageError(`--${messageOf(error)}`);
   }

@@ -24,24 +24,36 @@ export const FAILED_COUNT_MAX = 8;
 /** What the PeerServer client takes for an id, within a bound: it also goes into a URL. */
 export const ID_PATTERN = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
 
+/** The length of the server's token. */
+export const OPERATOR_TOKEN_CHARS = { min: 16, max: 256 };
+
 const id = v.pipe(v.string(), v.regex(ID_PATTERN));
 
+export const networkName = v.pipe(
+  v.string(),
+  v.minLength(1),
+  v.maxLength(NETWORK_CHARS_MAX),
+  v.check(name => name.isWellFormed(), 'a network name must be well-formed text'),
+);
+
 const common = {
-  network: v.pipe(
-    v.string(),
-    v.minLength(1),
-    v.maxLength(NETWORK_CHARS_MAX),
-    v.check(name => name.isWellFormed(), 'a network name must be well-formed text'),
-  ),
+  network: networkName,
   id,
   token: id,
   /** Members that this page could not reach since its last request. */
   failed: v.optional(v.pipe(v.array(id), v.maxLength(FAILED_COUNT_MAX)), []),
+  /** The server's token, with which an always-on peer marks its network. */
+  operatorToken: v.exactOptional(v.pipe(v.string(), v.maxLength(OPERATOR_TOKEN_CHARS.max))),
 };
 
 /** Unknown fields are dropped: a newer page may say more. */
 const requestSchema = v.variant('action', [
-  v.object({ action: v.literal('introduce'), ...common, holdsStore: v.boolean() }),
+  v.object({
+    action: v.literal('introduce'),
+    ...common,
+    holdsStore: v.boolean(),
+    isAlwaysOn: v.optional(v.boolean(), false),
+  }),
   v.object({ action: v.literal('renew'), ...common }),
   v.object({ action: v.literal('register'), ...common }),
   v.object({ action: v.literal('find'), ...common }),
@@ -53,8 +65,8 @@ export type RendezvousRequest = v.InferOutput<typeof requestSchema>;
 export type RendezvousAnswer =
   | { readonly type: 'found'; readonly renewMs: number }
   | { readonly type: 'join'; readonly members: readonly string[] }
-  | { readonly type: 'wait'; readonly waitMs: number }
-  | { readonly type: 'registered'; readonly isListed: boolean }
+  | { readonly type: 'wait'; readonly waitMs: number; readonly isAlwaysOnAway?: true }
+  | { readonly type: 'registered'; readonly isListed: boolean; readonly isTokenAccepted?: true }
   | { readonly type: 'members'; readonly members: readonly string[] }
   | { readonly type: 'withdrawn' };
 

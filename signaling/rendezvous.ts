@@ -49,16 +49,25 @@ export type Subject = {
   readonly id: string;
 };
 
+/** What a newcomer says of itself. */
+export type Claims = {
+  readonly holdsStore: boolean;
+  readonly isAlwaysOn?: boolean;
+};
+
 export type Introduction =
   | { readonly type: 'found'; readonly renewMs: number }
   | { readonly type: 'join'; readonly members: readonly string[] }
-  | { readonly type: 'wait'; readonly waitMs: number };
+  | { readonly type: 'wait'; readonly waitMs: number; readonly isAlwaysOnAway?: true };
 
 /** The server has no room for a further network. */
 export type Full = { readonly type: 'full' };
 
-type Candidate = { readonly holdsStore: boolean; readonly since: number; askedAt: number };
-type Ranked = { readonly id: string; readonly holdsStore: boolean; readonly since: number };
+/** The order in which candidates found: a higher rank first. */
+const RANKS = { newDevice: 0, alwaysOn: 1, holder: 2 };
+
+type Candidate = { readonly rank: number; readonly since: number; askedAt: number };
+type Ranked = { readonly id: string; readonly rank: number; readonly since: number };
 type Founder = { readonly id: string; renewedAt: number };
 type Network = {
   readonly members: Map<string, Member>;
@@ -86,6 +95,7 @@ const WAIT_MS_MIN = 20;
  *    before `quietUntil`.
  * 3. A page is in one network, and in it one of: candidate, joiner, founder, member.
  * 4. Networks, members and candidates are bounded; a network that nobody is in is forgotten.
+ * 5. In a marked network, only an always-on peer or a page with a store is named founder.
  *
  * A founder is taken for dead when its lease has run out. If it was only asleep, and says later that
  * it is a member, there may be two rings: it is listed, so that they can find each other.
@@ -93,6 +103,7 @@ const WAIT_MS_MIN = 20;
 export class Rendezvous {
   readonly #config: RendezvousConfig;
   readonly #random: () => number;
+  readonly #isMarked: (network: string) => boolean;
   readonly #networks = new Map<string, Network>();
   readonly #networkOf = new Map<string, string>();
   readonly #startedAt: number;
@@ -101,9 +112,12 @@ export class Rendezvous {
     readonly config?: Partial<RendezvousConfig>;
     readonly random: () => number;
     readonly now: number;
+    /** Whether the network has an always-on peer. Default: none has. */
+    readonly isMarked?: (network: string) => boolean;
   }) {
     this.#config = { ...RENDEZVOUS_CONFIG, ...options.config };
     this.#random = options.random;
+    this.#isMarked = options.isMarked ?? (() => false);
     this.#startedAt = options.now;
   }
 
@@ -118,7 +132,7 @@ export class Rendezvous {
   }
 
   /** A newcomer asks what to do. Asking also says that it is no member (any more). */
-  introduce(subject: Subject & { readonly holdsStore: boolean }, now: number): Introduction | Full {
+  introduce(subject: Subject & Claims, now: number): Introduction | Full {
     const network = this.#enter(subject, now);
     if (network === null) return { type: 'full' };
     this.#tidy(network, now);
@@ -127,7 +141,7 @@ export class Rendezvous {
     if (network.founder?.id === subject.id) return this.#renew(network.founder, now);
     network.joiners.delete(subject.id);
     this.#addCandidate(network, subject, now);
-    return this.#decide(network, subject.id, now);
+    return this.#decide(network, subject, now);
   }
 
   /**
@@ -264,21 +278,22 @@ export class Rendezvous {
     }
   }
 
-  #addCandidate(network: Network, subject: Subject & { holdsStore: boolean }, now: number): void {
+  #addCandidate(network: Network, subject: Subject & Claims, now: number): void {
     const { candidates } = network;
-    const { id, holdsStore } = subject;
+    const { id } = subject;
+    const rank = rankOf(subject);
     const known = candidates.get(id);
-    if (known !== undefined && known.holdsStore === holdsStore) {
+    if (known !== undefined && known.rank === rank) {
       known.askedAt = now;
       return;
     }
-    // One with a store takes the place of one without when there is no room.
+    // A candidate takes the place of one of a lower rank when there is no room.
     const isRoom = known !== undefined || candidates.size < this.#config.candidateCountMax;
-    if (!isRoom && !(holdsStore && evict(candidates, each => !each.holdsStore))) return;
-    candidates.set(id, { holdsStore, since: known?.since ?? now, askedAt: now });
+    if (!isRoom && !evict(candidates, each => each.rank < rank)) return;
+    candidates.set(id, { rank, since: known?.since ?? now, askedAt: now });
   }
 
-  #decide(network: Network, id: string, now: number): Introduction {
+  #decide(network: Network, { id, network: name }: Subject, now: number): Introduction {
     const { collectMs, pollMs } = this.#config;
     if (network.founder !== null || network.joiners.size > 0) return wait(pollMs);
     if (now < network.quietUntil) return wait(network.quietUntil - now);
@@ -286,7 +301,10 @@ export class Rendezvous {
     if (best === null) return wait(pollMs);
     const collectedAt = best.since + collectMs;
     // Nobody goes before a page with a store, so there is nobody to wait for.
-    if (!best.holdsStore && now < collectedAt) return wait(collectedAt - now);
+    if (best.rank < RANKS.holder && now < collectedAt) return wait(collectedAt - now);
+    if (best.rank === RANKS.newDevice && this.#isMarked(name)) {
+      return { type: 'wait', waitMs: WAIT_MS_MAX, isAlwaysOnAway: true };
+    }
     if (best.id !== id) return wait(pollMs);
     network.candidates.delete(id);
     network.founder = { id, renewedAt: now };
@@ -316,16 +334,21 @@ function wait(waitMs: number): Introduction {
   return { type: 'wait', waitMs: Math.min(Math.max(Math.ceil(waitMs), WAIT_MS_MIN), WAIT_MS_MAX) };
 }
 
-/** With a store before without, then who asked first. */
+function rankOf({ holdsStore, isAlwaysOn }: Claims): number {
+  if (holdsStore) return RANKS.holder;
+  return isAlwaysOn ? RANKS.alwaysOn : RANKS.newDevice;
+}
+
+/** The candidate of the highest rank that asked first. */
 function firstCandidate(candidates: ReadonlyMap<string, Candidate>): Ranked | null {
   let first: Ranked | null = null;
-  for (const [id, { holdsStore, since }] of candidates) {
-    const candidate: Ranked = { id, holdsStore, since };
+  for (const [id, { rank, since }] of candidates) {
+    const candidate: Ranked = { id, rank, since };
     if (first === null || goesBefore(candidate, first)) first = candidate;
   }
   return first;
 }
 
 function goesBefore(a: Ranked, b: Ranked): boolean {
-  return a.holdsStore === b.holdsStore ? a.since < b.since : a.holdsStore;
+  return a.rank === b.rank ? a.since < b.since : a.rank > b.rank;
 }

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
+import { Marks, type MarksOptions } from './marks.ts';
 import { PeerServer } from './peer-server.ts';
 import {
   BODY_BYTES_MAX,
@@ -18,7 +19,7 @@ import {
 import { Rendezvous, type RendezvousConfig } from './rendezvous.ts';
 
 /** Options of `startSignaling`. */
-export type SignalingOptions = {
+export type SignalingOptions = MarksOptions & {
   /** The port to listen on; 0 picks a free port. */
   readonly port: number;
   /** The address to listen on. Default `127.0.0.1`. */
@@ -91,6 +92,7 @@ class Signaling {
   readonly #options: SignalingOptions;
   readonly #path: string;
   readonly #issueIce: IceIssuer;
+  readonly #marks: Marks;
   readonly #rendezvous: Rendezvous;
   readonly #pages: PeerServer;
   readonly #startedAt = performance.now();
@@ -102,10 +104,12 @@ class Signaling {
     this.#path = pathOf(options);
     const { iceServers } = options;
     this.#issueIce = iceServers ? () => ({ iceServers }) : iceIssuerFrom(process.env);
+    this.#marks = new Marks(options);
     this.#rendezvous = new Rendezvous({
       config: options.rendezvous ?? {},
       random: Math.random,
       now: this.#startedAt,
+      isMarked: network => this.#marks.has(network),
     });
     this.#pages = this.#createPages();
     this.#tidyTimer = setInterval(() => this.#rendezvous.tidy(performance.now()), SWEEP_MS);
@@ -182,6 +186,10 @@ class Signaling {
   #answer(request: RendezvousRequest): RendezvousAnswer {
     const now = performance.now();
     this.#authenticate(request);
+    // A wrong token does not refuse the request: the network needs its always-on peer more than its mark.
+    const { network, operatorToken } = request;
+    const isTokenAccepted =
+      operatorToken !== undefined && this.#marks.present(network, operatorToken);
     this.#rendezvous.hear(request.id, now);
     for (const id of this.#rendezvous.report(request, request.failed, now)) this.#pages.probe(id);
     switch (request.action) {
@@ -191,7 +199,11 @@ class Signaling {
         return orFull(this.#rendezvous.renew(request, now));
       case 'register': {
         const isListed = this.#rendezvous.register(request, now);
-        return { type: 'registered', isListed: typeof isListed === 'boolean' && isListed };
+        return {
+          type: 'registered',
+          isListed: isListed === true,
+          ...(isTokenAccepted && { isTokenAccepted }),
+        };
       }
       case 'find':
         return { type: 'members', members: this.#rendezvous.find(request, now) };

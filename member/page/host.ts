@@ -9,9 +9,29 @@ import { CONTROL_NAME, REPORT_NAME, type Control, type Report, type Settings } f
 
 declare const tabringSettings: Settings;
 
-/** Pause between attempts to join: the signaling server, or the network, may be away for long. */
+/** Pause between attempts to join; it doubles, because a fault may last for long. */
 const RETRY_MS = 2_000;
 const RETRY_MS_MAX = 30_000;
+
+/**
+ * The pause stays short while the signaling server or the other members are away: users wait as soon as they are back.
+ * A proxy in front of a stopped server may cause `signaling-invalid`.
+ */
+const AWAY_RETRY_MS = 500;
+const AWAY_CODES: ReadonlySet<unknown> = new Set([
+  'signaling-unreachable',
+  'signaling-invalid',
+  'nobody-there',
+]);
+
+/** The trace entries of a merge of two networks, on either side of it. */
+const MERGE_TRACES: ReadonlySet<unknown> = new Set([
+  'lineage.heir',
+  'lineage.conflict',
+  'lineage.over',
+  'lineage.mergeConflict',
+  'lineage.merged',
+]);
 
 /** A page that leaves may join again at once, as `<tab-ring>` does when its options change. */
 const REJOIN_MS = 1_000;
@@ -21,9 +41,10 @@ const report = (what: Report): void => send(JSON.stringify(what));
 
 const joined = new Set<Joined>();
 let joiningCount = 0;
+let hasJoined = false;
 
 const host: MemberHost = async (options, join) => {
-  const { network, signaling, defaultSignaling, secret, degree } = tabringSettings;
+  const { network, signaling, defaultSignaling, secret, signalingToken, degree } = tabringSettings;
   if (options.network !== network) {
     report({
       type: 'problem',
@@ -39,24 +60,37 @@ const host: MemberHost = async (options, join) => {
     signaling: signaling ?? options.signaling ?? defaultSignaling,
     secret: secret ?? options.secret,
     replicationDegree: degree ?? options.replicationDegree,
+    // A page with an earlier release warns of options that it does not know.
+    ...(signalingToken !== undefined && { signalingToken }),
   };
   report({ type: 'began' });
   joiningCount++;
   try {
-    return watch(await persevere(() => join(own), options.signal));
+    const mayFound = (): boolean =>
+      tabringSettings.mayFound && !hasJoined && options.mayFound !== false;
+    return watch(await persevere(() => join({ ...own, mayFound: mayFound() }), options.signal));
   } finally {
     joiningCount--;
   }
 };
 
 async function persevere(join: () => Promise<Joined>, signal?: AbortSignal): Promise<Joined> {
-  for (let retryMs = RETRY_MS; ; retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
+  let retryMs = RETRY_MS / 2;
+  let lastText: string | null = null;
+  for (;;) {
     try {
       return await join();
     } catch (error) {
       if (signal?.aborted) throw error;
-      report({ type: 'failed', text: error instanceof Error ? error.message : String(error) });
-      await new Promise(resolve => setTimeout(resolve, retryMs));
+      const text = error instanceof Error ? error.message : String(error);
+      const code = error instanceof Error && 'code' in error ? error.code : null;
+      const isAway = AWAY_CODES.has(code);
+      if (!isAway || text !== lastText) {
+        report(code === 'nobody-there' ? { type: 'empty' } : { type: 'failed', text });
+      }
+      lastText = text;
+      if (!isAway) retryMs = Math.min(2 * retryMs, RETRY_MS_MAX);
+      await new Promise(resolve => setTimeout(resolve, isAway ? AWAY_RETRY_MS : retryMs));
     }
   }
 }
@@ -64,12 +98,16 @@ async function persevere(join: () => Promise<Joined>, signal?: AbortSignal): Pro
 function watch(one: Joined): Tabring {
   const { ring } = one;
   joined.add(one);
+  hasJoined = true;
   // An application's page must not take the role away, for example because no user is signed in.
   ring.setRole = () => {};
   let problem: string | null = null;
   ring.on('problem', ({ error }) => {
     problem = error.message;
     report({ type: 'problem', text: problem });
+  });
+  ring.on('trace', ({ entry: { text, data } }) => {
+    if (MERGE_TRACES.has(data?.type)) report({ type: 'note', text: `merge: ${text}` });
   });
   ring.on('memoryonly', () =>
     report({ type: 'problem', text: 'this browser cannot store data on disk' }),

@@ -9,6 +9,8 @@ export type Report =
   | { readonly type: 'problem' | 'note'; readonly text: string }
   /** Joining failed; the page tries again. */
   | { readonly type: 'failed'; readonly text: string }
+  /** No member is online, and the tab has no data and may not found the network; the page tries again. */
+  | { readonly type: 'empty' }
   /** The peer has ended for good: the page must be opened again. */
   | { readonly type: 'ended'; readonly text: string };
 
@@ -20,6 +22,10 @@ export type Settings = {
   /** Used if neither the command nor the page names a signaling server. */
   readonly defaultSignaling: string;
   readonly secret: string | undefined;
+  /** The token with which the peer marks its network at the signaling server. */
+  readonly signalingToken?: string | undefined;
+  /** False if the data folder has belonged to a network. */
+  readonly mayFound: boolean;
   readonly degree: number | undefined;
   /** Bytes offered for files; without it the peer keeps none. */
   readonly space?: number | undefined;

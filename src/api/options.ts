@@ -12,6 +12,7 @@ import {
   checkNetwork,
   checkSecret,
   checkSignaling,
+  checkSignalingToken,
   checkVersion,
 } from './arguments.ts';
 import { checkLabel, checkRole } from './roles.ts';
@@ -72,6 +73,11 @@ export interface JoinOptions extends Omit<CallOptions, 'priority'> {
    */
   readonly signaling?: string | undefined;
   /**
+   * The signaling server's token, for a peer with the role `'always-on'`. It marks the network, so that new devices wait
+   * for this peer instead of founding. Keep it out of the pages that users load.
+   */
+  readonly signalingToken?: string | undefined;
+  /**
    * STUN and TURN servers. Default: those that the signaling server provides, if any. For credentials that expire, pass
    * a function: it is called when a link is opened, and its result is used for one minute. If it fails, a `problem`
    * event says so, and links use its last result.
@@ -128,8 +134,8 @@ export interface JoinOptions extends Omit<CallOptions, 'priority'> {
   readonly version?: string | undefined;
   /**
    * Called while the tab is still trying to join, with the reason why it has to wait: tabs of another release of
-   * tabring, which have to be closed or reloaded first (`other-release`); or tabs to which there is no route without
-   * a TURN server (`unreachable`).
+   * tabring, which have to be closed or reloaded first (`other-release`); tabs to which there is no route without
+   * a TURN server (`unreachable`); or an always-on peer that is not online (`always-on-away`).
    */
   readonly onObstacle?: ((error: TabringError) => void) | undefined;
   /** Overrides the protocols' constants, for tests and experiments. Not stable between releases. */
@@ -148,6 +154,7 @@ export interface GetOptions extends CallOptions {
 /** The options of a join, checked and complete. */
 export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly signaling: string | null;
+  readonly signalingToken: string | null;
   readonly iceServers: IceServersOption | null;
   readonly localLinks: LocalLinksChoice;
   readonly degree: number;
@@ -168,6 +175,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
 const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   network: true,
   signaling: true,
+  signalingToken: true,
   iceServers: true,
   localLinks: true,
   replicationDegree: true,
@@ -220,10 +228,14 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
   checkIceServers(iceServers);
   if (onLineageConflict !== null) checkFunction('onLineageConflict', onLineageConflict);
   if (onObstacle !== null) checkFunction('onObstacle', onObstacle);
+  if (options.signalingToken !== undefined && options.role !== 'always-on') {
+    throw new TabringError('invalid-argument', "signalingToken needs the role 'always-on'");
+  }
   if (isInPage && store === 'indexeddb') checkPageStorage();
   return {
     network: checkNetwork(options.network),
     signaling: checkSignaling(options.signaling),
+    signalingToken: checkSignalingToken(options.signalingToken),
     iceServers: iceServers ?? null,
     localLinks,
     degree: checkDegree(options.replicationDegree),

@@ -110,10 +110,12 @@ class PageTab implements Tab {
   }
 
   openSession(request: SessionRequest): Session {
-    const { degree, localLinks, signaling, version } = this.#options;
+    const { degree, localLinks, signaling, signalingToken: token, version } = this.#options;
     const { network, store } = this;
     const iceServers = this.#iceServers;
     const onTrace = (text: string): void => request.onTrace('bootstrap', text);
+    const onTokenRefused = (error: TabringError): void => this.#listener?.onProblem(error);
+    const alwaysOn = this.role === 'always-on' ? { token, onTokenRefused } : null;
     return new PageSession({
       ...request,
       network,
@@ -125,7 +127,7 @@ class PageTab implements Tab {
       ...(version !== null && { version }),
       ...(this.#closed && { secret: this.#closed.secret }),
       profile: this.#profile,
-      bootstrap: openBootstrap({ network, signaling, iceServers, localLinks, onTrace }),
+      bootstrap: openBootstrap({ network, signaling, iceServers, localLinks, alwaysOn, onTrace }),
       store,
     });
   }

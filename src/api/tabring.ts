@@ -174,9 +174,9 @@ export class Tabring extends EventTarget {
    *
    * @throws TabringError `invalid-argument`; `signaling-unreachable` or `signaling-invalid` when the signaling server
    *   fails and no tab of this browser is on the ring; `store-failed` or `store-full`; `unreachable` or
-   *   `timeout` (30 s by default) when there are other tabs, but none can be reached; `other-release` when their
-   *   release is incompatible; `nobody-there` when no other tab is online and this one may not found the
-   *   network; `aborted`.
+   *   `timeout` (30 s by default) when there are other tabs, but none can be reached, or when a new device has waited
+   *   for the always-on peer in vain; `other-release` when their release is incompatible; `nobody-there` when no other
+   *   tab is online and this one may not found the network; `aborted`.
    */
   static async join(options: JoinOptions): Promise<Tabring> {
     const host = memberHost<Tabring>();

@@ -54,6 +54,8 @@ export type EntryOptions = {
    */
   bringBack(claim: LockedStoreClaim, own: HostedPeer): Promise<AdoptedPeer | null>;
   onClaimed?(peer: PeerId): void;
+  /** The page begins to wait for the network's always-on peer. */
+  onAlwaysOnAway?(error: TabringError): void;
   /** Another page has taken the store of the page's own peer. */
   onStoreTaken(): void;
   onTrace(topic: 'bootstrap' | 'store', text: string): void;
@@ -62,7 +64,7 @@ export type EntryOptions = {
 /**
  * The only way into a network, for pages that are opened and for those that restart: through a member if there is
  * one; otherwise with a store of this browser whose peer has a place, because then the network exists; and only if
- * there is neither, by founding it.
+ * there is neither, by founding it. A network that has an always-on peer is founded by that peer alone.
  */
 export class Entry {
   readonly #options: EntryOptions;
@@ -72,6 +74,9 @@ export class Entry {
   /** The page's own peer, while it starts and afterwards. */
   #running: Promise<HostedPeer> | null = null;
   #inUseSinceMs: number | null = null;
+  /** False after this browser's other stores have turned out to be unusable. */
+  #mayInherit = true;
+  #obstacle: TabringError | null = null;
 
   constructor(options: EntryOptions) {
     this.#options = options;
@@ -80,6 +85,11 @@ export class Entry {
   /** The page's own peer; null until its store is open. */
   get own(): HostedPeer | null {
     return this.#own;
+  }
+
+  /** Set while the page waits for the always-on peer. */
+  get obstacle(): TabringError | null {
+    return this.#obstacle;
   }
 
   /**
@@ -106,6 +116,7 @@ export class Entry {
       holdsStore.catch(() => {}); // `opening` reports it, too; and with members it is not needed.
       const introduction = await bootstrap.introduce({ holdsStore, isReturning, signal });
       signal.throwIfAborted();
+      if (introduction.role !== 'waiter') this.#obstacle = null;
       if (introduction.role === 'joiner') {
         this.#running = opening.then(opened => this.#run(opened, signal));
         if (await this.#join(this.#running, introduction.contacts, signal)) return false;
@@ -116,6 +127,16 @@ export class Entry {
       if (placed === 'inUse') {
         bootstrap.setMember(false); // The tab that has the store may have to found first.
         await pause(this.#options.clock, LOOK_MS, signal);
+      } else if (introduction.role === 'waiter') {
+        // With a store of its browser the page is no new device, and asks again.
+        if (!placed) {
+          await this.#awaitAlwaysOn(introduction.waitMs, signal);
+        } else if (isReturning) {
+          this.#mayInherit = true;
+          await release(placed);
+        } else {
+          opening = Promise.resolve(await this.#change(opened, placed, signal));
+        }
       } else if (placed && isReturning) {
         if (await this.#follow(placed, this.#run(opened, signal), signal)) return true;
       } else {
@@ -124,6 +145,12 @@ export class Entry {
           opening = Promise.resolve(opened);
         }
         if (placed && !opened.hasPlace) continue; // Its tab emptied it just before it closed.
+        if (!opened.hasPlace && (await holdsStore)) {
+          // It was named founder for a store that it cannot use, so it asks again as a new device.
+          this.#mayInherit = false;
+          bootstrap.setMember(false);
+          continue;
+        }
         if (!opened.hasPlace && this.#options.mayFound === false) throw nobodyThere();
         this.#found(this.#run(opened, signal));
         return true;
@@ -131,10 +158,21 @@ export class Entry {
     }
   }
 
+  async #awaitAlwaysOn(waitMs: number, signal: AbortSignal): Promise<void> {
+    const { mayFound, clock, onAlwaysOnAway, onTrace } = this.#options;
+    if (mayFound === false) throw nobodyThere();
+    if (!this.#obstacle) {
+      this.#obstacle = alwaysOnAway();
+      onTrace('bootstrap', 'no members found: waiting for the always-on peer');
+      onAlwaysOnAway?.(this.#obstacle);
+    }
+    await pause(clock, waitMs, signal);
+  }
+
   /** Whether a page that returns with an emptied store continues with a store of its browser, even without a server. */
   async #isHeir(): Promise<boolean> {
     const { network, store, isReturning } = this.#options;
-    return isReturning && store.isOnDisk && isAnyPlaced(network);
+    return isReturning && this.#mayInherit && store.isOnDisk && isAnyPlaced(network);
   }
 
   async #open(signal: AbortSignal): Promise<Opened> {
@@ -196,10 +234,7 @@ export class Entry {
       this.#inUseSinceMs ??= clock.now();
       return clock.now() - this.#inUseSinceMs < IN_USE_MS ? 'inUse' : null;
     }
-    if (signal.aborted && placed) {
-      await placed.store.close().catch(() => {}); // Nothing was read or written yet.
-      placed.release();
-    }
+    if (signal.aborted && placed) await release(placed);
     signal.throwIfAborted();
     return placed;
   }
@@ -249,6 +284,11 @@ export class Entry {
     const foundedAtMs = Math.floor(performance.timeOrigin + clock.now());
     own.found({ degree, slotCount, founder: own.id, foundedAtMs }, randomId(Math.random));
   }
+}
+
+async function release(claim: LockedStoreClaim): Promise<void> {
+  await claim.store.close().catch(() => {}); // Nothing was read or written yet.
+  claim.release();
 }
 
 export function nobodyThere(): TabringError {

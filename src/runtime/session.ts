@@ -103,9 +103,8 @@ export class PageSession implements Session {
     return this.#own?.driver ?? null;
   }
 
-  /** Why a page that answered cannot be joined. */
   get refusal(): TabringError | null {
-    return this.#finder.refusal;
+    return this.#entry.obstacle ?? this.#finder.refusal;
   }
 
   get storage(): PeerStore['kind'] | null {

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { ProblemEvent, StatusChangeEvent } from '../../src/api/events.ts';
 import type { JoinOptions } from '../../src/api/options.ts';
 import type { Tabring } from '../../src/api/tabring.ts';
 import {
@@ -324,6 +325,28 @@ describe('<tab-ring>', () => {
     Reflect.apply(onLineageConflict!, undefined, []);
     expect(heard).to.deep.equal(['new obstacle', 'new conflict']);
     expect(config).to.deep.equal({ degree: 3 });
+  });
+
+  it('shows in <ring-status> that it waits for the always-on peer, before and after its join', async () => {
+    let open!: () => void;
+    joins.gate = new Promise(resolve => (open = resolve));
+    const element = make();
+    const status = element.appendChild(document.createElement('ring-status'));
+    const shows = (text: string) =>
+      until(() => textOf(one(status, '[role=status]')).includes(text), text);
+    page.add(element);
+    await until(() => joins.asked.length === 1, 'asked');
+    await shows('Joining');
+    const away = new TabringError('always-on-away', 'away');
+    joins.asked[0]!.onObstacle!(away);
+    await shows('Waiting for the always-on peer');
+    open();
+    const ring = await element.ready;
+    await shows('the ring');
+    ring.dispatchEvent(new ProblemEvent(away));
+    await shows('Waiting for the always-on peer');
+    ring.dispatchEvent(new StatusChangeEvent(ring.status));
+    await shows('the ring');
   });
 
   it('lets nobody hear of a rejection who did not ask', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { request, withServer } from './clients.ts';
+import { Page, request, until, withServer } from './clients.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const TEST = { timeout: 30_000 };
@@ -68,6 +68,33 @@ describe('npm run signaling', () => {
     assert.doesNotMatch(JSON.stringify([answers, out, err]), /north-wind/);
   });
 
+  it('marks each network of --always-on', TEST, async () => {
+    const args = ['--port', '0', '--grace-ms', '0', '--always-on', 'net', '--always-on', 'other'];
+    let asked: Promise<unknown> = Promise.resolve();
+    await run(args, {
+      onLine: (line, kill) => {
+        const server = { url: /http:\S+/.exec(line)?.[0] ?? '', port: 0, close: async () => {} };
+        asked = Page.open(server, 'a')
+          .then(page =>
+            until(
+              () => page.introduce(),
+              ({ waitMs = 1_000 }) => waitMs === 1_000,
+            ),
+          )
+          .then(answer => answer['isAlwaysOnAway'])
+          .finally(() => kill('SIGTERM'));
+      },
+    });
+    assert.equal(await asked, true);
+  });
+
+  it('refuses a token without a file for its marks', TEST, async () => {
+    const env = { TABRING_SIGNALING_TOKEN: 'a token of the operator' };
+    const { code, err } = await run(['--port', '0'], { env });
+    assert.equal(code, 2);
+    assert.match(err, /needs --marks FILE/);
+  });
+
   it('explains itself', TEST, async () => {
     const { code, out } = await run(['--help']);
     assert.equal(code, 0);
@@ -78,6 +105,7 @@ describe('npm run signaling', () => {
     const wrong: [string[], RegExp][] = [
       [['--port', 'x'], /--port must be an integer from 0 to 65535, got "x"/],
       [['--port', '70000'], /--port/],
+      [['--always-on='], /--always-on must be a network name/],
       [['--bogus'], /--bogus/],
       [['extra'], /extra/],
       [['--grace-ms', '-1'], /--grace-ms/],

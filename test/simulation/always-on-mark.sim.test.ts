@@ -139,6 +139,16 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
     });
   });
 
+  it('takes a token only from an always-on peer, and only a long one', async () => {
+    const signalingToken = 'a token of the operator';
+    const sim = simulate();
+    expect(await outcomeOf(sim, { ...CLUB, signalingToken })).to.equal('invalid-argument');
+    expect(await outcomeOf(sim, { ...ALWAYS_ON, signalingToken: 'a' })).to.equal(
+      'invalid-argument',
+    );
+    expect(await outcomeOf(sim, { ...ALWAYS_ON, signalingToken })).to.equal('alone');
+  });
+
   it('refuses a mark that is not a list of names', () => {
     expect(() => simulate('club' as never)).to.throw(TypeError, 'array of network names');
   });

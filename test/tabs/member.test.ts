@@ -6,9 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, it } from 'node:test';
+import { DataFolder } from '../../member/data-folder.ts';
 import { Member } from '../../member/member.ts';
 import { Site } from '../../member/site.ts';
 import { findChromium, ONLY_THIS_MACHINE } from '../../scripts/chromium.ts';
+import { startSignaling } from '../../signaling/server.ts';
 import { ROOT } from '../runner/files.ts';
 import { buildPackage, DIST } from '../runner/package.ts';
 import { ONLY_LONG } from '../scale.ts';
@@ -17,9 +19,16 @@ import { untilTrue, within } from '../../scripts/lab/processes.ts';
 import type {} from './pages/keeping.ts';
 import { get, put, ringPath, withServer } from './rings.ts';
 
+declare global {
+  interface Window {
+    seen: string[];
+  }
+}
+
 const START_MS = 90_000;
 const END_MS = 45_000;
 const SECRET = 'for members';
+const TOKEN = 'a token of the operator';
 const SIGNALING = { signaling: ['--grace-ms', '0'] };
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
@@ -48,12 +57,16 @@ type Run = {
 /** Runs the command, then sends the signal to its whole process group, as a terminal does. Returns its output. */
 async function withMember(
   command: readonly string[],
-  { cwd, signal }: { readonly cwd: string; readonly signal: NodeJS.Signals },
+  {
+    cwd,
+    signal,
+    env,
+  }: { readonly cwd: string; readonly signal: NodeJS.Signals; readonly env?: NodeJS.ProcessEnv },
   test: (run: Run) => Promise<unknown>,
 ): Promise<string> {
   const child = spawn(process.execPath, [...command, `--browser-flag=${ONLY_THIS_MACHINE}`], {
     cwd,
-    env: { ...process.env, TABRING_SECRET: SECRET, npm_command: 'test' },
+    env: { ...process.env, TABRING_SECRET: SECRET, npm_command: 'test', ...env },
     stdio: ['ignore', 'pipe', 'inherit'],
     detached: true,
   });
@@ -91,6 +104,34 @@ async function visit(lab: Lab, signaling: string, role: 'member' | 'guest'): Pro
     mayFound: false,
   });
   return tab;
+}
+
+/** A tab of a new device. `window.seen` gets the codes of its obstacles, and then the outcome of its join. */
+async function arrive(
+  lab: Lab,
+  signaling: string,
+  role: 'auto' | 'guest',
+  context: string,
+): Promise<Tab> {
+  const tab = await lab.browsers[0]!.openTab(ringPath({ wait: '1' }), context);
+  const options = { network: 'test', signaling, secret: SECRET, role, timeoutMs: START_MS };
+  await tab.evaluate(given => {
+    const seen: string[] = (window.seen = []);
+    const note = ({ code }: { code: string }): void => void seen.push(code);
+    window.Tabring.join({ ...given, onObstacle: note }).then(ring => {
+      window.ring = ring;
+      seen.push(ring.status);
+    }, note);
+  }, options);
+  return tab;
+}
+
+function seenBy(tab: Tab, count: number): Promise<string[]> {
+  return untilTrue(
+    () => tab.evaluate(() => window.seen),
+    seen => seen.length >= count,
+    START_MS,
+  );
 }
 
 /** A person in another browser who has opened the files, and offers no space. */
@@ -135,36 +176,128 @@ describe('tabring-member', () => {
   });
   after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 200 }));
 
-  it('keeps its data if only a guest is present, and hands it to a member', ONLY_LONG, () =>
+  it(
+    'with --leave-ms, hands its data to a member only, and then founds no network',
+    ONLY_LONG,
+    () =>
+      withLab(SIGNALING, async lab => {
+        const { url } = lab.signaling;
+        const args = command('--signaling', url, '--tabs', '2', '--leave-ms', '30000');
+        const first = await withMember(
+          args,
+          { cwd: folder, signal: 'SIGINT' },
+          async ({ said }) => {
+            await said(/^tab 1: is on the ring, with others/);
+            await said(/^tab 2: is on the ring, with others/);
+            const guest = await visit(lab, url, 'guest');
+            await Promise.all(KEYS.map(key => put(guest, key, key)));
+          },
+        );
+        assert.match(first, /no other member is present/);
+        await lab.browsers[0]!.tabs[0]!.close();
+
+        let person!: Tab;
+        const second = await withMember(
+          args,
+          { cwd: folder, signal: 'SIGTERM' },
+          async ({ said }) => {
+            await said(/^tab 1: is on the ring/);
+            await said(/^tab 2: is on the ring/);
+            person = await visit(lab, url, 'member');
+            await assertKeys(person);
+            await person.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
+          },
+        );
+        assert.match(second, /the tabs have left/);
+        await assertKeys(person);
+        await put(person, 'afterwards', 'written alone');
+
+        await person.close();
+        const third = await withMember(args, { cwd: folder, signal: 'SIGTERM' }, ({ said }) =>
+          said(/^tab \d: waits for a member/, 2),
+        );
+        assert.doesNotMatch(third, /is on the ring/);
+      }),
+  );
+
+  it('keeps its data over a restart of both servers, while a new device waits', () =>
+    withLab({}, async lab => {
+      const options = {
+        operatorToken: TOKEN,
+        marksFile: join(folder, 'marks.json'),
+        rendezvous: { graceMs: 0 },
+      };
+      let server = await startSignaling({ ...options, port: 0 });
+      const { url, port } = server;
+      const args = command('--signaling', url, '--data', 'restarted');
+      const how = {
+        cwd: folder,
+        signal: 'SIGTERM',
+        env: { TABRING_SIGNALING_TOKEN: TOKEN },
+      } as const;
+      try {
+        let ann!: Tab;
+        await withMember(args, how, async ({ said }) => {
+          await said(/^tab 1: is on the ring/);
+          ann = await visit(lab, url, 'member');
+          await Promise.all(KEYS.map(key => put(ann, key, key)));
+        });
+        await ann.close();
+        await server.close();
+        server = await startSignaling({ ...options, port });
+
+        const device = await lab.browsers[0]!.newContext();
+        const bob = await arrive(lab, url, 'auto', device);
+        assert.deepEqual(await seenBy(bob, 1), ['always-on-away']);
+        // The waiting tab does not block another tab of its browser.
+        const guest = await arrive(lab, url, 'guest', device);
+        assert.deepEqual(await seenBy(guest, 1), ['nobody-there']);
+        const log = await withMember(args, how, async () => {
+          assert.deepEqual(await seenBy(bob, 2), ['always-on-away', 'joined']);
+          await assertKeys(bob);
+        });
+        assert.doesNotMatch(log, /token/);
+        await bob.close();
+
+        // The folder founds no other network, and the peer outwaits a server that starts after it.
+        await server.close();
+        await withMember([...args, '--network', 'another'], how, async ({ said }) => {
+          await said(/^tab 1: could not join, retrying: The signaling server/);
+          server = await startSignaling({ ...options, port });
+          await said(/^tab 1: waits for a member: .* has belonged to a network/);
+        });
+      } finally {
+        await server.close();
+      }
+    }));
+
+  it('logs a refused token, and the conflicts and the end of a merge', () =>
     withLab(SIGNALING, async lab => {
       const { url } = lab.signaling;
-      const args = command('--signaling', url, '--tabs', '2');
-      const first = await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
-        await said(/^tab 1: is on the ring, with others/);
-        await said(/^tab 2: is on the ring, with others/);
-        const guest = await visit(lab, url, 'guest');
-        await Promise.all(KEYS.map(key => put(guest, key, key)));
+      const how = {
+        cwd: folder,
+        signal: 'SIGTERM',
+        env: { TABRING_SIGNALING_TOKEN: TOKEN },
+      } as const;
+      await withMember(command('--signaling', url, '--data', 'merging'), how, async ({ said }) => {
+        await said(/^tab 1: The signaling server has not accepted the token/);
+        await put(await visit(lab, url, 'guest'), 'hall', 'Ann');
+        // Without a signaling server, Bob founds a network of his own.
+        const browser = lab.browsers[0]!;
+        const bob = await browser.openTab(ringPath({ wait: '1' }), await browser.newContext());
+        await bob.evaluate(
+          async ({ signaling, ...options }) => {
+            const apart = await window.Tabring.join(options);
+            await apart.put('hall', 'Bob');
+            await apart.leave();
+            window.ring = await window.Tabring.join({ ...options, signaling });
+          },
+          { network: 'test', secret: SECRET, signaling: url },
+        );
+        await said(/^tab 1: merge: .*"hall"/);
+        await said(/^tab 1: merge: .* has been merged/);
       });
-      assert.match(first, /no other member is present/);
-      await lab.browsers[0]!.tabs[0]!.close();
-
-      let person!: Tab;
-      const second = await withMember(
-        args,
-        { cwd: folder, signal: 'SIGTERM' },
-        async ({ said }) => {
-          await said(/^tab 1: is on the ring/);
-          await said(/^tab 2: is on the ring/);
-          person = await visit(lab, url, 'member');
-          await assertKeys(person);
-          await person.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
-        },
-      );
-      assert.match(second, /the tabs have left/);
-      await assertKeys(person);
-      await put(person, 'afterwards', 'written alone');
-    }),
-  );
+    }));
 
   it('runs the signaling server and a module of the application, and keeps a file', () =>
     withLab({}, async lab => {
@@ -247,7 +380,7 @@ describe('tabring-member', () => {
       const member = await Member.start({
         site: new Site(join(DIST, 'member'), null, { ...settings, secret: undefined, degree: 4 }),
         tabCount: 1,
-        data: join(folder, 'crashing'),
+        folder: new DataFolder(join(folder, 'crashing')),
         executable: await findChromium({ report: () => {} }),
         browserFlags: [ONLY_THIS_MACHINE],
         leaveMs: 0,

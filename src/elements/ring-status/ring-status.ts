@@ -24,6 +24,8 @@ const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
   left: 'Left the ring',
 };
 
+const WAITING = 'Waiting for the always-on peer…';
+
 /** The only problem with the code `no-majority` reports that the tab has continued. */
 const CONTINUED = { title: 'Continuing without the others', advice: '' };
 
@@ -62,6 +64,7 @@ export class RingStatusElement extends LitElement {
       problem: ({ error }) => this.#report(error),
     },
     onRing: ring => {
+      this.#isWaiting = false;
       this.#problems.clear();
       this.#joinFailures.clear();
       this.#platform = ring?.snapshot().platform; // The platform of a page never changes.
@@ -71,6 +74,8 @@ export class RingStatusElement extends LitElement {
   #platform: RingSnapshot['platform'] | undefined;
   #missing: MissingTabs | null = null;
   #isContinuing = false;
+  /** Whether the ring has reported that it waits for the always-on peer, since its status last changed. */
+  #isWaiting = false;
   /** The latest problem of each code: a lasting problem is shown once. */
   readonly #problems = new Map<TabringErrorCode, TabringError>();
   /** The codes of the problems that end when the tab is on a ring again. */
@@ -87,8 +92,9 @@ export class RingStatusElement extends LitElement {
 
   protected override render(): TemplateResult {
     const status = this.ring?.status ?? this.#source.joinState ?? 'idle';
+    const isWaiting = this.ring ? this.#isWaiting : this.#source.isWaitingForAlwaysOn;
     return html`<p class="status ${status}" part="status" role="status" tabindex="-1">
-        <span class="mark" aria-hidden="true"></span>${WORDS[status]}
+        <span class="mark" aria-hidden="true"></span>${isWaiting ? WAITING : WORDS[status]}
       </p>
       ${this.#renderMissing()}
       ${[...this.#problems.values()].map(error => this.#renderProblem(error))}
@@ -149,6 +155,7 @@ export class RingStatusElement extends LitElement {
 
   #onStatusChange(): void {
     const status = this.ring?.status;
+    this.#isWaiting = false;
     if (status === 'joined' || status === 'alone') {
       for (const code of this.#joinFailures) this.#dismiss(code);
       this.#joinFailures.clear();
@@ -167,7 +174,8 @@ export class RingStatusElement extends LitElement {
   }
 
   #report(error: TabringError): void {
-    this.#problems.set(error.code, error);
+    if (error.code === 'always-on-away') this.#isWaiting = true;
+    else this.#problems.set(error.code, error);
     if (this.ring?.status === 'isolated' && JOIN_CODES.has(error.code)) {
       this.#joinFailures.add(error.code);
     }

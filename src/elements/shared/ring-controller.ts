@@ -24,7 +24,7 @@ export class RingController implements ReactiveController {
   readonly #stateConsumer: ContextConsumer<typeof joinStateContext, LitElement>;
   #own: Tabring | undefined;
   #provided: Tabring | undefined;
-  #joinState: JoinState | undefined;
+  #joinState: JoinState | 'waiting' | undefined;
   #followed: Tabring | undefined;
   /** Whether the host was removed from the page, and has found no enclosing ring since. */
   #isLoose = false;
@@ -59,7 +59,12 @@ export class RingController implements ReactiveController {
 
   /** The state of the enclosing `<tab-ring>`, which shows whether there will be a ring. */
   get joinState(): JoinState | undefined {
-    return this.#joinState;
+    return this.#joinState === 'waiting' ? 'joining' : this.#joinState;
+  }
+
+  /** Whether the join of the enclosing `<tab-ring>` waits for the always-on peer. */
+  get isWaitingForAlwaysOn(): boolean {
+    return this.#joinState === 'waiting';
   }
 
   /** The host's own ring, which takes precedence over the enclosing one. */

@@ -106,8 +106,9 @@ export abstract class JoinOptionsElement extends LitElement {
     }
     const iceServers = this.#iceServers();
     const { onLineageConflict } = this;
-    // The type makes the compiler check that no option is missing.
-    const options: Record<Exclude<keyof JoinOptions, 'signal' | 'onObstacle'>, unknown> = {
+    // The type makes the compiler check that no option is missing. The server's token does not belong in a page.
+    type Name = Exclude<keyof JoinOptions, 'signal' | 'onObstacle' | 'signalingToken'>;
+    const options: Record<Name, unknown> = {
       network: this.network,
       signaling: this.signaling || undefined,
       iceServers: typeof iceServers === 'function' ? () => this.#currentIceServers() : iceServers,

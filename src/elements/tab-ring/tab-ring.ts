@@ -124,7 +124,8 @@ export class TabRing extends JoinOptionsElement {
 
   #become(standing: Standing): void {
     this.#standing = standing;
-    this.#joinState.setValue(standing.mode);
+    const isWaiting = standing.mode === 'joining' && standing.obstacle?.code === 'always-on-away';
+    this.#joinState.setValue(isWaiting ? 'waiting' : standing.mode);
     this.requestUpdate();
   }
 

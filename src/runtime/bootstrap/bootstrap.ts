@@ -12,10 +12,12 @@ export interface Contact {
 
 /**
  * The answer to a newcomer: found the ring, or join through one of these contacts (at least one). A founder counts as
- * founding until it calls `setMember(true)` or is gone.
+ * founding until it calls `setMember(true)` or is gone. A `waiter` is a new device in a network whose always-on peer is
+ * away: it must not found, and may ask again after `waitMs`.
  */
 export type Introduction =
   | { readonly role: 'founder' }
+  | { readonly role: 'waiter'; readonly waitMs: number }
   | { readonly role: 'joiner'; readonly contacts: readonly Contact[] };
 
 export type IntroduceOptions = {

@@ -89,6 +89,10 @@ export class CombinedBootstrap implements PageBootstrap {
         return { role: 'joiner', contacts: this.#withServerLast(introduction.contacts) };
       }
       const answer = await this.#askServer(options);
+      if (answer.role === 'waiter') {
+        this.#tabs.setMember(false); // Each tab of this browser asks in turn, and one may have a store.
+        return answer;
+      }
       // While the server looked for better founders elsewhere, tabs of this browser had time to come forward.
       if (answer.role === 'joiner' || (await this.#tabs.confirmFounder(options))) return answer;
       this.#server.setMember(false);

@@ -5,6 +5,7 @@ import { CombinedBootstrap } from './combined-bootstrap.ts';
 import type { IceCache } from './ice-cache.ts';
 import { LateServer } from './late-server.ts';
 import { newPageId } from './page-id.ts';
+import type { AlwaysOnOptions } from './server-bootstrap.ts';
 import { parseSignalingAddress } from './signaling-address.ts';
 
 export type OpenBootstrapOptions = {
@@ -15,6 +16,8 @@ export type OpenBootstrapOptions = {
   readonly iceServers?: readonly RTCIceServer[] | IceCache | null;
   /** When links to tabs of this browser need no WebRTC; 'fallback' by default. */
   readonly localLinks?: LocalLinksChoice;
+  /** Null or absent unless this page is an always-on peer. */
+  readonly alwaysOn?: AlwaysOnOptions | null;
   /** Called with a text for the log when the server is lost or found again. */
   readonly onTrace?: (text: string) => void;
 };
@@ -25,13 +28,14 @@ export function openBootstrap(options: OpenBootstrapOptions): Bootstrap {
     network,
     signaling,
     iceServers = null,
+    alwaysOn = null,
     localLinks = 'fallback',
     onTrace = () => {},
   } = options;
   const page = newPageId(); // One id for both, so that a page found twice is one contact.
   if (signaling === null) return new BroadcastBootstrap({ network, page, localLinks });
   parseSignalingAddress(signaling); // Checked now, as the server's client may be loaded later.
-  const server = new LateServer({ network, signaling, page, iceServers, onTrace });
+  const server = new LateServer({ network, signaling, page, iceServers, alwaysOn, onTrace });
   return new CombinedBootstrap({
     tabs: new BroadcastBootstrap({ network, page, localLinks }),
     server,

@@ -10,12 +10,14 @@ const BODY_BYTES_MAX = 64 * 1024;
 
 /** Requests to the server, see `signaling/README.md`. */
 export type SignalingRequest =
-  | { readonly action: 'introduce'; readonly holdsStore: boolean }
+  | { readonly action: 'introduce'; readonly holdsStore: boolean; readonly isAlwaysOn: boolean }
   | { readonly action: 'renew' | 'register' | 'find' | 'withdraw' };
 
 export type RendezvousClientOptions = {
   readonly address: SignalingAddress;
   readonly network: string;
+  /** The server's token, sent with every request. */
+  readonly operatorToken?: string | undefined;
   readonly clock: Clock;
   readonly timeoutMs: number;
 };
@@ -55,7 +57,8 @@ export class RendezvousClient {
     signal: AbortSignal,
   ): Promise<SignalingAnswer> {
     // Sent as text, so that browsers need no preflight request to another origin.
-    const text = JSON.stringify({ network: this.#options.network, ...page, ...request });
+    const { network, operatorToken } = this.#options;
+    const text = JSON.stringify({ network, operatorToken, ...page, ...request });
     const { status, body } = await this.#fetch({ method: 'POST', body: text }, signal);
     return parseAnswer(status, body);
   }

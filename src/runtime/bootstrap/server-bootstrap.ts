@@ -37,12 +37,22 @@ export const SERVER_BOOTSTRAP_CONFIG: ServerBootstrapConfig = {
   foundingMsMax: 60_000,
 };
 
+/** What an always-on peer tells the signaling server. */
+export type AlwaysOnOptions = {
+  /** The server's token, which marks the network. */
+  readonly token: string | null;
+  /** The server has listed this page, but has not accepted the token. */
+  onTokenRefused(error: TabringError): void;
+};
+
 export type ServerBootstrapOptions = {
   readonly network: string;
   /** Absolute, or relative to the page's own address. */
   readonly signaling: string;
   /** Used instead of those that the server provides. */
   readonly iceServers?: readonly RTCIceServer[] | IceCache | null;
+  /** Null or absent unless this page is an always-on peer. */
+  readonly alwaysOn?: AlwaysOnOptions | null;
   /** This page's id; random by default. */
   readonly page?: string;
   readonly clock?: Clock;
@@ -73,6 +83,7 @@ export class ServerBootstrap implements PageBootstrap {
   readonly #config: ServerBootstrapConfig;
   readonly #clock: Clock;
   readonly #onTrace: (text: string) => void;
+  readonly #alwaysOn: AlwaysOnOptions | null;
   readonly #client: RendezvousClient;
   readonly #connection: ServerConnection;
   readonly #closed = new AbortController();
@@ -100,7 +111,9 @@ export class ServerBootstrap implements PageBootstrap {
     this.#ice = iceServers ?? this.#issued;
     const address = parseSignalingAddress(signaling);
     const { requestMs: timeoutMs } = this.#config;
-    this.#client = new RendezvousClient({ address, network, clock, timeoutMs });
+    this.#alwaysOn = options.alwaysOn ?? null;
+    const operatorToken = this.#alwaysOn?.token ?? undefined;
+    this.#client = new RendezvousClient({ address, network, operatorToken, clock, timeoutMs });
     this.#connection = new ServerConnection({
       address,
       page,
@@ -128,7 +141,8 @@ export class ServerBootstrap implements PageBootstrap {
       await this.#pace(signal);
       for (;;) {
         const holdsStore = await options.holdsStore;
-        const answer = await this.#ask({ action: 'introduce', holdsStore }, signal);
+        const isAlwaysOn = this.#alwaysOn !== null;
+        const answer = await this.#ask({ action: 'introduce', holdsStore, isAlwaysOn }, signal);
         if (answer.type === 'join') {
           const contacts = answer.members.map(id => this.#contact(id));
           return { role: 'joiner', contacts };
@@ -138,6 +152,7 @@ export class ServerBootstrap implements PageBootstrap {
           return { role: 'founder' };
         }
         if (answer.type !== 'wait') throw invalid('its response does not match the request');
+        if (answer.isAlwaysOnAway) return { role: 'waiter', waitMs: answer.waitMs };
         await pause(this.#clock, answer.waitMs, signal);
       }
     } catch (error) {
@@ -240,7 +255,9 @@ export class ServerBootstrap implements PageBootstrap {
     const { signal } = this.#standingEnd;
     while (!signal.aborted && this.#connection.isOpen) {
       try {
-        await this.#askOnce({ action: 'register' }, signal);
+        const answer = await this.#askOnce({ action: 'register' }, signal);
+        const isAccepted = answer.type === 'registered' && answer.isTokenAccepted;
+        if (this.#alwaysOn?.token && !isAccepted) this.#alwaysOn.onTokenRefused(tokenRefused());
         return;
       } catch (error) {
         if (error instanceof NotConnected) return this.#connection.reopen();
@@ -296,6 +313,12 @@ export class ServerBootstrap implements PageBootstrap {
     if (this.#standing === 'member' && this.onLink !== null) this.onLink(link);
     else link.close();
   }
+}
+
+function tokenRefused(): TabringError {
+  const text =
+    'The signaling server has not accepted the token, so it may let a new device found an empty network. Give the server the same TABRING_SIGNALING_TOKEN, and upgrade it if it is older than this peer.';
+  return new TabringError('signaling-invalid', text);
 }
 
 function lost(cause: unknown): TabringError {

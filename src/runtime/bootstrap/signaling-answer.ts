@@ -44,11 +44,17 @@ const answerSchema = v.variant('type', [
     type: v.literal('join'),
     members: v.pipe(members, v.minLength(1)),
   }),
-  v.object({ protocol: v.literal(PROTOCOL), type: v.literal('wait'), waitMs: milliseconds }),
+  v.object({
+    protocol: v.literal(PROTOCOL),
+    type: v.literal('wait'),
+    waitMs: milliseconds,
+    isAlwaysOnAway: v.exactOptional(v.boolean()),
+  }),
   v.object({
     protocol: v.literal(PROTOCOL),
     type: v.literal('registered'),
     isListed: v.boolean(),
+    isTokenAccepted: v.exactOptional(v.boolean()),
   }),
   v.object({ protocol: v.literal(PROTOCOL), type: v.literal('members'), members }),
   v.object({ protocol: v.literal(PROTOCOL), type: v.literal('withdrawn') }),

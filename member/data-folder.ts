@@ -1,0 +1,46 @@
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** The browser creates this folder at its first start. */
+const PROFILE = 'Default';
+
+/**
+ * The permission to found a network. It is a file that a new folder has and a used one lacks, so that folders of
+ * earlier releases count as used, even if a hand-over has emptied them.
+ */
+const MAY_FOUND = 'may-found';
+
+const MAY_FOUND_TEXT =
+  'While this file exists, tabring-member may found an empty network. It is removed at the first join.\n';
+
+/** The folder of an always-on peer: the browser's profile, and whether it has ever belonged to a network. */
+export class DataFolder {
+  readonly path: string;
+  /** The file that allows the peer to found a network. */
+  readonly mayFoundFile: string;
+  /** Where the signaling server of `--serve-signaling` keeps its marks. */
+  readonly marksFile: string;
+
+  /** Creates the folder if it is missing. Throws an `Error` that says why it cannot. */
+  constructor(path: string) {
+    this.path = path;
+    this.mayFoundFile = join(path, MAY_FOUND);
+    this.marksFile = join(path, 'marks.json');
+    try {
+      mkdirSync(path, { recursive: true, mode: 0o700 });
+      if (!existsSync(join(path, PROFILE))) writeFileSync(this.mayFoundFile, MAY_FOUND_TEXT);
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause);
+      throw new Error(`Cannot create the data folder ${path}: ${why}`, { cause });
+    }
+  }
+
+  get mayFound(): boolean {
+    return existsSync(this.mayFoundFile);
+  }
+
+  /** The folder belongs to a network from now on. */
+  onJoined(): void {
+    rmSync(this.mayFoundFile, { force: true });
+  }
+}
