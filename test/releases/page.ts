@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 
 /** The earlier releases that are kept; `README.md` says how they were built. */
-export type Released = 'protocol-1' | 'protocol-2' | '9cdab27';
+export type Released = 'protocol-1' | 'protocol-2' | '9cdab27' | '849a641';
 
 /** A page like `test/tabs/pages/ring.html`, whose tabs run that release. */
 export function releasedPage(name: Released): string {

@@ -10,12 +10,15 @@ import { get, put, ringPath, untilCells, untilJoined, untilPerfect, withServer }
 const FIRST = '/released.html';
 const KINDS = [FIRST, ringPath()] as const;
 
+/** 1,024 slots with four replicas each. */
+const CELL_COUNT = 4_096;
+
 /** How often a tab is closed or killed, and another one of its kind opened. */
 const CHANGE_MS = 2_500;
 
 /**
- * Has the page write keys of its own, count with all others, and watch the count, until it is gone. What was
- * confirmed is noted where it outlives the page.
+ * Has the page write keys of its own, count with all others, and watch the count, until it is gone or stopped. What
+ * was confirmed is noted where it outlives the page.
  */
 async function work(tab: Tab, name: string): Promise<void> {
   await tab.evaluate(own => {
@@ -28,7 +31,7 @@ async function work(tab: Tab, name: string): Promise<void> {
       seen = Number(value);
     });
     const run = async (): Promise<void> => {
-      for (let i = 0; !localStorage.getItem('over'); i++) {
+      for (let i = 0; !localStorage.getItem(`stop ${own}`); i++) {
         const key = `${own}, ${i}`;
         await ring.put(key, key).then(
           () => note(`put ${key}`),
@@ -49,13 +52,37 @@ async function work(tab: Tab, name: string): Promise<void> {
   }, name);
 }
 
-async function noted(tab: Tab): Promise<Readonly<Record<string, number>>> {
-  const all = await tab.evaluate(() => Object.entries(localStorage) as [string, string][]);
-  return Object.fromEntries(all.map(([what, count]) => [what, Number(count)]));
+/** Stops the work of the named tabs, and waits for their last calls. `tab` is any tab of their browser. */
+async function stopWork(tab: Tab, names: readonly string[]): Promise<void> {
+  await tab.evaluate(all => all.forEach(name => localStorage.setItem(`stop ${name}`, '1')), names);
+  await tab.waitFor(all => all.every(name => localStorage.getItem(`done ${name}`) !== null), {
+    arg: names,
+    what: `${names.join(', ')} have stopped`,
+  });
+}
+
+/** Compares what two tabs read with what `work` has noted. */
+async function assertNothingLost(one: Tab, other: Tab): Promise<void> {
+  const notes = await one.evaluate(() => Object.entries(localStorage) as [string, string][]);
+  const notedAs = (prefix: string) => notes.filter(([what]) => what.startsWith(prefix));
+  const sum = (prefix: string): number =>
+    notedAs(prefix).reduce((all, [, n]) => all + Number(n), 0);
+  const keys = notedAs('put ').map(([what]) => what.slice(4));
+  assert.ok(keys.length > 10, `${keys.length} keys were written`);
+  assert.deepEqual(
+    await one.evaluate(all => Promise.all(all.map(key => window.ring!.get(key))), keys),
+    keys,
+  );
+  const count = Number(await get(other, 'count'));
+  assert.ok(sum('counted ') <= count && count <= sum('tried '), `${count}: ${sum('counted ')}`);
+  assert.equal(sum('went back'), 0, 'an observer saw the count go back');
+  console.log(`${keys.length} keys and ${count} transactions`);
 }
 
 describe('tabs of an earlier release and of today’s', () => {
-  for (const release of isLong ? (['9cdab27', 'protocol-2'] as const) : (['9cdab27'] as const)) {
+  for (const release of isLong
+    ? (['849a641', '9cdab27', 'protocol-2'] as const)
+    : (['9cdab27'] as const)) {
     it(`are one ring while both come and go, and nothing is lost with the old ones (${release})`, () =>
       withLab({ pages: { [FIRST]: releasedPage(release) } }, async lab => {
         const browser: TabBrowser = await lab.launch({ profile: true });
@@ -79,33 +106,57 @@ describe('tabs of an earlier release and of today’s', () => {
           tabs.push({ kind, tab: await open(kind) });
         }
         const left = tabs.filter(({ kind }) => kind !== FIRST).map(({ tab }) => tab);
-        await left[0]!.evaluate(() => localStorage.setItem('over', '1'));
-        await left[0]!.waitFor(
-          names => names.every(name => localStorage.getItem(`done ${name}`) !== null),
-          { arg: Array.from({ length: tabs.length }, (_, i) => `tab ${openedCount - 1 - i}`) },
+        await stopWork(
+          left[0]!,
+          tabs.map((_, i) => `tab ${openedCount - 1 - i}`),
         );
         for (const { kind, tab } of tabs) if (kind === FIRST) await tab.close();
         await untilPerfect(left);
-        const notes = await noted(left[0]!);
-        const sum = (prefix: string): number =>
-          Object.entries(notes).reduce(
-            (all, [what, n]) => all + (what.startsWith(prefix) ? n : 0),
-            0,
-          );
-        const keys = Object.keys(notes).flatMap(what =>
-          what.startsWith('put ') ? what.slice(4) : [],
-        );
-        assert.ok(keys.length > 10, `${keys.length} keys were written`);
-        for (const key of keys) assert.equal(await get(left[0]!, key), key);
-        const count = Number(await get(left[1]!, 'count'));
-        assert.ok(
-          sum('counted ') <= count && count <= sum('tried '),
-          `${count}: ${sum('counted ')}`,
-        );
-        assert.equal(notes['went back'], undefined, 'an observer saw the count go back');
-        console.log(`${keys.length} keys and ${count} transactions by ${openedCount} tabs`);
+        await assertNothingLost(left[0]!, left[1]!);
       }));
   }
+
+  it('move replicas from tabs of 849a641 to new ones and back, while all of them write', () =>
+    withLab({ pages: { [FIRST]: releasedPage('849a641') } }, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const tabs = new Map<string, Tab>();
+      const untilBalanced = async (): Promise<void> => {
+        const all = [...tabs.values()];
+        await Promise.all(all.map(tab => untilCells(tab, CELL_COUNT / all.length)));
+      };
+      const arrive = async (name: string): Promise<void> => {
+        const tab = await browser.openTab(name.startsWith('old') ? FIRST : ringPath());
+        tabs.set(name, tab);
+        await untilJoined(tab);
+        await work(tab, name);
+      };
+      const leave = async (name: string): Promise<void> => {
+        const tab = tabs.get(name)!;
+        tabs.delete(name);
+        await stopWork(tab, [name]);
+        await tab.evaluate(() => window.ring!.leave());
+        await tab.close();
+      };
+      await arrive('old 1');
+      const stored = Array.from({ length: 500 }, (_, i) => `stored ${i}`);
+      await tabs.get('old 1')!.evaluate(async keys => {
+        await Promise.all(keys.map(key => window.ring!.put(key, key)));
+        for (const key of keys) localStorage.setItem(`put ${key}`, '1');
+      }, stored);
+
+      await Promise.all(['new 1', 'old 2', 'new 2'].map(arrive));
+      await untilBalanced();
+      for (const name of ['old 1', 'old 2']) await leave(name);
+      await untilBalanced();
+      // Only new tabs have the data now, so these old tabs must copy it from them.
+      await Promise.all(['old 3', 'old 4'].map(arrive));
+      await untilBalanced();
+      for (const name of ['new 1', 'new 2']) await leave(name);
+      await untilBalanced();
+
+      await stopWork(tabs.get('old 3')!, [...tabs.keys()]);
+      await assertNothingLost(tabs.get('old 3')!, tabs.get('old 4')!);
+    }));
 
   it('keep batches and shared plans whole while old tabs join in the middle of them', () =>
     withLab({ pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
