@@ -14,6 +14,7 @@ export const LAYERS = [
   'offline',
   'store',
   'bulk',
+  'nine-tabs',
 ] as const;
 
 export const PARTS = [
@@ -68,6 +69,7 @@ Measures tabring, and prints tables.
                            (some minutes)
                   objects, queues, pipes, streams, files, playback, management, offline, store, bulk
                            each layer against its targets (some minutes each; pipes needs root)
+                  nine-tabs  the demo's first page, opened in nine tabs at once over WebRTC (a minute)
                   overlay  simulated rings of growing size: hops, tables, messages, joins, churn,
                            broadcasts, crashes, merges (minutes: a ring of 10,000 takes most of them)
                   claims   instants with two claimants of an identifier, next to Chord on the same

@@ -150,6 +150,7 @@ const LAYER_BENCHMARKS = {
   offline: () => import('./offline/run.ts'),
   store: () => import('./store/run.ts'),
   bulk: () => import('./bulk/run.ts'),
+  'nine-tabs': () => import('./nine-tabs/run.ts'),
 };
 
 async function runLayers({ parts }: BenchOptions): Promise<void> {

@@ -19,7 +19,8 @@ if (summaryPath === undefined || files.length === 0) {
 const FILE_TIMEOUT_MS = 10 * 60_000;
 
 /** Files that open many tabs at once, each of which takes all of two cores for a while. */
-const CROWDED = /^test\/tabs\/(adoption|bank|lifecycle|merge|mixed-releases|ring)\.test\.ts$/;
+const CROWDED =
+  /^test\/tabs\/(adoption|bank|lifecycle|merge|mixed-releases|nine-tabs|ring)\.test\.ts$/;
 
 /** Files that flood a server: that takes a core for seconds, which they do not get beside browsers. */
 const FLOODING = /^test\/signaling\/server\.test\.ts$/;
