@@ -148,18 +148,19 @@ class Month {
     return { fromMs: random.between(0, 2 * MORNING_MS), forMs: random.between(0, OUTAGE_MS_MAX) };
   }
 
-  /** One to three people come, and those whose tabs are still open work too. */
-  #comeAndGo(stayMsMax = STAY_MS_MAX): Promise<unknown> {
+  /** One to three people come, and those whose tabs are still open work too. `leaveMs` draws when one of them leaves. */
+  #comeAndGo(
+    leaveMs = (): number => this.#random.between(0, MORNING_MS + STAY_MS_MAX),
+  ): Promise<unknown> {
     const random = this.#random;
     const coming = random.sample(this.#team, 1 + random.below(3));
     const people = this.#team.filter(device => device.page || coming.includes(device));
     return Promise.all(
-      people.map(device =>
-        this.#visit(device, {
-          fromMs: random.between(0, MORNING_MS),
-          forMs: random.between(0, stayMsMax),
-        }),
-      ),
+      people.map(device => {
+        const endMs = leaveMs();
+        const fromMs = random.between(0, Math.min(MORNING_MS, endMs));
+        return this.#visit(device, { fromMs, forMs: endMs - fromMs });
+      }),
     );
   }
 
@@ -189,9 +190,15 @@ class Month {
         forMs: random.between(0, OUTAGE_MS_MAX),
       }),
     );
+    // A departure just after the outage finds replicas that are on the move.
+    const leaveMs = (): number => {
+      const { fromMs, forMs } = random.pick(outages);
+      const endMs = fromMs + forMs;
+      return random.next() < 0.6 ? random.between(0, endMs) : endMs + random.between(0, 1_500);
+    };
     return Promise.all([
       ...visitors,
-      this.#comeAndGo(Math.max(...outages.map(({ fromMs, forMs }) => fromMs + forMs)) + 1_000),
+      this.#comeAndGo(leaveMs),
       peer && this.#restartPeer(peer),
       server && this.#restartServer(server),
     ]);
