@@ -21,6 +21,8 @@ export type Page = BankPage & {
   readonly bookings: Collection<Booking>;
   /** Opens the files at the first call. That reads all their records, which most visits need not pay for. */
   files(): Promise<Files>;
+  /** Starts the page's consumers at the first call, for the same reason. */
+  queues(): Promise<void>;
 };
 
 /**
@@ -53,15 +55,27 @@ export class Application {
     return { objectCalls: this.#accounts.counts.applied, messages: this.#pipeline.counts.stored };
   }
 
-  /** Every page hosts objects and consumes the queues. */
+  /** Every page hosts objects. The always-on peer also keeps files and consumes the queues from its start. */
   async open(ring: Tabring, disk: MemoryDisk): Promise<Page> {
     const bank = bankOf(ring);
     const space = objects(ring, { classes: bank.classes });
-    this.#pipeline.open(ring).catch((error: unknown) => ring.environment.reportError(error));
+    let consuming: Promise<void> | undefined;
+    const queues = (): Promise<void> => (consuming ??= this.#pipeline.open(ring));
     let opening: Promise<Files> | undefined;
     const files = (): Promise<Files> => (opening ??= openFiles(ring, { disk }));
-    if (ring.role === 'always-on') await files();
-    return { ring, number: this.#pageCount++, bank, space, bookings: bookingsOf(ring), files };
+    if (ring.role === 'always-on') {
+      queues().catch((error: unknown) => ring.environment.reportError(error));
+      await files();
+    }
+    return {
+      ring,
+      number: this.#pageCount++,
+      bank,
+      space,
+      bookings: bookingsOf(ring),
+      files,
+      queues,
+    };
   }
 
   /** Creates the team's data. With two pages, the always-on peer gets one of the file's three copies. */
@@ -87,7 +101,7 @@ export class Application {
     const { ring } = page;
     const chance = this.#random.next();
     if (chance < 0.3) await this.#accounts.act(page);
-    else if (chance < 0.6 && this.#pipeline.isOpen(ring)) await this.#pipeline.send(ring);
+    else if (chance < 0.6) await this.#send(page);
     else if (chance < 0.9) {
       await this.#attempt(`a booking of ${ring.id}`, this.#bookings.book(page.bookings), ['busy']);
     } else {
@@ -102,7 +116,7 @@ export class Application {
     this.#accounts.forgetId();
   }
 
-  /** Everything that was confirmed is there, and every kind of write works. No call may fail. */
+  /** Everything that was confirmed is there, and the application works again. */
   async checkEnd(page: Page): Promise<void> {
     const { ring, space, bookings } = page;
     await this.#attendance.checkIn(ring);
@@ -113,13 +127,17 @@ export class Application {
     await until(this.#sim, () => this.#accounts.isAtRest(page));
     await this.#accounts.checkEnd(page);
 
-    await until(this.#sim, () => this.#pipeline.isOpen(ring));
-    await this.#pipeline.send(ring);
+    await this.#send(page);
     await until(this.#sim, async () => {
       const faults = await this.#pipeline.auditIfEmpty(ring);
       for (const text of faults ?? []) this.#history.report(text);
       return faults !== null;
     });
+  }
+
+  async #send(page: Page): Promise<void> {
+    await page.queues();
+    await this.#pipeline.send(page.ring);
   }
 
   async #readFile(page: Page): Promise<void> {

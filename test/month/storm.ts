@@ -6,9 +6,10 @@ import { Application, type Page } from './application.ts';
 import { Calendar } from './calendar.ts';
 import { Device, NETWORK, type World } from './device.ts';
 import { History } from './history.ts';
+import { watchMajority } from './majority.ts';
 
-/** The team works on three days of each week. */
-const WORKING_DAYS = [1, 3, 5, 8, 10, 12, 15, 17, 19, 22, 24, 26];
+/** The days of the month on which the team works. */
+const WORKING_DAYS = [1, 4, 7, 10, 13, 16, 19, 22, 25, 28];
 const LAST_DAY = 30;
 const TEAM_SIZE = 5;
 /** The people of a day arrive within this time. */
@@ -16,7 +17,7 @@ const MORNING_MS = 2_000;
 const STAY_MS_MAX = 4_000;
 /** The mean time between two acts of a page. */
 const ACT_MS = 1_000;
-/** Longer than the five seconds for which a peer keeps its cells after a goodbye. */
+/** Longer than the five seconds after which an absent peer's cells count as vacant. */
 const OUTAGE_MS_MAX = 8_000;
 /** Longer than the ten minutes after which a larger, younger network could win a merge. */
 const LONG_OUTAGE_MS = 660_000;
@@ -102,7 +103,8 @@ class Month {
   }
 
   async #begin(): Promise<void> {
-    await this.#alwaysOn.open();
+    const { ring } = await this.#alwaysOn.open();
+    watchMajority(this.#sim, ring.id, this.#history);
     const [first, second] = await Promise.all(this.#team.slice(0, 2).map(device => device.open()));
     await this.#world.application.begin(first!, second!);
   }
