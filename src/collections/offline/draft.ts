@@ -67,6 +67,13 @@ export class DraftRun implements Draft {
     }
   }
 
+  /** Has the rows that the action has written read from the ring again. */
+  suspectRows(): void {
+    for (const { context, id } of this.#changes) {
+      this.#tables.get(context.name)?.ring.suspect([rowKey(id)]);
+    }
+  }
+
   async get(context: OperationContext, id: RowId): Promise<StoredRow | undefined> {
     const row = this.#row(this.#tableWith(context, id), id);
     return row && structuredClone(visible(row));

@@ -79,6 +79,11 @@ export class Mirror {
     });
   }
 
+  /** Has the rows that a pending action shows read from the ring again. */
+  suspectRowsOf(action: Action): void {
+    this.#overlay.suspectRowsOf(action);
+  }
+
   /** Saves the actions that `take` returns when the disk is free. If that fails, they are no longer shown. */
   save(take: () => readonly Action[]): Promise<Meta> {
     return this.#diskTurns.take(async () => {

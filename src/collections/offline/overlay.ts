@@ -36,6 +36,10 @@ export class Overlay {
     run.show();
   }
 
+  suspectRowsOf(action: Action): void {
+    this.#runs.get(idOf(action))?.suspectRows();
+  }
+
   /**
    * Shows exactly these actions. One runs again only if a value that it has read has changed, or if `changed` is
    * `'catalog'`: the page knows other actions or collections now.

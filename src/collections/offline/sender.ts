@@ -5,6 +5,7 @@ import type { ActionWork, Catalog } from './catalog.ts';
 import type { Disk } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { failureOf, isTransient } from './failures.ts';
+import type { Mirror } from './mirror.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Failure, type Meta, type SavedAction } from './records.ts';
 
@@ -32,6 +33,7 @@ export class Sender {
   readonly #store: PartitionStore;
   readonly #disk: Disk;
   readonly #catalog: Catalog;
+  readonly #mirror: Mirror;
   readonly #now: () => number;
   #countMax = FIRST_COUNT;
 
@@ -39,11 +41,13 @@ export class Sender {
     readonly store: PartitionStore;
     readonly disk: Disk;
     readonly catalog: Catalog;
+    readonly mirror: Mirror;
     readonly now: () => number;
   }) {
     this.#store = parts.store;
     this.#disk = parts.disk;
     this.#catalog = parts.catalog;
+    this.#mirror = parts.mirror;
     this.#now = parts.now;
   }
 
@@ -118,6 +122,8 @@ export class Sender {
     round: Round,
   ): Promise<readonly SavedAction[]> {
     await this.#decide({ actions: [action], failure }, round, async () => {});
+    // Another user has probably changed these rows. Views must not fall back to older ones until an observer reports it.
+    this.#mirror.suspectRowsOf(action);
     return [];
   }
 
