@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { SPACE, TabringError, type Tabring } from '../../src/index.ts';
-import { Simulation } from '../../src/simulation/index.ts';
+import { Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
 import { seedsTo } from '../scale.ts';
 
 /* Goal: `relocate`, `limit` and `backgroundShare` do what they say. Method: real `Tabring`s in virtual time. */
@@ -8,10 +8,10 @@ import { seedsTo } from '../scale.ts';
 type Rings = [Tabring, Tabring, ...Tabring[]];
 
 function withRings(
-  { count, seed = 1 }: { count: number; seed?: number },
+  { count, ...options }: Partial<SimulationOptions> & { count: number },
   test: (sim: Simulation, rings: Rings) => Promise<void>,
 ): Promise<void> {
-  const sim = new Simulation({ seed, slotCount: 16 });
+  const sim = new Simulation({ seed: 1, slotCount: 16, ...options });
   return sim.drive(async () => {
     const rings = [];
     for (let i = 0; i < count; i++) rings.push(await sim.join({ network: 'test', role: 'member' }));
@@ -144,8 +144,10 @@ describe('an overloaded tab', () => {
       expect(await codeOf(b.request(a.id, null))).to.equal('busy');
     }));
 
+  // Ten calls are too few to average random latencies.
+  const network = { latency: { type: 'uniform', minMs: 10, maxMs: 10 } } as const;
   it('slows only background calls by backgroundShare', () =>
-    withRings({ count: 2 }, async (sim, [a]) => {
+    withRings({ count: 2, network }, async (sim, [a]) => {
       const timeOf = async (priority: 'normal' | 'background'): Promise<number> => {
         const startMs = sim.nowMs;
         for (let i = 0; i < 10; i++) await a.put('key', i, { priority });

@@ -90,10 +90,11 @@ describe('peers that are tuned while they run (simulated)', function () {
 
   it('notice the end of a neighbour as soon as they were told to', () => {
     const noticedMs = (tuning: Tuning): number => {
-      const sim = grow(8, { seed: 9 });
+      // A larger ring closes the gap before the slow timeout, and the victim is then no neighbour any more.
+      const sim = grow(2, { seed: 9 });
       for (const host of sim.members) tune(host, tuning);
       sim.run(10_000);
-      const victim = sim.members[3]!;
+      const victim = sim.members[1]!;
       const { succ } = victim.peer!.ring.state;
       const afterMs = suspicionsOf(sim, victim);
       sim.crash(victim);
@@ -101,6 +102,6 @@ describe('peers that are tuned while they run (simulated)', function () {
       return afterMs.get(sim.members.find(({ id }) => id === succ.peer)!) ?? Infinity;
     };
     expect(noticedMs(QUICK)).to.be.within(400, 1_200);
-    expect(noticedMs(SLOW)).to.be.within(10_000, 14_000);
+    expect(noticedMs(SLOW)).to.be.within(10_000, 12_500);
   });
 });

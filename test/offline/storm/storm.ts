@@ -25,7 +25,9 @@ export async function runStorm(seed: number): Promise<StormReport> {
   const storm = new Storm(sim, history);
   await sim.drive(async () => {
     await storm.begin({ hasAlwaysOn: seed % 2 === 1 });
-    for (let step = 0; step < STEP_COUNT && history.violations.length === 0; step++) {
+    // A storm without any offline action has tested too little, so it goes on.
+    const stepCount = (): number => STEP_COUNT * (history.counts.offlineActions > 0 ? 1 : 4);
+    for (let step = 0; step < stepCount() && history.violations.length === 0; step++) {
       await storm.step();
     }
     await storm.end();

@@ -117,11 +117,14 @@ export function testPlayback(shared: World): void {
   });
 
   it('replaces a worker of another URL', async () => {
-    // A message to the old worker holds up about one replacement in twelve.
+    // Any event of the old worker can hold up a replacement. This tab has no ring, whose requests would be such events.
+    const tab = await shared.browser.openTab(PAGE, await shared.browser.newContext());
+    // With a message of `registerFileWorker` itself, about one replacement in twelve would fail.
     for (let version = 1; version <= 40; version++) {
       const url = `/tabring-worker.js?${version}`;
-      assert.equal(await holder.evaluate(to => window.playback.registerFileWorker(to), url), true);
+      assert.equal(await tab.evaluate(to => window.playback.registerFileWorker(to), url), true);
     }
+    await tab.close();
   });
 
   it("answers ranges of another browser's file", async () => {
