@@ -37,7 +37,7 @@ export interface CollectionOptions<Schema extends StandardSchema> {
   /**
    * Resolves a conflict when two separately founded networks merge. `theirs` is a row of the network that stays; it has
    * the same key as `mine`, or one of its unique values. Return the row to store under the key of `mine`. By default
-   * `theirs` wins a key, and `mine` loses a unique field. May be called more than once for a row.
+   * `theirs` wins a key, `mine` loses a unique field, and `conflicts` lists either. May be called more than once for a row.
    */
   readonly onConflict?: (
     mine: OutputOf<Schema>,

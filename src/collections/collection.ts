@@ -19,6 +19,7 @@ import { Layout, type IndexDeclaration } from './layout.ts';
 import { insertInBatches, type InsertAllOptions } from './insert-all.ts';
 import { LiveSearch } from './live-search.ts';
 import { LocalCopy, type RowCopy } from './local-copy.ts';
+import { MergeBarrier } from './merge-barrier.ts';
 import { observePart } from './observed-runs.ts';
 import type { RowCall } from './offline/contract.ts';
 import { isInDraft } from './offline/drafting.ts';
@@ -29,6 +30,7 @@ import { readConditions } from './query-plan.ts';
 import type { ReadOptions } from './query-types.ts';
 import type { OperationContext } from './operation-context.ts';
 import { Reunion } from './reunion.ts';
+import { RowConflicts, type RowConflict } from './row-conflicts.ts';
 import {
   applySteps,
   deleteStep,
@@ -85,6 +87,8 @@ export class Collection<Row, Input = Row> {
   readonly #pending: PendingWrites;
   readonly #offline: OfflineLink | null;
   readonly #takeOver: TakeOver;
+  readonly #conflicts: RowConflicts;
+  readonly #barrier: MergeBarrier;
   readonly #reunion: Reunion;
   /** Stops observing the stored schema. */
   #unfollow: (() => void) | undefined;
@@ -111,13 +115,21 @@ export class Collection<Row, Input = Row> {
       validator: new RowValidator(row, key, options),
       key,
       open: () => this.#open({}),
+      awaitMerges: call => this.#barrier.beforeWrite(call),
+      guard: (tx, reading, call) => this.#barrier.guard(tx, reading, call),
       onWrite: written => (this.#offline ?? this.#copy)?.onWrite(written),
     };
     contexts.set(this, this.#context);
     this.#upkeep = new IndexUpkeep(this.#context, this.#indexes);
     this.#queue = WriteQueue.of(ring, name);
-    this.#takeOver = new TakeOver(this.#context, onConflict as OnRowConflict | undefined);
-    this.#reunion = new Reunion(this.#layout, this.#takeOver);
+    this.#conflicts = new RowConflicts(this.#context);
+    this.#takeOver = new TakeOver(
+      this.#context,
+      this.#conflicts,
+      onConflict as OnRowConflict | undefined,
+    );
+    this.#barrier = new MergeBarrier(this.#context, this.#takeOver, this.#conflicts);
+    this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier);
     this.#pending = new PendingWrites(this.#context);
     this.#offline = options.offline ? this.#linkOffline() : null;
   }
@@ -159,10 +171,8 @@ export class Collection<Row, Input = Row> {
    */
   async insertAll(rows: Iterable<Input>, options: InsertAllOptions = {}): Promise<number> {
     this.#checkOutside();
-    const work = async (): Promise<number> => {
-      await this.#open(options);
-      return insertInBatches(rows, this.#context, { ...options, onWrite: this.#context.onWrite });
-    };
+    const work = (): Promise<number> =>
+      insertInBatches(rows, this.#context, { ...options, onWrite: this.#context.onWrite });
     // Other iterables can be read only once, so their keys are not known in advance.
     const ids: unknown[] = Array.isArray(rows)
       ? rows.map((row: StoredRow | null) => row?.[this.key])
@@ -232,17 +242,45 @@ export class Collection<Row, Input = Row> {
   }
 
   /**
-   * Builds the declared indexes and upgrades old rows, and resolves when that is done. Rejects with `duplicate` if
-   * existing rows violate a new unique index.
+   * Takes over the rows of merged networks, builds the declared indexes and upgrades old rows, and resolves when that is
+   * done. Rejects with `duplicate` if existing rows violate a new unique index.
    */
   async ready(): Promise<void> {
     await this.#open({});
+    this.#barrier.suspect();
+    await this.#barrier.finish();
     await this.#upkeep.ready();
   }
 
+  /** Lists the rows that have lost a unique value in a merge of two networks, and are not resolved yet. Unordered. */
+  async conflicts(options: StoreCallOptions = {}): Promise<readonly RowConflict<Row>[]> {
+    await this.#openMerged(options);
+    return (await this.#conflicts.list(callOptions(options))) as RowConflict<Row>[];
+  }
+
+  /** Removes the conflicts of a row from the list, for all tabs, and returns whether it had any. The row is not changed. */
+  async resolveConflict(id: RowId, options: StoreCallOptions = {}): Promise<boolean> {
+    this.#checkOutside();
+    return this.#conflicts.resolve(checkId(id, this.key), callOptions(options));
+  }
+
   /**
-   * Rebuilds all indexes from the rows. Rows reappear gradually while it runs, and a row that is deleted meanwhile may
-   * come back. It is not needed after networks merge: indexes are then repaired automatically.
+   * Calls the listener once for each unresolved conflict: first for those that exist, then for new ones. Returns an
+   * unsubscribe function.
+   */
+  on(type: 'conflict', listener: (conflict: RowConflict<Row>) => void): () => void {
+    if (type !== 'conflict') {
+      throw invalid(`the event type must be 'conflict', got ${JSON.stringify(type)}`);
+    }
+    if (typeof listener !== 'function') {
+      throw invalid(`listener must be a function, got ${kindOf(listener)}`);
+    }
+    return this.#conflicts.listen(conflict => listener(conflict as RowConflict<Row>));
+  }
+
+  /**
+   * Rebuilds all indexes from the rows. Rows reappear gradually while it runs, and writes wait for it. It is not
+   * needed after networks merge: indexes are then repaired automatically.
    */
   async rebuild(): Promise<void> {
     await this.#open({});
@@ -355,7 +393,8 @@ export class Collection<Row, Input = Row> {
       finishMerge: async () => {
         this.#opening = undefined;
         await this.#open({});
-        await this.#reunion.finish();
+        await this.#barrier.finish();
+        await this.#takeOver.runAll();
       },
     });
   }
@@ -389,7 +428,11 @@ export class Collection<Row, Input = Row> {
     work: () => Promise<T>,
     options: StoreCallOptions,
   ): Promise<T> {
-    const direct = (): Promise<T> => this.#queue.bulk(keys, work, options);
+    const merged = async (): Promise<T> => {
+      await this.#openMerged(options);
+      return work();
+    };
+    const direct = (): Promise<T> => this.#queue.bulk(keys, merged, options);
     return this.#offline?.use(rows => rows.bypass(direct, options)) ?? direct();
   }
 
@@ -415,6 +458,11 @@ export class Collection<Row, Input = Row> {
     await unlessAborted(this.#opening, signal);
   }
 
+  async #openMerged(options: StoreCallOptions): Promise<void> {
+    await this.#open(options);
+    await unlessAborted(this.#barrier.beforeWrite(options), options.signal);
+  }
+
   async #declare(): Promise<void> {
     this.#unfollow ??= this.#follow();
     // If the ring was away while indexes were built, the next call goes on with them.
@@ -427,6 +475,7 @@ export class Collection<Row, Input = Row> {
     const { store, name } = this.#layout;
     return observePart(store, { run: name, from: KEY_START, to: KEY_END }, () => {
       this.#opening = undefined;
+      this.#reunion.wake();
       this.#offline?.onSchemaChange();
       this.#refreshSearches();
     });

@@ -9,19 +9,33 @@ import {
 } from './index-entry.ts';
 import { mergedRuns, replayJournal } from './journal-replay.ts';
 import type { IndexRecord, Layout } from './layout.ts';
+import type { OperationContext } from './operation-context.ts';
+import type { RowConflicts } from './row-conflicts.ts';
 import { writeRow } from './row-writer.ts';
 import { repairRuns } from './run-repair.ts';
 import { isSameValue } from './same-value.ts';
 import { decodeKey } from './sort-key.ts';
 import { WHOLE } from './sorted-map.ts';
 import { BACKGROUND, type StoreTransaction } from './store.ts';
+import { withoutTakenValues } from './taken-values.ts';
+
+interface Repair {
+  readonly context: OperationContext;
+  readonly conflicts: RowConflicts;
+  readonly index: IndexRecord;
+}
 
 /**
  * Makes the runs and indexes of a collection fit its rows again, after two networks were merged key by key. It works in
  * place, while others read and write: differences are found by plain reads, and each is checked again and repaired in
  * a transaction of its own.
  */
-export async function repairCollection(layout: Layout, mergedLineage: string): Promise<void> {
+export async function repairCollection(
+  context: OperationContext,
+  conflicts: RowConflicts,
+  mergedLineage: string,
+): Promise<void> {
+  const { layout } = context;
   const { indexes } = await layout.readSchema();
   const journaled = await mergedRuns(layout.store, layout.rows, mergedLineage);
   await repairRuns(layout.store, layout.rows, journaled);
@@ -29,11 +43,12 @@ export async function repairCollection(layout: Layout, mergedLineage: string): P
   for (const index of indexes) await repairRuns(layout.store, layout.entries(index));
   for (const index of indexes) {
     // A record without fields lists rows for later work, and is not an index of all rows.
-    if (index.fields.length > 0) await repairIndex(layout, index);
+    if (index.fields.length > 0) await repairIndex({ context, conflicts, index });
   }
 }
 
-async function repairIndex(layout: Layout, index: IndexRecord): Promise<void> {
+async function repairIndex(repair: Repair): Promise<void> {
+  const [{ layout }, index] = [repair.context, repair.index];
   const wanted: { key: string; id: RowId; row: StoredRow }[] = [];
   for await (const rows of layout.rows.pages(WHOLE, BACKGROUND)) {
     for (const [key, value] of rows) {
@@ -55,7 +70,7 @@ async function repairIndex(layout: Layout, index: IndexRecord): Promise<void> {
   // The builder of an incomplete index adds missing entries itself, and reports duplicates.
   for (const { id, key } of wrong) {
     if (!index.isReady && !found.has(key)) continue;
-    await layout.store.transaction(tx => restoreEntry(layout, tx, index, id), BACKGROUND);
+    while (!(await layout.store.transaction(tx => restoreEntry(repair, tx, id), BACKGROUND)));
   }
 }
 
@@ -81,25 +96,27 @@ async function removeStale(
   return undefined;
 }
 
+/** Returns false if another transaction has to finish the work. */
 async function restoreEntry(
-  layout: Layout,
+  { context, conflicts, index }: Repair,
   tx: StoreTransaction,
-  index: IndexRecord,
   id: RowId,
-): Promise<void> {
+): Promise<boolean> {
+  const { layout } = context;
   const row = (await layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
-  if (!row) return;
+  if (!row) return true;
   const key = indexKey(index, row, id);
   if (((await removeStale(layout, tx, index, key)) ?? id) === id) {
     const { run } = await layout.entries(index).runOf(tx, key);
-    return run.put(key, entryOf(id, row, layout.environment));
+    run.put(key, entryOf(id, row, layout.environment));
+    return true;
   }
   // Both networks have given a unique value to a row. As with networks that were founded apart, this row loses it.
-  const free: Record<string, Value> = { ...row };
-  for (const other of (await layout.schema(1)).indexes) {
-    if (!other.isUnique) continue;
-    const holder = await removeStale(layout, tx, other, indexKey(other, row, id));
-    if ((holder ?? id) !== id) delete free[other.fields.at(-1) ?? ''];
-  }
-  await writeRow(layout, tx, id, () => free);
+  const free = await withoutTakenValues(context, { id, row }, (unique, entry) =>
+    removeStale(layout, tx, unique, entry),
+  );
+  if (!(await conflicts.record(tx, { id, row, fields: free.fields }))) return false;
+  context.onWrite(rowKey(id));
+  await writeRow(layout, tx, id, () => free.row);
+  return true;
 }

@@ -30,6 +30,7 @@ export type {
   RowsDetails,
 } from './query-types.ts';
 export type { ValueRange } from './query-plan.ts';
+export type { RowConflict } from './row-conflicts.ts';
 export type { RowOperations, RowUpdate } from './row-operations.ts';
 export { decodeKey, encodeKey, type KeyPart } from './sort-key.ts';
 export type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';

@@ -4,9 +4,9 @@ import { CollectionError } from './errors.ts';
 import { inParts } from './in-parts.ts';
 import { rowKey } from './index-entry.ts';
 import { areScattered, inBatches, insertIfNew } from './insert-new.ts';
-import type { Layout, SchemaRecord } from './layout.ts';
+import type { SchemaRecord } from './layout.ts';
+import type { OperationContext } from './operation-context.ts';
 import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
-import type { RowValidator } from './row-validator.ts';
 import { prepareRows, writeRow, type NewRow } from './row-writer.ts';
 import { groupedByRuns } from './scattered-rows.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from './store.ts';
@@ -39,12 +39,7 @@ interface BatchOptions extends InsertAllOptions {
   onWrite(key: string): void;
 }
 
-interface Context {
-  readonly layout: Layout;
-  readonly validator: RowValidator;
-}
-
-interface Job extends Context {
+interface Job extends OperationContext {
   /** The schema by which the rows were planned. */
   readonly schema: SchemaRecord;
   readonly options: BatchOptions;
@@ -53,7 +48,7 @@ interface Job extends Context {
 /** Returns how many rows were written. */
 export async function insertInBatches(
   inputs: Iterable<unknown>,
-  context: Context,
+  context: OperationContext,
   options: BatchOptions,
 ): Promise<number> {
   const { layout, validator } = context;
@@ -111,13 +106,13 @@ async function addAsOne(batches: Batches, rows: readonly PlannedRow[], job: Job)
 
 /** Most rows of an import are new, so that is tried first. */
 async function addInOrder(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
-  const { layout, schema, options } = job;
+  const { schema, options } = job;
   for await (const batch of inBatches(rows)) {
     const keys = keysOf(batch.rows);
     await batches.add(keys, async onProgress => {
       for (const key of keys) options.onWrite(key);
       // A single row may be larger than a batch, and gains nothing from one.
-      if (keys.length > 1 && (await insertIfNew(layout, schema, batch, bulkOptions(options)))) {
+      if (keys.length > 1 && (await insertIfNew(job, schema, batch, bulkOptions(options)))) {
         return;
       }
       await writeEach(batch.rows, job, onProgress);
@@ -142,10 +137,7 @@ async function writeEach(
     const keys = keysOf(part);
     await batches.add(keys, () => {
       for (const key of keys) options.onWrite(key);
-      return layout.store.transaction(
-        tx => writeRows(job, tx, part, options),
-        bulkOptions(options),
-      );
+      return layout.store.transaction(tx => writeRows(job, tx, part), bulkOptions(options));
     });
   }
   await batches.end();
@@ -156,11 +148,13 @@ function keysOf(rows: readonly NewRow[]): string[] {
 }
 
 async function writeRows(
-  { layout, validator }: Context,
+  { layout, validator, guard, options }: Job,
   tx: StoreTransaction,
   rows: readonly NewRow[],
-  { replace = false }: InsertAllOptions,
 ): Promise<void> {
+  const { replace = false } = options;
+  const [{ id: first }] = rows as [NewRow];
+  await guard(tx, layout.rows.runOf(tx, rowKey(first)), bulkOptions(options));
   await prepareRows(layout, tx, rows);
   for (const { id, row } of rows) {
     await writeRow(layout, tx, id, before => {

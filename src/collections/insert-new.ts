@@ -1,5 +1,6 @@
 import { codeOf } from './errors.ts';
-import type { Layout, SchemaRecord } from './layout.ts';
+import type { SchemaRecord } from './layout.ts';
+import type { OperationContext } from './operation-context.ts';
 import { append, type Entry, type PlannedRow } from './planned-row.ts';
 import { isWithin } from './run-directory.ts';
 import type { StoreCallOptions, StoreTransaction } from './store.ts';
@@ -58,7 +59,7 @@ export async function areScattered(rows: readonly PlannedRow[]): Promise<boolean
  * a row or a unique value exists already, or the collection has changed since the rows were planned.
  */
 export async function insertIfNew(
-  layout: Layout,
+  { layout, guard }: OperationContext,
   schema: SchemaRecord,
   { runs }: RowBatch,
   options: StoreCallOptions,
@@ -82,7 +83,9 @@ export async function insertIfNew(
   };
   try {
     await layout.store.transaction(async tx => {
-      await Promise.all([...runs.values()].map(run => insertRun(tx, run)));
+      await guard(tx, Promise.all([...runs.values()].map(run => insertRun(tx, run))), options);
+      // The tab has moved to a network that keeps the rows elsewhere.
+      if ((await layout.schema(1)).rows !== schema.rows) tx.abort(NOT_AS_PLANNED);
     }, options);
     return true;
   } catch (error) {

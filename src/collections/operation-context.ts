@@ -1,5 +1,6 @@
 import type { Layout } from './layout.ts';
 import type { RowValidator } from './row-validator.ts';
+import type { StoreCallOptions, StoreTransaction } from './store.ts';
 
 /** What changes of rows need of their collection. */
 export interface OperationContext {
@@ -11,6 +12,10 @@ export interface OperationContext {
   readonly key: string;
   /** Resolves when the collection is there. */
   open(): Promise<void>;
+  /** Resolves when the rows of merged networks have been taken over. */
+  awaitMerges(options?: StoreCallOptions): Promise<unknown>;
+  /** The same inside a transaction. It also waits for `reading`, the transaction's first reads of this collection. */
+  guard(tx: StoreTransaction, reading: Promise<unknown>, options?: StoreCallOptions): Promise<void>;
   /** Hears of what is about to be written. */
   onWrite(key: string): void;
 }

@@ -1,6 +1,6 @@
 import { codeOf, isBusy } from './errors.ts';
-import { repairCollection } from './index-repair.ts';
 import type { Layout } from './layout.ts';
+import { REUNIONS, type MergeBarrier } from './merge-barrier.ts';
 import { observePart } from './observed-runs.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
 import type { TakeOver } from './take-over.ts';
@@ -9,17 +9,14 @@ import type { TakeOver } from './take-over.ts';
 const FIRST_PAUSE_MS = 1_000;
 const PAUSE_MS_MAX = 60_000;
 
-/** The ring names its latest reunion here. Each collection notes beside it the one that it was repaired after. */
-const [REUNIONS, LATEST] = ['tabring/reunions', 'latest'];
-
 /**
- * Has the rows taken over that have come from other networks. They arrive over some time, so it looks again after ever
- * longer pauses, until nothing has come for a minute; and whenever the collection is opened. Also has the indexes
- * repaired after a reunion with a network that continued this one.
+ * Takes over the rows of merged networks and repairs the indexes in the background, so that reads find them without a
+ * write. Rows arrive over some time, so it looks again after ever longer pauses, until none has come for a minute.
  */
 export class Reunion {
   readonly #layout: Layout;
   readonly #takeOver: TakeOver;
+  readonly #barrier: MergeBarrier;
   #pauseMs = FIRST_PAUSE_MS;
   #cancel = (): void => {};
   #isWorking = false;
@@ -27,19 +24,24 @@ export class Reunion {
   /** Whether there may have been a reunion since the last check. */
   #isRepairDue = false;
 
-  constructor(layout: Layout, takeOver: TakeOver) {
+  constructor(layout: Layout, takeOver: TakeOver, barrier: MergeBarrier) {
+    this.#barrier = barrier;
     this.#layout = layout;
     this.#takeOver = takeOver;
   }
 
-  /** There may be something: the collection has been opened, or its schema has changed. */
+  /** The collection has been opened. */
   start(): void {
     const all = { run: REUNIONS, from: KEY_START, to: KEY_END };
-    this.#unfollow ??= observePart(this.#layout.store, all, () => this.#wake());
-    this.#wake();
+    this.#unfollow ??= observePart(this.#layout.store, all, () => {
+      this.#barrier.suspect();
+      this.wake();
+    });
+    this.wake();
   }
 
-  #wake(): void {
+  /** There may be work: the schema has changed, or a network has been merged in. */
+  wake(): void {
     this.#isRepairDue = true;
     this.#pauseMs = FIRST_PAUSE_MS;
     if (!this.#isWorking) this.#plan();
@@ -50,12 +52,6 @@ export class Reunion {
     this.#unfollow = undefined;
     this.#cancel();
     this.#pauseMs = Infinity;
-  }
-
-  /** Takes over and repairs now, for a caller that needs the rows of a network that has just been merged. */
-  async finish(): Promise<void> {
-    await this.#takeOver.runAll();
-    await this.#repair();
   }
 
   #plan(): void {
@@ -71,11 +67,11 @@ export class Reunion {
     this.#pauseMs *= 2;
     this.#isRepairDue = false;
     try {
+      await this.#barrier.finish();
       const foundings = await this.#layout.otherFoundings();
       for (const founding of foundings) {
         if ((await this.#takeOver.run(founding)) > 0) this.#pauseMs = FIRST_PAUSE_MS;
       }
-      await this.#repair();
       if (foundings.length === 0 && !this.#isRepairDue) this.#pauseMs = Infinity;
     } catch (error) {
       const isOver = codeOf(error) === 'left' || codeOf(error) === 'superseded';
@@ -84,14 +80,5 @@ export class Reunion {
     }
     this.#isWorking = false;
     this.#plan();
-  }
-
-  async #repair(): Promise<void> {
-    const { store, name } = this.#layout;
-    const notes = store.partition(REUNIONS);
-    const latest = await notes.get(LATEST);
-    if (latest === undefined || latest === (await notes.get(name))) return;
-    await repairCollection(this.#layout, latest as string);
-    await store.transaction(async tx => tx.partition(REUNIONS).put(name, latest));
   }
 }

@@ -88,10 +88,11 @@ export async function applySteps(
   const { layout, validator } = context;
   const [{ id, row: known }] = steps as [RowStep];
   await context.open();
-  if (known) {
-    await keepRoomFor(layout, { id, row: known });
-    await prepareRow(layout, tx, { id, row: known });
-  }
+  if (known) await keepRoomFor(layout, { id, row: known });
+  await context.guard(
+    tx,
+    known ? prepareRow(layout, tx, { id, row: known }) : layout.rows.locate(tx, rowKey(id)),
+  );
   context.onWrite(rowKey(id));
   const recorded = changesOf(tx);
   let results: PromiseSettledResult<unknown>[] = [];
@@ -149,6 +150,7 @@ export class RowOperations<Row, Input> {
     const draft = drafts.get(this.#tx);
     if (draft) return (await draft.get(this.#context, id)) as Row | undefined;
     await this.#context.open();
+    await this.#context.guard(this.#tx, layout.rows.locate(this.#tx, key));
     const { value } = await layout.rows.locate(this.#tx, key);
     return value === undefined ? undefined : ((await validator.read(value as StoredRow)) as Row);
   }

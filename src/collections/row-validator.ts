@@ -143,6 +143,12 @@ export class RowValidator {
     return issues ? describeIssues(issues) : null;
   }
 
+  /** Whether a row stays valid without this field, and gets no default for it. False if the validator does not tell. */
+  async isOptional(field: string): Promise<boolean> {
+    if (!this.#parts || this.#parts.defaulted.includes(field)) return false;
+    return !(await this.#parts.pick([field])['~standard'].validate({})).issues;
+  }
+
   #changesBy(before: StoredRow, returned: unknown): Fields {
     if (typeof returned !== 'object' || returned === null) {
       throw new CollectionError(

@@ -1,23 +1,24 @@
-import type { Environment, Value } from '../index.ts';
+import type { Environment } from '../index.ts';
 import { invalid } from './errors.ts';
-import { sourceOf, withFolded } from './folded.ts';
 import { inParts } from './in-parts.ts';
-import { indexKey, rowKey, type IndexEntry, type RowId, type StoredRow } from './index-entry.ts';
+import { rowKey, type IndexEntry, type RowId, type StoredRow } from './index-entry.ts';
 import { asSchema, SCHEMA, type Founding, type Layout } from './layout.ts';
 import type { OperationContext } from './operation-context.ts';
+import { TWICE_BYTES_MAX, type RowConflicts } from './row-conflicts.ts';
+import { visible } from './row-validator.ts';
 import { readDirectoryEntry } from './run-directory.ts';
 import { makeRoomFor, prepareRows, writeRow, type NewRow } from './row-writer.ts';
 import { isSameValue } from './same-value.ts';
 import { decodeKey, KEY_END } from './sort-key.ts';
 import { BACKGROUND, pagesOf, type StoreTransaction } from './store.ts';
+import { withoutTakenValues, type FreedRow } from './taken-values.ts';
 import { sizeOf } from './value-size.ts';
 
 /** What becomes of a row that another one is in the way of; undefined leaves that to the collection. */
 export type OnRowConflict = (mine: StoredRow, theirs: StoredRow) => unknown;
 
-/** What is moved at once: a transaction has at most 256 keys and 1.5 MiB. */
+/** A transaction has at most 256 keys. */
 const KEYS_MAX = 200;
-const BYTES_MAX = 2 ** 19;
 
 /** Entries of an index that are deleted at once. */
 const DELETED_MAX = 200;
@@ -28,20 +29,32 @@ const DELETED_MAX = 200;
  */
 export class TakeOver {
   readonly #context: OperationContext;
+  readonly #conflicts: RowConflicts;
   readonly #onConflict: OnRowConflict | undefined;
 
-  constructor(context: OperationContext, onConflict: OnRowConflict | undefined) {
+  constructor(
+    context: OperationContext,
+    conflicts: RowConflicts,
+    onConflict: OnRowConflict | undefined,
+  ) {
+    this.#conflicts = conflicts;
     this.#context = context;
     this.#onConflict = onConflict;
   }
 
-  /** Takes over what is there; more may arrive later. Returns how many rows there were. */
-  async run(founding: Founding): Promise<number> {
+  /** Takes over the rows that have arrived; more may arrive later. Returns how many there were. */
+  async moveRows(founding: Founding): Promise<number> {
     let count = 0;
     // Another order in each tab, so that they help each other instead of taking the same rows.
     for (const run of shuffled(await this.#runsOf(founding.rows), this.#layout.environment)) {
       for await (const rows of this.#rowsIn(run)) count += await this.#move(run, rows);
     }
+    return count;
+  }
+
+  /** The same; if no row was left, it deletes the entries of the founding's indexes. */
+  async run(founding: Founding): Promise<number> {
+    const count = await this.moveRows(founding);
     if (count > 0) return count;
     for (const id of founding.indexes) {
       for (const run of await this.#runsOf(`index/${id}`)) await this.#clear(run);
@@ -69,7 +82,7 @@ export class TakeOver {
   /** Some rows at a time. */
   async *#rowsIn(run: string): AsyncGenerator<readonly NewRow[]> {
     const { indexes } = await this.#layout.schema(1);
-    const limit = Math.floor(KEYS_MAX / (3 + 4 * indexes.length));
+    const limit = Math.floor(KEYS_MAX / (4 + 4 * indexes.length));
     const partition = this.#layout.store.partition(run);
     for await (const entries of pagesOf(partition, { to: KEY_END, limit })) {
       const rows = entries.map(([key, value]) => ({
@@ -77,7 +90,7 @@ export class TakeOver {
         row: value as StoredRow,
         byteCount: sizeOf(value),
       }));
-      yield* inParts(rows, { countMax: limit, bytesMax: BYTES_MAX });
+      yield* inParts(rows, { countMax: limit, bytesMax: TWICE_BYTES_MAX });
     }
   }
 
@@ -85,7 +98,7 @@ export class TakeOver {
   async #move(run: string, rows: readonly NewRow[]): Promise<number> {
     await makeRoomFor(this.#layout, rows);
     const { store, name } = this.#layout;
-    return store.transaction(async tx => {
+    const moved = await store.transaction(async tx => {
       const schema = asSchema(await tx.partition(name).get(SCHEMA));
       const isCurrent = schema.rows === (await this.#layout.schema(1)).rows;
       if (!isCurrent) return 0; // This tab has joined another network, and is to read its schema first.
@@ -99,28 +112,35 @@ export class TakeOver {
         const row = found[i] as StoredRow | undefined;
         if (!row) continue; // Another tab was faster.
         this.#context.onWrite(rowKey(id));
-        await this.#insert(tx, { id, row });
+        if (!(await this.#insert(tx, { id, row }))) return null; // Such a large row is alone in its batch.
         old.delete(rowKey(id));
         count += 1;
       }
       return count;
     }, BACKGROUND);
+    return moved ?? this.#move(run, rows);
   }
 
-  async #insert(tx: StoreTransaction, { id, row: mine }: NewRow): Promise<void> {
-    const { value: theirs } = await this.#layout.rows.locate(tx, rowKey(id));
-    let row: StoredRow | undefined = mine;
-    if (theirs !== undefined) row = await this.#decide(id, mine, theirs as StoredRow);
-    if (!row) return;
-    let taken = await this.#taken(tx, { id, row });
-    const decided = taken[0] && (await this.#decide(id, row, taken[0].by));
-    if (decided) {
-      row = decided;
-      taken = await this.#taken(tx, { id, row });
+  /** Returns false if it has only recorded a conflict, and another transaction has to insert the row. */
+  async #insert(tx: StoreTransaction, { id, row: mine }: NewRow): Promise<boolean> {
+    const theirs = await this.#stored(tx, id);
+    const row = theirs ? await this.#decide(id, mine, theirs) : mine;
+    if (!row) {
+      if (theirs && isSameValue(visible(mine), visible(theirs))) return true;
+      await this.#conflicts.record(tx, { id, row: mine, fields: [this.#context.key] });
+      return true;
     }
-    const free: Record<string, Value> = { ...row };
-    for (const { field } of taken) delete free[field];
-    await writeRow(this.#layout, tx, id, () => free);
+    let free = await this.#freed(tx, { id, row });
+    const holder = free.holder === undefined ? undefined : await this.#stored(tx, free.holder);
+    const decided = holder && (await this.#decide(id, row, holder));
+    if (decided) free = await this.#freed(tx, { id, row: decided });
+    if (!(await this.#conflicts.record(tx, { id, row: mine, fields: free.fields }))) return false;
+    await writeRow(this.#layout, tx, id, () => free.row);
+    return true;
+  }
+
+  async #stored(tx: StoreTransaction, id: RowId): Promise<StoredRow | undefined> {
+    return (await this.#layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
   }
 
   /** What the application makes of both, if it does. */
@@ -149,24 +169,11 @@ export class TakeOver {
     }
   }
 
-  /** Unique values of this row that another one has; one field less, and they equal nothing. */
-  async #taken(
-    tx: StoreTransaction,
-    { id, row }: NewRow,
-  ): Promise<{ readonly field: string; readonly by: StoredRow }[]> {
-    const taken: { readonly field: string; readonly by: StoredRow }[] = [];
-    const { indexes } = await this.#layout.schema(1);
-    for (const index of indexes) {
-      if (!index.isUnique) continue;
-      const { value } = await this.#layout
-        .entries(index)
-        .locate(tx, indexKey(index, withFolded(indexes, row), id));
-      const other = (value as IndexEntry | undefined)?.id ?? id;
-      if (other === id) continue;
-      const by = (await this.#layout.rows.locate(tx, rowKey(other))).value;
-      taken.push({ field: sourceOf(index.fields.at(-1) ?? ''), by: by as StoredRow });
-    }
-    return taken;
+  #freed(tx: StoreTransaction, row: NewRow): Promise<FreedRow> {
+    return withoutTakenValues(this.#context, row, async (index, key) => {
+      const { value } = await this.#layout.entries(index).locate(tx, key);
+      return (value as IndexEntry | undefined)?.id;
+    });
   }
 
   /** Deletes the entries of a run of an index. */

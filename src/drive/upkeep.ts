@@ -91,6 +91,10 @@ export class Upkeep {
     if (strays.size > 0 || rows.length > (before?.rowCount ?? -1)) return true;
 
     for (const row of rows) if (!isFolder(row)) await pinAgain(this.#tree, row.id, this.#call);
+    // Rows that lost their place in the merge have a new one by now.
+    for (const { id } of await this.#tree.rows.conflicts(this.#call)) {
+      await this.#tree.rows.resolveConflict(id, this.#call);
+    }
     for (const id of others) await this.#lineages.delete(id, this.#call);
     return true;
   }

@@ -137,6 +137,9 @@ describe('drives of networks that were founded apart', () => {
           'young',
           'b',
         ]);
+        const conflicts = () => new Tree(old.files, 'team').rows.conflicts();
+        expect(await conflicts()).to.have.length(1);
+        await until(simulation, async () => (await conflicts()).length === 0);
       },
       { simulation: { hasManyFounders: true } },
     ));

@@ -88,6 +88,39 @@ describe('the outbox in several lineages', () => {
       { hasManyFounders: true },
     ));
 
+  it('rejects a saved action whose unique value a merged row has', () =>
+    Household.run(
+      async household => {
+        const { sim } = household;
+        const host = await sim.join({ ...JOIN, role: 'always-on' });
+        const [browser, guest] = await household.open('ann', { role: 'guest' });
+        const before = openApp(guest);
+        await before.notes.insert({ id: 'first' });
+        await before.outbox.flush();
+        sim.close(host);
+        await before.notes.insert({ id: 'ann', slug: 'attic' });
+        browser.close(guest);
+        await sim.sleep(5_000);
+        const bob = await sim.join(JOIN);
+        const { notes, outbox } = openApp(bob);
+        await notes.insert({ id: 'bob', slug: 'attic' });
+        await outbox.flush();
+        const apart = bob.lineage.id;
+        sim.close(bob);
+        // Bob's tab returns without the collection, so no tab takes his row over.
+        const moving = await sim.reload(bob);
+        await sim.reload(host);
+        await household.until(() => moving.lineage.id !== apart);
+        const ann = openApp(await browser.open(guest));
+        await ann.outbox.flush();
+        expect(ann.outbox.state.rejected.map(({ error }) => error.code)).to.deep.equal([
+          'duplicate',
+        ]);
+        expect(await ann.notes.get('bob')).to.deep.equal({ id: 'bob', slug: 'attic' });
+      },
+      { hasManyFounders: true },
+    ));
+
   it('sends its actions to a network that continues without a majority, and they survive the reunion', () =>
     Household.withHost(async (household, host) => {
       const { sim } = household;

@@ -47,7 +47,11 @@ async function fill(older: readonly Tab[], younger: readonly Tab[]): Promise<voi
     for (let i = 0; i < 10; i++) await put(tab, `${name} ${i}`, `${name}: ${i}`);
     await put(tab, 'both', `of the ${name}`);
     await tab.evaluate(by => {
-      const rows = Array.from({ length: 30 }, (_, i) => ({ id: `${by} ${i}`, by }));
+      const rows = Array.from({ length: 30 }, (_, i) => ({
+        id: `${by} ${i}`,
+        by,
+        title: i === 0 ? 'both' : `${by} ${i}`,
+      }));
       return window.notes?.insertAll(rows);
     }, name);
   }
@@ -108,17 +112,23 @@ async function checkBoth(older: readonly Tab[], younger: readonly Tab[]): Promis
   assert.deepEqual([String(conflict?.mine), String(conflict?.theirs)].toSorted(), BOTH);
 }
 
-/** Each tab finds the rows of both, by their index, too; and no row twice. */
+/** Each tab has the rows of both once it is ready, by their index, too; and hears of the title that both have given. */
 async function checkCollection(tabs: readonly Tab[]): Promise<void> {
   for (const tab of tabs) {
-    await tab.waitFor(
-      async () => {
-        const counts = ['older', 'younger'].map(by => window.notes?.where({ by }).count());
-        const all = window.notes?.where({}).count();
-        return String(await Promise.all([...counts, all])) === '30,30,60';
-      },
-      { timeoutMs: ONE_MS, what: `${tab.name} has the rows of both networks` },
+    const found = await tab.evaluate(async () => {
+      await window.notes?.ready();
+      const counts = ['older', 'younger'].map(by => window.notes?.where({ by }).count());
+      return String(await Promise.all([...counts, window.notes?.where({}).count()]));
+    });
+    assert.equal(found, '30,30,60');
+    await tab.waitFor(() => window.rowConflicts.length > 0, {
+      timeoutMs: ONE_MS,
+      what: `${tab.name} hears of the row that has lost its title`,
+    });
+    const told = await tab.evaluate(() =>
+      window.rowConflicts.map(({ collection, field, row }) => [collection, field, row.title]),
     );
+    assert.deepEqual(told, [['notes', 'title', 'both']]);
   }
 }
 

@@ -43,6 +43,7 @@ export async function importRows<Row, Input>(
   ];
   const text = await openText(content, options.encoding, pacer);
   await unlessAborted(context.open(), options.signal);
+  await unlessAborted(context.awaitMerges(call), options.signal);
   const plan = new ImportPlan(context, (await context.layout.readSchema(call)).indexes);
   const { row, key } = collection;
   const job = { text, reader: new RowReader(row, key, options), key, options, pacer };

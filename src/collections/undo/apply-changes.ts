@@ -20,6 +20,11 @@ export async function applyChanges(
     if (after) await makeRoomFor(context.layout, [{ id, row: after }]);
   }
   await store.transaction(async tx => {
+    await Promise.all(
+      changes.map(({ context, id }) =>
+        context.guard(tx, context.layout.rows.locate(tx, rowKey(id))),
+      ),
+    );
     if (await isDone(tx, changes)) return;
     for (const change of changes) await applyChange(tx, change);
   }, options);

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { collection, type Collection } from '../../../src/collections/index.ts';
+import { collection, type Collection, type RowConflict } from '../../../src/collections/index.ts';
 import { Tabring } from '../../../src/index.ts';
 import type {} from './ring.ts';
 
@@ -14,16 +14,21 @@ export interface Conflict {
   readonly kept: unknown;
 }
 
+type Note = { id: string; by: string; title: string };
+
 declare global {
   interface Window {
     /** Conflicts that this page was told of by an event, oldest first. */
     conflicts: Conflict[];
-    notes: Collection<{ id: string; by: string }> | undefined;
+    notes: Collection<Note> | undefined;
+    /** The events of `notes` about rows that have lost a unique value. */
+    rowConflicts: RowConflict<Note>[];
   }
 }
 
 const query = new URLSearchParams(location.search);
 window.conflicts = [];
+window.rowConflicts = [];
 
 const ring = await Tabring.join({
   network: query.get('network') ?? 'test',
@@ -39,7 +44,9 @@ ring.on('problem', ({ error }) => console.log(`problem: ${error.code}: ${error.m
 ring.on('trace', ({ entry }) => console.log(`${Math.round(performance.now())} ${entry.text}`));
 ring.on('statuschange', ({ status }) => console.log(`status: ${status}`));
 window.notes = collection(ring, 'notes', {
-  row: v.object({ id: v.string(), by: v.string() }),
+  row: v.object({ id: v.string(), by: v.string(), title: v.string() }),
   indexes: { byAuthor: ['by'] },
+  unique: { title: ['title'] },
 });
+window.notes.on('conflict', conflict => window.rowConflicts.push(conflict));
 window.ring = ring;
