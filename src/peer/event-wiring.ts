@@ -66,6 +66,7 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
       return modules.transactions?.onReplicasChanged();
     case 'replica.slotsChanged':
       keeper?.absences.onChanged(out);
+      modules.transactions?.onSlotsChanged();
       return keeper?.onSlotsChanged(event.slots, out);
     case 'transaction.traced':
       return modules.calls.onTraced(event.trace);

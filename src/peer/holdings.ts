@@ -84,8 +84,9 @@ export class Holdings {
       this.#records.replicas,
       {
         write: (item, deadlineMs, onDone) => this.transactions?.write(item, deadlineMs, onDone),
-        learnEnds: (source, near, onDone) => this.transactions?.learnEnds(source, near, onDone),
+        learnEnds: (...request) => this.transactions?.learnEnds(...request),
         isNeeded: () => this.transactions?.isNeeded === true,
+        hasForeground: () => this.transactions?.foreground.isActive(out.now) === true,
         isConnected: () => ring.isConnected,
         labelOf: peer => this.#parts.labelOf(peer),
         wallMs: () => this.#environment.wallMs?.() ?? out.now,

@@ -78,6 +78,12 @@ export type ReplicaConfig = {
   readonly halfMs: number;
   /** The approximate pause before a failed view change is retried. */
   readonly pauseMs: number;
+  /** A move that only improves the balance starts when membership has not changed for this time. */
+  readonly quietMs: number;
+  /** It starts after this time even if membership keeps changing. */
+  readonly postponeMsMax: number;
+  /** The number of slots that one peer takes in such moves at a time. */
+  readonly movingSlotsMax: number;
   /** After this time a frozen owner that hears nothing ends the view change itself. */
   readonly frozenMs: number;
   /** After this time without a majority the peer reports that it waits. */
@@ -102,6 +108,9 @@ export const REPLICA_CONFIG: ReplicaConfig = {
   returnMs: 5_000,
   halfMs: 3_000,
   pauseMs: 250,
+  quietMs: 2_000,
+  postponeMsMax: 10_000,
+  movingSlotsMax: 128,
   frozenMs: 1_500,
   waitingMs: 5_000,
   drainMs: 6_000,

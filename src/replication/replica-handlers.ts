@@ -49,7 +49,7 @@ export function handleDelivery(
       servers.planner?.onOffer(payload, out);
       return servers.views.onAsk(payload, delivery, servers.roster?.own);
     case 'view.prepare':
-      return servers.views.onPrepare(payload, delivery, out);
+      return servers.views.onPrepare(payload, delivery, servers.roster?.own, out);
     case 'view.accept':
       return servers.views.onAccept(payload, delivery, out);
     case 'view.chosen':

@@ -53,6 +53,7 @@ import { deletionOf } from './views/slot-records.ts';
 import { PartitionReader } from './content/partition-reader.ts';
 import { SeniorsHalf } from './views/seniors-half.ts';
 import { SlotTable } from './views/slot-table.ts';
+import { Mover } from './views/mover.ts';
 import { OwnerLinks } from './views/owner-links.ts';
 import { Planner } from './views/planner.ts';
 import { Steward } from './views/steward.ts';
@@ -99,6 +100,7 @@ export class ReplicaKeeper {
   readonly #changer: ViewChanger;
   readonly #half: SeniorsHalf;
   readonly #steward: Steward;
+  readonly #mover: Mover;
   /** These two are null where the ring alone places the cells, as in the explorers. */
   readonly #planner: Planner | null;
   readonly #ownerLinks: OwnerLinks | null;
@@ -177,13 +179,17 @@ export class ReplicaKeeper {
     const copier = new Copier(this.parts);
     const finder = new ViewFinder(this.parts);
     this.finder = finder;
-    this.#changer = new ViewChanger(this.parts);
-    this.#half = new SeniorsHalf(this.parts, this.#changer);
     const { placing } = parts;
     this.#planner = placing ? new Planner(this.parts, placing.roster) : null;
+    this.#changer = new ViewChanger(this.parts, this.#planner?.census);
+    this.#half = new SeniorsHalf(this.parts, this.#changer);
     this.#ownerLinks = placing ? new OwnerLinks(this.parts, placing) : null;
-    this.#steward = new Steward(this.parts, this.#changer, copier, finder, this.#planner);
-    this.#learner = new Learner(this.parts, copier, finder, ports);
+    this.#mover = new Mover(this.parts, this.#changer, copier, ports);
+    this.#steward = new Steward(this.parts, this.#changer, this.#mover, finder, this.#planner);
+    this.#learner = new Learner(this.parts, copier, finder, {
+      learnEnds: (...request) => ports.learnEnds(...request),
+      patienceMs: () => this.#changer.patienceMs(),
+    });
     this.#retainer = new Retainer(this.parts);
     this.#repair = new Repair(this.parts, copier);
     this.#collector = new Collector(this.parts);
@@ -270,9 +276,19 @@ export class ReplicaKeeper {
     return this.absences.current;
   }
 
-  /** Whether this peer's cells are active, and no view change is due for them or for the cells of its range. */
+  /** Whether this peer's cells are active, and at most background moves remain for them or for the cells of its range. */
+  get isSteady(): boolean {
+    return this.#steward.isSteady && this.#changer.isIdle && inactiveCellCount(this.#slots) === 0;
+  }
+
+  /** Whether no background moves remain either. */
   get isSettled(): boolean {
-    return this.#steward.isSettled && this.#changer.isIdle && inactiveCellCount(this.#slots) === 0;
+    return this.isSteady && !this.#steward.isBalancing;
+  }
+
+  /** Whether a restart should wait: it would cost the confirmations with which the senior's half is about to continue. */
+  get isAboutToContinue(): boolean {
+    return this.#half.isImminent;
   }
 
   /** Peers whose failure must be noticed as quickly as that of a ring neighbour. */
@@ -324,6 +340,7 @@ export class ReplicaKeeper {
 
   /** The peer has a place in the ring: the former owner of the range knows the views of its cells. */
   joined(out: ReplicaOut): void {
+    this.#planner?.quiet.onChange(out.now);
     this.#steward.onRangeChanged([this.#ring.succ.peer, this.#ring.pred.peer]);
     this.#start(out);
   }
@@ -335,6 +352,7 @@ export class ReplicaKeeper {
   ): void {
     const { from, pred, leaver } = change;
     const hints = [from.peer, pred.peer, ...(leaver ? [leaver.peer] : [])];
+    this.#planner?.quiet.onChange(out.now);
     this.#steward.onRangeChanged(hints, leaver?.peer ?? null);
     this.#wake(out);
   }
@@ -480,7 +498,7 @@ export class ReplicaKeeper {
       // It was copied ahead before a crash, so its present owners have to be looked up.
       if (!known) this.finder.refresh(slot, out);
       const isNeeded = !known || known.cells.size > 0 || known.retained !== null;
-      if (!isNeeded && !this.#steward.isCopying(slot)) strange.push(slot);
+      if (!isNeeded && !this.#mover.isCopying(slot)) strange.push(slot);
     }
     this.#stored.empty(strange, out);
   }

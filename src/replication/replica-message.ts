@@ -70,7 +70,16 @@ export const viewAskOk = v.object({
 export const viewOffer = v.object({
   type: v.literal('view.offer'),
   slots: slotRuns,
-  groups: groups(v.object({ slots: slotRuns, view, replicas, renewed: replicas })),
+  groups: groups(
+    v.object({
+      slots: slotRuns,
+      view,
+      replicas,
+      renewed: replicas,
+      /** Missing for an urgent move, and from release 0.3.0. */
+      priority: v.exactOptional(v.picklist(['prompt', 'background'])),
+    }),
+  ),
 });
 
 /** Phase 1: promise not to accept anything lower than the ballot in these epochs. */
@@ -80,6 +89,8 @@ export const viewPrepare = v.object({
   groups: groups(slotsOfView),
   /** The proposer can take over the locks of batches. Release 0.2.0 cannot. */
   knowsBatches: v.exactOptional(v.literal(true)),
+  /** Asks the senior for the slots' turn, for this time: see `Turns`. Earlier releases ignore it. */
+  turnMs: v.exactOptional(count),
 });
 
 export const viewPrepareOk = v.object({
@@ -87,6 +98,8 @@ export const viewPrepareOk = v.object({
   groups: groups(v.object({ slots: slotRuns, replicas, accepted: v.nullable(accepted) })),
   refused: groups(v.object({ slots: slotRuns, promised: ballot })),
   newer: groups(slotsOfView),
+  /** Only from an always-on peer, which the proposer may have taken for absent. */
+  card: v.exactOptional(card),
 });
 
 /** Phase 2: accept these owners for the next epoch, and freeze the slots in this one. */

@@ -57,9 +57,11 @@ export type ReplicaParts = {
 export type KeeperPorts = {
   readonly write: ItemWriter;
   /** Asks a peer which transactions it knows to be settled: this is part of the data of its slots. */
-  learnEnds(source: PeerId, near: Cell, onDone: (isDone: boolean) => void): void;
+  learnEnds(source: PeerId, near: Cell, timeoutMs: number, onDone: (isDone: boolean) => void): void;
   /** Whether others may still need this peer for some transaction. */
   isNeeded(): boolean;
+  /** Whether this peer has lately taken part in a commit that a user waits for. */
+  readonly hasForeground?: () => boolean;
   /** Whether there is a link to any peer that seems alive. */
   isConnected(): boolean;
   /** The name that the peer's page has given it, if it is known. */

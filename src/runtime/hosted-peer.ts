@@ -96,11 +96,11 @@ export class HostedPeer {
     return standing !== 'idle' && standing !== 'joining';
   }
 
-  /** Whether all cells of the peer are active, and no view change is due because of it. */
+  /** Whether all cells of the peer are active, and no view change that cannot wait is due because of it. */
   get isSettled(): boolean {
     const { ring, keeper } = this.driver.peer;
     const { standing, isPredSuspected } = ring.state;
-    return standing === 'member' && !isPredSuspected && keeper?.isSettled === true;
+    return standing === 'member' && !isPredSuspected && keeper?.isSteady === true;
   }
 
   /** Fires when the run has ended. */

@@ -252,6 +252,9 @@ export class TransactionClient {
 
   #commit(write: Write, item: CommitItem, attempt: number, out: TransactionOut): void {
     const { deadlineMs } = write;
+    const { slots, placement } = this.#parts.replicas;
+    const epochOf = (): number | undefined => slots.view(placement.slotOf(write.key))?.epoch;
+    const epoch = epochOf();
     this.#manager.commit({ items: [item], attempt, deadlineMs }, out, result => {
       if (result.type === 'committed') {
         const version = result.versions[0];
@@ -261,6 +264,8 @@ export class TransactionClient {
       if (result.type !== 'conflict' || deadlineMs <= out.now) return this.#end(write, result, out);
       // Replicas that differ cannot agree on the next counter, so it is read first and sent to them.
       if (result.isMixed) return this.#writeOver(write, attempt + 1, out);
+      // The attempt has met a new view, so there may be no rival to pause for.
+      if (epochOf() !== epoch) return this.#write(write, attempt + 1, out);
       this.#again(write, attempt, out);
     });
   }

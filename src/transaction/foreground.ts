@@ -29,6 +29,11 @@ export class Foreground {
     return this.#seen.some(one => one.manager !== plan.by.peer && nowMs - one.atMs < ACTIVE_MS);
   }
 
+  /** Whether this peer has lately taken part in a small transaction of any manager. */
+  isActive(nowMs: number): boolean {
+    return this.#seen.some(({ atMs }) => nowMs - atMs < ACTIVE_MS);
+  }
+
   /** A vote has reported foreground work. */
   onReport(nowMs: number): void {
     this.#reportedMs = nowMs;

@@ -23,6 +23,7 @@ import { Acceptor } from './acceptor.ts';
 import { FormerLeader } from './former/leader.ts';
 import { CASE_PREFIX, ReplicatedManager } from './former/replicated-manager.ts';
 import type { LeadResult } from './ballots.ts';
+import { HeldRequests } from './held-requests.ts';
 import { Leader } from './leader.ts';
 import { Ledger, onlyOf } from './ledger.ts';
 import { TransactionManager } from './manager.ts';
@@ -41,6 +42,9 @@ import type {
   TransactionAnswer,
   TransactionDecide,
   TransactionKnown,
+  TransactionAccept,
+  TransactionClaim,
+  TransactionPrepare,
   TransactionRequest,
   TransactionRouted,
 } from './transaction-message.ts';
@@ -64,6 +68,7 @@ export class Transactions {
   readonly foreground = new Foreground();
   readonly #parts: TransactionParts;
   readonly #participant: Participant;
+  readonly #held: HeldRequests;
   readonly #acceptor: Acceptor;
   readonly #orphans: Orphans;
   /** Ends transactions that stores of earlier releases have left open. */
@@ -131,6 +136,7 @@ export class Transactions {
         this.#tell(plan.by.peer, plan.by.position, moved);
       },
     });
+    this.#held = new HeldRequests(replicas);
     this.#acceptor = new Acceptor(this.#parts, id => this.#participant.endOf(id));
     const formerLeader = new FormerLeader(this.#parts);
     this.#orphans = new Orphans(this.#parts, {
@@ -247,22 +253,21 @@ export class Transactions {
   }
 
   /** Asks a peer which transactions are settled; it may be the only one that knows of some. */
-  learnEnds(source: PeerId, near: Cell, onDone: (isDone: boolean) => void): void {
-    const { post, config } = this.#parts;
+  learnEnds(
+    source: PeerId,
+    near: Cell,
+    timeoutMs: number,
+    onDone: (isDone: boolean) => void,
+  ): void {
+    const { post } = this.#parts;
     const ask = (after: string | null): void => {
-      post.ask(
-        source,
-        near,
-        { type: 'transaction.runs', after },
-        config.requestTimeoutMs,
-        answer => {
-          if (answer?.type !== 'transaction.runsOk') return onDone(false);
-          for (const of of answer.runs) this.#noteSettled(of);
-          const { next } = answer;
-          if (next !== null && (after === null || next > after)) ask(next);
-          else onDone(true);
-        },
-      );
+      post.ask(source, near, { type: 'transaction.runs', after }, timeoutMs, answer => {
+        if (answer?.type !== 'transaction.runsOk') return onDone(false);
+        for (const of of answer.runs) this.#noteSettled(of);
+        const { next } = answer;
+        if (next !== null && (after === null || next > after)) ask(next);
+        else onDone(true);
+      });
     };
     ask(null);
   }
@@ -277,6 +282,11 @@ export class Transactions {
     if (this.#participant.isBusy) this.#wake(this.#parts.config.suspectMs);
   }
 
+  /** Views or cell states have changed: answers the requests that have waited for that. */
+  onSlotsChanged(): void {
+    this.#held.release();
+  }
+
   onDelivery(delivery: Delivery<TransactionRouted>): void {
     const { payload, trail } = delivery;
     const out = this.#out;
@@ -288,8 +298,7 @@ export class Transactions {
         if (floor > 1) this.#noteSettled({ manager, incarnation, floor, settled: [] });
         this.#needSlots(payload.plan);
         this.foreground.onPrepare(payload.plan, out.now);
-        this.#participant.onPrepare(payload, out);
-        return this.#wake(this.#parts.config.suspectMs);
+        return this.#onPrepare(payload);
       }
       case 'transaction.vote':
         if (payload.hasOthers) this.foreground.onReport(out.now);
@@ -299,9 +308,8 @@ export class Transactions {
       case 'transaction.withdraw':
         return this.#participant.onWithdraw(payload, out);
       case 'transaction.claim':
-        return this.#answer(delivery, this.#acceptor.onClaim(payload, out));
       case 'transaction.accept':
-        return this.#answer(delivery, this.#acceptor.onAccept(payload, out));
+        return this.#onBallot(payload, delivery);
       case 'transaction.lead':
         return this.#answer(delivery, this.#former.onLead(payload, out));
       case 'transaction.propose':
@@ -351,6 +359,27 @@ export class Transactions {
 
   get #self(): PeerId {
     return this.#parts.replicas.ring.self.peer;
+  }
+
+  /** Active cells vote now, and the others when their view change is over. */
+  #onPrepare(prepare: TransactionPrepare): void {
+    this.#participant.onPrepare(prepare, this.#out);
+    this.#held.hold(textOf(prepare.id), prepare.plan, () => this.#onPrepare(prepare));
+    this.#wake(this.#parts.config.suspectMs);
+  }
+
+  /** An answer without any cell would only make the leader pause, so it waits for the end of the view change. */
+  #onBallot(request: TransactionClaim | TransactionAccept, from: From): void {
+    const answer =
+      request.type === 'transaction.claim'
+        ? this.#acceptor.onClaim(request, this.#out)
+        : this.#acceptor.onAccept(request, this.#out);
+    const isEmpty =
+      (answer?.type === 'transaction.claimOk' && answer.cells.length === 0) ||
+      (answer?.type === 'transaction.acceptOk' && answer.replicas.length === 0);
+    const name = `${from.trail[0] ?? ''} ${from.request}`;
+    if (isEmpty && this.#held.hold(name, request.plan, () => this.#onBallot(request, from))) return;
+    this.#answer(from, answer);
   }
 
   /** Slots whose other owners have closed their tabs are taken over as soon as a transaction uses them. */

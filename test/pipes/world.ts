@@ -1,5 +1,5 @@
 import { TabringError, type Pipe, type PipePriority, type Tabring } from '../../src/index.ts';
-import { Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
+import { cellFaults, Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
 import { isLong } from '../scale.ts';
 
 export const KIB = 1024;
@@ -33,6 +33,7 @@ export async function simulate(
     const rings: Tabring[] = [];
     while (rings.length < tabCount) rings.push(await simulation.join(JOIN));
     await simulation.sleep(2_000);
+    while (cellFaults(simulation).length > 0) await simulation.sleep(100);
     await scenario({ simulation, rings });
   };
   await simulation.drive(run, { withinMs: 3_600_000 });

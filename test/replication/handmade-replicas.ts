@@ -580,7 +580,7 @@ export class HandmadeReplicas {
       replicas,
       {
         write: (item, deadlineMs, onDone) => actor.transactions.write(item, deadlineMs, onDone),
-        learnEnds: (source, near, onDone) => actor.transactions.learnEnds(source, near, onDone),
+        learnEnds: (...request) => actor.transactions.learnEnds(...request),
         isNeeded: () => !actor.transactions.isIdle,
         isConnected: () => true,
       },

@@ -34,24 +34,6 @@ describe('adoption', function () {
     return joinIn(await loadPage(), options);
   }
 
-  /**
-   * Pages that all have replicas. They share one thread, so on a busy machine their view changes preempt each other
-   * for longer than a write waits.
-   */
-  async function openSettled(count: number): Promise<RingPage[]> {
-    const opened = await Promise.all(Array.from({ length: count }, () => openPage()));
-    const isSettled = ({ ring }: RingPage): boolean => {
-      const { activeCells, frozenCells, learningCells } = ring.snapshot().replicas;
-      return activeCells > 0 && frozenCells + learningCells === 0;
-    };
-    // The test's timeout ends this loop, because the next test has another network.
-    for (const own = network; !opened.every(isSettled);) {
-      expect(network, 'the pages did not settle').to.equal(own);
-      await new Promise(resolve => setTimeout(resolve, 100));
-    }
-    return opened;
-  }
-
   /** A page that is about to join: what a busy machine takes to load it is behind it. */
   async function loadPage(): Promise<Page> {
     const page = await Page.open();
@@ -146,7 +128,7 @@ describe('adoption', function () {
   });
 
   it('brings a network back that was closed as a whole, from all of its stores together', async () => {
-    const before = await openSettled(5);
+    const before = await Promise.all(Array.from({ length: 5 }, () => openPage()));
     await putAll(before[0]!.ring);
     const ids = before.map(({ ring }) => ring.id);
     // At once, so that nobody is left to adopt anybody.
@@ -164,7 +146,7 @@ describe('adoption', function () {
   });
 
   it('is done by one of several that are left, and by the next one when that goes too', async () => {
-    const [gone, ...left] = await openSettled(4);
+    const [gone, ...left] = await Promise.all(Array.from({ length: 4 }, () => openPage()));
     await putAll(gone!.ring);
     const { id } = gone!.ring;
     const first = await new Promise<RingPage>(resolve => {

@@ -85,14 +85,46 @@ describe('Acceptor', () => {
     const proposal = { owners: VIEW.owners, since: VIEW.since };
     const ballot = ballotOf(5, 'B');
     const frozen = { promised: ballot, accepted: { ballot, proposal } };
-    for (const parts of [frozen, { cells: { 0: 'learning' } }, { cells: {} }] as const) {
+    for (const parts of [frozen, { cells: { 0: 'learning' } }] as const) {
       const own = world(VIEW, parts);
-      expect(claim(own, ballotOf(1, 'B')).cells).to.deep.equal([]);
-      expect(accept(own, { ballot: null, outcome: aborted }).replicas).to.deep.equal([]);
+      const of = { id: ID, plan: PLAN };
+      const end = { ballot: null, outcome: aborted };
+      expect(own.answers('X', { type: 'transaction.claim', ...of, ballot })).to.equal(false);
+      expect(own.answers('X', { type: 'transaction.accept', ...of, end })).to.equal(false);
     }
+    const without = world(VIEW, { cells: {} });
+    expect(claim(without, ballotOf(1, 'B')).cells).to.deep.equal([]);
+    expect(accept(without, { ballot: null, outcome: aborted }).replicas).to.deep.equal([]);
     const next = viewOf(4, 'D B C', [4, 1, 1]);
     const { cells, newer } = claim(world(next, { cells: {} }), ballotOf(1, 'B'));
     expect([cells, newer]).to.deep.equal([[], [{ slots: [[0, 0]], view: next }]]);
+  });
+
+  it('answers a prepare and a claim that met a frozen cell as soon as the view has changed', () => {
+    const ballot = ballotOf(5, 'B');
+    const proposal = { owners: VIEW.owners, since: VIEW.since };
+    const own = world(VIEW, { promised: ballot, accepted: { ballot, proposal } });
+    own.throwAt('X', prepareOf(ID, PLAN), 'M');
+    own.answers('X', { type: 'transaction.claim', id: ID, plan: PLAN, ballot });
+    const claimed = () =>
+      own.answered.filter(({ answer }) => answer.type === 'transaction.claimOk');
+    own.transactions('X').onSlotsChanged();
+    expect([own.takeAll('M', 'transaction.moved'), claimed()]).to.deep.equal([[], []]);
+
+    const view = { ...VIEW, epoch: VIEW.epoch + 1 };
+    own.throwAt('X', { type: 'view.chosen', groups: [{ slots: [[0, 0]], view, before: VIEW }] });
+    own.transactions('X').onSlotsChanged();
+    const newer = [{ slots: [[0, 0]], view }];
+    expect(own.take('M', 'transaction.moved').payload.newer).to.deep.equal(newer);
+    expect(claimed().map(({ answer }) => answer)).to.deep.equal([
+      {
+        type: 'transaction.claimOk',
+        promised: ballot,
+        cells: [{ epoch: view.epoch, votes: [voteOf([0], null)] }],
+        accepted: null,
+        newer,
+      },
+    ]);
   });
 
   it('has not agreed in an epoch in which it was never asked', () => {

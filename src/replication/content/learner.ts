@@ -32,6 +32,11 @@ type Brought = {
   readonly pending: ReadonlyMap<number, readonly Pending[]>;
 };
 
+type Ports = Pick<KeeperPorts, 'learnEnds'> & {
+  /** The request timeout, by the time that the phases of view changes have lately taken. */
+  patienceMs(): number;
+};
+
 const NOTHING: Brought = { copied: new Map(), pending: new Map() };
 
 /** The pause before sources that had no new data are asked again. */
@@ -49,18 +54,13 @@ export class Learner {
   readonly #parts: ReplicaParts;
   readonly #copier: Copier;
   readonly #finder: ViewFinder;
-  readonly #ports: Pick<KeeperPorts, 'learnEnds'>;
+  readonly #ports: Ports;
   readonly #lessons = new Map<number, Lesson>();
   #roundMs = 0;
   /** The number of failures in a row of each source. */
   readonly #failureCounts = new Map<PeerId, number>();
 
-  constructor(
-    parts: ReplicaParts,
-    copier: Copier,
-    finder: ViewFinder,
-    ports: Pick<KeeperPorts, 'learnEnds'>,
-  ) {
+  constructor(parts: ReplicaParts, copier: Copier, finder: ViewFinder, ports: Ports) {
     this.#ports = ports;
     this.#parts = parts;
     this.#finder = finder;
@@ -107,6 +107,10 @@ export class Learner {
     this.#activate(complete, out);
     for (const [source, asked] of toAsk) {
       const lessons = new Map(asked.map(slot => [slot, this.#lessons.get(slot)]));
+      const requestTimeoutMs = Math.max(
+        this.#ports.patienceMs(),
+        patience(this.#parts.config.requestTimeoutMs, this.#failureCounts.get(source) ?? 0),
+      );
       const onEnd = (
         copied: ReadonlyMap<number, readonly Copied[]>,
         pending: ReadonlyMap<number, readonly Pending[]>,
@@ -116,14 +120,10 @@ export class Learner {
         // Asked after the data was copied: transactions missing in it are settled, and are reported now.
         const [slot = 0] = copied.keys();
         const near = this.#parts.placement.cell(slot, 0);
-        this.#ports.learnEnds(source, near, isDone =>
+        this.#ports.learnEnds(source, near, requestTimeoutMs, isDone =>
           this.#onCopied(source, lessons, isDone ? brought : NOTHING, out),
         );
       };
-      const requestTimeoutMs = patience(
-        this.#parts.config.requestTimeoutMs,
-        this.#failureCounts.get(source) ?? 0,
-      );
       this.#copier.copy(source, asked, out, onEnd, requestTimeoutMs);
     }
   }

@@ -18,13 +18,19 @@ export type Candidate = {
   readonly home: number;
 };
 
+/**
+ * `urgent`: fills a vacant cell, or gives always-on peers their majority; it waits for nothing. `prompt`: protects the
+ * slot against the loss of one browser or of the visitors; it waits only for other changes of the slot. `background`:
+ * only improves the balance; it also waits until membership is quiet.
+ */
+export type Priority = 'urgent' | 'prompt' | 'background';
+
 /** One view change: `peer` takes `replicas`, and the cells `renewed` keep their owners but get a new `since`. */
 export type Move = {
   readonly peer: PeerId;
   readonly replicas: readonly number[];
   readonly renewed: readonly number[];
-  /** It fills a vacant cell or gives always-on peers their majority, so it does not wait for the other owners. */
-  readonly isUrgent: boolean;
+  readonly priority: Priority;
 };
 
 export type Situation = {
@@ -43,6 +49,9 @@ type Cost = readonly number[];
 /** The first items of a cost are urgent: vacant cells, and cells that always-on peers lack for a majority. */
 const URGENT_COUNT = 2;
 
+/** The next item is prompt: cells of visitors beyond their limit. */
+const PROMPT_COUNT = 3;
+
 /**
  * The next move that concerns a hosted cell; null if these cells are where they belong.
  *
@@ -59,16 +68,10 @@ export function nextMove(situation: Situation): Move | null {
   return renewal(situation) ?? homecoming(situation);
 }
 
-/**
- * The known candidates that could lower the cost, each with the first cell that it would take. They are sorted by name,
- * so that all hosts of a slot agree on which cell moves first.
- */
-export function improvers(situation: Situation): { peer: PeerId; replica: number }[] {
-  const able = situation.candidates.flatMap(one => {
-    const [replica] = improvements(situation, one);
-    return replica === undefined ? [] : [{ peer: one.peer, replica }];
-  });
-  return able.sort((a, b) => (a.peer < b.peer ? -1 : 1));
+/** The known candidates that could lower the cost, with a hosted cell or with another one. */
+export function improvers(situation: Situation): PeerId[] {
+  const able = situation.candidates.filter(one => improvements(situation, one).length > 0);
+  return able.map(({ peer }) => peer);
 }
 
 function costOf(seats: readonly Seat[]): Cost {
@@ -149,15 +152,24 @@ function mayTake(seats: readonly Seat[], replica: number, { peer, traits }: Cand
   return seats.every(other => !isOfDonor(other) || other.since <= seat.since);
 }
 
+/**
+ * The order in which a candidate takes equally good cells: the nearest before it first. A cell that is its owner's home
+ * comes last, because that owner would have to give up its other cell and take this one back.
+ */
+function preference(seats: readonly Seat[], all: readonly Candidate[], to: Candidate): number[] {
+  const nearest = seats.map((_, back) => (to.home - back + seats.length) % seats.length);
+  const isHome = (replica: number): boolean =>
+    all.some(({ peer, home }) => peer === seats[replica]?.owner && home === replica);
+  return [...nearest.filter(replica => !isHome(replica)), ...nearest.filter(isHome)];
+}
+
 /** The cells that the candidate should take, one by one, as long as that helps and no other candidate helps more. */
 function improvements({ seats: first, nextEpoch, candidates }: Situation, to: Candidate): number[] {
-  const degree = first.length;
   const taken: number[] = [];
+  const order = preference(first, candidates, to);
   for (let seats = first; ;) {
     let best = { replica: -1, cost: costOf(seats) };
-    // Among equally good cells, the nearest before the candidate comes first.
-    for (let back = 0; back < degree; back++) {
-      const replica = (to.home - back + degree) % degree;
+    for (const replica of order) {
       if (!mayTake(seats, replica, to)) continue;
       const cost = costOf(given(seats, replica, to, nextEpoch));
       if (compareCosts(cost, best.cost) < 0) best = { replica, cost };
@@ -188,8 +200,7 @@ function moveOf(situation: Situation, to: Candidate, taken: readonly number[]): 
   const { seats: before, nextEpoch } = situation;
   const replicas = [...taken];
   let seats = taken.reduce((all, one) => given(all, one, to, nextEpoch), before);
-  const [old, now] = [before, seats].map(all => costOf(all).slice(0, URGENT_COUNT));
-  const isUrgent = compareCosts(now ?? [], old ?? []) < 0;
+  const priority = priorityOf(before, seats);
   const isOnProbation = (all: readonly Seat[]): boolean =>
     all[seniorSeat(all)]?.traits?.role === 'probation';
   const isProtected = !isOnProbation(before) && to.traits.role !== 'probation';
@@ -201,7 +212,17 @@ function moveOf(situation: Situation, to: Candidate, taken: readonly number[]): 
     seats = given(seats, seniorSeat(seats), to, nextEpoch);
   }
   const renewed = isOnProbation(seats) && !hasFixed(before) ? usurpers(seats, nextEpoch) : [];
-  return { peer: to.peer, replicas: replicas.sort((a, b) => a - b), renewed, isUrgent };
+  return { peer: to.peer, replicas: replicas.sort((a, b) => a - b), renewed, priority };
+}
+
+function priorityOf(before: readonly Seat[], after: readonly Seat[]): Priority {
+  const [old, now] = [costOf(before), costOf(after)];
+  const improves = (count: number): boolean => compareCosts(now.slice(0, count), old) < 0;
+  if (improves(URGENT_COUNT)) return 'urgent';
+  const isInOneBrowser = (seats: readonly Seat[]): boolean =>
+    new Set(seats.map(({ traits }) => traits?.browser)).size === 1;
+  const isSecondCopy = isInOneBrowser(before) && !isInOneBrowser(after);
+  return isSecondCopy || improves(PROMPT_COUNT) ? 'prompt' : 'background';
 }
 
 /** An owner of an earlier release confirms no senior, so seniority does not matter in its slots. */
@@ -216,7 +237,7 @@ function renewal({ seats, nextEpoch, hosted }: Situation): Move | null {
   const peer = seats[senior]?.owner;
   const isDue = seats.length % 2 === 0 && hosted.includes(senior) && renewed.includes(senior);
   return peer && isDue && !hasFixed(seats)
-    ? { peer, replicas: [], renewed, isUrgent: false }
+    ? { peer, replicas: [], renewed, priority: 'prompt' }
     : null;
 }
 
@@ -236,7 +257,7 @@ function homecoming({ seats, nextEpoch, hosted, candidates }: Situation): Move |
       const next = given(seats, replica, to, nextEpoch);
       if (compareCosts(costOf(next), cost) !== 0) continue;
       if (seniorRank(next) < seniorRank(seats)) continue;
-      return { peer: to.peer, replicas: [replica], renewed: [], isUrgent: false };
+      return { peer: to.peer, replicas: [replica], renewed: [], priority: 'background' };
     }
   }
   return null;

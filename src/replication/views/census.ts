@@ -1,5 +1,6 @@
 import { remember, type PeerId } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
+import { isEligible, type Card } from '../../ring/traits.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRouted, ViewAskOk } from '../replica-message.ts';
 import { ChosenGroups, type ReplicaParts } from '../replica-parts.ts';
@@ -49,6 +50,24 @@ export class Census {
   constructor(parts: ReplicaParts, roster: Roster) {
     this.#parts = parts;
     this.#roster = roster;
+  }
+
+  /** The time that recent answers took. */
+  get answerMs(): number {
+    return this.#answerMs;
+  }
+
+  /** Whether the peer is an always-on peer that keeps its cells, as far as is known here. */
+  isAlwaysOn(peer: PeerId): boolean {
+    const traits = this.#roster.cardOf(peer)?.traits;
+    return traits?.role === 'always-on' && isEligible(traits);
+  }
+
+  /** The peer has sent its card with another answer. */
+  onCard(peer: PeerId, card: Card): void {
+    if (card.ref.peer !== peer) return;
+    this.#roster.learn(peer, card);
+    this.onHeard(peer);
   }
 
   presenceOf(peer: PeerId, nowMs: number): Presence {

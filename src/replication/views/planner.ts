@@ -8,20 +8,18 @@ import { viewKey, type ReplicaParts } from '../replica-parts.ts';
 import { improvers, nextMove } from './balance.ts';
 import type { Candidate, Move, Seat, Situation } from './balance.ts';
 import { Census } from './census.ts';
+import { Quiet } from './quiet.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
 import { isSameEpoch, type View } from './view.ts';
 
 /** An offer that is not repeated within this time is void. Its sender repeats it at least twice as often. */
 const OFFER_MS = 8_000;
 
-/** The longest time for which a move gives way to that of another peer, which may never come. */
-const TURN_MS = 4_000;
-
 /** Maximum number of situations whose moves are remembered. */
 const SITUATION_COUNT_MAX = 32;
 
 /** Cells that this peer should take in the slot's next view, and cells that get a new `since` there. */
-export type Wish = Pick<Move, 'replicas' | 'renewed'> & { readonly isPlanned?: true };
+export type Wish = Pick<Move, 'replicas' | 'renewed' | 'priority'> & { readonly isPlanned?: true };
 
 /** What the planner has concluded about a slot. Neighbouring slots mostly share one verdict. */
 type Verdict = {
@@ -36,11 +34,9 @@ type Verdict = {
   readonly isUnsure: boolean;
   /** The view is about to be changed by another peer. */
   readonly isImprovable: boolean;
-  /** Another host's move comes first. Competing proposals would keep the slot frozen while they overtake each other. */
-  readonly isSecond: boolean;
 };
 
-type Moves = { readonly move: Move | null; readonly rivals: ReturnType<typeof improvers> };
+type Moves = { readonly move: Move | null; readonly rivals: readonly PeerId[] };
 
 type Offer = { readonly view: View } & Wish;
 
@@ -51,30 +47,35 @@ type Offer = { readonly view: View } & Wish;
  */
 export class Planner {
   readonly census: Census;
+  readonly quiet: Quiet;
   readonly #parts: ReplicaParts;
   readonly #roster: Roster;
   /** Offers of other hosts, by slot. */
   readonly #offered = new Map<number, Offer & { readonly untilMs: number }>();
   /** The epochs of the hosted slots in the last plan. */
-  readonly #planned = new Map<number, number>();
-  /** By slot, when a move that gives way in this epoch is made all the same. */
-  readonly #turns = new Map<number, { readonly epoch: number; readonly atMs: number }>();
+  #planned = new Map<number, number>();
   /** The offers of the last plan, each as a text. */
   #made = new Set<string>();
   /** A host that waits plans the same situations at every tick. */
   readonly #moves = new Map<string, Moves>();
   #hosted: ReadonlyMap<number, readonly number[]> = new Map();
-  #isSettled = false;
+  #isSteady = false;
 
   constructor(parts: ReplicaParts, roster: Roster) {
     this.#parts = parts;
     this.#roster = roster;
     this.census = new Census(parts, roster);
+    this.quiet = new Quiet(parts.config);
   }
 
-  /** Whether the last plan found no hosted cell that has to move, or whose owner is in doubt. */
-  get isSettled(): boolean {
-    return this.#isSettled;
+  /** Whether the last plan found no hosted cell whose owner is in doubt, or whose move cannot wait. */
+  get isSteady(): boolean {
+    return this.#isSteady;
+  }
+
+  /** Whether the last plan found background moves, whether or not they are due. */
+  get hasBackground(): boolean {
+    return this.quiet.isAwaited;
   }
 
   /** Peers that are likely to know the views of the hosted slots. */
@@ -96,6 +97,7 @@ export class Planner {
 
   onRosterChanged(dropped: readonly PeerId[], nowMs: number): void {
     const { post, config } = this.#parts;
+    this.quiet.onChange(nowMs);
     for (const peer of dropped) {
       if (post.isGone(peer)) this.census.doubt(peer, config.takeoverMs, nowMs);
     }
@@ -123,13 +125,18 @@ export class Planner {
 
   onOffer({ groups }: ViewOffer, out: ReplicaOut): void {
     const { slots, placement } = this.#parts;
-    for (const { slots: runs, ...offer } of groups) {
+    for (const { slots: runs, priority = 'urgent', ...offer } of groups) {
       const isFit = [...offer.replicas, ...offer.renewed].every(one => one < placement.degree);
       if (!isFit || offer.view.owners.length !== placement.degree) continue;
       for (const slot of slotsOf(runs)) {
         if (slot >= placement.slotCount) break;
         slots.adopt(slot, offer.view, null);
-        this.#offered.set(slot, { ...offer, isPlanned: true, untilMs: out.now + OFFER_MS });
+        this.#offered.set(slot, {
+          ...offer,
+          priority,
+          isPlanned: true,
+          untilMs: out.now + OFFER_MS,
+        });
       }
     }
     slots.flush(out);
@@ -156,9 +163,12 @@ export class Planner {
     const madeBefore = this.#made;
     this.#made = new Set();
     let verdict: Verdict | null = null;
-    this.#isSettled = true;
+    const isQuiet = this.quiet.hasCome(out.now);
+    let hasBackground = false;
+    this.#isSteady = true;
     this.#hosted = hostedBySlot;
-    this.#planned.clear();
+    const plannedBefore = this.#planned;
+    this.#planned = new Map();
     for (const [slot, hosted] of hostedBySlot) {
       const view = slots.view(slot);
       this.#planned.set(slot, view?.epoch ?? 0);
@@ -166,17 +176,25 @@ export class Planner {
       if (!verdict || !fits(verdict, slot, view, hosted)) {
         verdict = this.#judge(slot, view, hosted, out.now);
       }
-      const { move } = verdict;
-      if (move || verdict.isUnsure) this.#isSettled = false;
-      const awaited = move && !move.isUrgent ? this.#unready(slot, verdict) : [];
-      for (const peer of [...awaited, ...this.#toAsk(slot, verdict)]) addQuestion(peer, slot);
-      if (!move || awaited.length > 0 || this.#waitsForTurn(slot, verdict, out.now)) continue;
-      const { peer, replicas, renewed } = move;
-      if (peer === ring.self.peer) wishes.set(slot, { replicas, renewed, isPlanned: true });
+      const isBackground = verdict.move?.priority === 'background';
+      // Another host's move may bring one of this host, and only owners are told of it.
+      hasBackground ||= isBackground || (verdict.isImprovable && !this.#isOwner(slot));
+      const move = isBackground && !isQuiet ? null : verdict.move;
+      if ((move && !isBackground) || verdict.isUnsure) this.#isSteady = false;
+      const awaited = move && move.priority !== 'urgent' ? this.#unready(slot, verdict) : [];
+      const asked = [...awaited, ...this.#toAsk(slot, verdict, isQuiet)];
+      for (const peer of asked) addQuestion(peer, slot);
+      // The pause between questions has grown while this host waited for the previous change.
+      if (plannedBefore.get(slot) !== view.epoch) {
+        for (const peer of awaited) this.census.hurry(peer);
+      }
+      if (!move || awaited.length > 0) continue;
+      const { peer, ...wish } = move;
+      if (peer === ring.self.peer) wishes.set(slot, { ...wish, isPlanned: true });
       else {
         const groups = offers.get(peer) ?? new SlotGroups<Offer>();
-        const key = `${viewKey(view)} ${replicas.join()} ${renewed.join()}`;
-        groups.add(key, slot, { view, replicas, renewed });
+        const key = `${viewKey(view)} ${wish.replicas.join()} ${wish.renewed.join()}`;
+        groups.add(key, slot, { view, ...wish });
         offers.set(peer, groups);
         this.#made.add(`${peer} ${key}`);
         // The pause between questions has grown while this host waited for an absent owner.
@@ -184,6 +202,7 @@ export class Planner {
         addQuestion(peer, slot);
       }
     }
+    this.quiet.isAwaited = hasBackground;
     // A candidate in doubt is offered nothing until it has answered.
     for (const { ref } of this.#roster.candidates) {
       const isInDoubt = this.census.presenceOf(ref.peer, out.now) !== 'present';
@@ -192,15 +211,7 @@ export class Planner {
     questions.delete(ring.self.peer);
     this.census.keepStale(questions);
     for (const [peer, asked] of questions) this.#send(peer, asked, offers.get(peer), out);
-    return { wishes, isBusy: !this.#isSettled || questions.size > 0 };
-  }
-
-  #waitsForTurn(slot: number, { view, isSecond }: Verdict, nowMs: number): boolean {
-    if (!isSecond) return false;
-    const known = this.#turns.get(slot);
-    const turn = known?.epoch === view.epoch ? known : { epoch: view.epoch, atMs: nowMs + TURN_MS };
-    this.#turns.set(slot, turn);
-    return nowMs < turn.atMs;
+    return { wishes, isBusy: !this.#isSteady || hasBackground || questions.size > 0 };
   }
 
   #validOffers(nowMs: number): Map<number, Wish> {
@@ -219,37 +230,41 @@ export class Planner {
     const message = (): ViewOffer => ({
       type: 'view.offer',
       slots: toRuns(asked),
-      groups: offers.map(({ view, replicas, renewed }, slots) => ({
+      groups: offers.map(({ view, replicas, renewed, priority }, slots) => ({
         slots,
         view,
         replicas: [...replicas],
         renewed: [...renewed],
+        ...(priority !== 'urgent' && { priority }),
       })),
     });
     this.census.request(peer, asked, message, out);
   }
 
   /**
-   * The owners that a move waits for, unless it is urgent: those in doubt, and in a slot with visitors those that still
-   * lack their data. If a second change overtook a learning member, it could learn only from visitors, who may vanish.
+   * The owners that a move waits for, unless it is urgent: those in doubt, and those that still lack their data. Two
+   * learning cells leave the slot without a majority. And a learning member that a second change overtakes may have
+   * only visitors to learn from, who can vanish.
    */
   #unready(slot: number, { view, doubted, isUnsure }: Verdict): readonly PeerId[] {
     if (isUnsure) return doubted;
-    const isVisitor = (owner: PeerId) => this.#roster.cardOf(owner)?.traits.role === 'probation';
-    if (!view.owners.some(isVisitor)) return [];
     return view.owners.filter(
       (owner, replica) => !doubted.includes(owner) && !this.census.isHolding(slot, replica),
     );
   }
 
   /** An owner hears of every change of its slot. Any other host asks the owners of its cells when it has a reason. */
-  #toAsk(slot: number, { view, hosted, doubted, isUnsure, isImprovable, move }: Verdict): PeerId[] {
-    const isOwner = (this.#parts.slots.get(slot)?.cells.size ?? 0) > 0;
-    const isCurious = !isOwner && (isImprovable || doubted.length > 0);
+  #toAsk(slot: number, verdict: Verdict, isQuiet: boolean): PeerId[] {
+    const { view, hosted, doubted, isUnsure, isImprovable, move } = verdict;
+    const isCurious = !this.#isOwner(slot) && ((isImprovable && isQuiet) || doubted.length > 0);
     return view.owners.filter((owner, replica) => {
       if (doubted.includes(owner)) return isUnsure || move !== null || hosted.includes(replica);
       return this.census.isStale(owner) || isCurious;
     });
+  }
+
+  #isOwner(slot: number): boolean {
+    return (this.#parts.slots.get(slot)?.cells.size ?? 0) > 0;
   }
 
   #judge(slot: number, view: View, hosted: readonly number[], nowMs: number): Verdict {
@@ -285,7 +300,6 @@ export class Planner {
       hosted,
       candidates,
     });
-    const [first] = rivals;
     return {
       view,
       hosted,
@@ -294,8 +308,7 @@ export class Planner {
       move,
       doubted: view.owners.filter((_, replica) => presences[replica] !== 'present'),
       isUnsure: presences.includes('unsure'),
-      isImprovable: rivals.some(({ peer }) => peer !== move?.peer),
-      isSecond: first !== undefined && !hosted.includes(first.replica),
+      isImprovable: rivals.some(peer => peer !== move?.peer),
     };
   }
 
@@ -304,7 +317,7 @@ export class Planner {
     const known = this.#moves.get(key);
     if (known) return known;
     const move = nextMove(situation);
-    const moves = { move, rivals: move?.isUrgent ? [] : improvers(situation) };
+    const moves = { move, rivals: move?.priority === 'urgent' ? [] : improvers(situation) };
     remember(this.#moves, key, moves, SITUATION_COUNT_MAX);
     return moves;
   }

@@ -4,7 +4,7 @@ import type { ReplicaParts } from '../replica-parts.ts';
 import type { Cell } from './placement.ts';
 import { holdingReplicas, type Slot } from './slot-table.ts';
 import type { ViewChanger } from './view-changer.ts';
-import { replaceOwner, seniorOf, type Proposal, type View } from './view.ts';
+import { replaceOwner, sameOwners, seniorOf, type Proposal, type View } from './view.ts';
 
 /** An owner that may have vanished. */
 type Doubt = {
@@ -64,6 +64,15 @@ export class SeniorsHalf {
     return confirmations.firstEpoch(slot, view.owners) <= view.epoch;
   }
 
+  /** Whether this peer is about to use its half. The doubts become overdue, so that holds for some seconds at most. */
+  get isImminent(): boolean {
+    if (this.#doubts.size === 0) return false;
+    return [...this.#parts.slots.all()].some(known => {
+      const away = known.view.owners.filter(owner => this.#doubts.has(owner));
+      return this.#isSenior(known) && this.canDoWithout(known.slot, known.view, away);
+    });
+  }
+
   /** Starts the view changes that are due. Returns whether it waits for a timeout. */
   advance(out: ReplicaOut): boolean {
     const { slots, placement, ring, confirmations } = this.#parts;
@@ -80,8 +89,7 @@ export class SeniorsHalf {
       if (epoch === Infinity) continue;
       if (epoch > view.epoch) {
         isWaiting = true;
-        const { owners, since } = view;
-        if (this.#mustRenew(known, out.now)) proposals.set(slot, { owners, since });
+        if (this.#mustRenew(known, out.now)) proposals.set(slot, sameOwners(view));
         continue;
       }
       if (!this.#probe(known, out)) continue;
@@ -92,7 +100,7 @@ export class SeniorsHalf {
       proposals.set(slot, replaceOwner(view, absent, ring.self.peer));
       halves.set(slot, half);
     }
-    if (proposals.size > 0) this.#changer.start(proposals, out, halves);
+    if (proposals.size > 0) this.#changer.start(proposals, out, { halves });
     return isWaiting;
   }
 

@@ -53,8 +53,10 @@ export type Slot = {
   collected: number;
   /** New keys must have higher counters than this. */
   raised: number;
-  /** When it froze, by this peer's clock; not stored. */
-  frozenMs: number;
+  /** When a proposer last got a promise or an acceptance here, by this peer's clock; not stored. */
+  proposedMs: number;
+  /** The time between the two phases of the accepted ballot; 0 if it is unknown. Not stored. */
+  phaseMs: number;
 };
 
 /** Slots whose records are damaged, and for some of them the view since which all promises are known again. */
@@ -114,7 +116,7 @@ export class SlotTable {
       this.#remember(slot, rest.view);
       const isLost = this.#forgotten.has(slot);
       const own = new Map(cells.map(({ replica, state }) => [replica, isLost ? 'lost' : state]));
-      this.#slots.set(slot, { slot, ...rest, cells: own, frozenMs: 0 });
+      this.#slots.set(slot, { slot, ...rest, cells: own, proposedMs: 0, phaseMs: 0 });
       this.#stored.add(slot);
       this.#kept.set(slot, keptRecord({ slot, cells, ...rest }));
       this.#look(slot);
@@ -236,7 +238,8 @@ export class SlotTable {
       retained: isNext && given.length > 0 ? { epoch: heldEpoch, replicas: given } : null,
       collected: known?.collected ?? 0,
       raised: known?.raised ?? 0,
-      frozenMs: 0,
+      proposedMs: 0,
+      phaseMs: 0,
     };
   }
 
@@ -278,7 +281,8 @@ export class SlotTable {
       retained: null,
       collected: 0,
       raised: 0,
-      frozenMs: 0,
+      proposedMs: 0,
+      phaseMs: 0,
     });
     this.touch(slot);
   }

@@ -1,5 +1,5 @@
 import { anyOf, type PeerId } from '../../kernel/machine.ts';
-import type { Copier } from '../content/copier.ts';
+import type { Mover } from './mover.ts';
 import { Orphans } from './orphans.ts';
 import type { Cell } from './placement.ts';
 import type { Planner, Wish } from './planner.ts';
@@ -12,7 +12,7 @@ import { slotsOf, toRuns } from './slot-runs.ts';
 import type { Slot } from './slot-table.ts';
 import type { ViewChanger } from './view-changer.ts';
 import { BLOCK_SLOTS, type ViewFinder } from './view-finder.ts';
-import { replaceOwner, replicasOf, type Proposal } from './view.ts';
+import { distinctOwners, sameOwners, type Proposal } from './view.ts';
 
 /** The first and the longest interval between requests for unknown views. */
 const FIND_MS = 200;
@@ -23,26 +23,27 @@ const CONTEST_MS = 400;
 const CONTEST_GROWTH_MAX = 4;
 const CONTEST_OVER_MS = 20_000;
 
+/** How much longer each further owner of a frozen slot waits before it ends the change, as a share of the wait. */
+const RANK_SHARE = 0.25;
+
 /** A cell that its view gives to this peer, and the ring to another one. */
 type Stray = { readonly known: Slot; readonly cell: Cell };
 
 type Contest = { readonly epoch: number; readonly count: number; readonly untilMs: number };
 
 /**
- * Takes the cells that placement gives to this peer. It first copies the data ahead from the present owner, if that
- * peer is there, while it still answers; then it has the view changed. It also knows the views of all cells of its
- * range, because other peers look for them there.
+ * Decides when this peer takes the cells that placement gives to it; `Mover` then takes them. It also knows the views
+ * of all cells of its range, because other peers look for them there.
  */
 export class Steward {
   readonly orphans: Orphans;
-  /** Cells that this peer has yet to take, or whose views it has yet to find. */
+  /** Cells that this peer has yet to take, except in the background, or whose views it has yet to find. */
   openCount = 0;
   readonly #parts: ReplicaParts;
   readonly #planner: Planner | null;
   readonly #changer: ViewChanger;
-  readonly #copier: Copier;
-  /** Slots that are or were copied ahead, each with its epoch. */
-  readonly #ahead = new Map<number, { readonly epoch: number; isDone: boolean }>();
+  readonly #mover: Mover;
+  #hasBackground = false;
   /** By slot, since when owners of wanted cells have been gone. */
   readonly #goneMs = new Map<number, number>();
   /**
@@ -68,7 +69,7 @@ export class Steward {
   constructor(
     parts: ReplicaParts,
     changer: ViewChanger,
-    copier: Copier,
+    mover: Mover,
     finder: ViewFinder,
     planner: Planner | null,
   ) {
@@ -77,7 +78,7 @@ export class Steward {
     this.#finder = finder;
     this.#parts = parts;
     this.#changer = changer;
-    this.#copier = copier;
+    this.#mover = mover;
   }
 
   /**
@@ -92,10 +93,15 @@ export class Steward {
     this.#findCount = 0;
   }
 
-  /** Whether the last `advance` found nothing to take or to move, and this peer owns no cell against its role. */
-  get isSettled(): boolean {
+  /** Whether the last `advance` found background moves, whether or not they are due. */
+  get isBalancing(): boolean {
+    return this.#hasBackground || this.#planner?.hasBackground === true;
+  }
+
+  /** Whether the last `advance` found no other moves, and this peer owns no cell against its role. */
+  get isSteady(): boolean {
     const { slots } = this.#parts;
-    if (this.openCount > 0 || this.#planner?.isSettled === false) return false;
+    if (this.openCount > 0 || this.#planner?.isSteady === false) return false;
     return (
       this.#planner?.isEligible !== false || [...slots.all()].every(({ cells }) => !cells.size)
     );
@@ -116,16 +122,18 @@ export class Steward {
     const { wishes, isBusy } = this.#planner?.plan(hosted, out) ?? this.#wishRange(hosted);
     for (const { slot, replicas } of [...this.#lost(), ...this.orphans.all()]) {
       const all = new Set([...(wishes.get(slot)?.replicas ?? []), ...replicas]);
-      wishes.set(slot, { replicas: [...all], renewed: [] });
+      wishes.set(slot, { replicas: [...all], renewed: [], priority: 'urgent' });
     }
     if (unknown.length > 0) this.#find(unknown, out);
     else this.#hints.clear();
     this.#take(wishes, out);
     this.openCount = unknown.length;
-    for (const { replicas, renewed } of wishes.values()) {
-      this.openCount += replicas.length + renewed.length;
+    this.#hasBackground = false;
+    for (const { replicas, renewed, priority } of wishes.values()) {
+      if (priority === 'background') this.#hasBackground = true;
+      else this.openCount += replicas.length + renewed.length;
     }
-    return isBusy || this.openCount > 0;
+    return isBusy || this.#hasBackground || this.openCount > 0;
   }
 
   /** Without a planner this peer wants every cell of its range. */
@@ -136,7 +144,7 @@ export class Steward {
       const view = slots.view(slot);
       const replicas = all.filter(replica => view?.owners[replica] !== ring.self.peer);
       if (view && !view.isClosed && replicas.length > 0) {
-        wishes.set(slot, { replicas, renewed: [] });
+        wishes.set(slot, { replicas, renewed: [], priority: 'urgent' });
       }
     }
     return { wishes, isBusy: false };
@@ -154,23 +162,22 @@ export class Steward {
 
   /** Finishes view changes that froze this peer's cells and have not ended. Returns whether any cell is frozen. */
   finish(out: ReplicaOut): boolean {
-    const { slots, config } = this.#parts;
+    const { slots, config, ring, post } = this.#parts;
     const late = new Map<number, Proposal>();
     let isAnyFrozen = false;
-    for (const { slot, accepted, frozenMs, view } of slots.open()) {
+    for (const { slot, accepted, proposedMs, phaseMs, view } of slots.open()) {
       if (!accepted) continue;
       isAnyFrozen = true;
       // The proposer may still be about to announce the new view.
-      const patienceMs = Math.max(config.frozenMs, this.#changer.patienceMs);
-      if (out.now - frozenMs < patienceMs * (1 + (slot % 7) / 14)) continue;
-      if (!this.#changer.isFree(slot, out.now)) continue;
-      late.set(slot, { owners: view.owners, since: view.since });
-    }
-    for (const [slot] of late) {
-      // If a majority reports an accepted proposal, that one is continued, else the one that this peer's cells have
-      // accepted.
-      const accepted = slots.get(slot)?.accepted;
-      if (accepted) late.set(slot, accepted.proposal);
+      const patienceMs = Math.max(config.frozenMs, this.#changer.patienceMs(phaseMs));
+      // The owners step in one after the other, so that they do not preempt each other.
+      const present = distinctOwners(view).filter(
+        one => one === ring.self.peer || !post.isGone(one),
+      );
+      const rank = Math.max(0, present.indexOf(ring.self.peer));
+      if (out.now - proposedMs < patienceMs * (1 + rank * RANK_SHARE)) continue;
+      // A proposal that a majority reports takes precedence over this one.
+      if (this.#changer.isFree(slot, out.now)) late.set(slot, accepted.proposal);
     }
     if (late.size > 0) this.#changer.start(late, out);
     return isAnyFrozen;
@@ -186,7 +193,7 @@ export class Steward {
     for (const slot of this.#changer.doubts()) {
       const view = slots.view(slot);
       if (!view || !this.#changer.isFree(slot, out.now)) continue;
-      asItIs.set(slot, { owners: view.owners, since: view.since });
+      asItIs.set(slot, sameOwners(view));
     }
     if (asItIs.size > 0) this.#changer.start(asItIs, out);
   }
@@ -198,41 +205,23 @@ export class Steward {
     if (run) yield* placement.each(run);
   }
 
-  /** Proposes the views that are ready, and copies ahead for the rest. */
+  /** Passes the wishes that need not wait any more to the mover. */
   #take(wanted: ReadonlyMap<number, Wish>, out: ReplicaOut): void {
-    const { slots, ring } = this.#parts;
-    const proposals = new Map<number, Proposal>();
-    const ahead = new Map<PeerId, number[]>();
-    for (const slot of this.#ahead.keys()) if (!wanted.has(slot)) this.#ahead.delete(slot);
     for (const slot of this.#goneMs.keys()) if (!wanted.has(slot)) this.#goneMs.delete(slot);
     this.#endContests(out.now);
+    const due = new Set<number>();
     const doubtful: number[] = [];
-    for (const [slot, { replicas, renewed, isPlanned }] of wanted) {
-      const known = slots.get(slot);
-      if (!known || !this.#changer.isFree(slot, out.now)) continue;
+    for (const [slot, { replicas, isPlanned }] of wanted) {
+      if (!this.#parts.slots.get(slot) || !this.#changer.isFree(slot, out.now)) continue;
       // The planner has waited for absent owners already.
       const isGone = !isPlanned && this.#mayComeBack(slot, replicas, out.now);
       // The view may be outdated.
       if (isGone || this.#changer.failureCount(slot) > 0) doubtful.push(slot);
       if (isGone) continue;
-      if (!this.orphans.isNeeded(slot) && this.#isContested(slot, replicas, out)) continue;
-      const source = this.#sourceOf(slot, replicas);
-      const copy = this.#ahead.get(slot);
-      const isBegun = copy?.epoch === known.view.epoch;
-      if (source === null || (isBegun && copy.isDone)) {
-        const { owners, since } = replaceOwner(known.view, replicas, ring.self.peer);
-        for (const replica of renewed) since[replica] = known.view.epoch + 1;
-        proposals.set(slot, { owners, since });
-      } else if (!isBegun) {
-        this.#ahead.set(slot, { epoch: known.view.epoch, isDone: false });
-        const from = ahead.get(source);
-        if (from) from.push(slot);
-        else ahead.set(source, [slot]);
-      }
+      if (this.orphans.isNeeded(slot) || !this.#isContested(slot, replicas, out)) due.add(slot);
     }
     this.#look(doubtful, out);
-    if (proposals.size > 0) this.#changer.start(proposals, out);
-    for (const [source, asked] of ahead) this.#copyAhead(source, asked, out);
+    this.#mover.advance(wanted, due, out);
   }
 
   /** Whether owners are gone that may still come back in time. */
@@ -360,34 +349,6 @@ export class Steward {
     for (const [slot, { untilMs }] of this.#contests) {
       if (untilMs + CONTEST_OVER_MS <= nowMs) this.#contests.delete(slot);
     }
-  }
-
-  /** Whether the slot's items here are copied ahead of owning it. */
-  isCopying(slot: number): boolean {
-    return this.#ahead.has(slot);
-  }
-
-  #copyAhead(source: PeerId, asked: readonly number[], out: ReplicaOut): void {
-    this.#copier.copy(source, asked, out, () => {
-      // Done even if it failed: missing data is copied once this peer is the owner.
-      for (const slot of asked) {
-        const copy = this.#ahead.get(slot);
-        if (copy) copy.isDone = true;
-      }
-      this.#parts.wake(out);
-    });
-  }
-
-  /** The peer that has the data of the cells to be taken over; null if there is none to copy from. */
-  #sourceOf(slot: number, replicas: readonly number[]): PeerId | null {
-    const { slots, ring, post } = this.#parts;
-    const known = slots.get(slot);
-    if (!known || replicasOf(known.view, ring.self.peer).length > 0) return null;
-    for (const replica of replicas) {
-      const owner = known.view.owners[replica];
-      if (owner !== undefined && owner !== ring.self.peer && !post.isSuspected(owner)) return owner;
-    }
-    return null;
   }
 
   /** Asks for views: the former owners of the range, and the peers responsible for the other replicas. */

@@ -8,6 +8,7 @@ import type {
 } from '../replica-message.ts';
 import { patience } from './owner-post.ts';
 import { ChosenGroups, viewKey, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
+import type { Census } from './census.ts';
 import type { Remaining } from './last-words.ts';
 import { SharedPauses } from './shared-pauses.ts';
 import { SlotGroups, slotsOf } from './slot-runs.ts';
@@ -18,6 +19,8 @@ import {
   nextView,
   proposalKey,
   replicasOf,
+  sameOwners,
+  seniorOf,
   type Accepted,
   type Ballot,
   type Proposal,
@@ -35,6 +38,12 @@ const PATIENCE_MS_MAX = 10_000;
 /** How many times the pause after a failed attempt doubles. */
 const PAUSE_GROWTH_MAX = 5;
 
+/** A refused proposer pauses for so many phases: its rival needs them to prepare, to accept and to announce a view. */
+const PAUSE_PHASE_COUNT = 3;
+
+/** A turn covers the senior's promise, the other promises and the acceptances. */
+const TURN_PHASE_COUNT = 3;
+
 /** Replicas whose owners have promised or accepted. */
 type Votes = { readonly size: number; has(replica: number): boolean };
 
@@ -44,9 +53,11 @@ type Change = {
   readonly base: View;
   readonly ballot: Ballot;
   /** The proposal of this peer; in the end it may have to propose another peer's. */
-  readonly wanted: Proposal;
+  wanted: Proposal;
   /** The senior's half, if it may choose the view. */
   readonly half: readonly number[] | null;
+  /** The senior, while it is the only owner that was asked: it gives the slot to one proposer at a time. */
+  arbiter: PeerId | null;
   readonly promises: Map<number, Accepted | null>;
   proposal: Proposal | null;
   readonly accepts: Set<number>;
@@ -56,6 +67,13 @@ type Change = {
   readonly requestTimeoutMs: number;
   /** End of the current phase. Infinity: chosen by the remaining owners, and being written. */
   untilMs: number;
+};
+
+export type StartOptions = {
+  /** By slot, cells that suffice to choose. */
+  readonly halves?: ReadonlyMap<number, readonly number[]>;
+  /** The changes can wait, so they must not preempt those of other proposers: see `Turns`. */
+  readonly takesTurns?: boolean;
 };
 
 /**
@@ -70,9 +88,10 @@ type Change = {
  */
 export class ViewChanger {
   readonly #parts: ReplicaParts;
+  readonly #census: Census | undefined;
   readonly #changes = new Map<number, Change>();
-  /** Slots whose last attempt failed, with the end of the pause before the next. */
-  readonly #pauses = new Map<number, { untilMs: number; failureCount: number }>();
+  /** Slots whose last attempt failed, with the end of the pause before the next attempt in that epoch. */
+  readonly #pauses = new Map<number, { base: View; untilMs: number; failureCount: number }>();
   readonly #shared = new SharedPauses();
   #counter = 0;
   /**
@@ -83,8 +102,10 @@ export class ViewChanger {
   /** The recent duration of completed phases, milliseconds. */
   #phaseMs = 0;
 
-  constructor(parts: ReplicaParts) {
+  /** `census` is missing where the ring alone places the cells. */
+  constructor(parts: ReplicaParts, census?: Census) {
     this.#parts = parts;
+    this.#census = census;
   }
 
   get isIdle(): boolean {
@@ -101,19 +122,20 @@ export class ViewChanger {
 
   /** Whether a change of the slot may start now. */
   isFree(slot: number, nowMs: number): boolean {
-    if (this.#isOngoing(slot)) return false;
-    return (this.#pauses.get(slot)?.untilMs ?? 0) <= nowMs;
+    if (this.isOngoing(slot)) return false;
+    return (this.#pauseOf(slot)?.untilMs ?? 0) <= nowMs;
   }
 
-  /** The timeout of a phase, by the recent duration of phases, milliseconds. */
-  get patienceMs(): number {
-    const phaseMs = Math.min(PHASE_FACTOR * this.#phaseMs, PATIENCE_MS_MAX);
+  /** The timeout of a phase, by the recent duration of phases and questions, and of a phase of another proposer. */
+  patienceMs(seenMs = 0): number {
+    const longestMs = Math.max(this.#phaseMs, this.#census?.answerMs ?? 0, seenMs);
+    const phaseMs = Math.min(PHASE_FACTOR * longestMs, PATIENCE_MS_MAX);
     return Math.max(this.#parts.config.requestTimeoutMs, phaseMs);
   }
 
   /** The number of failed attempts since the slot's last view change. */
   failureCount(slot: number): number {
-    return this.#pauses.get(slot)?.failureCount ?? 0;
+    return this.#pauseOf(slot)?.failureCount ?? 0;
   }
 
   /** Gives up the slot's attempt, unless its view is being written, and ends the pause after earlier ones. */
@@ -122,11 +144,11 @@ export class ViewChanger {
     this.#pauses.delete(slot);
   }
 
-  /** Proposes owners for the epoch after the one known of each slot. `halves`: by slot, cells that suffice to choose. */
+  /** Proposes owners for the epoch after the one known of each slot. */
   start(
     wanted: ReadonlyMap<number, Proposal>,
     out: ReplicaOut,
-    halves?: ReadonlyMap<number, readonly number[]>,
+    { halves, takesTurns = false }: StartOptions = {},
   ): void {
     const { slots, ring, confirmations } = this.#parts;
     const begun: Change[] = [];
@@ -142,9 +164,9 @@ export class ViewChanger {
     const ballot: Ballot = { counter: this.#counter, peer, incarnation };
     for (const [slot, proposal] of wanted) {
       const base = slots.view(slot);
-      if (!base || this.#isOngoing(slot)) continue;
+      if (!base || this.isOngoing(slot)) continue;
       const requestTimeoutMs = Math.min(
-        patience(this.patienceMs, this.failureCount(slot)),
+        patience(this.patienceMs(), this.failureCount(slot)),
         Math.max(PATIENCE_MS_MAX, this.#parts.config.requestTimeoutMs),
       );
       const change: Change = {
@@ -153,6 +175,7 @@ export class ViewChanger {
         ballot,
         wanted: proposal,
         half: halves?.get(slot) ?? null,
+        arbiter: takesTurns ? seniorOf(base) : null,
         promises: new Map(),
         proposal: null,
         accepts: new Set(),
@@ -166,20 +189,45 @@ export class ViewChanger {
       else begun.push(change);
     }
     this.#decideAlone(alone, out);
-    for (const [owner, changes] of byOwner(begun)) {
-      const groups = new ViewGroups();
-      for (const { slot, base } of changes) groups.add(slot, base);
-      const message = {
-        type: 'view.prepare',
-        ballot,
-        groups: groups.toMessage(),
-        knowsBatches: true,
-      } as const;
-      this.#ask(owner, changes, message, out, answer => {
-        if (answer?.type === 'view.prepareOk') this.#onPrepared(owner, ballot, answer, out);
-        const asked = changes.filter(({ proposal }) => !proposal);
-        this.#countMute(owner, asked, ({ promises }) => promises, out);
-      });
+    const asked = byOwner(begun, ({ arbiter, base }) => (arbiter ? [arbiter] : base.owners));
+    for (const [owner, changes] of asked) this.#prepare(owner, changes, ballot, out);
+  }
+
+  #prepare(owner: PeerId, changes: readonly Change[], ballot: Ballot, out: ReplicaOut): void {
+    const groups = new ViewGroups();
+    for (const { slot, base } of changes) groups.add(slot, base);
+    const turns = changes.filter(({ arbiter }) => arbiter === owner);
+    const timeoutMs = Math.max(0, ...turns.map(change => change.requestTimeoutMs));
+    const message = {
+      type: 'view.prepare',
+      ballot,
+      groups: groups.toMessage(),
+      knowsBatches: true,
+      ...(turns.length > 0 && { turnMs: Math.ceil(TURN_PHASE_COUNT * timeoutMs) }),
+    } as const;
+    this.#ask(owner, changes, message, out, answer => {
+      if (answer?.type === 'view.prepareOk') this.#onPrepared(owner, ballot, answer, out);
+      const asked = changes.filter(({ proposal }) => !proposal);
+      this.#countMute(owner, asked, ({ promises }) => promises, out);
+      this.#onTurns(owner, turns, ballot, out);
+    });
+  }
+
+  /** Asks the other owners of the slots whose turn the senior has given to this peer. */
+  #onTurns(senior: PeerId, asked: readonly Change[], ballot: Ballot, out: ReplicaOut): void {
+    const granted: Change[] = [];
+    for (const change of asked) {
+      if (this.#current(change.slot, ballot) !== change || change.proposal) continue;
+      if (change.promises.size === 0) {
+        this.#fail(change, out);
+        continue;
+      }
+      change.arbiter = null;
+      change.untilMs = out.now + change.requestTimeoutMs;
+      granted.push(change);
+    }
+    for (const [owner, changes] of byOwner(granted)) {
+      if (owner !== senior) this.#prepare(owner, changes, ballot, out);
     }
   }
 
@@ -190,7 +238,18 @@ export class ViewChanger {
     }
   }
 
-  #isOngoing(slot: number): boolean {
+  #pauseOf(slot: number): { untilMs: number; failureCount: number } | null {
+    const pause = this.#pauses.get(slot);
+    return pause && isSameEpoch(pause.base, this.#parts.slots.view(slot)) ? pause : null;
+  }
+
+  /** The change's current phase has had its answer. */
+  #measure({ untilMs, requestTimeoutMs }: Change, nowMs: number): void {
+    this.#phaseMs = Math.max(PHASE_DECAY * this.#phaseMs, nowMs - untilMs + requestTimeoutMs);
+  }
+
+  /** Whether this peer is changing the slot's view now. */
+  isOngoing(slot: number): boolean {
     const change = this.#changes.get(slot);
     return change !== undefined && !this.#isOver(change);
   }
@@ -202,6 +261,7 @@ export class ViewChanger {
 
   #onPrepared(owner: PeerId, ballot: Ballot, answer: ViewPrepareOk, out: ReplicaOut): void {
     const { slots } = this.#parts;
+    if (answer.card) this.#census?.onCard(owner, answer.card);
     this.#onRefusals(ballot, answer, out);
     const ready: Change[] = [];
     const noted: Change[] = [];
@@ -214,15 +274,15 @@ export class ViewChanger {
         }
         if (!this.#isEnough(change, change.promises)) continue;
         const begun = highest(change.promises);
+        // Choosing the same owners again ends the epoch, and with it the promises and the outdated offers.
+        if (this.#displacesAlwaysOn(change)) change.wanted = sameOwners(change.base);
         if (!begun && slots.noteLast(slot, change.base)) {
           noted.push(change);
           continue;
         }
         change.proposal = begun ?? change.wanted;
-        this.#phaseMs = Math.max(
-          PHASE_DECAY * this.#phaseMs,
-          out.now - change.untilMs + change.requestTimeoutMs,
-        );
+        change.arbiter = null;
+        this.#measure(change, out.now);
         change.untilMs = out.now + change.requestTimeoutMs;
         change.mute.clear();
         ready.push(change);
@@ -237,6 +297,19 @@ export class ViewChanger {
     // These are retried once the note is durable.
     if (noted.length > 0) slots.flush(out);
     for (const change of noted) this.#fail(change, out);
+  }
+
+  /**
+   * Whether the wanted view takes the majority from an always-on peer that has just promised. Such a wish dates from
+   * its absence, and waits for exactly this promise: it would hand all data to tabs that may close at any moment.
+   */
+  #displacesAlwaysOn({ base, wanted, promises }: Change): boolean {
+    const isAlwaysOn = (peer: PeerId | undefined): boolean =>
+      peer !== undefined && this.#census?.isAlwaysOn(peer) === true;
+    const isTaken = (replica: number): boolean =>
+      isAlwaysOn(base.owners[replica]) && !isAlwaysOn(wanted.owners[replica]);
+    const keptCount = wanted.owners.filter(isAlwaysOn).length;
+    return keptCount < this.#parts.placement.majority && [...promises.keys()].some(isTaken);
   }
 
   #accept(ready: readonly Change[], ballot: Ballot, out: ReplicaOut): void {
@@ -309,7 +382,7 @@ export class ViewChanger {
       if (!known) continue;
       const proposal = known.accepted?.proposal ?? change.wanted;
       change.proposal = proposal;
-      if (!known.accepted) known.frozenMs = out.now;
+      known.proposedMs = out.now;
       known.promised = change.ballot;
       known.accepted = { ballot: change.ballot, proposal };
     }
@@ -396,7 +469,9 @@ export class ViewChanger {
       this.#counter = Math.max(this.#counter, promised.counter);
       for (const slot of slotsOf(runs)) {
         const change = this.#current(slot, ballot);
-        if (change) this.#fail(change, out);
+        if (!change) continue;
+        this.#measure(change, out.now);
+        this.#fail(change, out, PAUSE_PHASE_COUNT * this.#phaseMs);
       }
     }
     for (const { slots: runs, view } of newer) {
@@ -420,15 +495,18 @@ export class ViewChanger {
     return null;
   }
 
-  #fail(change: Change, out: ReplicaOut): void {
-    const { slot } = change;
+  /** `rivalMs`: the time that a competing proposer needs to finish its change. */
+  #fail(change: Change, out: ReplicaOut, rivalMs = 0): void {
+    const { slot, base } = change;
+    const { pauseMs: leastMs } = this.#parts.config;
     this.#changes.delete(slot);
     if (this.#isOver(change)) return void this.#pauses.delete(slot);
     const failureCount = this.failureCount(slot) + 1;
     // The pauses of two competing proposers must grow until one has time for a whole change, however slow the network
     // is.
-    const pauseMs = this.#parts.config.pauseMs * 2 ** Math.min(failureCount - 1, PAUSE_GROWTH_MAX);
-    this.#pauses.set(slot, { untilMs: this.#shared.endMs(pauseMs, out), failureCount });
+    const growth = 2 ** Math.min(failureCount - 1, PAUSE_GROWTH_MAX);
+    const pauseMs = Math.min(Math.max(leastMs, rivalMs) * growth, leastMs * 2 ** PAUSE_GROWTH_MAX);
+    this.#pauses.set(slot, { base, untilMs: this.#shared.endMs(pauseMs, out), failureCount });
     this.#parts.wake(out);
   }
 
@@ -451,10 +529,13 @@ export class ViewChanger {
   }
 }
 
-function byOwner(changes: readonly Change[]): Map<PeerId, Change[]> {
+function byOwner(
+  changes: readonly Change[],
+  ownersOf = ({ base }: Change): readonly PeerId[] => base.owners,
+): Map<PeerId, Change[]> {
   const owners = new Map<PeerId, Change[]>();
   for (const change of changes) {
-    for (const owner of new Set(change.base.owners)) {
+    for (const owner of new Set(ownersOf(change))) {
       const own = owners.get(owner);
       if (own) own.push(change);
       else owners.set(owner, [change]);

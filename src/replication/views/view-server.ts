@@ -11,6 +11,7 @@ import type {
 } from '../replica-message.ts';
 import { SlotGroups, slotsOf } from './slot-runs.ts';
 import { holdingReplicas, type Slot } from './slot-table.ts';
+import { Turns } from './turns.ts';
 import {
   compareBallots,
   isSameEpoch,
@@ -29,9 +30,11 @@ type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
  */
 export class ViewServer {
   readonly #parts: ReplicaParts;
+  readonly #turns: Turns;
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
+    this.#turns = new Turns(parts.post);
   }
 
   onAsk(ask: Omit<ViewAsk, 'type'>, from: From, card?: Card): void {
@@ -53,7 +56,8 @@ export class ViewServer {
     });
   }
 
-  onPrepare({ ballot, groups, knowsBatches }: ViewPrepare, from: From, out: ReplicaOut): void {
+  onPrepare(prepare: ViewPrepare, from: From, card: Card | undefined, out: ReplicaOut): void {
+    const { ballot, groups, knowsBatches, turnMs } = prepare;
     const { slots, router } = this.#parts;
     const promised = new SlotGroups<{ replicas: number[]; accepted: Accepted | null }>();
     const refused = new SlotGroups<Ballot>();
@@ -71,10 +75,16 @@ export class ViewServer {
           refused.add(ballotKey(known.promised), slot, known.promised);
           continue;
         }
+        if (turnMs !== undefined && !this.#turns.take(known, ballot.peer, turnMs, out.now)) {
+          const promised = known.promised ?? ballot;
+          refused.add(ballotKey(promised), slot, promised);
+          continue;
+        }
         // An earlier attempt has failed: owners that this peer has no link to may have vanished.
         if (known.promised && compareBallots(ballot, known.promised) > 0) {
           for (const owner of view.owners) this.#parts.doubt(owner, out);
         }
+        known.proposedMs = out.now;
         known.promised = ballot;
         slots.touch(slot);
         const { accepted } = known;
@@ -87,6 +97,7 @@ export class ViewServer {
       groups: promised.map((of, runs) => ({ slots: runs, ...of })),
       refused: refused.map((of, runs) => ({ slots: runs, promised: of })),
       newer: newer.toMessage(),
+      ...(card?.traits.role === 'always-on' && { card }),
     });
   }
 
@@ -108,7 +119,9 @@ export class ViewServer {
           refused.add(ballotKey(known.promised), slot, known.promised);
           continue;
         }
-        if (!known.accepted) known.frozenMs = out.now;
+        const isPromised = known.proposedMs > 0 && compareBallots(ballot, known.promised) === 0;
+        known.phaseMs = isPromised ? out.now - known.proposedMs : 0;
+        known.proposedMs = out.now;
         known.promised = ballot;
         known.accepted = { ballot, proposal };
         slots.touch(slot);

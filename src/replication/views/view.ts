@@ -64,6 +64,11 @@ export function replaceOwner(view: View, replicas: Iterable<number>, owner: Peer
   return { owners, since };
 }
 
+/** The same owners, in the next epoch. */
+export function sameOwners({ owners, since }: View): Proposal {
+  return { owners, since };
+}
+
 /** The same owners, in the slot's last view: its data moves to another network. */
 export function closing({ owners, since }: View): Proposal {
   return { owners, since, isClosed: true };

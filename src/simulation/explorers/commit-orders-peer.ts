@@ -238,7 +238,10 @@ export class CommitPeer {
     const event = this.#events.shift();
     if (event) {
       if (event.type === 'replica.changed') this.transactions.onReplicasChanged();
-      if (event.type === 'replica.slotsChanged') this.keeper.onSlotsChanged(event.slots, this.#out);
+      if (event.type === 'replica.slotsChanged') {
+        this.transactions.onSlotsChanged();
+        this.keeper.onSlotsChanged(event.slots, this.#out);
+      }
       return true;
     }
     const mail = this.#ownMails.shift();
@@ -289,8 +292,8 @@ export class CommitPeer {
       write: () => {
         throw new Error('nobody writes but by the commits that are explored');
       },
-      learnEnds: (source: PeerId, near: number, onDone: (isDone: boolean) => void) =>
-        this.transactions.learnEnds(source, near, onDone),
+      learnEnds: (...request: Parameters<Transactions['learnEnds']>) =>
+        this.transactions.learnEnds(...request),
       isNeeded: () => !this.transactions.isIdle,
       isConnected: () => true,
     };

@@ -37,7 +37,7 @@ const NO_TRANSACTIONS: KeeperPorts = {
   write: () => {
     throw new Error('nobody writes here');
   },
-  learnEnds: (_source, _near, onDone) => onDone(true),
+  learnEnds: (_source, _near, _timeoutMs, onDone) => onDone(true),
   isNeeded: () => false,
   isConnected: () => true,
 };

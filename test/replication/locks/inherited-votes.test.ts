@@ -28,7 +28,8 @@ function inherited(
   const slot: Slot = {
     ...record,
     cells: new Map(record.cells.map(({ replica, state }) => [replica, state])),
-    frozenMs: 0,
+    proposedMs: 0,
+    phaseMs: 0,
   };
   const sources = told.map(({ replica, counter }): Told => {
     const pending = {

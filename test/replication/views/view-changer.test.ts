@@ -168,6 +168,22 @@ describe('ViewChanger', () => {
     expect(second.ballot).to.deep.equal(ballotOf(8, 'X'));
   });
 
+  it('pauses longer after a refusal that has taken longer', () => {
+    const pauseAfter = (phaseMs: number): number => {
+      const world = proposing();
+      const { A } = prepared(world);
+      world.run(phaseMs);
+      A.answer(refuses(ballotOf(7, 'E')));
+      let pauseMs = 0;
+      for (; world.takeAll('A', 'view.prepare').length === 0 && pauseMs < 10_000; pauseMs += 50) {
+        world.run(50);
+      }
+      return pauseMs;
+    };
+    expect(pauseAfter(0)).to.be.below(600);
+    expect(pauseAfter(800), 'enough for two phases of the rival').to.be.within(1_200, 4_000);
+  });
+
   it('gives up as soon as those that can still vote are too few, and no earlier', () => {
     const hasBegunAnew = (answer: (asked: ReturnType<typeof prepared>) => void): boolean => {
       const world = proposing();

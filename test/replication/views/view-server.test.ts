@@ -74,6 +74,26 @@ describe('ViewServer', () => {
     expect(said.refused).to.deep.equal([{ slots: [[0, 0]], promised: ballotOf(7, 'B') }]);
   });
 
+  it('gives the turn to one proposer at a time, until it has expired', () => {
+    const world = active();
+    const inTurn = (ballot: Ballot): boolean =>
+      world.ask('X', { ...prepare(ballot), turnMs: 1_000 }, 'view.prepareOk').groups.length > 0;
+    expect(inTurn(ballotOf(5, 'B'))).to.equal(true);
+    expect(inTurn(ballotOf(6, 'C')), 'a higher ballot').to.equal(false);
+    expect(inTurn(ballotOf(7, 'B')), 'another attempt of the first').to.equal(true);
+    world.run(1_000);
+    expect(inTurn(ballotOf(8, 'C'))).to.equal(true);
+  });
+
+  it('lets only an urgent proposer preempt a change that has frozen the slot', () => {
+    const world = active();
+    world.ask('X', accept(ballotOf(5, 'B'), TO_D), 'view.acceptOk');
+    const patient = { ...prepare(ballotOf(6, 'C')), turnMs: 1_000 };
+    expect(world.ask('X', patient, 'view.prepareOk').groups).to.deep.equal([]);
+    expect(world.stored('X', 0)?.promised).to.deep.equal(ballotOf(5, 'B'));
+    expect(world.ask('X', prepare(ballotOf(6, 'C')), 'view.prepareOk').groups).to.have.length(1);
+  });
+
   it('knows its promise after a crash', () => {
     const world = active();
     world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
