@@ -23,6 +23,9 @@ const ANSWER_CONTACTS_MAX = 4;
 /** Average interval at which a peer that is alone looks for another ring of its network. */
 const ALONE_ASK_MS = 5_000;
 
+/** Interval at which a restart checks whether the senior's half has continued. */
+const HALF_POLL_MS = 200;
+
 /** Timeout of a first contact with a member of another ring. */
 const PROBE_TIMEOUT_MS = 6_000;
 
@@ -189,6 +192,7 @@ export class ContactFinder {
       return false;
     }
     answered.abort();
+    while (own()?.peer.keeper?.isAboutToContinue && !ended.aborted) await this.#pause(HALF_POLL_MS);
     const isLonely = this.#isAlone() || own()?.peer.ring.state.standing === 'isolated';
     if (!isLonely || ended.aborted) return false;
     onRestart(why);

@@ -6,8 +6,8 @@ import { get, put, settle } from './helpers.ts';
 const BLOCKED_MS_MAX = 10_000;
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 
-function founded(seed: number): { sim: Simulation; founder: SimulatedPeer } {
-  const sim = new Simulation({ seed, slotCount: 16, hasCodec: true });
+function founded(seed: number, options = {}): { sim: Simulation; founder: SimulatedPeer } {
+  const sim = new Simulation({ seed, slotCount: 16, hasCodec: true, ...options });
   const founder = sim.addPeer();
   sim.run(1_500);
   for (const key of KEYS) put(sim, founder, key, key);
@@ -126,6 +126,21 @@ describe("the senior's half (simulated)", function () {
     sim.crash(founder);
     sim.restart(founder);
     expectBlocked(sim, founder, junior);
+  });
+
+  it('goes on before it restarts to join the ring of a newcomer', () => {
+    const { sim, founder } = founded(5, { hasManyFounders: true });
+    const junior = join(sim);
+    sim.partition([[founder.id, junior.id], []]);
+    const newcomer = sim.addPeer();
+    sim.partition([[newcomer.id]]);
+    expect(sim.runUntil(() => sim.members.includes(newcomer), 10_000)).to.equal(true);
+    sim.crash(junior);
+    const isIsolated = (): boolean => founder.peer?.ring.state.standing === 'isolated';
+    expect(sim.runUntil(isIsolated, 5_000)).to.equal(true);
+    sim.heal();
+    sim.run(BLOCKED_MS_MAX);
+    expectToGoOn(sim, founder);
   });
 
   it('sends no confirmations at rest', () => {

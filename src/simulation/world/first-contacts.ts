@@ -83,8 +83,9 @@ export class FirstContacts {
   onIsolated(run: PeerRun): void {
     this.#world.after(ISOLATED_MS, () => {
       if (run.isOver || run.peer.ring.state.standing !== 'isolated') return;
-      if (this.#findMembers(run, 1).length > 0) return this.#world.restart(run);
-      this.#world.command(run, { type: 'actAlone' });
+      if (this.#findMembers(run, 1).length === 0) this.#world.command(run, { type: 'actAlone' });
+      else if (run.peer.keeper?.isAboutToContinue) this.onIsolated(run);
+      else this.#world.restart(run);
     });
   }
 
