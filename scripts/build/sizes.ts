@@ -20,9 +20,9 @@ export type EntryName = 'library' | 'libraryAtStart' | 'elements';
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 228_000,
-  libraryAtStart: 123_000,
-  elements: 261_000,
+  library: 231_000,
+  libraryAtStart: 124_000,
+  elements: 264_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

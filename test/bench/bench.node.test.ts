@@ -91,7 +91,7 @@ describe('npm run bench', () => {
     assert.equal(status, 2);
     assert.match(
       stderr,
-      /--only must be a comma-separated list of tabs,collections,objects,queues,pipes,streams,files,playback,management,offline,store,bulk,overlay,claims,balance,moves,commits, got 'ring'/,
+      /--only must be a comma-separated list of tabs,collections,objects,queues,pipes,streams,files,playback,management,offline,store,bulk,nine-tabs,overlay,claims,balance,moves,commits, got 'ring'/,
     );
     assert.match(stderr, /npm run bench -- \[options\]/);
     const help = bench('--help');

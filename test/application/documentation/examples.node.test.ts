@@ -22,6 +22,10 @@ const PRINTS = /console\.log(\(.*; )\/\/ (.*)$/;
 /** Code around the examples that contain some text, and what the page must show afterwards. */
 const SETTINGS: readonly { with: string; before?: string; after?: string; shows?: string }[] = [
   { with: "role: 'guest'", before: "await Tabring.join({ network: 'my-app' });" },
+  {
+    with: 'mayFound: false',
+    before: "await Tabring.join({ network: 'my-app', signaling: '/signaling' });",
+  },
   { with: 'new SimulatedRing', shows: '24 peers' },
   { with: 'ring.persist()', shows: 'Keep my data' },
   {
