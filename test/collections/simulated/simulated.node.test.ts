@@ -6,7 +6,7 @@ import { runStorm } from './storm.ts';
 
 /** A few runs of each kind; `npm run sim:collections` makes hundreds, and larger ones. */
 describe('collections on simulated peers', () => {
-  for (const seed of seeds([7, 8, 9])) {
+  for (const seed of seeds([9, 10, 8])) {
     it(`keep their indexes right in a storm (seed ${seed})`, async () => {
       const report = await runStorm(seed);
       assert.deepEqual(report.violations, []);
