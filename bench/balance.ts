@@ -1,5 +1,5 @@
-import { randomId, type Id } from '../src/kernel/identifier.ts';
-import { Placement } from '../src/replication/views/placement.ts';
+import { randomId, type Id } from '../src/core/kernel/identifier.ts';
+import { Placement } from '../src/core/replication/views/placement.ts';
 import { Random } from '../src/simulation/world/random.ts';
 import { Simulation } from '../src/simulation/world/simulation.ts';
 import type { Progress } from './grow.ts';

@@ -1,4 +1,4 @@
-import type { PeerId } from '../src/kernel/machine.ts';
+import type { PeerId } from '../src/core/kernel/machine.ts';
 import { EventQueue } from '../src/simulation/world/event-queue.ts';
 import { Network, type SimulatedNetwork } from '../src/simulation/world/network.ts';
 import { Random } from '../src/simulation/world/random.ts';

@@ -1,4 +1,4 @@
-import { inOpenClosed, inOpenOpen, SPACE, toId, type Id } from '../src/kernel/identifier.ts';
+import { inOpenClosed, inOpenOpen, SPACE, toId, type Id } from '../src/core/kernel/identifier.ts';
 
 /** A peer of the baseline: its number in the schedule, and where it stands. */
 export type ChordRef = { readonly peer: number; readonly position: Id };

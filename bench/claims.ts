@@ -1,4 +1,4 @@
-import { distance, inOpenClosed, SPACE, type Id } from '../src/kernel/identifier.ts';
+import { distance, inOpenClosed, SPACE, type Id } from '../src/core/kernel/identifier.ts';
 
 /** The part `(from, to]` of the circle is said to be `owner`'s; `(a, a]` is all of it. */
 export type Claim = { readonly owner: number; readonly from: Id; readonly to: Id };

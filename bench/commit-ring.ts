@@ -1,5 +1,5 @@
-import type { PeerId } from '../src/kernel/machine.ts';
-import type { PeerMessage } from '../src/peer/protocol.ts';
+import type { PeerId } from '../src/core/kernel/machine.ts';
+import type { PeerMessage } from '../src/core/peer/protocol.ts';
 import { cellFaults } from '../src/simulation/checkers/replica-checks.ts';
 import { ringFaults } from '../src/simulation/checkers/checks.ts';
 import type { SimulatedNetwork } from '../src/simulation/world/network.ts';

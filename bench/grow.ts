@@ -1,5 +1,5 @@
-import type { PeerConfig } from '../src/peer/contract.ts';
-import { LINK_KEEPER_CONFIG } from '../src/routing/link-keeper.ts';
+import type { PeerConfig } from '../src/core/peer/contract.ts';
+import { LINK_KEEPER_CONFIG } from '../src/core/routing/link-keeper.ts';
 import type { SimulatedNetwork } from '../src/simulation/world/network.ts';
 import { Simulation } from '../src/simulation/world/simulation.ts';
 import { RingOrder } from './ring-order.ts';

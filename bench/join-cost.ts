@@ -1,4 +1,4 @@
-import { FINGER_CONFIG } from '../src/routing/finger-table.ts';
+import { FINGER_CONFIG } from '../src/core/routing/finger-table.ts';
 import { growRing, QUICK_KEEPER, SETTLE_MS, type Progress } from './grow.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { DETECTOR_CONFIG, type DetectorConfig } from '../src/ring/failure-detector.ts';
+import { DETECTOR_CONFIG, type DetectorConfig } from '../src/core/ring/failure-detector.ts';
 import type { SimulatedPeer } from '../src/simulation/world/simulation.ts';
 import { growRing, untilPerfect, type GrownRing, type Progress } from './grow.ts';
 

@@ -1,5 +1,5 @@
-import { FINGER_CONFIG } from '../src/routing/finger-table.ts';
-import { ARITY_MAX, ARITY_MIN } from '../src/routing/ideals.ts';
+import { FINGER_CONFIG } from '../src/core/routing/finger-table.ts';
+import { ARITY_MAX, ARITY_MIN } from '../src/core/routing/ideals.ts';
 import { chosen, integer, integers, parseArguments } from '../scripts/arguments.ts';
 
 /** Each has a folder whose `run.ts` exports `measure`. */

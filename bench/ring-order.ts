@@ -1,4 +1,4 @@
-import type { PeerId } from '../src/kernel/machine.ts';
+import type { PeerId } from '../src/core/kernel/machine.ts';
 import { sortedMembers } from '../src/simulation/checkers/checks.ts';
 import type { SimulatedPeer, Simulation } from '../src/simulation/world/simulation.ts';
 

@@ -1,4 +1,4 @@
-import { randomId, type Id } from '../src/kernel/identifier.ts';
+import { randomId, type Id } from '../src/core/kernel/identifier.ts';
 import { Random } from '../src/simulation/world/random.ts';
 
 /** What happens to a ring, peer by peer: peers are numbered from 1 in the order of their joins. */

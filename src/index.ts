@@ -14,7 +14,7 @@ export {
 export { MembersChangeEvent } from './api/member-watch.ts';
 export { LineageChangeEvent, type Lineage } from './api/lineage.ts';
 export type { LinkMetrics, Metrics, SlotMetrics, TrafficMetrics } from './api/metrics.ts';
-export type { Budget, SenderMetrics } from './messaging/budgets.ts';
+export type { Budget, SenderMetrics } from './core/messaging/budgets.ts';
 export type { PeerChange, PeerListener, PeerState, WatchPeerOptions } from './api/peer-watch.ts';
 export type { ForgetOptions } from './api/forget.ts';
 export type { MissingTabs } from './api/continuer.ts';
@@ -66,8 +66,8 @@ export type {
   PipeSnapshot,
 } from './api/pipe.ts';
 export type { RangePage } from './api/range-page.ts';
-export type { Priority, QueueLoad } from './peer/call-lanes.ts';
-export type { RangeOptions } from './replication/content/partition-page.ts';
+export type { Priority, QueueLoad } from './core/peer/call-lanes.ts';
+export type { RangeOptions } from './core/replication/content/partition-page.ts';
 export { RingSet, type TransactionSet } from './api/sets.ts';
 export type {
   Commit,
@@ -75,11 +75,11 @@ export type {
   TransactionOptions,
   TransactionPartition,
 } from './api/transaction-types.ts';
-export type { CommitStep, CommitTrace } from './transaction/transaction-contract.ts';
-export type { TransactionId } from './replication/locks/plan.ts';
-export type { PeerConfig } from './peer/contract.ts';
-export type { Role } from './ring/traits.ts';
-export type { Tuning } from './peer/tuning.ts';
+export type { CommitStep, CommitTrace } from './core/transaction/transaction-contract.ts';
+export type { TransactionId } from './core/replication/locks/plan.ts';
+export type { PeerConfig } from './core/peer/contract.ts';
+export type { Role } from './core/ring/traits.ts';
+export type { Tuning } from './core/peer/tuning.ts';
 export type { AdoptionPhase } from './runtime/adoption/adoption.ts';
 export type {
   HostedSnapshot,
@@ -92,10 +92,10 @@ export type {
   StoreSnapshot,
 } from './api/snapshot.ts';
 export type { Environment } from './api/environment.ts';
-export { TabringError, type TabringErrorCode } from './kernel/errors.ts';
-export { SPACE, idOf, type Id } from './kernel/identifier.ts';
-export type { Change, Durability, PeerId, PeerRef, StoreTable } from './kernel/machine.ts';
-export type { Storable, Value } from './kernel/value.ts';
+export { TabringError, type TabringErrorCode } from './core/kernel/errors.ts';
+export { SPACE, idOf, type Id } from './core/kernel/identifier.ts';
+export type { Change, Durability, PeerId, PeerRef, StoreTable } from './core/kernel/machine.ts';
+export type { Storable, Value } from './core/kernel/value.ts';
 export type {
   DamagedRecord,
   PeerStore,

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { whenParentEnds } from '../member/parent.ts';
 import { parseArguments, UsageError } from '../scripts/arguments.ts';
 import { findChromium } from '../scripts/chromium.ts';
-import { isSystemTest, ROOT, testFiles, type RunnerName } from './runner/files.ts';
-import { inWords, readSummary, type Summary } from './runner/summary.ts';
+import { isSystemTest, ROOT, testFiles, type RunnerName } from './support/runner/files.ts';
+import { inWords, readSummary, type Summary } from './support/runner/summary.ts';
 
 const USAGE = `npm test -- [--only core|page|node] [--system] [--long] [FILTER …]
 
@@ -95,7 +95,7 @@ async function runRunner(
   const folder = mkdtempSync(join(tmpdir(), 'tabring-test-'));
   const summaryPath = join(folder, 'summary.json');
   try {
-    const args = [`test/runner/${runner}.ts`, summaryPath, ...files];
+    const args = [`test/support/runner/${runner}.ts`, summaryPath, ...files];
     const end = await runProcess(args, timeoutMs);
     const summary = readSummary(summaryPath);
     if (summary === undefined) {
@@ -114,8 +114,8 @@ async function runRunner(
 
 /** Runs one of our scripts to its end; tells how it ended. */
 function runProcess(args: readonly string[], timeoutMs: number): Promise<string> {
-  const isCore = args[0] === 'test/runner/core.ts';
-  const loader = isCore ? './test/runner/strip-types.mjs' : 'tsx';
+  const isCore = args[0] === 'test/support/runner/core.ts';
+  const loader = isCore ? './test/support/runner/strip-types.mjs' : 'tsx';
   const guard = ['--import', loader, '--import', './scripts/node-guard.ts'];
   // Nothing may wait for a keyboard, and a log file wants no colours.
   const colours = process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: undefined };

@@ -1,9 +1,14 @@
-import { MemoryDisk, MemoryVolume, PIECE_BYTES, type Disk } from '../../src/files/disk/index.ts';
-import { FilesError } from '../../src/files/errors.ts';
-import { createManifest, hashOf, idOf } from '../../src/files/manifest.ts';
-import { streamOf } from '../../src/files/read.ts';
-import { namedHolders } from '../../src/files/swarm/search.ts';
-import { Swarm, type SwarmOptions } from '../../src/files/swarm/swarm.ts';
+import {
+  MemoryDisk,
+  MemoryVolume,
+  PIECE_BYTES,
+  type Disk,
+} from '../../src/services/files/disk/index.ts';
+import { FilesError } from '../../src/services/files/errors.ts';
+import { createManifest, hashOf, idOf } from '../../src/services/files/manifest.ts';
+import { streamOf } from '../../src/services/files/read.ts';
+import { namedHolders } from '../../src/services/files/swarm/search.ts';
+import { Swarm, type SwarmOptions } from '../../src/services/files/swarm/swarm.ts';
 import type { Environment } from '../../src/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { ModelNetwork } from './model-network.ts';

@@ -1,4 +1,4 @@
-import type { Network } from '../../src/files/swarm/context.ts';
+import type { Network } from '../../src/services/files/swarm/context.ts';
 import { TabringError } from '../../src/index.ts';
 import type { Environment, PeerId, Pipe, PipeEnd, PipeHandler } from '../../src/index.ts';
 

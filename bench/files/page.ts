@@ -1,5 +1,5 @@
-import { openDisk, PIECE_BYTES } from '../../src/files/disk/index.ts';
-import { openFiles } from '../../src/files/index.ts';
+import { openDisk, PIECE_BYTES } from '../../src/services/files/disk/index.ts';
+import { openFiles } from '../../src/services/files/index.ts';
 import { Tabring } from '../../src/index.ts';
 
 /** A made-up file repeats itself after so many words. The number is odd, so that no two pieces are alike. */

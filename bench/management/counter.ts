@@ -1,4 +1,4 @@
-import { RingObject } from '../../src/objects/index.ts';
+import { RingObject } from '../../src/services/objects/index.ts';
 
 export class Counter extends RingObject<{ count: number }> {
   static readonly type = 'counter';

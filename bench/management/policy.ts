@@ -1,4 +1,4 @@
-import type { PolicyPatch } from '../../src/management/index.ts';
+import type { PolicyPatch } from '../../src/services/management/index.ts';
 
 export const LOOPS = [
   'repair',

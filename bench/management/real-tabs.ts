@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Tab, TabBrowser } from '../../scripts/lab/lab.ts';
 import type { Priority } from '../../src/index.ts';
-import type { PolicyPatch } from '../../src/management/index.ts';
+import type { PolicyPatch } from '../../src/services/management/index.ts';
 import type {} from './pages/managed.ts';
 import { spreadOf } from './policy.ts';
 

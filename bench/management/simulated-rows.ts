@@ -1,4 +1,4 @@
-import type { CachingSettings, Strategy } from '../../src/management/index.ts';
+import type { CachingSettings, Strategy } from '../../src/services/management/index.ts';
 import { ms } from '../quantile.ts';
 import type { Mode } from './policy.ts';
 import { ratioRow, times, type Row } from './row.ts';

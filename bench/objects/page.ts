@@ -1,6 +1,6 @@
 import { expose, wrap, type Remote } from 'comlink';
 import { Tabring } from '../../src/index.ts';
-import { objects, RingObject } from '../../src/objects/index.ts';
+import { objects, RingObject } from '../../src/services/objects/index.ts';
 import { nowMs, timed } from '../others/pages/clock.ts';
 
 declare global {

@@ -1,7 +1,7 @@
 import { createElement, useLayoutEffect, type ReactNode } from 'react';
 import { createRoot } from 'react-dom/client';
 import * as v from 'valibot';
-import { collection, outbox, type Collection } from '../../src/collections/index.ts';
+import { collection, outbox, type Collection } from '../../src/services/collections/index.ts';
 import { Tabring } from '../../src/index.ts';
 import { useRows } from '../../src/react/index.ts';
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { collection, importFile } from '../../src/collections/index.ts';
+import { collection, importFile } from '../../src/services/collections/index.ts';
 import { Tabring } from '../../src/index.ts';
 
 declare global {

@@ -1,4 +1,4 @@
-import type { FilesOptions } from '../../src/files/index.ts';
+import type { FilesOptions } from '../../src/services/files/index.ts';
 import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
 import type {} from './page.ts';
 

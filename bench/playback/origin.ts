@@ -1,6 +1,6 @@
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { parseRange } from '../../src/files/worker/range.ts';
+import { parseRange } from '../../src/services/files/worker/range.ts';
 
 export interface Resource {
   readonly body: Uint8Array | string;

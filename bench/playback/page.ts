@@ -1,6 +1,6 @@
-import { webCache, type CachedFetch } from '../../src/cache/index.ts';
-import { openFiles, type Files, type FilesOptions } from '../../src/files/index.ts';
-import { registerFileWorker } from '../../src/files/worker/index.ts';
+import { webCache, type CachedFetch } from '../../src/apps/cache/index.ts';
+import { openFiles, type Files, type FilesOptions } from '../../src/services/files/index.ts';
+import { registerFileWorker } from '../../src/services/files/worker/index.ts';
 import { Tabring } from '../../src/index.ts';
 import type { FilmOptions } from './film.ts';
 

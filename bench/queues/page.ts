@@ -1,6 +1,6 @@
 import { Tabring } from '../../src/index.ts';
-import { queue, type Consumer, type Queue } from '../../src/queues/index.ts';
-import { partitionOf, type Head } from '../../src/queues/rows.ts';
+import { queue, type Consumer, type Queue } from '../../src/services/queues/index.ts';
+import { partitionOf, type Head } from '../../src/services/queues/rows.ts';
 
 declare global {
   interface Window {

@@ -1,6 +1,6 @@
 /* Viewers that all decode: their delays, against a fixed tree of bare channels. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BroadcastSettings } from '../../src/streams/index.ts';
+import type { BroadcastSettings } from '../../src/services/streams/index.ts';
 import { median, ms, quantile } from '../quantile.ts';
 import type { Recording } from './page/recorder.ts';
 import { delayMsOf, isWrong, type Picture } from './records.ts';

@@ -1,6 +1,6 @@
 /* What a viewer has shown and played of the test picture, and the figures that follow from it. */
-import { FRAME_MS, isBeep, NUMBER_COUNT } from '../../src/streams/test-pattern.ts';
-import { BEEP_HZ, TONE_HZ } from '../../src/streams/test-picture.ts';
+import { FRAME_MS, isBeep, NUMBER_COUNT } from '../../src/services/streams/test-pattern.ts';
+import { BEEP_HZ, TONE_HZ } from '../../src/services/streams/test-picture.ts';
 
 export interface Picture {
   /** The time of day at which it was shown. */

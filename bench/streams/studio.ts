@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab, TabBrowser } from '../../scripts/lab/lab.ts';
-import type { WatchOptions } from '../../src/streams/index.ts';
+import type { WatchOptions } from '../../src/services/streams/index.ts';
 import { processorMs } from '../processor-time.ts';
 import type { Line } from './line.ts';
 import type { Recording } from './page/recorder.ts';

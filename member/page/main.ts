@@ -1,4 +1,4 @@
-import type { Files, FilesOptions } from '../../src/files/index.ts';
+import type { Files, FilesOptions } from '../../src/services/files/index.ts';
 import { Tabring, type JoinOptions } from '../../src/index.ts';
 import { CONTROL_NAME, type Control } from './report.ts';
 
@@ -36,7 +36,7 @@ async function run(): Promise<void> {
 }
 
 async function keepFiles(ring: Tabring, options: FilesOptions): Promise<Files> {
-  const { openFiles } = await import('../../src/files/index.ts');
+  const { openFiles } = await import('../../src/services/files/index.ts');
   const files = await openFiles(ring, options);
   const text =
     files.space > 0

@@ -34,29 +34,29 @@ const ENTRIES = {
   elements: 'src/elements/index.ts',
   'elements-simulation': 'src/elements/simulation.ts',
   simulation: 'src/simulation/index.ts',
-  collections: 'src/collections/index.ts',
-  'collections-elements': 'src/collections/elements/index.ts',
+  collections: 'src/services/collections/index.ts',
+  'collections-elements': 'src/services/collections/elements/index.ts',
   react: 'src/react/index.ts',
-  objects: 'src/objects/index.ts',
-  queues: 'src/queues/index.ts',
-  streams: 'src/streams/index.ts',
-  'streams-elements': 'src/streams/elements/index.ts',
-  management: 'src/management/index.ts',
-  'management-elements': 'src/management/elements/index.ts',
-  files: 'src/files/index.ts',
-  'files-worker': 'src/files/worker/index.ts',
-  drive: 'src/drive/index.ts',
-  'drive-elements': 'src/drive/elements/index.ts',
-  backup: 'src/backup/index.ts',
-  sites: 'src/sites/index.ts',
-  'sites-elements': 'src/sites/elements/index.ts',
-  cache: 'src/cache/index.ts',
-  grants: 'src/grants/index.ts',
+  objects: 'src/services/objects/index.ts',
+  queues: 'src/services/queues/index.ts',
+  streams: 'src/services/streams/index.ts',
+  'streams-elements': 'src/services/streams/elements/index.ts',
+  management: 'src/services/management/index.ts',
+  'management-elements': 'src/services/management/elements/index.ts',
+  files: 'src/services/files/index.ts',
+  'files-worker': 'src/services/files/worker/index.ts',
+  drive: 'src/apps/drive/index.ts',
+  'drive-elements': 'src/apps/drive/elements/index.ts',
+  backup: 'src/apps/backup/index.ts',
+  sites: 'src/apps/sites/index.ts',
+  'sites-elements': 'src/apps/sites/elements/index.ts',
+  cache: 'src/apps/cache/index.ts',
+  grants: 'src/apps/grants/index.ts',
 };
 
 /** The parts that are loaded before `join` resolves: see `src/runtime/load-to-join.ts`. */
 const JOIN_PARTS = [
-  'src/peer/keeping.ts',
+  'src/core/peer/keeping.ts',
   'src/runtime/link/simple-peer-link.ts',
   'src/api/joined.ts',
 ];
@@ -199,8 +199,8 @@ async function main({ out, isAnySizeFine }: Options): Promise<void> {
   buildDeclarations(Object.values(ENTRIES), join(out, 'types'));
   await buildForBundlers(out);
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
-  await bundleAsOne('tabring-streams', 'src/streams/elements/standalone.ts', out);
-  await bundleAsOne('tabring-files', 'src/sites/elements/standalone.ts', out);
+  await bundleAsOne('tabring-streams', 'src/services/streams/elements/standalone.ts', out);
+  await bundleAsOne('tabring-files', 'src/apps/sites/elements/standalone.ts', out);
   for (const [name, text] of await buildStaticFiles()) writeFileSync(join(out, name), text);
   await buildCommand('tabring-signaling', 'signaling/cli.ts', out);
   await buildCommand('tabring-member', 'member/bin.ts', out);

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { ROOT } from '../root.ts';
 
 /** A relative import in a declaration file. The compiler keeps the `.ts` of the source. */
@@ -16,17 +16,29 @@ export function buildDeclarations(entries: readonly string[], outDir: string): v
   const emitted = mkdtempSync(join(tmpdir(), 'tabring-types-'));
   try {
     emit(emitted);
-    const modules = new Set(entries.map(entry => relative('src', entry).replace(/\.ts$/, '')));
+    const modules = new Set(
+      entries.map(entry => posix.relative('src', entry).replace(/\.ts$/, '')),
+    );
     for (const module of modules) {
       const text = readFileSync(join(emitted, `${module}.d.ts`), 'utf8');
-      for (const [, , path = ''] of text.matchAll(IMPORT)) modules.add(join(dirname(module), path));
-      const file = join(outDir, `${module}.d.ts`);
+      const rewritten = text.replaceAll(IMPORT, (_, quote: string, path: string) => {
+        const imported = posix.join(module, '..', path);
+        modules.add(imported);
+        const target = posix.relative(posix.dirname(published(module)), published(imported));
+        return `${quote}${target.startsWith('.') ? '' : './'}${target}.js${quote}`;
+      });
+      const file = join(outDir, `${published(module)}.d.ts`);
       mkdirSync(dirname(file), { recursive: true });
-      writeFileSync(file, text.replaceAll(IMPORT, '$1$2.js$1'));
+      writeFileSync(file, rewritten);
     }
   } finally {
     rmSync(emitted, { recursive: true, force: true });
   }
+}
+
+/** The paths in `exports` of package.json are stable, so they leave out the folders that only group the source. */
+function published(module: string): string {
+  return module.replace(/^(core|services|apps)\//, '');
 }
 
 function emit(outDir: string): void {

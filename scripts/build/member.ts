@@ -1,15 +1,20 @@
 import { join } from 'node:path';
 import { build } from 'vite';
 import { LIBRARIES } from '../../member/libraries.ts';
+import tsconfig from '../../tsconfig.json' with { type: 'json' };
 import { ROOT } from '../root.ts';
 import { cachedBuild } from './cached-build.ts';
 import { inBuild } from './config.ts';
+
+function sourceOf(entry: keyof typeof tsconfig.compilerOptions.paths): string {
+  return tsconfig.compilerOptions.paths[entry].join();
+}
 
 /** `tabring` and the libraries are what an application's module imports; they share their code with `main`. */
 const ENTRIES = {
   main: join(ROOT, 'member/page/main.ts'),
   tabring: join(ROOT, 'src/index.ts'),
-  ...Object.fromEntries(LIBRARIES.map(name => [name, join(ROOT, `src/${name}/index.ts`)])),
+  ...Object.fromEntries(LIBRARIES.map(name => [name, join(ROOT, sourceOf(`tabring/${name}`))])),
 };
 
 /** Builds the files that the tabs of `tabring-member` load. */

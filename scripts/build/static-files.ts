@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { build, type Connect, type Plugin } from 'vite';
-import { BOOT_PAGE, SITE_WORKER } from '../../src/sites/host/protocol.ts';
+import { BOOT_PAGE, SITE_WORKER } from '../../src/apps/sites/host/protocol.ts';
 import { ROOT } from '../root.ts';
 
 /** The files that a web server must serve as they are, and how each is made. */
 const STATIC_FILES: Readonly<Record<string, () => Promise<string>>> = {
-  'tabring-worker.js': () => classicScript('src/files/worker/standalone.ts'),
-  [SITE_WORKER]: () => classicScript('src/sites/host/worker.ts'),
-  [BOOT_PAGE]: async () => bootPage(await classicScript('src/sites/host/boot.ts')),
+  'tabring-worker.js': () => classicScript('src/services/files/worker/standalone.ts'),
+  [SITE_WORKER]: () => classicScript('src/apps/sites/host/worker.ts'),
+  [BOOT_PAGE]: async () => bootPage(await classicScript('src/apps/sites/host/boot.ts')),
 };
 
 /** The host name of a site on this machine. */
@@ -79,7 +79,7 @@ export const WITH_STATIC_FILES: Plugin = {
   async generateBundle() {
     const ids = [...this.getModuleIds()];
     const isNeeded =
-      ids.some(id => id.endsWith('.html')) && ids.some(id => id.includes('/src/files/'));
+      ids.some(id => id.endsWith('.html')) && ids.some(id => id.includes('/src/services/files/'));
     for (const [fileName, source] of isNeeded ? await buildStaticFiles() : []) {
       this.emitFile({ type: 'asset', fileName, source });
     }

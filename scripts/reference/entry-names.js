@@ -4,7 +4,8 @@ import { Converter, ReflectionKind } from 'typedoc';
 export function load({ converter }) {
   converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const entry of project.getChildrenByKind(ReflectionKind.Module)) {
-      entry.name = entry.name === 'index' ? 'tabring' : `tabring/${entry.name}`;
+      const name = entry.name.replace(/^(services|apps)\//, '');
+      entry.name = name === 'index' ? 'tabring' : `tabring/${name}`;
     }
   });
 }

@@ -1,12 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { OptionDefaults } from 'typedoc';
 
-const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
+const tsconfig = JSON.parse(readFileSync(new URL('../../tsconfig.json', import.meta.url), 'utf8'));
 
-/** The source of every entry point that the package exports, so that a new one needs no change here. */
-const entryPoints = Object.values(manifest.exports).flatMap(({ types }) =>
-  types === undefined ? [] : [types.replace(/^\.\/dist\/types\/(.+)\.d\.ts$/, '../../src/$1.ts')],
-);
+/** The source of every entry point, so that a new one needs no change here. */
+const entryPoints = Object.values(tsconfig.compilerOptions.paths).map(([path]) => `../../${path}`);
 
 export default {
   name: 'tabring',

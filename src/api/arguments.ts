@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { DEPTH_MAX, decode, encode } from '../kernel/codec.ts';
-import { TabringError } from '../kernel/errors.ts';
-import { findFlaw } from '../kernel/flaw.ts';
-import type { PeerId, PeerRef } from '../kernel/machine.ts';
+import { DEPTH_MAX, decode, encode } from '../core/kernel/codec.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { findFlaw } from '../core/kernel/flaw.ts';
+import type { PeerId, PeerRef } from '../core/kernel/machine.ts';
 import {
   KEY_BYTES_MAX,
   peerId,
@@ -10,11 +10,11 @@ import {
   utf8Length,
   VALUE_BYTES_MAX,
   versionName,
-} from '../kernel/schema.ts';
-import type { Value } from '../kernel/value.ts';
-import { handlerName, PAYLOAD_BYTES_MAX } from '../messaging/mail-message.ts';
-import type { Priority } from '../peer/call-lanes.ts';
-import { RESERVED_KEY_PREFIX } from '../replication/lineage/lineage-tag.ts';
+} from '../core/kernel/schema.ts';
+import type { Value } from '../core/kernel/value.ts';
+import { handlerName, PAYLOAD_BYTES_MAX } from '../core/messaging/mail-message.ts';
+import type { Priority } from '../core/peer/call-lanes.ts';
+import { RESERVED_KEY_PREFIX } from '../core/replication/lineage/lineage-tag.ts';
 import { describeFlaw, describeSize } from './refused-value.ts';
 
 /** Default timeout of a call. */

@@ -1,6 +1,6 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Value } from '../kernel/value.ts';
-import type { MessagingResult } from '../messaging/messaging-contract.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Value } from '../core/kernel/value.ts';
+import type { MessagingResult } from '../core/messaging/messaging-contract.ts';
 import type { AskResult } from './messages.ts';
 
 /** Maps the reason for a missing answer to the error code that a request would reject with. */

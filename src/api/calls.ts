@@ -1,8 +1,8 @@
-import { TabringError } from '../kernel/errors.ts';
-import { assert } from '../kernel/machine.ts';
-import type { PeerOp, PeerResult } from '../peer/contract.ts';
-import { isDeletion } from '../peer/deletion-lane.ts';
-import type { RankedOp } from '../peer/peer-calls.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { assert } from '../core/kernel/machine.ts';
+import type { PeerOp, PeerResult } from '../core/peer/contract.ts';
+import { isDeletion } from '../core/peer/deletion-lane.ts';
+import type { RankedOp } from '../core/peer/peer-calls.ts';
 import type { Deferred } from '../runtime/wait.ts';
 import type { Session } from '../runtime/session-contract.ts';
 import { checkPriority, decodeValue } from './arguments.ts';

@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Tuning } from '../peer/tuning.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Tuning } from '../core/peer/tuning.ts';
 
 /**
  * The allowed range of each setting. Within them, peers of one ring with different settings neither suspect each

@@ -1,7 +1,7 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Gathered } from '../replication/lineage/gatherer.ts';
-import type { MissingPeer } from '../replication/lineage/unknown-slots.ts';
-import type { AbsenceReason } from '../replication/replica-contract.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Gathered } from '../core/replication/lineage/gatherer.ts';
+import type { MissingPeer } from '../core/replication/lineage/unknown-slots.ts';
+import type { AbsenceReason } from '../core/replication/replica-contract.ts';
 import { keepingPart } from '../runtime/driver.ts';
 import type { Session } from '../runtime/session-contract.ts';
 import { pause } from '../runtime/wait.ts';

@@ -1,5 +1,5 @@
-import type { PeerId } from '../kernel/machine.ts';
-import type { PeerEvent } from '../peer/contract.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { PeerEvent } from '../core/peer/contract.ts';
 import type { TraceEntry } from './events.ts';
 
 type Line = Required<Pick<TraceEntry, 'topic' | 'text' | 'data'>>;

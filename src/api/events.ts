@@ -1,8 +1,8 @@
-import type { TabringError, TabringErrorCode } from '../kernel/errors.ts';
-import type { PeerId, PeerRef } from '../kernel/machine.ts';
-import type { Value } from '../kernel/value.ts';
+import type { TabringError, TabringErrorCode } from '../core/kernel/errors.ts';
+import type { PeerId, PeerRef } from '../core/kernel/machine.ts';
+import type { Value } from '../core/kernel/value.ts';
 import type { AdoptionPhase } from '../runtime/adoption/adoption.ts';
-import type { CommitTrace } from '../transaction/transaction-contract.ts';
+import type { CommitTrace } from '../core/transaction/transaction-contract.ts';
 import type { RingStatus } from './snapshot.ts';
 
 /** The peer's status on its ring has changed. */

@@ -1,4 +1,4 @@
-import { TabringError } from '../kernel/errors.ts';
+import { TabringError } from '../core/kernel/errors.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { CALL_TIMEOUT_MS, checkTimeout } from './arguments.ts';
 import type { CallOptions } from './options.ts';

@@ -1,5 +1,5 @@
-import type { PeerId } from '../kernel/machine.ts';
-import type { Storable, Value } from '../kernel/value.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { Storable, Value } from '../core/kernel/value.ts';
 import type { Environment } from './environment.ts';
 import { MemberWatch, type MembersChangeEvent } from './member-watch.ts';
 import type { PeerMessageEvent, PublishResult } from './messages.ts';

@@ -1,4 +1,4 @@
-import { TabringError } from '../kernel/errors.ts';
+import { TabringError } from '../core/kernel/errors.ts';
 import type { Environment } from './environment.ts';
 import type { HandlerContext } from './messages.ts';
 

@@ -1,7 +1,7 @@
-import { CODEC_VERSION, decode } from '../kernel/codec.ts';
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { HandlerOutcome } from '../messaging/messaging-contract.ts';
+import { CODEC_VERSION, decode } from '../core/kernel/codec.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { HandlerOutcome } from '../core/messaging/messaging-contract.ts';
 import {
   checkFunction,
   checkHandlerName,

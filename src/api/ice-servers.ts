@@ -1,4 +1,4 @@
-import { TabringError } from '../kernel/errors.ts';
+import { TabringError } from '../core/kernel/errors.ts';
 import { IceCache, type IceLease } from '../runtime/bootstrap/ice-cache.ts';
 import { pageClock } from '../runtime/clock.ts';
 import { unlessAborted } from '../runtime/wait.ts';

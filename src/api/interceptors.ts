@@ -1,5 +1,5 @@
-import type { PeerId } from '../kernel/machine.ts';
-import type { Value } from '../kernel/value.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { Value } from '../core/kernel/value.ts';
 
 /** A request to a handler: `out` at the tab that sends it, `in` at the tab that answers it. */
 export interface InterceptedRequest {

@@ -1,6 +1,6 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Value } from '../kernel/value.ts';
-import { hash } from '../replication/content/hash.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Value } from '../core/kernel/value.ts';
+import { hash } from '../core/replication/content/hash.ts';
 
 /** The state of one key at one moment, for `Transaction.assume`. Plain data: it can be stored, or sent to other tabs. */
 export type KeyVersion = {

@@ -1,6 +1,6 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import { SENDER_COUNT_MAX, type Budget } from '../messaging/budgets.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import { SENDER_COUNT_MAX, type Budget } from '../core/messaging/budgets.ts';
 import { checkPeerId } from './arguments.ts';
 
 const RATES = new Set(['messagesPerSecond', 'bytesPerSecond']);

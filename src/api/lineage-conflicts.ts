@@ -1,6 +1,6 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Value } from '../kernel/value.ts';
-import type { OnLineageConflict } from '../replication/replica-contract.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Value } from '../core/kernel/value.ts';
+import type { OnLineageConflict } from '../core/replication/replica-contract.ts';
 import { decodeValue, encodeValue } from './arguments.ts';
 import { LineageConflictEvent, ProblemEvent } from './events.ts';
 

@@ -1,7 +1,7 @@
-import { TabringError } from '../kernel/errors.ts';
-import { assert, type PeerId } from '../kernel/machine.ts';
-import { overKey } from '../replication/lineage/lineage-tag.ts';
-import type { RingTerms } from '../ring/ring-message.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { assert, type PeerId } from '../core/kernel/machine.ts';
+import { overKey } from '../core/replication/lineage/lineage-tag.ts';
+import type { RingTerms } from '../core/ring/ring-message.ts';
 import { describe } from './arguments.ts';
 import type { CallOptions } from './options.ts';
 import type { SetPorts } from './sets.ts';

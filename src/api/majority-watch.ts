@@ -1,4 +1,4 @@
-import type { Absence } from '../replication/replica-contract.ts';
+import type { Absence } from '../core/replication/replica-contract.ts';
 import type { Clock } from '../runtime/clock.ts';
 
 /** Interval of the checks whether keys wait for peers that are away. */

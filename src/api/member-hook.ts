@@ -1,4 +1,4 @@
-import type { Peer } from '../peer/peer.ts';
+import type { Peer } from '../core/peer/peer.ts';
 import type { JoinOptions } from './options.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import type { Environment } from './environment.ts';
 
 /** Interval at which the members are listed while a group has listeners for them. */

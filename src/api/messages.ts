@@ -1,6 +1,6 @@
-import type { Id } from '../kernel/identifier.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { Value } from '../kernel/value.ts';
+import type { Id } from '../core/kernel/identifier.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { Value } from '../core/kernel/value.ts';
 
 /** A message from another peer's `send`, or from `publish` in a group. */
 export class PeerMessageEvent extends Event {

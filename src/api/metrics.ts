@@ -1,7 +1,7 @@
-import type { Id } from '../kernel/identifier.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { SenderMetrics } from '../messaging/budgets.ts';
-import type { Priority, QueueLoad } from '../peer/call-lanes.ts';
+import type { Id } from '../core/kernel/identifier.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { SenderMetrics } from '../core/messaging/budgets.ts';
+import type { Priority, QueueLoad } from '../core/peer/call-lanes.ts';
 
 /** Messages and their encoded size, in both directions. */
 export interface TrafficMetrics {

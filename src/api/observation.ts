@@ -1,16 +1,16 @@
-import { decode } from '../kernel/codec.ts';
-import { TabringError } from '../kernel/errors.ts';
-import type { Value } from '../kernel/value.ts';
-import type { PeerEvent, PeerOp, PeerResult } from '../peer/contract.ts';
+import { decode } from '../core/kernel/codec.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Value } from '../core/kernel/value.ts';
+import type { PeerEvent, PeerOp, PeerResult } from '../core/peer/contract.ts';
 import {
   OBSERVE_CONFIG,
   type ObservedAfter,
   type ObservedItem,
   type ObservedRows,
-} from '../replication/observation/observe-contract.ts';
-import type { ElementRange } from '../replication/content/partition-key.ts';
-import type { Version } from '../replication/content/version.ts';
-import type { KeyChange } from '../replication/observation/observed-commits.ts';
+} from '../core/replication/observation/observe-contract.ts';
+import type { ElementRange } from '../core/replication/content/partition-key.ts';
+import type { Version } from '../core/replication/content/version.ts';
+import type { KeyChange } from '../core/replication/observation/observed-commits.ts';
 import { keepingPart } from '../runtime/driver.ts';
 import { checkFunction, checkKey } from './arguments.ts';
 import type { CallOptions } from './options.ts';

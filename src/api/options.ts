@@ -1,7 +1,7 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Priority } from '../peer/call-lanes.ts';
-import type { PeerConfig } from '../peer/contract.ts';
-import type { Role } from '../ring/traits.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Priority } from '../core/peer/call-lanes.ts';
+import type { PeerConfig } from '../core/peer/contract.ts';
+import type { Role } from '../core/ring/traits.ts';
 import type { LocalLinksChoice, LocalLinksMode } from '../runtime/link/local-links.ts';
 import { checkPlatform } from '../runtime/platform.ts';
 import type { PeerStore } from '../runtime/store/peer-store.ts';

@@ -1,5 +1,5 @@
-import type { TabringError } from '../kernel/errors.ts';
-import type { Role } from '../ring/traits.ts';
+import type { TabringError } from '../core/kernel/errors.ts';
+import type { Role } from '../core/ring/traits.ts';
 import { openBootstrap } from '../runtime/bootstrap/open-bootstrap.ts';
 import { pageClock } from '../runtime/clock.ts';
 import type { ClosedNetwork } from '../runtime/closed-network.ts';

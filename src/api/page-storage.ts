@@ -1,4 +1,4 @@
-import { TabringError } from '../kernel/errors.ts';
+import { TabringError } from '../core/kernel/errors.ts';
 import { pageLocks } from '../runtime/page-locks.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { assert } from '../kernel/machine.ts';
-import type { Storable, Value } from '../kernel/value.ts';
-import type { RangeOptions } from '../replication/content/partition-page.ts';
+import { assert } from '../core/kernel/machine.ts';
+import type { Storable, Value } from '../core/kernel/value.ts';
+import type { RangeOptions } from '../core/replication/content/partition-page.ts';
 import { keepingPart } from '../runtime/driver.ts';
 import { checkPartitionName, decodeValue, encodeValue } from './arguments.ts';
 import type { Calls } from './calls.ts';

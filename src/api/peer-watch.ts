@@ -1,7 +1,7 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Id } from '../kernel/identifier.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { PeerEvent, PeerOp, PeerResult } from '../peer/contract.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Id } from '../core/kernel/identifier.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { PeerEvent, PeerOp, PeerResult } from '../core/peer/contract.ts';
 import { checkFunction, checkPeerId } from './arguments.ts';
 import type { Environment } from './environment.ts';
 import type { CallOptions } from './options.ts';

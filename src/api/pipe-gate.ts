@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import { refusePipe, type PipeLink } from '../runtime/link/pipe-link.ts';
 import { Part } from '../runtime/part.ts';
 import { checkFunction, checkHandlerName, checkPeerId } from './arguments.ts';

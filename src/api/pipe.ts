@@ -1,4 +1,4 @@
-import type { PeerId } from '../kernel/machine.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 
 /** `live` pipes are served before `bulk` pipes, which also slow down when they cause queues in the network. */
 export type PipePriority = 'live' | 'bulk';

@@ -1,6 +1,6 @@
-import type { TabringError } from '../kernel/errors.ts';
-import type { PeerConfig } from '../peer/contract.ts';
-import type { Role } from '../ring/traits.ts';
+import type { TabringError } from '../core/kernel/errors.ts';
+import type { PeerConfig } from '../core/peer/contract.ts';
+import type { Role } from '../core/ring/traits.ts';
 import type { PageLifecycleListener } from '../runtime/lifecycle/page-lifecycle.ts';
 import type { Session, SessionListener } from '../runtime/session-contract.ts';
 import type { OwnStore } from '../runtime/store/own-store.ts';

@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import { closedNetwork } from '../runtime/closed-network.ts';
 import { announceStore } from '../runtime/lifecycle/siblings.ts';
 import { checkBrowser } from '../runtime/platform.ts';

@@ -1,4 +1,4 @@
-import type { Value } from '../kernel/value.ts';
+import type { Value } from '../core/kernel/value.ts';
 
 /** One page of the rows of a partition. */
 export type RangePage<T = Value> = {

@@ -1,6 +1,6 @@
-import { DEPTH_MAX } from '../kernel/codec.ts';
-import { isBytes, type Flaw } from '../kernel/flaw.ts';
-import type { Value } from '../kernel/value.ts';
+import { DEPTH_MAX } from '../core/kernel/codec.ts';
+import { isBytes, type Flaw } from '../core/kernel/flaw.ts';
+import type { Value } from '../core/kernel/value.ts';
 
 type Path = readonly (string | number)[];
 

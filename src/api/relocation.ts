@@ -1,6 +1,6 @@
-import { TabringError } from '../kernel/errors.ts';
-import { SPACE, type Id } from '../kernel/identifier.ts';
-import { assert } from '../kernel/machine.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { SPACE, type Id } from '../core/kernel/identifier.ts';
+import { assert } from '../core/kernel/machine.ts';
 import { pause } from '../runtime/wait.ts';
 import { checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
 import { checkCall, giveUpAfter } from './give-up.ts';

@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import { LABEL_CHARS_MAX, ROLES, type Role } from '../ring/traits.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { LABEL_CHARS_MAX, ROLES, type Role } from '../core/ring/traits.ts';
 
 export function checkRole(given: unknown): Role {
   const role = ROLES.find(known => known === given);

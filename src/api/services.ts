@@ -1,15 +1,15 @@
-import { decode } from '../kernel/codec.ts';
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { Value } from '../kernel/value.ts';
-import type { MergeAnswers } from '../messaging/answer-sum.ts';
+import { decode } from '../core/kernel/codec.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { Value } from '../core/kernel/value.ts';
+import type { MergeAnswers } from '../core/messaging/answer-sum.ts';
 import type {
   MailFailure,
   MessagingEvent,
   MessagingOp,
   MessagingResult,
-} from '../messaging/messaging-contract.ts';
-import type { PeerEvent, PeerResult } from '../peer/contract.ts';
+} from '../core/messaging/messaging-contract.ts';
+import type { PeerEvent, PeerResult } from '../core/peer/contract.ts';
 import { MEDIA_BYTES_MAX } from '../runtime/link/link.ts';
 import {
   checkGroupName,

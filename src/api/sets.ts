@@ -1,8 +1,8 @@
-import { isBytes } from '../kernel/flaw.ts';
-import { assert } from '../kernel/machine.ts';
-import type { Storable, Value } from '../kernel/value.ts';
-import type { PeerOp, PeerResult } from '../peer/contract.ts';
-import { elementKey, setKey } from '../replication/content/set-key.ts';
+import { isBytes } from '../core/kernel/flaw.ts';
+import { assert } from '../core/kernel/machine.ts';
+import type { Storable, Value } from '../core/kernel/value.ts';
+import type { PeerOp, PeerResult } from '../core/peer/contract.ts';
+import { elementKey, setKey } from '../core/replication/content/set-key.ts';
 import { checkKey, decodeValue, encodeValue } from './arguments.ts';
 import type { CallOptions } from './options.ts';
 

@@ -1,5 +1,5 @@
-import type { Id } from '../kernel/identifier.ts';
-import type { PeerId, PeerRef } from '../kernel/machine.ts';
+import type { Id } from '../core/kernel/identifier.ts';
+import type { PeerId, PeerRef } from '../core/kernel/machine.ts';
 import type { PipeSnapshot } from './pipe.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { SurveyMember } from '../messaging/messaging-message.ts';
-import type { Peer } from '../peer/peer.ts';
+import type { SurveyMember } from '../core/messaging/messaging-message.ts';
+import type { Peer } from '../core/peer/peer.ts';
 import type { Session, SessionDriver } from '../runtime/session-contract.ts';
 import type { StorageState } from '../runtime/store/storage-meter.ts';
 import type { PipeSnapshot } from './pipe.ts';

@@ -1,7 +1,7 @@
-import { utf8Length } from '../kernel/schema.ts';
-import { partitionOf } from '../replication/content/partition-key.ts';
-import { BATCH_ROWS_MAX } from '../replication/locks/written.ts';
-import type { CommitItem } from '../transaction/transaction-contract.ts';
+import { utf8Length } from '../core/kernel/schema.ts';
+import { partitionOf } from '../core/replication/content/partition-key.ts';
+import { BATCH_ROWS_MAX } from '../core/replication/locks/written.ts';
+import type { CommitItem } from '../core/transaction/transaction-contract.ts';
 import { invalid } from './arguments.ts';
 
 type Row = readonly [element: string, value: Uint8Array];

@@ -1,6 +1,6 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { TransactionId } from '../replication/locks/plan.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { TransactionId } from '../core/replication/locks/plan.ts';
 
 /** Encodes a transaction's id and its managers as text, with which any peer can ask for the outcome. */
 export function nameOfTransaction(id: TransactionId, managers: readonly PeerId[]): string {

@@ -1,5 +1,5 @@
-import type { Storable, Value } from '../kernel/value.ts';
-import type { RangeOptions } from '../replication/content/partition-page.ts';
+import type { Storable, Value } from '../core/kernel/value.ts';
+import type { RangeOptions } from '../core/replication/content/partition-page.ts';
 import type { KeyVersion } from './key-version.ts';
 import type { CallOptions } from './options.ts';
 import type { RangePage } from './range-page.ts';

@@ -1,13 +1,13 @@
-import { conflictPauseMs } from '../kernel/conflict-pause.ts';
-import { TabringError } from '../kernel/errors.ts';
-import type { Value } from '../kernel/value.ts';
-import type { PeerOp, PeerResult } from '../peer/contract.ts';
-import type { Priority } from '../peer/call-lanes.ts';
-import type { CommitItem } from '../transaction/transaction-contract.ts';
-import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
-import { isItemOf } from '../replication/content/partition-key.ts';
-import type { RangeOptions, ReadRanges } from '../replication/content/partition-page.ts';
-import { contentOf, elementKey, setKey } from '../replication/content/set-key.ts';
+import { conflictPauseMs } from '../core/kernel/conflict-pause.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Value } from '../core/kernel/value.ts';
+import type { PeerOp, PeerResult } from '../core/peer/contract.ts';
+import type { Priority } from '../core/peer/call-lanes.ts';
+import type { CommitItem } from '../core/transaction/transaction-contract.ts';
+import { PLAN_ITEMS_MAX } from '../core/replication/locks/plan.ts';
+import { isItemOf } from '../core/replication/content/partition-key.ts';
+import type { RangeOptions, ReadRanges } from '../core/replication/content/partition-page.ts';
+import { contentOf, elementKey, setKey } from '../core/replication/content/set-key.ts';
 import { keepingPart } from '../runtime/driver.ts';
 import { pause } from '../runtime/wait.ts';
 import {

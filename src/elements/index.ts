@@ -1,6 +1,6 @@
 // Exported here for pages that load only this file.
 export { Tabring } from '../api/tabring.ts';
-export { TabringError } from '../kernel/errors.ts';
+export { TabringError } from '../core/kernel/errors.ts';
 // `<tab-ring>` first: elements inside it ask for their ring as soon as they are defined.
 export { TabRing } from './tab-ring/tab-ring.ts';
 export { RingReadyEvent } from './tab-ring/ring-ready-event.ts';

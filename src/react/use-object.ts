@@ -1,5 +1,11 @@
 import { useEffect, useRef, useState } from 'react';
-import type { AnyObject, FollowedObject, FollowOptions, Space, Target } from '../objects/index.ts';
+import type {
+  AnyObject,
+  FollowedObject,
+  FollowOptions,
+  Space,
+  Target,
+} from '../services/objects/index.ts';
 
 /**
  * The proxy and the state of an object; renders again when its state, host or fault changes. The ref may be created

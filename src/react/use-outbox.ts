@@ -1,5 +1,10 @@
 import { useCallback, useMemo, useSyncExternalStore } from 'react';
-import { outbox, Outbox, type OutboxState, type PartitionStore } from '../collections/index.ts';
+import {
+  outbox,
+  Outbox,
+  type OutboxState,
+  type PartitionStore,
+} from '../services/collections/index.ts';
 
 /** The pending and rejected actions of this browser; renders again when they change. Pass null while there is no ring. */
 export function useOutbox(ring: PartitionStore | null): OutboxState {

@@ -1,5 +1,5 @@
 import { useCallback, useSyncExternalStore } from 'react';
-import type { Member, Presence } from '../collections/index.ts';
+import type { Member, Presence } from '../services/collections/index.ts';
 
 const NOBODY: readonly never[] = [];
 

@@ -5,7 +5,7 @@ import {
   type Conditions,
   type Query,
   type RowsState,
-} from '../collections/index.ts';
+} from '../services/collections/index.ts';
 
 /**
  * The first rows of a query; renders again when they change. The query may be created on each render. Pass null

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'react';
-import { keepIdentity, type Collection, type RowsState } from '../collections/index.ts';
+import { keepIdentity, type Collection, type RowsState } from '../services/collections/index.ts';
 
 /** The result of `useSearch`. */
 export type SearchState<Row> = Omit<RowsState<Row>, 'pending' | 'isLocal'>;

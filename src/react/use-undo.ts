@@ -1,5 +1,5 @@
 import { useCallback, useSyncExternalStore } from 'react';
-import type { UndoManager, UndoState } from '../collections/index.ts';
+import type { UndoManager, UndoState } from '../services/collections/index.ts';
 
 const NOTHING: UndoState = { canUndo: false, canRedo: false };
 

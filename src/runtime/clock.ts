@@ -1,4 +1,4 @@
-import { TIMER_SLACK } from '../kernel/machine.ts';
+import { TIMER_SLACK } from '../core/kernel/machine.ts';
 import { inNextTask } from './next-task.ts';
 
 /** Time and timers for a driver. */

@@ -2,8 +2,8 @@ import { hmac } from '@noble/hashes/hmac.js';
 import { scryptAsync } from '@noble/hashes/scrypt.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { encode } from '../kernel/codec.ts';
-import type { Value } from '../kernel/value.ts';
+import { encode } from '../core/kernel/codec.ts';
+import type { Value } from '../core/kernel/value.ts';
 import type { LinkSecret } from './greeting.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import type { Bootstrap, Contact } from './bootstrap/bootstrap.ts';
 import { NoRoute } from './bootstrap/no-route.ts';
 import { pause } from './wait.ts';

@@ -1,8 +1,14 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { PeerMessage } from '../peer/protocol.ts';
-import { Peer } from '../peer/peer.ts';
-import type { PeerConfig, PeerEffect, PeerEvent, PeerInput, PeerOp } from '../peer/contract.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { PeerMessage } from '../core/peer/protocol.ts';
+import { Peer } from '../core/peer/peer.ts';
+import type {
+  PeerConfig,
+  PeerEffect,
+  PeerEvent,
+  PeerInput,
+  PeerOp,
+} from '../core/peer/contract.ts';
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
 import type { IceServers, Link } from './link/link.ts';
@@ -13,12 +19,12 @@ import { Part } from './part.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { PeerLinks, type Negotiate } from './peer-links.ts';
 import { isOnDemand, type PeerStore, type StoreImage } from './store/peer-store.ts';
-import { WriteGate } from '../peer/write-gate.ts';
+import { WriteGate } from '../core/peer/write-gate.ts';
 import { PageGateStore } from './store/gate-store.ts';
 import type { LinkTraffic, Traffic } from './traffic.ts';
 
 /** The code that keeps replicas: a peer needs it only once it has a place. */
-export const keepingPart = new Part(() => import('../peer/keeping.ts'));
+export const keepingPart = new Part(() => import('../core/peer/keeping.ts'));
 
 /**
  * After this long without a step another page may be running the peer: data that it has read and not yet sent could

@@ -1,7 +1,7 @@
-import { TabringError } from '../kernel/errors.ts';
-import { randomId } from '../kernel/identifier.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import { parsePlace, PLACE_KEY } from '../peer/place.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { randomId } from '../core/kernel/identifier.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import { parsePlace, PLACE_KEY } from '../core/peer/place.ts';
 import type { AdoptedPeer } from './adoption/adopted-peer.ts';
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
 import type { Clock } from './clock.ts';

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { decode, encode } from '../kernel/codec.ts';
-import { TabringError, type TabringErrorCode } from '../kernel/errors.ts';
-import { count, peerId, versionName } from '../kernel/schema.ts';
-import type { Value } from '../kernel/value.ts';
+import { decode, encode } from '../core/kernel/codec.ts';
+import { TabringError, type TabringErrorCode } from '../core/kernel/errors.ts';
+import { count, peerId, versionName } from '../core/kernel/schema.ts';
+import type { Value } from '../core/kernel/value.ts';
 import { PAGE_ID_PATTERN } from './bootstrap/page-id.ts';
 import type { Clock } from './clock.ts';
 import type { Link } from './link/link.ts';

@@ -1,9 +1,9 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { Id } from '../kernel/identifier.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { PeerEvent } from '../peer/contract.ts';
-import type { PeerPlace } from '../peer/place.ts';
-import type { RingTerms } from '../ring/ring-message.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Id } from '../core/kernel/identifier.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { PeerEvent } from '../core/peer/contract.ts';
+import type { PeerPlace } from '../core/peer/place.ts';
+import type { RingTerms } from '../core/ring/ring-message.ts';
 import { pageLocks } from './page-locks.ts';
 import { PeerDriver, type PagePeerOptions } from './driver.ts';
 import { LifeLocks } from './lifecycle/life-locks.ts';

@@ -1,4 +1,4 @@
-import type { PeerEvent, PeerInput, PeerOp, PeerResult } from '../peer/contract.ts';
+import type { PeerEvent, PeerInput, PeerOp, PeerResult } from '../core/peer/contract.ts';
 
 /**
  * `notBegun`: the peer stopped before it had begun the call. Null: it stopped during the call, whose outcome is

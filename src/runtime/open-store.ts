@@ -1,4 +1,4 @@
-import type { StoredRecords } from '../peer/records.ts';
+import type { StoredRecords } from '../core/peer/records.ts';
 import { keepingPart } from './driver.ts';
 import { Slices } from './slices.ts';
 import { supersededError } from './store/peer-database.ts';

@@ -1,5 +1,5 @@
-import { bundle, sizeInBundle } from '../kernel/bundle.ts';
-import type { PeerId } from '../kernel/machine.ts';
+import { bundle, sizeInBundle } from '../core/kernel/bundle.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import { inNextTask } from './next-task.ts';
 
 /** Maximum size of a bundle, so that it fits into one frame; a larger message is sent alone. */

@@ -1,4 +1,4 @@
-import type { PeerId } from '../kernel/machine.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import { createMemoryLinks } from './link/memory-link.ts';
 import { Switchboard } from './link/switchboard.ts';
 import type { PeerDriver } from './driver.ts';

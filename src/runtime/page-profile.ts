@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { peerId, quantity } from '../kernel/schema.ts';
-import { traits, type Profile, type Role, type Tenure } from '../ring/traits.ts';
+import { peerId, quantity } from '../core/kernel/schema.ts';
+import { traits, type Profile, type Role, type Tenure } from '../core/ring/traits.ts';
 
 const browserRecord = v.object({
   browser: traits.entries.browser,

@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import { assert } from '../kernel/machine.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { assert } from '../core/kernel/machine.ts';
 
 /**
  * A part of the library that is loaded once, when it is needed. It is a separate file if the application's bundler,

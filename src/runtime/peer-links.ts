@@ -1,10 +1,10 @@
-import { TabringError } from '../kernel/errors.ts';
-import { unbundle } from '../kernel/bundle.ts';
-import type { PeerId, SessionId } from '../kernel/machine.ts';
-import { BulkQueue } from '../peer/bulk-queue.ts';
-import type { PeerInput } from '../peer/contract.ts';
-import type { Evidence } from '../ring/failure-detector.ts';
-import { encodeMessage, isReply, type PeerMessage } from '../peer/protocol.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { unbundle } from '../core/kernel/bundle.ts';
+import type { PeerId, SessionId } from '../core/kernel/machine.ts';
+import { BulkQueue } from '../core/peer/bulk-queue.ts';
+import type { PeerInput } from '../core/peer/contract.ts';
+import type { Evidence } from '../core/ring/failure-detector.ts';
+import { encodeMessage, isReply, type PeerMessage } from '../core/peer/protocol.ts';
 import type { Clock } from './clock.ts';
 import { greet, type Greeting, type LinkSecret } from './greeting.ts';
 import type {

@@ -1,4 +1,4 @@
-import { TabringError } from '../kernel/errors.ts';
+import { TabringError } from '../core/kernel/errors.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
 
 /** Throws `unsupported` in a browser that lacks one of the newest platform features that tabring uses. */

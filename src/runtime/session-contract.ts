@@ -1,6 +1,6 @@
-import type { TabringError } from '../kernel/errors.ts';
-import type { PeerId } from '../kernel/machine.ts';
-import type { PeerEvent } from '../peer/contract.ts';
+import type { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
+import type { PeerEvent } from '../core/peer/contract.ts';
 import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
 import type { PeerDriver } from './driver.ts';
 import type { PipeLink } from './link/pipe-link.ts';

@@ -1,5 +1,5 @@
-import { TabringError } from '../kernel/errors.ts';
-import type { PeerEvent } from '../peer/contract.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerEvent } from '../core/peer/contract.ts';
 import { Adoption, type AdoptionConfig, type Hosted } from './adoption/adoption.ts';
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
 import { pageLocks } from './page-locks.ts';

@@ -52,7 +52,11 @@ export {
   type ListTransaction,
   type TransactionOutcome,
 } from './checkers/list-history.ts';
-export { ListPlanner, type ListPlan, type ListPlanOptions } from './workloads/list-planner.ts';
+export {
+  ListPlanner,
+  type ListPlan,
+  type ListPlanOptions,
+} from './verify/workloads/list-planner.ts';
 export {
   checkBank,
   drawBankPlan,
@@ -62,7 +66,7 @@ export {
   type BankReport,
   type BankTransaction,
   type BankViolation,
-} from './workloads/bank.ts';
+} from './verify/workloads/bank.ts';
 export {
   checkSets,
   SetPlanner,
@@ -72,35 +76,35 @@ export {
   type SetReport,
   type SetValue,
   type SetViolation,
-} from './workloads/value-sets.ts';
+} from './verify/workloads/value-sets.ts';
 export { checkRanges, type RangeOp, type RangeTransaction } from './checkers/range-history.ts';
 export { AimedCrashes } from './faults/aimed-crashes.ts';
 export {
   exploreCommit,
   type CommitExplorerOptions,
   type CommitExplorerReport,
-} from './explorers/commit-explorer.ts';
+} from './verify/explorers/commit-explorer.ts';
 export {
   COMMIT_SCENARIOS,
   exploreCommitOrders,
   replayCommitOrder,
   type CommitOrdersOptions,
   type CommitScenario,
-} from './explorers/commit-orders.ts';
+} from './verify/explorers/commit-orders.ts';
 export { LossGuard } from './faults/loss-guard.ts';
 export { RegisterHistory, type Outcome, type Recorded } from './checkers/register-history.ts';
-export { RegisterWorkload, type RegisterOptions } from './workloads/register-workload.ts';
+export { RegisterWorkload, type RegisterOptions } from './verify/workloads/register-workload.ts';
 export { cellFaults, replicaFaults, transactionFaults } from './checkers/replica-checks.ts';
 export { ReplicaWatch, type KeptSlot } from './checkers/replica-watch.ts';
-export { BroadcastWorkload } from './workloads/broadcast-workload.ts';
+export { BroadcastWorkload } from './verify/workloads/broadcast-workload.ts';
 export {
   runSimulated,
   type ReadValues,
   type SimulatedTransaction,
   type TransactionEnd,
 } from './world/simulated-transaction.ts';
-export { TransactionWorkload } from './workloads/transaction-workload.ts';
-export { LookupWorkload, Tally, type Workload } from './workloads/workload.ts';
+export { TransactionWorkload } from './verify/workloads/transaction-workload.ts';
+export { LookupWorkload, Tally, type Workload } from './verify/workloads/workload.ts';
 export {
   FINGER_MS_MAX,
   HEAL_MS_MAX,
@@ -109,10 +113,10 @@ export {
   type OverlayReport,
   type OverlayRunOptions,
   type WorkloadName,
-} from './workloads/overlay-run.ts';
-export { runLoad, type LoadReport, type LoadRunOptions } from './workloads/load-run.ts';
+} from './verify/workloads/overlay-run.ts';
+export { runLoad, type LoadReport, type LoadRunOptions } from './verify/workloads/load-run.ts';
 export { PAGES, type ProcessorOptions } from './world/processors.ts';
-export { shrinkRun, type Shrunk } from './workloads/shrink.ts';
+export { shrinkRun, type Shrunk } from './verify/workloads/shrink.ts';
 export {
   explore,
   EXPLORE_SCENARIOS,
@@ -120,7 +124,7 @@ export {
   type ExploreOptions,
   type ExploreReport,
   type ExploreScenario,
-} from './explorers/explorer.ts';
+} from './verify/explorers/explorer.ts';
 export {
   exploreViews,
   VIEW_SCENARIOS,
@@ -129,18 +133,18 @@ export {
   type ViewExploreOptions,
   type ViewExploreReport,
   type ViewScenario,
-} from './explorers/view-explorer.ts';
+} from './verify/explorers/view-explorer.ts';
 export {
   runAvailability,
   type AvailabilityOptions,
   type AvailabilityReport,
-} from './workloads/availability-run.ts';
+} from './verify/workloads/availability-run.ts';
 export { Random } from './world/random.ts';
 export { type CrashedWrites } from './world/simulated-disk.ts';
 export { stormLayout, type BlockLayout, type SimulatedBlocks } from './world/simulated-blocks.ts';
 export { SimulatedStore, type SimulatedImage, type WriteOutcome } from './world/simulated-store.ts';
-export type { PeerEvent, PeerOp, PeerResult } from '../peer/contract.ts';
-export type { PeerMessage } from '../peer/protocol.ts';
-export type { RegisterResult } from '../replication/content/register-client.ts';
-export { SPACE, idOf, type Id } from '../kernel/identifier.ts';
-export type { PeerId, PeerRef } from '../kernel/machine.ts';
+export type { PeerEvent, PeerOp, PeerResult } from '../core/peer/contract.ts';
+export type { PeerMessage } from '../core/peer/protocol.ts';
+export type { RegisterResult } from '../core/replication/content/register-client.ts';
+export { SPACE, idOf, type Id } from '../core/kernel/identifier.ts';
+export type { PeerId, PeerRef } from '../core/kernel/machine.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../src/api/arguments.ts';
 import { encodeElement } from '../../src/api/sets.ts';
 import { TabringError, type PeerId, type Value } from '../../src/index.ts';
-import { overKey } from '../../src/replication/lineage/lineage-tag.ts';
+import { overKey } from '../../src/core/replication/lineage/lineage-tag.ts';
 
 /** Returns what the error says. */
 function refuses(run: () => unknown, what: string): string {

@@ -7,7 +7,7 @@ async function pair(): Promise<[Tabring, Tabring]> {
   return [first, await join({ network: first.network })];
 }
 
-/** The hooks in a real page. `test/scenario/hooks.sim.test.ts` has the cases that need faults or time. */
+/** The hooks in a real page. `test/core/scenario/hooks.sim.test.ts` has the cases that need faults or time. */
 describe('the hooks for layers', function () {
   this.timeout(30_000);
   afterEach(leaveAll);

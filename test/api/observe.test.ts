@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { type Tabring, TabringError, type Value } from '../../src/index.ts';
 import { Observations } from '../../src/api/observation.ts';
-import { encode } from '../../src/kernel/codec.ts';
-import type { PeerId } from '../../src/kernel/machine.ts';
+import { encode } from '../../src/core/kernel/codec.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { join, leaveAll } from './rings.ts';
 
 function codeOf(act: () => unknown): string {

@@ -1,5 +1,5 @@
-import type { PeerRef } from '../../src/kernel/machine.ts';
-import type { CommitStep, CommitTrace } from '../../src/transaction/transaction-contract.ts';
+import type { PeerRef } from '../../src/core/kernel/machine.ts';
+import type { CommitStep, CommitTrace } from '../../src/core/transaction/transaction-contract.ts';
 
 export interface CommitOptions {
   readonly counter?: number;

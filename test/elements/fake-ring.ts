@@ -9,11 +9,11 @@ import {
 import type { ReplicaSnapshot, RingMember, RingSnapshot } from '../../src/api/snapshot.ts';
 import type { CallOptions } from '../../src/api/options.ts';
 import type { Tabring, TabringEventMap } from '../../src/api/tabring.ts';
-import type { TabringError } from '../../src/kernel/errors.ts';
-import type { Id } from '../../src/kernel/identifier.ts';
-import type { PeerId } from '../../src/kernel/machine.ts';
-import type { Value } from '../../src/kernel/value.ts';
-import type { CommitTrace } from '../../src/transaction/transaction-contract.ts';
+import type { TabringError } from '../../src/core/kernel/errors.ts';
+import type { Id } from '../../src/core/kernel/identifier.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
+import type { Value } from '../../src/core/kernel/value.ts';
+import type { CommitTrace } from '../../src/core/transaction/transaction-contract.ts';
 import { ownerOf, randomRing, replicasOf } from './fixtures.ts';
 
 /** An object with the shape of a `Tabring` that does as it is told and counts what it is asked. */

@@ -1,5 +1,5 @@
-import { distance, idOf, SPACE, toId, type Id } from '../../src/kernel/identifier.ts';
-import type { PeerId, PeerRef } from '../../src/kernel/machine.ts';
+import { distance, idOf, SPACE, toId, type Id } from '../../src/core/kernel/identifier.ts';
+import type { PeerId, PeerRef } from '../../src/core/kernel/machine.ts';
 import type { LinkSnapshot, ReplicaSnapshot, RingSnapshot } from '../../src/api/snapshot.ts';
 
 /** Mulberry32: numbers in `[0, 1)` that repeat from a seed. */

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { SPACE, type Id } from '../../src/kernel/identifier.ts';
+import { SPACE, type Id } from '../../src/core/kernel/identifier.ts';
 import {
   angleOf,
   arcPath,

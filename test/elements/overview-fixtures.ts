@@ -1,6 +1,6 @@
-import { SPACE } from '../../src/kernel/identifier.ts';
+import { SPACE } from '../../src/core/kernel/identifier.ts';
 import type { OverviewPeer, RingOverview } from '../../src/elements/index.ts';
-import type { PeerId } from '../../src/kernel/machine.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { ref } from './fixtures.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { RingLog, RingStatusElement } from '../../src/elements/index.ts';
 import { TraceEvent, type TraceData } from '../../src/api/events.ts';
-import { TabringError } from '../../src/kernel/errors.ts';
+import { TabringError } from '../../src/core/kernel/errors.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRing } from './fixtures.ts';
 import { all, one, Playground, textOf, until } from './helpers.ts';

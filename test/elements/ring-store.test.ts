@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { RingStore, type KeySelectEvent, type KeysChangeEvent } from '../../src/elements/index.ts';
 import { formatValue } from '../../src/elements/shared/format-value.ts';
-import { TabringError } from '../../src/kernel/errors.ts';
+import { TabringError } from '../../src/core/kernel/errors.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, press, textOf, until } from './helpers.ts';
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { RingTransaction } from '../../src/elements/index.ts';
 import { tellCommit } from '../../src/elements/ring-transaction/commit-story.ts';
 import { SimulatedRing } from '../../src/elements/simulation.ts';
-import type { PeerId } from '../../src/kernel/machine.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { commitOf } from './commit-fixtures.ts';
 import { FakeRing } from './fake-ring.ts';

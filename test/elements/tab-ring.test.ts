@@ -8,7 +8,7 @@ import {
   type RingReadyEvent,
   type TabRing,
 } from '../../src/elements/index.ts';
-import { TabringError } from '../../src/kernel/errors.ts';
+import { TabringError } from '../../src/core/kernel/errors.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, textOf, until } from './helpers.ts';
 

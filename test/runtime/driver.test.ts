@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import type { Id } from '../../src/kernel/identifier.ts';
-import type { PeerEvent } from '../../src/peer/contract.ts';
+import type { Id } from '../../src/core/kernel/identifier.ts';
+import type { PeerEvent } from '../../src/core/peer/contract.ts';
 import type { Clock } from '../../src/runtime/clock.ts';
 import { keepingPart, PeerDriver, type CallResult } from '../../src/runtime/driver.ts';
 import { LifeLocks } from '../../src/runtime/lifecycle/life-locks.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { PeerId } from '../../src/kernel/machine.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { closedNetwork } from '../../src/runtime/closed-network.ts';
 import { pageClock } from '../../src/runtime/clock.ts';
 import { greet, type Greeting, type LinkSecret } from '../../src/runtime/greeting.ts';

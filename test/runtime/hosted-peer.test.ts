@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import type { Id } from '../../src/kernel/identifier.ts';
-import type { PeerConfig } from '../../src/peer/contract.ts';
+import type { Id } from '../../src/core/kernel/identifier.ts';
+import type { PeerConfig } from '../../src/core/peer/contract.ts';
 import { pageClock } from '../../src/runtime/clock.ts';
 import { HostedPeer } from '../../src/runtime/hosted-peer.ts';
 import { PagePeers } from '../../src/runtime/page-peers.ts';

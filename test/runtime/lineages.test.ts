@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { settleConflicts } from '../../src/api/lineage-conflicts.ts';
 import type { LineageConflictEvent } from '../../src/api/events.ts';
 import { decodeValue, encodeValue } from '../../src/api/arguments.ts';
-import type { PeerOp, PeerResult } from '../../src/peer/contract.ts';
+import type { PeerOp, PeerResult } from '../../src/core/peer/contract.ts';
 import type { Bootstrap, Contact, Introduction } from '../../src/runtime/bootstrap/bootstrap.ts';
 import { newPageId } from '../../src/runtime/bootstrap/page-id.ts';
 import { pageClock } from '../../src/runtime/clock.ts';

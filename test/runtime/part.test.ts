@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { TabringError } from '../../src/kernel/errors.ts';
+import { TabringError } from '../../src/core/kernel/errors.ts';
 import { Part } from '../../src/runtime/part.ts';
 
 describe('Part', () => {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { encode } from '../../src/kernel/codec.ts';
-import type { PeerId } from '../../src/kernel/machine.ts';
-import type { PeerInput } from '../../src/peer/contract.ts';
-import { decodeMessage } from '../../src/peer/protocol.ts';
+import { encode } from '../../src/core/kernel/codec.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
+import type { PeerInput } from '../../src/core/peer/contract.ts';
+import { decodeMessage } from '../../src/core/peer/protocol.ts';
 import type { Clock } from '../../src/runtime/clock.ts';
 import type { LifeLocks } from '../../src/runtime/lifecycle/life-locks.ts';
 import { createMemoryLinks } from '../../src/runtime/link/memory-link.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { builtCommand } from '../runner/built.ts';
-import { ROOT } from '../runner/files.ts';
+import { builtCommand } from '../support/runner/built.ts';
+import { ROOT } from '../support/runner/files.ts';
 
-const COMMAND = await builtCommand('src/simulation/cli.ts');
+const COMMAND = await builtCommand('src/simulation/verify/cli.ts');
 
 function explore(...args: string[]) {
   const command = [COMMAND, '--explore-views', ...args];

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../scale.ts';
-import { builtCommand } from '../runner/built.ts';
-import { ROOT } from '../runner/files.ts';
+import { ONLY_LONG } from '../support/scale.ts';
+import { builtCommand } from '../support/runner/built.ts';
+import { ROOT } from '../support/runner/files.ts';
 
-const COMMAND = await builtCommand('src/simulation/cli.ts');
+const COMMAND = await builtCommand('src/simulation/verify/cli.ts');
 
 function simulate(...args: string[]) {
   const command = [COMMAND, ...args];

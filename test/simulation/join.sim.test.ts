@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { collection, importFile, Presence, sql } from '../../src/collections/index.ts';
+import { collection, importFile, Presence, sql } from '../../src/services/collections/index.ts';
 import { Tabring, type JoinOptions } from '../../src/index.ts';
 import { Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
 

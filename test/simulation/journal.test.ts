@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { expect } from 'chai';
 import fc from 'fast-check';
-import type { Change, StoreTable } from '../../src/kernel/machine.ts';
-import type { Value } from '../../src/kernel/value.ts';
+import type { Change, StoreTable } from '../../src/core/kernel/machine.ts';
+import type { Value } from '../../src/core/kernel/value.ts';
 import { decodeBlock, encodeBlock, type BlockRow } from '../../src/runtime/store/blocks.ts';
 import { LAYOUT, type Layout } from '../../src/runtime/store/journal.ts';
 import type { Loaded } from '../../src/runtime/store/load-records.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import type { PeerId } from '../../src/kernel/machine.ts';
-import type { PeerInput } from '../../src/peer/contract.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
+import type { PeerInput } from '../../src/core/peer/contract.ts';
 import { Bandwidth } from '../../src/simulation/world/bandwidth.ts';
 import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 import { LinkLayer, type LinkEnd } from '../../src/simulation/world/link-layer.ts';

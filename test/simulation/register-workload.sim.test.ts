@@ -9,8 +9,8 @@ import {
   type PeerMessage,
   type PeerResult,
 } from '../../src/simulation/index.ts';
-import { seeds } from '../scale.ts';
-import { anyone, bytes, get, grow, put, settle } from '../scenario/helpers.ts';
+import { seeds } from '../support/scale.ts';
+import { anyone, bytes, get, grow, put, settle } from '../core/scenario/helpers.ts';
 
 const RUN: OverlayRunOptions = {
   nodes: 8,

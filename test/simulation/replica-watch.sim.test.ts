@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { SlotView } from '../../src/replication/replica-contract.ts';
+import type { SlotView } from '../../src/core/replication/replica-contract.ts';
 import {
   LossGuard,
   ReplicaWatch,
@@ -7,7 +7,7 @@ import {
   type SimulatedPeer,
   type Violation,
 } from '../../src/simulation/index.ts';
-import { anyone, put, settle } from '../scenario/helpers.ts';
+import { anyone, put, settle } from '../core/scenario/helpers.ts';
 
 /** A ring that is watched, and in which one can make a peer's records look otherwise. */
 function watched(count: number) {

@@ -1,14 +1,14 @@
 import { expect } from 'chai';
-import { TabringError } from '../../src/kernel/errors.ts';
-import type { Change, Durability, PeerId } from '../../src/kernel/machine.ts';
-import type { PeerMessage } from '../../src/peer/protocol.ts';
+import { TabringError } from '../../src/core/kernel/errors.ts';
+import type { Change, Durability, PeerId } from '../../src/core/kernel/machine.ts';
+import type { PeerMessage } from '../../src/core/peer/protocol.ts';
 import { copyChanges, copyValue } from '../../src/runtime/store/changes.ts';
 import type { PeerStore, StoreImage } from '../../src/runtime/store/peer-store.ts';
 import { WriteQueue } from '../../src/runtime/store/write-queue.ts';
 import { Random } from '../../src/simulation/index.ts';
 import { SimulatedDisk, type CrashedWrites } from '../../src/simulation/world/simulated-disk.ts';
 import { SimulatedStore } from '../../src/simulation/world/simulated-store.ts';
-import { put, runStoreConformance } from '../conformance/store.ts';
+import { put, runStoreConformance } from '../support/conformance/store.ts';
 
 /** A simulated store as a tab would use it: one that knows promises, and copies. */
 class SimulatedPeerStore implements PeerStore {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { runOverlay } from '../../src/simulation/index.ts';
-import { seeds } from '../scale.ts';
+import { seeds } from '../support/scale.ts';
 
 /**
  * Goal: what no scenario thought of. Method: lists under transactions in storms of all faults, with

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { TabringError } from '../../src/kernel/errors.ts';
+import { TabringError } from '../../src/core/kernel/errors.ts';
 import {
   checkSets,
   Random,

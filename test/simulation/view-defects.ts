@@ -1,5 +1,5 @@
-import type { ReplicaRequest } from '../../src/replication/replica-message.ts';
-import type { SlotView } from '../../src/replication/replica-contract.ts';
+import type { ReplicaRequest } from '../../src/core/replication/replica-message.ts';
+import type { SlotView } from '../../src/core/replication/replica-contract.ts';
 import type { ViewDefect } from '../../src/simulation/index.ts';
 
 /** The promise is made, and not kept through a restart. */

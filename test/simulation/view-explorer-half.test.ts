@@ -20,7 +20,7 @@ const HALF: ViewExploreOptions = {
 
 /**
  * Goal: the senior's half, goodbyes and majorities never choose two views for one epoch. Method: the states of small
- * worlds in which any owner may take half of the cells for vanished. `test/mutation/seniors-half.ts` has more defects.
+ * worlds in which any owner may take half of the cells for vanished. `test/project/mutation/seniors-half.ts` has more defects.
  */
 describe("the explorer of view changes, with the senior's half", function () {
   this.timeout(120_000);

@@ -5,7 +5,7 @@ import {
   type ViewExploreOptions,
 } from '../../src/simulation/index.ts';
 import * as defects from './view-defects.ts';
-import { seeds } from '../scale.ts';
+import { seeds } from '../support/scale.ts';
 
 const VIEWS: ViewExploreOptions = {
   scenario: 'same',

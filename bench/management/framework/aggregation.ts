@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { QueryResult } from '../../../src/management/index.ts';
+import type { QueryResult } from '../../../src/services/management/index.ts';
 import { until, withTabs } from './tabs.ts';
 
 const QUERY_COUNT = 32;

@@ -4,7 +4,7 @@ import {
   type JournalEntry,
   type ManageOptions,
   type Manager,
-} from '../../../src/management/index.ts';
+} from '../../../src/services/management/index.ts';
 import { withTabs } from './tabs.ts';
 
 const DURATION_MS = 420_000;

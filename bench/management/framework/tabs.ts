@@ -1,4 +1,8 @@
-import { manage, type ManageOptions, type Manager } from '../../../src/management/index.ts';
+import {
+  manage,
+  type ManageOptions,
+  type Manager,
+} from '../../../src/services/management/index.ts';
 import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
 
 export const JOIN = { network: 'managed', role: 'member' } as const;

@@ -1,4 +1,4 @@
-import type { ManageOptions, Manager } from '../../../src/management/index.ts';
+import type { ManageOptions, Manager } from '../../../src/services/management/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 import { followSteps, rules, type OuterSteps, type Variants } from './hotel.ts';
 import { withTabs } from './tabs.ts';

@@ -1,6 +1,6 @@
 import { Tabring } from '../../../src/index.ts';
-import { manage, type Manager } from '../../../src/management/index.ts';
-import { objects } from '../../../src/objects/index.ts';
+import { manage, type Manager } from '../../../src/services/management/index.ts';
+import { objects } from '../../../src/services/objects/index.ts';
 import { Counter } from '../counter.ts';
 import { withOnly } from '../policy.ts';
 

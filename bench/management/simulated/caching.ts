@@ -1,4 +1,4 @@
-import type { CachingSettings } from '../../../src/management/index.ts';
+import type { CachingSettings } from '../../../src/services/management/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
 import { World } from './world.ts';
 

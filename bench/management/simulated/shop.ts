@@ -1,5 +1,5 @@
-import type { DeploymentDescription } from '../../../src/management/index.ts';
-import { RingObject } from '../../../src/objects/index.ts';
+import type { DeploymentDescription } from '../../../src/services/management/index.ts';
+import { RingObject } from '../../../src/services/objects/index.ts';
 
 /** The error of an order that a sick part has refused. */
 export const JAMMED = 'the payment part is jammed';

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
-import type { PolicyPatch } from '../../../src/management/index.ts';
-import { refTo } from '../../../src/objects/index.ts';
+import type { PolicyPatch } from '../../../src/services/management/index.ts';
+import { refTo } from '../../../src/services/objects/index.ts';
 import {
   FAULT_KINDS,
   FaultPlayer,

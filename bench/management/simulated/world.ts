@@ -5,13 +5,13 @@ import {
   type ManageOptions,
   type Manager,
   type PolicyPatch,
-} from '../../../src/management/index.ts';
+} from '../../../src/services/management/index.ts';
 import {
   objects,
   ObjectsError,
   type Space,
   type SpaceOptions,
-} from '../../../src/objects/index.ts';
+} from '../../../src/services/objects/index.ts';
 import {
   Simulation,
   type SimulatedJoinOptions,

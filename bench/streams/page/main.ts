@@ -1,12 +1,12 @@
 /* A page that publishes the test picture or watches it, and records what it shows and plays. */
 import { Tabring, type JoinOptions } from '../../../src/index.ts';
-import { publish, testPicture, watch } from '../../../src/streams/index.ts';
+import { publish, testPicture, watch } from '../../../src/services/streams/index.ts';
 import type {
   Broadcast,
   BroadcastSettings,
   Player,
   WatchOptions,
-} from '../../../src/streams/index.ts';
+} from '../../../src/services/streams/index.ts';
 import { Recorder, type Recording } from './recorder.ts';
 import { wallMs } from './probes.ts';
 import { Rivals } from './rivals.ts';

@@ -1,12 +1,12 @@
 /* Reads the test picture and its tone back from what a page shows and plays. Tests use this too. */
-import { loadWorklet } from '../../../src/streams/audio-context.ts';
+import { loadWorklet } from '../../../src/services/streams/audio-context.ts';
 import {
   CELL_ROW,
   HEIGHT,
   readFrameNumber,
   TestPattern,
   WIDTH,
-} from '../../../src/streams/test-pattern.ts';
+} from '../../../src/services/streams/test-pattern.ts';
 import type { Picture, Sound } from '../records.ts';
 
 /** The time of day, which all browsers of this machine share. */

@@ -1,5 +1,5 @@
-import type { Player } from '../../../src/streams/index.ts';
-import { Playout } from '../../../src/streams/playout/playout.ts';
+import type { Player } from '../../../src/services/streams/index.ts';
+import { Playout } from '../../../src/services/streams/playout/playout.ts';
 import type { Records } from '../records.ts';
 import { followVideo, readPicture, tapSpeakers, wallMs } from './probes.ts';
 

@@ -1,12 +1,22 @@
 /* What the stream is compared with: mesh WebRTC, and a fixed tree of bare data channels. */
 import type { Environment } from '../../../src/index.ts';
-import { AudioSender } from '../../../src/streams/capture/audio-sender.ts';
-import { VideoSender, type SenderOptions } from '../../../src/streams/capture/video-sender.ts';
-import { changeSettings, DEFAULT_SETTINGS } from '../../../src/streams/capture/video-settings.ts';
-import { decodePacket, encodePacket, type EncodedAudio } from '../../../src/streams/frame.ts';
-import type { BroadcastSettings, PictureListener } from '../../../src/streams/index.ts';
-import { openPictureTrack } from '../../../src/streams/picture-track.ts';
-import { Playout } from '../../../src/streams/playout/playout.ts';
+import { AudioSender } from '../../../src/services/streams/capture/audio-sender.ts';
+import {
+  VideoSender,
+  type SenderOptions,
+} from '../../../src/services/streams/capture/video-sender.ts';
+import {
+  changeSettings,
+  DEFAULT_SETTINGS,
+} from '../../../src/services/streams/capture/video-settings.ts';
+import {
+  decodePacket,
+  encodePacket,
+  type EncodedAudio,
+} from '../../../src/services/streams/frame.ts';
+import type { BroadcastSettings, PictureListener } from '../../../src/services/streams/index.ts';
+import { openPictureTrack } from '../../../src/services/streams/picture-track.ts';
+import { Playout } from '../../../src/services/streams/playout/playout.ts';
 import type { Recorder, Recording } from './recorder.ts';
 
 const KBPS = 600;

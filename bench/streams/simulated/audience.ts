@@ -1,7 +1,7 @@
 import { Random } from '../../../src/simulation/index.ts';
-import { placesFor } from '../../../src/streams/tree/limits.ts';
-import { SourceNode } from '../../../src/streams/tree/source-node.ts';
-import { ViewerNode, type Claim } from '../../../src/streams/tree/viewer-node.ts';
+import { placesFor } from '../../../src/services/streams/tree/limits.ts';
+import { SourceNode } from '../../../src/services/streams/tree/source-node.ts';
+import { ViewerNode, type Claim } from '../../../src/services/streams/tree/viewer-node.ts';
 import { Camera } from './camera.ts';
 import { Internet, Tab, type Line } from './pipes.ts';
 import { Screen } from './screen.ts';

@@ -1,5 +1,5 @@
-import type { Layer } from '../../../src/streams/frame.ts';
-import type { AudioInput, VideoInput } from '../../../src/streams/tree/contract.ts';
+import type { Layer } from '../../../src/services/streams/frame.ts';
+import type { AudioInput, VideoInput } from '../../../src/services/streams/tree/contract.ts';
 
 const GROUP_MS = 2_000;
 const PATTERN: readonly Layer[] = [0, 2, 1, 2];

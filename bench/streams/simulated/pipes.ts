@@ -1,15 +1,15 @@
-import { packetBytes } from '../../../src/streams/frame.ts';
-import { newAddress } from '../../../src/streams/tree/address.ts';
-import { TICK_MS } from '../../../src/streams/tree/limits.ts';
+import { packetBytes } from '../../../src/services/streams/frame.ts';
+import { newAddress } from '../../../src/services/streams/tree/address.ts';
+import { TICK_MS } from '../../../src/services/streams/tree/limits.ts';
 import type {
   Address,
   Message,
   PlacesReply,
   PlacesRequest,
-} from '../../../src/streams/tree/messages.ts';
-import type { Link, LinkListener, Network } from '../../../src/streams/tree/network.ts';
-import type { Node } from '../../../src/streams/tree/ring-network.ts';
-import { PART_BYTES, partBytesOf, pieceBytes } from '../../../src/streams/tree/wire.ts';
+} from '../../../src/services/streams/tree/messages.ts';
+import type { Link, LinkListener, Network } from '../../../src/services/streams/tree/network.ts';
+import type { Node } from '../../../src/services/streams/tree/ring-network.ts';
+import { PART_BYTES, partBytesOf, pieceBytes } from '../../../src/services/streams/tree/wire.ts';
 import type { PeerId } from '../../../src/index.ts';
 import { Clock, type Task } from './clock.ts';
 import { UploadCheck } from './upload-check.ts';

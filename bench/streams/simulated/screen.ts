@@ -1,4 +1,4 @@
-import type { Frame } from '../../../src/streams/frame.ts';
+import type { Frame } from '../../../src/services/streams/frame.ts';
 
 /** A frame that takes longer than the largest playout buffer is too late. */
 export const DEADLINE_MS = 1_000;

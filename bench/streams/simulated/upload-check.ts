@@ -1,4 +1,4 @@
-import { copyKbps, placesFor } from '../../../src/streams/tree/limits.ts';
+import { copyKbps, placesFor } from '../../../src/services/streams/tree/limits.ts';
 
 const WINDOW_MS = 5_000;
 

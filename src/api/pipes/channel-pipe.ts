@@ -1,5 +1,5 @@
-import { TabringError } from '../../kernel/errors.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { Deferred } from '../../runtime/wait.ts';
 import type { Pipe, PipeEnd, PipePriority, PipeSnapshot } from '../pipe.ts';

@@ -1,6 +1,6 @@
-import { TabringError } from '../../kernel/errors.ts';
-import { remember, type PeerId } from '../../kernel/machine.ts';
-import type { PeerEvent } from '../../peer/contract.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import { remember, type PeerId } from '../../core/kernel/machine.ts';
+import type { PeerEvent } from '../../core/peer/contract.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import { Deferred, pause } from '../../runtime/wait.ts';
 import type { GivingUp } from '../give-up.ts';

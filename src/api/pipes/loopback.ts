@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 

@@ -1,5 +1,5 @@
-import type { TabringError } from '../../kernel/errors.ts';
-import type { PeerOp, PeerResult } from '../../peer/contract.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import type { Environment } from '../environment.ts';
 import type { GivingUp } from '../give-up.ts';

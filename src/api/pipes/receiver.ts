@@ -1,4 +1,4 @@
-import type { TabringError } from '../../kernel/errors.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { Deferred } from '../../runtime/wait.ts';
 import { CREDIT_BYTES, FRAME_COST_BYTES, MESSAGE_BYTES_MAX } from './frames.ts';

@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { Deferred } from '../../runtime/wait.ts';
 import type { PipePriority } from '../pipe.ts';

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { normalise, pointAt, shortestTurn, type Point } from '../ring-view/circle.ts';
 import type { Layout, Spot } from './layout.ts';
 

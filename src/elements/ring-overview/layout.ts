@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { angleOf, TURN } from '../ring-view/circle.ts';
 import { branchOutPx } from '../ring-view/scene.ts';
 import { spread } from '../ring-view/spread.ts';

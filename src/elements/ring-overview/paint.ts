@@ -1,5 +1,5 @@
 import type { RingSnapshot } from '../../api/snapshot.ts';
-import type { PeerId, PeerRef } from '../../kernel/machine.ts';
+import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import { angleOf, normalise, pointAt, TURN, type Point } from '../ring-view/circle.ts';
 import type { CrowdGhost, Drawn } from './crowd-motion.ts';
 import type { Layout } from './layout.ts';

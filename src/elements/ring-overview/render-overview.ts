@@ -1,7 +1,7 @@
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from 'lit';
 import type { RingSnapshot } from '../../api/snapshot.ts';
-import { SPACE } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import { SPACE } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { count } from '../ring-view/announcer.ts';
 import { describeShare, renderFacts, renderNames, UNKNOWN, type Fact } from '../shared/facts.ts';
 import type { Layout, Spot } from './layout.ts';

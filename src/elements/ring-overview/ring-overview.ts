@@ -1,6 +1,6 @@
 import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { PeerSelectEvent } from '../ring-view/peer-select-event.ts';
 import { SizeController } from '../ring-view/size-controller.ts';
 import { customElement } from '../shared/custom-element.ts';

@@ -1,5 +1,5 @@
 import type { RingSnapshot } from '../../api/snapshot.ts';
-import type { PeerId, PeerRef } from '../../kernel/machine.ts';
+import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 
 /** One peer of a ring as seen from outside. */
 export interface OverviewPeer {

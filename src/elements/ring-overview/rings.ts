@@ -1,5 +1,5 @@
-import { distance, SPACE } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import { distance, SPACE } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { OverviewPeer, RingOverview } from './ring-source.ts';
 
 /** A ring as formed by the pointers: a cycle of successors, and the branches that lead to it. */

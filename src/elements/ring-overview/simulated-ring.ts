@@ -1,7 +1,7 @@
 import type { RingSnapshot, RingStatus } from '../../api/snapshot.ts';
 import { peerSnapshot } from '../../api/take-snapshot.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { CommitTrace } from '../../transaction/transaction-contract.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
 import type { TransactionSource } from '../ring-transaction/transaction-source.ts';
 import type { SimulatedPeer, Simulation } from '../../simulation/world/simulation.ts';
 import type { OverviewPeer, RingOverview, RingSource } from './ring-source.ts';

@@ -4,7 +4,7 @@ import type { MissingTabs } from '../../api/continuer.ts';
 import { describeMemoryOnly } from '../../api/memory-only.ts';
 import type { RingSnapshot, RingStatus } from '../../api/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
-import { TabringError, type TabringErrorCode } from '../../kernel/errors.ts';
+import { TabringError, type TabringErrorCode } from '../../core/kernel/errors.ts';
 import type { JoinState } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError } from '../shared/error-text.ts';

@@ -1,7 +1,7 @@
 import type { LitElement } from 'lit';
 import type { Tabring } from '../../api/tabring.ts';
-import type { TabringError } from '../../kernel/errors.ts';
-import type { Value } from '../../kernel/value.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { Value } from '../../core/kernel/value.ts';
 import { toTabringError } from '../shared/error-text.ts';
 import { formatValue } from '../shared/format-value.ts';
 import { PollController } from '../shared/poll-controller.ts';

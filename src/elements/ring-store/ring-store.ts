@@ -3,7 +3,7 @@ import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { Tabring } from '../../api/tabring.ts';
-import type { TabringError } from '../../kernel/errors.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError, toTabringError } from '../shared/error-text.ts';
 import { formatValue } from '../shared/format-value.ts';

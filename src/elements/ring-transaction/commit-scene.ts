@@ -1,5 +1,5 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { CommitTrace } from '../../transaction/transaction-contract.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
 import {
   angleOf,
   arrowPath,

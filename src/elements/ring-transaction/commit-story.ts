@@ -1,5 +1,5 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { CommitStep, CommitTrace } from '../../transaction/transaction-contract.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { CommitStep, CommitTrace } from '../../core/transaction/transaction-contract.ts';
 
 /** A message from one peer to another, or between two roles of one peer. */
 export interface Flight {

@@ -1,8 +1,8 @@
 import type { LitElement, ReactiveController } from 'lit';
 import type { Tabring } from '../../api/tabring.ts';
-import type { PeerId, PeerRef } from '../../kernel/machine.ts';
-import { textOf } from '../../replication/locks/plan.ts';
-import type { CommitTrace } from '../../transaction/transaction-contract.ts';
+import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
+import { textOf } from '../../core/replication/locks/plan.ts';
+import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
 import { isOverview } from '../ring-overview/ring-source.ts';
 import { knownRefs } from '../ring-view/model.ts';
 import { SurveyController } from '../ring-view/survey-controller.ts';

@@ -1,6 +1,6 @@
 import type { RingSnapshot } from '../../api/snapshot.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { CommitTrace } from '../../transaction/transaction-contract.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
 import type { RingOverview } from '../ring-overview/ring-source.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { RingModel } from './model.ts';
 
 /** Changes come in bursts: those within this time are announced in one sentence. */

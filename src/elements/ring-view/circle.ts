@@ -1,4 +1,4 @@
-import { SPACE, type Id } from '../../kernel/identifier.ts';
+import { SPACE, type Id } from '../../core/kernel/identifier.ts';
 
 export interface Point {
   readonly x: number;

@@ -4,7 +4,7 @@ import type {
   RingMember,
   RingSnapshot,
 } from '../../api/snapshot.ts';
-import { isSamePeer, type PeerId, type PeerRef } from '../../kernel/machine.ts';
+import { isSamePeer, type PeerId, type PeerRef } from '../../core/kernel/machine.ts';
 import { peerNames } from '../shared/names.ts';
 
 /** One replica of the shown key, with its index, which determines its colour. */

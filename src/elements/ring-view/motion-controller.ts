@@ -1,5 +1,5 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { Frame } from '../shared/frame.ts';
 import { isStillnessPreferred } from '../shared/stillness.ts';
 import { normalise, shortestTurn } from './circle.ts';

@@ -1,4 +1,4 @@
-import type { PeerRef } from '../../kernel/machine.ts';
+import type { PeerRef } from '../../core/kernel/machine.ts';
 
 /** A peer was selected in a `<ring-view>`, or deselected: then `peer` is null. */
 export class PeerSelectEvent extends Event {

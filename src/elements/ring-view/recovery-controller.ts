@@ -1,5 +1,5 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 
 /** How long the end of a suspicion is shown: only long enough to be seen. */
 const SHOWN_MS = 2_500;

@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
-import { SPACE } from '../../kernel/identifier.ts';
-import type { PeerId, PeerRef } from '../../kernel/machine.ts';
+import { SPACE } from '../../core/kernel/identifier.ts';
+import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import { describeShare, renderFacts, renderNames, UNKNOWN, type Fact } from '../shared/facts.ts';
 import { peerName } from '../shared/names.ts';
 import { count } from './announcer.ts';

@@ -1,7 +1,7 @@
 import { nothing, svg, type SVGTemplateResult } from 'lit';
 import { classMap } from 'lit/directives/class-map.js';
 import { repeat } from 'lit/directives/repeat.js';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { peerColour } from '../shared/names.ts';
 import { count } from './announcer.ts';
 import { arcPath, show, TURN } from './circle.ts';

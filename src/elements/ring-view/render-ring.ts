@@ -1,7 +1,7 @@
 import { nothing, svg, type SVGTemplateResult } from 'lit';
 import { classMap } from 'lit/directives/class-map.js';
 import { repeat } from 'lit/directives/repeat.js';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { arcPath, at, pointAt, show, TURN } from './circle.ts';
 import { colourOf } from './model.ts';
 import type { Ghost } from './motion-controller.ts';

@@ -2,7 +2,7 @@ import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { ReplicaSnapshot, RingSnapshot } from '../../api/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { RingSource } from '../ring-overview/ring-source.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { factStyles } from '../shared/facts.ts';

@@ -1,5 +1,5 @@
 import type { LinkSnapshot } from '../../api/snapshot.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Point } from './circle.ts';
 import { boxAround, overlaps, touches, type Box, type Disc } from './labels.ts';
 import type { PeerModel } from './model.ts';

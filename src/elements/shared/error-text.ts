@@ -1,4 +1,4 @@
-import { TabringError, type TabringErrorCode } from '../../kernel/errors.ts';
+import { TabringError, type TabringErrorCode } from '../../core/kernel/errors.ts';
 
 /** An error in words for the user of a page. */
 export interface ErrorText {

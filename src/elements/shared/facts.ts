@@ -1,6 +1,6 @@
 import { css, html, type TemplateResult } from 'lit';
-import { distance, SPACE } from '../../kernel/identifier.ts';
-import type { PeerRef } from '../../kernel/machine.ts';
+import { distance, SPACE } from '../../core/kernel/identifier.ts';
+import type { PeerRef } from '../../core/kernel/machine.ts';
 
 /** Shown for unknown values. */
 export const UNKNOWN = '–';

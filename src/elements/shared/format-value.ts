@@ -1,4 +1,4 @@
-import type { Value } from '../../kernel/value.ts';
+import type { Value } from '../../core/kernel/value.ts';
 
 /** Maximum length of a line; longer values are truncated, and their length is shown. */
 const LENGTH_MAX = 240;

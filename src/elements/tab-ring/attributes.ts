@@ -1,5 +1,5 @@
 import type { PropertyDeclaration } from 'lit';
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 
 /** How the text of an attribute is read. */
 interface Format {

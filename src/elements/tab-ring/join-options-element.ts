@@ -1,8 +1,8 @@
 import { LitElement, type PropertyValues } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
-import { TabringError } from '../../kernel/errors.ts';
-import type { Role } from '../../ring/traits.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Role } from '../../core/ring/traits.ts';
 import { attribute, JSON_ARRAY, NUMBER, readValue, TEXT, TRUE_OR_FALSE } from './attributes.ts';
 
 /** A change of one of these needs a new join. */

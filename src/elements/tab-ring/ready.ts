@@ -1,5 +1,5 @@
 import type { Tabring } from '../../api/tabring.ts';
-import type { TabringError } from '../../kernel/errors.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
 
 /**
  * The promise behind `TabRing.ready`. It lasts until it is settled, however many attempts that takes; the next

@@ -1,4 +1,4 @@
-import type { TabringError } from '../../kernel/errors.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
 
 /** A `<tab-ring>` could not join its ring, or its peer was stopped by an error. */
 export class RingErrorEvent extends Event {

@@ -1,8 +1,8 @@
-import { TabringError } from '../../kernel/errors.ts';
-import type { Id } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerEvent } from '../../peer/contract.ts';
-import { isSameNetwork } from '../../ring/ring-message.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerEvent } from '../../core/peer/contract.ts';
+import { isSameNetwork } from '../../core/ring/ring-message.ts';
 import { openStore } from '../open-store.ts';
 import { pause } from '../wait.ts';
 import type { PagePeerOptions } from '../driver.ts';

@@ -1,6 +1,6 @@
-import type { Id } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerEvent } from '../../peer/contract.ts';
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerEvent } from '../../core/peer/contract.ts';
 import { pause } from '../wait.ts';
 import type { PagePeerOptions } from '../driver.ts';
 import type { HostedPeer } from '../hosted-peer.ts';

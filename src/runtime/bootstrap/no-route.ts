@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 
 /** A member answered through the signaling server, but WebRTC found no route to it. */
 export class NoRoute extends TabringError {

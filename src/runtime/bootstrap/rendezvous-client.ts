@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
 import type { IceLease } from './ice-cache.ts';
 import type { SignalingAddress } from './signaling-address.ts';

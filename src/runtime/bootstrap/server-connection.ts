@@ -1,5 +1,5 @@
 import type { DataConnection, Peer } from 'peerjs';
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
 import { linkFromDataConnection, PEERJS_LINK_OPTIONS } from '../link/peerjs-link.ts';

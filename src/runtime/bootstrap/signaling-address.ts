@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 
 /** A signaling server's address, and its parts as peerjs needs them. */
 export type SignalingAddress = {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { IceLease } from './ice-cache.ts';
 import { PAGE_ID_PATTERN } from './page-id.ts';
 

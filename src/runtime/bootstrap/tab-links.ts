@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
 import { LocalLinks, type LocalLinksChoice } from '../link/local-links.ts';
 import type { Link, LinkNegotiation } from '../link/link.ts';

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 
 /** One run of one peer. */
 type Run = { readonly peer: PeerId; readonly incarnation: number };

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { peerId } from '../../kernel/schema.ts';
+import { peerId } from '../../core/kernel/schema.ts';
 
 const nonce = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
 

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { newPageId } from '../bootstrap/page-id.ts';
 import type { Clock } from '../clock.ts';
 import { openPageChannel } from '../page-channel.ts';

@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
 import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link.ts';
 import { negotiateWebRtc } from './web-rtc.ts';

@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import { newPageId } from '../bootstrap/page-id.ts';
 import type { Clock } from '../clock.ts';
 import { openPageChannel } from '../page-channel.ts';

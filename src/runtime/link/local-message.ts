@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { count } from '../../kernel/schema.ts';
+import { count } from '../../core/kernel/schema.ts';
 import { PAGE_ID_PATTERN } from '../bootstrap/page-id.ts';
 
 const NAME_CHARS_MAX = 128;

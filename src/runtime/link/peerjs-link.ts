@@ -1,5 +1,5 @@
 import type { DataConnection, PeerConnectOption } from 'peerjs';
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import { ChannelPort, isReliable } from './channel-port.ts';
 import { fingerprintsOf } from './fingerprints.ts';
 import { FramedLink } from './framed-link.ts';

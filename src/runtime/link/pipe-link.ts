@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 
 /** What pipes need of an open link: a real one, or one of the simulator. */
 export interface PipeLink {

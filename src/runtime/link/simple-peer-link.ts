@@ -1,5 +1,5 @@
 import SimplePeer, { type SimplePeerError } from 'simple-peer/simplepeer.min.js';
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import { ChannelPort } from './channel-port.ts';
 import { fingerprintsOf } from './fingerprints.ts';
 import { FramedLink } from './framed-link.ts';

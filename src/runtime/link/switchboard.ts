@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import { createMemoryLinks } from './memory-link.ts';
 import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link.ts';
 

@@ -1,4 +1,4 @@
-import { assert } from '../../kernel/machine.ts';
+import { assert } from '../../core/kernel/machine.ts';
 import { seal, unseal } from './sealed-record.ts';
 
 /** The object store of the blocks, whose keys count up. */

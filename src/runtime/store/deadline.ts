@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 
 /** Timeout for the browser's storage, which answers within milliseconds or, with a faulty disk, perhaps never. */
 export const STORAGE_MS_MAX = 20_000;

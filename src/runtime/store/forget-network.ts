@@ -1,6 +1,6 @@
 import { deleteDB } from 'idb';
-import { TabringError } from '../../kernel/errors.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { pageLocks } from '../page-locks.ts';
 import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';

@@ -1,6 +1,6 @@
-import { TabringError } from '../../kernel/errors.ts';
-import { assert, type Change, type Durability } from '../../kernel/machine.ts';
-import type { GateStore } from '../../peer/write-gate.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import { assert, type Change, type Durability } from '../../core/kernel/machine.ts';
+import type { GateStore } from '../../core/peer/write-gate.ts';
 import { isOnDemand, type PeerStore, type StoreImage } from './peer-store.ts';
 
 type OnWritten = (error: TabringError | null) => void;

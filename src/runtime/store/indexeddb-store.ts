@@ -1,8 +1,8 @@
 import { deleteDB } from 'idb';
-import { TabringError } from '../../kernel/errors.ts';
-import type { Change, Durability, PeerId } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
-import { parsePlace, PLACE_KEY } from '../../peer/place.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Change, Durability, PeerId } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
+import { parsePlace, PLACE_KEY } from '../../core/peer/place.ts';
 import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';

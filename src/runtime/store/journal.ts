@@ -1,5 +1,5 @@
-import { assert, type StoreTable } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
+import { assert, type StoreTable } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
 import { Blocks, decodeBlock, type BlockRequest, type BlockRow } from './blocks.ts';
 import { seal, unseal, type SealedChange } from './sealed-record.ts';
 

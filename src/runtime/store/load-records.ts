@@ -1,5 +1,5 @@
-import type { StoreTable } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
+import type { StoreTable } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
 import { BLOCKS } from './blocks.ts';
 import { JOURNAL, JOURNALED, type Journal } from './journal.ts';
 import type { DamagedRecord, StoreRecord } from './peer-store.ts';

@@ -1,7 +1,7 @@
-import { isValue } from '../../kernel/codec.ts';
-import { TabringError } from '../../kernel/errors.ts';
-import type { Change, Durability, PeerId, StoreTable } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
+import { isValue } from '../../core/kernel/codec.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Change, Durability, PeerId, StoreTable } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
 import { copyChanges, copyValue, STORE_TABLES } from './changes.ts';
 import type {
   DamagedRecord,

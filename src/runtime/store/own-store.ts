@@ -1,5 +1,5 @@
-import type { TabringError } from '../../kernel/errors.ts';
-import { assert, type PeerId } from '../../kernel/machine.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
+import { assert, type PeerId } from '../../core/kernel/machine.ts';
 import {
   claimStore,
   makeStoreOf,

@@ -1,6 +1,6 @@
 import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPTransaction } from 'idb';
-import { TabringError } from '../../kernel/errors.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { StoreContent } from './peer-store.ts';
 import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';

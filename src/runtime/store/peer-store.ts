@@ -1,6 +1,6 @@
-import type { TabringError } from '../../kernel/errors.ts';
-import type { Change, Durability, PeerId, StoreTable } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { Change, Durability, PeerId, StoreTable } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
 
 export interface StoreRecord {
   readonly table: StoreTable;

@@ -1,8 +1,8 @@
-import { decode, encode, ENCODED_BYTES_MAX, isValue } from '../../kernel/codec.ts';
-import { TabringError } from '../../kernel/errors.ts';
-import type { Change, StoreTable } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
-import { headOf } from '../../replication/content/item-head.ts';
+import { decode, encode, ENCODED_BYTES_MAX, isValue } from '../../core/kernel/codec.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Change, StoreTable } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
+import { headOf } from '../../core/replication/content/item-head.ts';
 import { STORE_TABLES, copyValue } from './changes.ts';
 import { crc32c, crc32cOfText } from './crc32c.ts';
 

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 
 /**
  * Marks a store of a network that this browser has left for a new one, because the other peers were away. Its peer

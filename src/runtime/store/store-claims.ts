@@ -1,5 +1,5 @@
-import { TabringError } from '../../kernel/errors.ts';
-import type { PeerId } from '../../kernel/machine.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { pageLocks } from '../page-locks.ts';
 import { withinDeadline } from './deadline.ts';
 import { IndexedDbStore } from './indexeddb-store.ts';

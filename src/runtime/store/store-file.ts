@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { decode, encode, ENCODED_BYTES_MAX } from '../../kernel/codec.ts';
-import { TabringError } from '../../kernel/errors.ts';
-import { count, peerId } from '../../kernel/schema.ts';
-import type { Value } from '../../kernel/value.ts';
+import { decode, encode, ENCODED_BYTES_MAX } from '../../core/kernel/codec.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import { count, peerId } from '../../core/kernel/schema.ts';
+import type { Value } from '../../core/kernel/value.ts';
 import { STORE_TABLES } from './changes.ts';
 import { crc32c } from './crc32c.ts';
 import type { DamagedRecord, StoreContent } from './peer-store.ts';

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 
 const PREFIX = 'tabring:';
 /** 128 bits in base64url. */

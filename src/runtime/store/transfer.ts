@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { PortableStore, PeerStore, StoreRecord } from './peer-store.ts';
 // Imported from the module that a joining page loads: otherwise bundlers would create another file for the shared
 // code.
@@ -7,7 +7,7 @@ import {
   FORGOTTEN_KEY,
   LAST_WORDS_KEY,
   SETTLED_PREFIX,
-} from '../../peer/keeping.ts';
+} from '../../core/peer/keeping.ts';
 import { readStoreFile, writeStoreFile, type StoreFile } from './store-file.ts';
 
 export interface ImportOptions {

@@ -1,6 +1,6 @@
 import { unwrap } from 'idb';
-import { TabringError } from '../../kernel/errors.ts';
-import type { Durability, PeerId } from '../../kernel/machine.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Durability, PeerId } from '../../core/kernel/machine.ts';
 import type { Journal, StoreRequest } from './journal.ts';
 import {
   FLUSH_KEY,

@@ -1,5 +1,5 @@
-import type { TabringError } from '../../kernel/errors.ts';
-import type { Change, Durability } from '../../kernel/machine.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { Change, Durability } from '../../core/kernel/machine.ts';
 
 /** Bounds how long the first write of a group waits for the last: some tens of milliseconds. */
 const GROUP_CHANGES_MAX = 1_000;

@@ -1,6 +1,6 @@
-import { distance, inOpenOpen, type Id } from '../../kernel/identifier.ts';
-import { SUCCESSOR_COUNT } from '../../ring/ring-state.ts';
-import { idealsOf } from '../../routing/ideals.ts';
+import { distance, inOpenOpen, type Id } from '../../core/kernel/identifier.ts';
+import { SUCCESSOR_COUNT } from '../../core/ring/ring-state.ts';
+import { idealsOf } from '../../core/routing/ideals.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
 
 /** Describes the faults of the ring as a whole; empty when it is perfect. */

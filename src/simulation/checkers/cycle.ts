@@ -1,5 +1,5 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { RingState } from '../../ring/ring-state.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { RingState } from '../../core/ring/ring-state.ts';
 
 /** The ring state of a live peer; null if the peer is gone. */
 export type StateOf = (peer: PeerId) => RingState | null;

@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import { INITIAL, labelled } from './linearization-labels.ts';
 import type { RegisterOperation } from './register-operation.ts';
 import { searchOrder, type SearchOperation } from './linearization-search.ts';

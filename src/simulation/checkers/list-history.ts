@@ -1,4 +1,4 @@
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 
 /** The outcome of a transaction as known to its caller. */
 export type TransactionOutcome = 'committed' | 'aborted' | 'unknown';

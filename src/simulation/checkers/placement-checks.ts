@@ -1,5 +1,5 @@
-import { seniorOf, type View } from '../../replication/views/view.ts';
-import { isEligible, type Card } from '../../ring/traits.ts';
+import { seniorOf, type View } from '../../core/replication/views/view.ts';
+import { isEligible, type Card } from '../../core/ring/traits.ts';
 
 /**
  * Checks views at rest against the rules of placement, given the cards of all present peers. It counts cells and

@@ -1,4 +1,4 @@
-import { isIn } from '../../replication/content/sort-key.ts';
+import { isIn } from '../../core/replication/content/sort-key.ts';
 import { describeTransaction, type ListOp, type ListTransaction } from './list-history.ts';
 import {
   checkSerializability,

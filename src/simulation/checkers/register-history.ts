@@ -1,4 +1,4 @@
-import { compareVersions, type Version } from '../../replication/content/version.ts';
+import { compareVersions, type Version } from '../../core/replication/content/version.ts';
 import { checkLinearizability, describeOperation } from './linearizability.ts';
 import type { RegisterOperation } from './register-operation.ts';
 

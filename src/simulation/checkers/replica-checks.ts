@@ -1,5 +1,5 @@
-import type { ReplicaKeeper } from '../../replication/replica-keeper.ts';
-import { isSameEpoch, type View } from '../../replication/views/view.ts';
+import type { ReplicaKeeper } from '../../core/replication/replica-keeper.ts';
+import { isSameEpoch, type View } from '../../core/replication/views/view.ts';
 import { sortedMembers } from './checks.ts';
 import { PlacementCheck } from './placement-checks.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';

@@ -1,21 +1,21 @@
-import { slotsOfBlock } from '../../replication/views/slot-records.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
-import { parseItem } from '../../replication/content/item-table.ts';
-import { PART_PREFIX, type PartRecord } from '../../replication/locks/lock-table.ts';
-import type { Placement } from '../../replication/views/placement.ts';
-import type { CellState } from '../../replication/replica-contract.ts';
-import type { ReplicaKeeper } from '../../replication/replica-keeper.ts';
-import { compareVersions, type Version } from '../../replication/content/version.ts';
+import { slotsOfBlock } from '../../core/replication/views/slot-records.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
+import { parseItem } from '../../core/replication/content/item-table.ts';
+import { PART_PREFIX, type PartRecord } from '../../core/replication/locks/lock-table.ts';
+import type { Placement } from '../../core/replication/views/placement.ts';
+import type { CellState } from '../../core/replication/replica-contract.ts';
+import type { ReplicaKeeper } from '../../core/replication/replica-keeper.ts';
+import { compareVersions, type Version } from '../../core/replication/content/version.ts';
 import {
   compareBallots,
   isSameLineage,
   type Accepted,
   type Ballot,
   type View,
-} from '../../replication/views/view.ts';
+} from '../../core/replication/views/view.ts';
 import type { Violation } from './ring-watch.ts';
-import { SETTLED_PREFIX } from '../../transaction/ledger.ts';
+import { SETTLED_PREFIX } from '../../core/transaction/ledger.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
 import type { SimulatedImage } from '../world/simulated-store.ts';
 

@@ -1,7 +1,7 @@
-import { inOpenClosed, inOpenOpen, type Id } from '../../kernel/identifier.ts';
-import { isSamePeer, type PeerRef } from '../../kernel/machine.ts';
-import type { PeerEvent } from '../../peer/contract.ts';
-import type { RingState } from '../../ring/ring-state.ts';
+import { inOpenClosed, inOpenOpen, type Id } from '../../core/kernel/identifier.ts';
+import { isSamePeer, type PeerRef } from '../../core/kernel/machine.ts';
+import type { PeerEvent } from '../../core/peer/contract.ts';
+import type { RingState } from '../../core/ring/ring-state.ts';
 import { cycleFault, liveSuccessorOf, type StateOf } from './cycle.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
 

@@ -1,5 +1,5 @@
-import type { PeerMessage } from '../../peer/protocol.ts';
-import type { TransactionRouted } from '../../transaction/transaction-message.ts';
+import type { PeerMessage } from '../../core/peer/protocol.ts';
+import type { TransactionRouted } from '../../core/transaction/transaction-message.ts';
 import type { Random } from '../world/random.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
 

@@ -1,6 +1,6 @@
-import { SPACE } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import { unreachable } from '../../kernel/machine.ts';
+import { SPACE } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import { unreachable } from '../../core/kernel/machine.ts';
 import type { Fault, FaultPlan, Neighbour, Place } from './fault-plan.ts';
 import type { LossGuard } from './loss-guard.ts';
 import { Random } from '../world/random.ts';

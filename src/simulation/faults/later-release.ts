@@ -1,6 +1,6 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
-import type { PeerMessage } from '../../peer/protocol.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
+import type { PeerMessage } from '../../core/peer/protocol.ts';
 import type { SimulatedPeer } from '../world/simulation.ts';
 
 /**

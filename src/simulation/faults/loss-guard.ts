@@ -1,5 +1,5 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { View } from '../../replication/views/view.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { View } from '../../core/replication/views/view.ts';
 import type { ReplicaWatch } from '../checkers/replica-watch.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
 

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 
 /** The rates of a tab's connection, in kbit/s. Null is unlimited; a rate that is not given keeps its value. */
 export type BandwidthOptions = {

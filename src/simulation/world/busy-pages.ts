@@ -1,6 +1,6 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerEffect, PeerInput } from '../../peer/contract.ts';
-import type { PeerMessage } from '../../peer/protocol.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerEffect, PeerInput } from '../../core/peer/contract.ts';
+import type { PeerMessage } from '../../core/peer/protocol.ts';
 import type { Bundle, PeerRun } from './peer-run.ts';
 import { Processors, type Process, type ProcessorOptions } from './processors.ts';
 

@@ -1,5 +1,5 @@
-import type { PeerId, SessionId } from '../../kernel/machine.ts';
-import type { PeerInput } from '../../peer/contract.ts';
+import type { PeerId, SessionId } from '../../core/kernel/machine.ts';
+import type { PeerInput } from '../../core/peer/contract.ts';
 import type { Network } from './network.ts';
 import type { PeerRun } from './peer-run.ts';
 

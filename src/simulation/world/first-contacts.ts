@@ -1,7 +1,7 @@
-import type { Id } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerCommand } from '../../peer/contract.ts';
-import type { RingTerms } from '../../ring/ring-message.ts';
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerCommand } from '../../core/peer/contract.ts';
+import type { RingTerms } from '../../core/ring/ring-message.ts';
 import type { IndexedSet } from './indexed-set.ts';
 import type { Network } from './network.ts';
 import type { PeerRun } from './peer-run.ts';

@@ -1,7 +1,7 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import { BulkQueue } from '../../peer/bulk-queue.ts';
-import type { PeerInput } from '../../peer/contract.ts';
-import { encodeMessage, type PeerMessage } from '../../peer/protocol.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import { BulkQueue } from '../../core/peer/bulk-queue.ts';
+import type { PeerInput } from '../../core/peer/contract.ts';
+import { encodeMessage, type PeerMessage } from '../../core/peer/protocol.ts';
 import type { Bandwidth } from './bandwidth.ts';
 import type { Network, Node } from './network.ts';
 

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { drawLatency, type Latency } from './latency.ts';
 import { Random } from './random.ts';
 

@@ -1,6 +1,6 @@
 import type { JoinOptions } from '../../api/options.ts';
 import type { Tabring } from '../../api/tabring.ts';
-import { TabringError } from '../../kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { SessionWorld } from './page-world.ts';
 import { never, Page } from './page.ts';
 import type { SimulatedPeer } from './peer-run.ts';

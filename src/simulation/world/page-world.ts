@@ -1,6 +1,6 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerInput } from '../../peer/contract.ts';
-import type { Profile } from '../../ring/traits.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerInput } from '../../core/peer/contract.ts';
+import type { Profile } from '../../core/ring/traits.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import type { PageClockWorld } from './page.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';

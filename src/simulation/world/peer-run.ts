@@ -1,9 +1,9 @@
-import type { TabringError } from '../../kernel/errors.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerConfig, PeerEvent, PeerInput, PeerResult } from '../../peer/contract.ts';
-import type { Peer } from '../../peer/peer.ts';
-import type { PeerMessage } from '../../peer/protocol.ts';
-import type { Profile } from '../../ring/traits.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerConfig, PeerEvent, PeerInput, PeerResult } from '../../core/peer/contract.ts';
+import type { Peer } from '../../core/peer/peer.ts';
+import type { PeerMessage } from '../../core/peer/protocol.ts';
+import type { Profile } from '../../core/ring/traits.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import type { Link } from './link-layer.ts';
 import type { Process } from './processors.ts';

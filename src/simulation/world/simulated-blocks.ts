@@ -1,5 +1,5 @@
-import type { Change } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
+import type { Change } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
 import { BLOCKS } from '../../runtime/store/blocks.ts';
 import {
   emptyRecord,

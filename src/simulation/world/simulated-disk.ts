@@ -1,9 +1,9 @@
-import { TabringError } from '../../kernel/errors.ts';
-import type { Change, Durability, Hold, PeerId } from '../../kernel/machine.ts';
-import type { PeerMessage } from '../../peer/protocol.ts';
-import { WriteGate, type GateStore } from '../../peer/write-gate.ts';
-import type { OnDisk } from '../../replication/content/large-values.ts';
-import type { Placement } from '../../replication/views/placement.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Change, Durability, Hold, PeerId } from '../../core/kernel/machine.ts';
+import type { PeerMessage } from '../../core/peer/protocol.ts';
+import { WriteGate, type GateStore } from '../../core/peer/write-gate.ts';
+import type { OnDisk } from '../../core/replication/content/large-values.ts';
+import type { Placement } from '../../core/replication/views/placement.ts';
 import type { Random } from './random.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { refusePipe, type PipeLink } from '../../runtime/link/pipe-link.ts';
 import type { Bandwidth } from './bandwidth.ts';
 import { laneFrom, type Link, type PipeLane } from './link-layer.ts';

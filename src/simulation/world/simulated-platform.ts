@@ -3,8 +3,8 @@ import { checkOptions, type CheckedOptions, type JoinOptions } from '../../api/o
 import { pipesPart } from '../../api/pipe-gate.ts';
 import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform.ts';
 import { joinOn, type Tabring } from '../../api/tabring.ts';
-import { TabringError } from '../../kernel/errors.ts';
-import type { Role } from '../../ring/traits.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Role } from '../../core/ring/traits.ts';
 import { keepingPart } from '../../runtime/driver.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { STORE_TABLES } from '../../runtime/store/changes.ts';

@@ -1,7 +1,7 @@
 import type { SessionRequest } from '../../api/platform.ts';
-import { TabringError } from '../../kernel/errors.ts';
-import type { PeerEvent, PeerInput } from '../../peer/contract.ts';
-import { isSameNetwork } from '../../ring/ring-message.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerEvent, PeerInput } from '../../core/peer/contract.ts';
+import { isSameNetwork } from '../../core/ring/ring-message.ts';
 import type { Hosted } from '../../runtime/adoption/adoption.ts';
 import { alwaysOnAway, nobodyThere } from '../../runtime/entry.ts';
 import { OpenCalls } from '../../runtime/open-calls.ts';

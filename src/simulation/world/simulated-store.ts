@@ -1,6 +1,6 @@
-import { encode } from '../../kernel/codec.ts';
-import type { Change, StoreTable } from '../../kernel/machine.ts';
-import type { Value } from '../../kernel/value.ts';
+import { encode } from '../../core/kernel/codec.ts';
+import type { Change, StoreTable } from '../../core/kernel/machine.ts';
+import type { Value } from '../../core/kernel/value.ts';
 import type { Layout } from '../../runtime/store/journal.ts';
 import { seal } from '../../runtime/store/sealed-record.ts';
 import type { Random } from './random.ts';

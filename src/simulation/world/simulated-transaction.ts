@@ -1,9 +1,9 @@
-import type { PeerOp, PeerResult } from '../../peer/contract.ts';
-import { digestOfItems } from '../../replication/content/partition-index.ts';
-import type { RangeQuery, RangeRow } from '../../replication/content/partition-reader.ts';
-import { upTo } from '../../replication/content/sort-key.ts';
-import { contentOf } from '../../replication/content/set-key.ts';
-import type { CommitItem } from '../../transaction/transaction-contract.ts';
+import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
+import { digestOfItems } from '../../core/replication/content/partition-index.ts';
+import type { RangeQuery, RangeRow } from '../../core/replication/content/partition-reader.ts';
+import { upTo } from '../../core/replication/content/sort-key.ts';
+import { contentOf } from '../../core/replication/content/set-key.ts';
+import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
 import type { SimulatedPeer, Simulation } from './simulation.ts';
 import type { TransactionOutcome } from '../checkers/list-history.ts';
 

@@ -1,8 +1,8 @@
-import type { Id } from '../../kernel/identifier.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerConfig } from '../../peer/contract.ts';
-import type { PeerMessage } from '../../peer/protocol.ts';
-import type { Profile, Role } from '../../ring/traits.ts';
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerConfig } from '../../core/peer/contract.ts';
+import type { PeerMessage } from '../../core/peer/protocol.ts';
+import type { Profile, Role } from '../../core/ring/traits.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedPeer } from './peer-run.ts';
 import type { ProcessorOptions } from './processors.ts';

@@ -1,7 +1,7 @@
 import type { JoinOptions } from '../../api/options.ts';
 import type { Tabring } from '../../api/tabring.ts';
-import type { Id } from '../../kernel/identifier.ts';
-import type { PeerId, PeerRef, SessionId } from '../../kernel/machine.ts';
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId, PeerRef, SessionId } from '../../core/kernel/machine.ts';
 import {
   decodeMessage,
   encodeMessage,
@@ -9,9 +9,9 @@ import {
   isStrange,
   type PeerMessage,
   isBulk,
-} from '../../peer/protocol.ts';
-import * as keeping from '../../peer/keeping.ts';
-import { Peer } from '../../peer/peer.ts';
+} from '../../core/peer/protocol.ts';
+import * as keeping from '../../core/peer/keeping.ts';
+import { Peer } from '../../core/peer/peer.ts';
 import type {
   PeerConfig,
   PeerEffect,
@@ -19,8 +19,8 @@ import type {
   PeerInput,
   PeerOp,
   PeerResult,
-} from '../../peer/contract.ts';
-import { memberProfile, type Profile, type Role, type Tenure } from '../../ring/traits.ts';
+} from '../../core/peer/contract.ts';
+import { memberProfile, type Profile, type Role, type Tenure } from '../../core/ring/traits.ts';
 import { Bandwidth, type BandwidthOptions } from './bandwidth.ts';
 import { BusyPages } from './busy-pages.ts';
 import { Dialings } from './dialing.ts';

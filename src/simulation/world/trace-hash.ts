@@ -1,4 +1,4 @@
-import type { PeerInput } from '../../peer/contract.ts';
+import type { PeerInput } from '../../core/peer/contract.ts';
 
 const PRIME = 0x01000193;
 const BASIS = 0x811c9dc5;

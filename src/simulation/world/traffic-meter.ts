@@ -1,6 +1,6 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { PeerInput } from '../../peer/contract.ts';
-import type { PeerMessage } from '../../peer/protocol.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerInput } from '../../core/peer/contract.ts';
+import type { PeerMessage } from '../../core/peer/protocol.ts';
 import { noTraffic, type Traffic } from '../../runtime/traffic.ts';
 
 /** The encoded sizes of the messages on their way. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { TabringError } from '../../../src/kernel/errors.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { Introduction } from '../../../src/runtime/bootstrap/bootstrap.ts';
 import { CombinedBootstrap } from '../../../src/runtime/bootstrap/combined-bootstrap.ts';
 import type { PageBootstrap, PageContact } from '../../../src/runtime/bootstrap/page-bootstrap.ts';

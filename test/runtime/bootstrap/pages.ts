@@ -5,7 +5,7 @@ import {
   type BroadcastBootstrapOptions,
 } from '../../../src/runtime/bootstrap/broadcast-bootstrap.ts';
 import type { Clock } from '../../../src/runtime/clock.ts';
-import { TabringError } from '../../../src/kernel/errors.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
 
 let networkCount = 0;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { TabringError } from '../../../src/kernel/errors.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import { parseBroadcast } from '../../../src/runtime/bootstrap/broadcast-message.ts';
 import { newPageId } from '../../../src/runtime/bootstrap/page-id.ts';
 import { parsePeerServerMessage } from '../../../src/runtime/bootstrap/peer-server-message.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { PeerId } from '../../../src/kernel/machine.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { LifeLocks } from '../../../src/runtime/lifecycle/life-locks.ts';
 
 let number = 0;

@@ -9,7 +9,7 @@ import {
   Reassembler,
 } from '../../../src/runtime/link/framing.ts';
 import { MESSAGE_BYTES_MAX } from '../../../src/runtime/link/link.ts';
-import { expectMessages, filled } from '../../conformance/link.ts';
+import { expectMessages, filled } from '../../support/conformance/link.ts';
 
 function takeAll(reassembler: Reassembler, frames: readonly Uint8Array[]): Uint8Array[] {
   return frames.map(frame => reassembler.take(frame)).filter(message => message !== null);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { TabringError } from '../../../src/kernel/errors.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import { pageClock } from '../../../src/runtime/clock.ts';
 import { QUEUE_BYTES_MAX, type Link } from '../../../src/runtime/link/link.ts';
 import {
@@ -10,7 +10,7 @@ import {
   runLinkConformance,
   until,
   watchEnd,
-} from '../../conformance/link.ts';
+} from '../../support/conformance/link.ts';
 import { portExchange, type PortExchange } from '../../../src/runtime/link/port-exchange.ts';
 import { StillClock } from '../still-clock.ts';
 import { newNetwork, openInbox, openLocalPair } from './local-pages.ts';

@@ -2,7 +2,13 @@ import { expect } from 'chai';
 import { pageClock } from '../../../src/runtime/clock.ts';
 import type { Link, LinkNegotiation } from '../../../src/runtime/link/link.ts';
 import { LocalLinks, type LocalLinksChoice } from '../../../src/runtime/link/local-links.ts';
-import { collect, expectMessages, filled, nextTasks, watchEnd } from '../../conformance/link.ts';
+import {
+  collect,
+  expectMessages,
+  filled,
+  nextTasks,
+  watchEnd,
+} from '../../support/conformance/link.ts';
 import { newNetwork } from './local-pages.ts';
 
 const TIMEOUT_MS = 20_000;

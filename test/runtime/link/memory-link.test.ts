@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { FramedLink } from '../../../src/runtime/link/framed-link.ts';
 import { createMemoryLinks, createMemoryPorts } from '../../../src/runtime/link/memory-link.ts';
 import { QUEUE_BYTES_MAX } from '../../../src/runtime/link/link.ts';
-import { collect, filled, runLinkConformance, until } from '../../conformance/link.ts';
+import { collect, filled, runLinkConformance, until } from '../../support/conformance/link.ts';
 
 runLinkConformance('MemoryLink', async () => {
   const [a, b] = createMemoryPorts();

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Peer, type DataConnection, type PeerConnectOption } from 'peerjs';
-import { TabringError } from '../../../src/kernel/errors.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
 import {
   linkFromDataConnection,
@@ -13,7 +13,7 @@ import {
   runLinkConformance,
   watchEnd,
   type LinkPair,
-} from '../../conformance/link.ts';
+} from '../../support/conformance/link.ts';
 import { failConnection, recordConnections } from './connections.ts';
 import { FakePeerServer } from './fake-peer-server.ts';
 

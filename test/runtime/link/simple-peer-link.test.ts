@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { TabringError } from '../../../src/kernel/errors.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import {
   SIGNAL_CHARS_MAX,
   type Link,
@@ -18,7 +18,7 @@ import {
   runLinkConformance,
   watchEnd,
   type LinkPair,
-} from '../../conformance/link.ts';
+} from '../../support/conformance/link.ts';
 import { failConnection, recordConnections, setConnectionState } from './connections.ts';
 
 const TIMEOUT_MS = 20_000;

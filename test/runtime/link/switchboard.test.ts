@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { TabringError } from '../../../src/kernel/errors.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { LinkNegotiation } from '../../../src/runtime/link/link.ts';
 import { Switchboard } from '../../../src/runtime/link/switchboard.ts';
 

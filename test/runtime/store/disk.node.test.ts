@@ -1,15 +1,15 @@
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
 import type { PeerStore } from '../../../src/runtime/store/peer-store.ts';
-import { withLab } from '../../tabs/harness.ts';
-import type {} from '../../tabs/pages/stores.ts';
+import { withLab } from '../../system/tabs/harness.ts';
+import type {} from '../../system/tabs/pages/stores.ts';
 import type { Tab } from '../../../scripts/lab/tab.ts';
 
 /**
  * What a page alone cannot try: a disk that is really full, a tab and a browser that are killed.
  * Each tab claims the store of its own peer as a joining tab does.
  */
-const PAGE = '/test/tabs/pages/stores.html';
+const PAGE = '/test/system/tabs/pages/stores.html';
 
 type Found = {
   readonly peer: string;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { openDB } from 'idb';
-import type { Change } from '../../../src/kernel/machine.ts';
+import type { Change } from '../../../src/core/kernel/machine.ts';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 

@@ -1,12 +1,18 @@
 import { expect } from 'chai';
-import type { PeerId, StoreTable } from '../../../src/kernel/machine.ts';
-import type { Value } from '../../../src/kernel/value.ts';
+import type { PeerId, StoreTable } from '../../../src/core/kernel/machine.ts';
+import type { Value } from '../../../src/core/kernel/value.ts';
 import { PageGateStore } from '../../../src/runtime/store/gate-store.ts';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { seal, unseal } from '../../../src/runtime/store/sealed-record.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 import { interruptWrites } from '../../../src/runtime/store/write-group.ts';
-import { asMap, codeOf, put, remove, runStoreConformance } from '../../conformance/store.ts';
+import {
+  asMap,
+  codeOf,
+  put,
+  remove,
+  runStoreConformance,
+} from '../../support/conformance/store.ts';
 import {
   damageRaw,
   damageRecord,

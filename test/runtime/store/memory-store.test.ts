@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { PeerId } from '../../../src/kernel/machine.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { MemoryDisk, MemoryStore } from '../../../src/runtime/store/memory-store.ts';
-import { runStoreConformance } from '../../conformance/store.ts';
+import { runStoreConformance } from '../../support/conformance/store.ts';
 
 runStoreConformance('MemoryStore', async () => {
   const disk = new MemoryDisk();

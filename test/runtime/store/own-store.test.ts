@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { PeerId } from '../../../src/kernel/machine.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { OwnStore } from '../../../src/runtime/store/own-store.ts';
-import { asMap, put } from '../../conformance/store.ts';
+import { asMap, put } from '../../support/conformance/store.ts';
 import { Stubs } from './stubs.ts';
 
 /** Nobody else runs a peer for this page. */

@@ -2,7 +2,7 @@ import { openDB } from 'idb';
 import { decodeBlock, encodeBlock } from '../../../src/runtime/store/blocks.ts';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { storeNameOf } from '../../../src/runtime/store/store-name.ts';
-import type { PeerId, StoreTable } from '../../../src/kernel/machine.ts';
+import type { PeerId, StoreTable } from '../../../src/core/kernel/machine.ts';
 
 export function deleteDatabase(name: string): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import type { TabringError } from '../../../src/kernel/errors.ts';
-import type { PeerId } from '../../../src/kernel/machine.ts';
+import type { TabringError } from '../../../src/core/kernel/errors.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { StoreClaim } from '../../../src/runtime/store/peer-store.ts';
 import { claimOrphans, claimPlaced, claimStore } from '../../../src/runtime/store/store-claims.ts';
 import {
@@ -8,7 +8,7 @@ import {
   peerOfStoreName,
   storeNameOf,
 } from '../../../src/runtime/store/store-name.ts';
-import { asMap, codeOf, put } from '../../conformance/store.ts';
+import { asMap, codeOf, put } from '../../support/conformance/store.ts';
 import type * as claimsModule from '../../../src/runtime/store/store-claims.ts';
 import { Stubs } from './stubs.ts';
 

@@ -1,14 +1,14 @@
 import { expect } from 'chai';
-import { FORGOTTEN_KEY } from '../../../src/replication/views/slot-records.ts';
-import { TabringError } from '../../../src/kernel/errors.ts';
-import type { PeerId } from '../../../src/kernel/machine.ts';
+import { FORGOTTEN_KEY } from '../../../src/core/replication/views/slot-records.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { MemoryDisk, MemoryStore } from '../../../src/runtime/store/memory-store.ts';
 import type { PortableStore } from '../../../src/runtime/store/peer-store.ts';
 import { readStoreFile, writeStoreFile } from '../../../src/runtime/store/store-file.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 import { exportStore, importStore } from '../../../src/runtime/store/transfer.ts';
-import { asMap, codeOf, put, remove } from '../../conformance/store-place.ts';
+import { asMap, codeOf, put, remove } from '../../support/conformance/store-place.ts';
 import { crc32c } from '../../../src/runtime/store/crc32c.ts';
 import { damageRecord } from './raw-database.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { TabringError } from '../../../src/kernel/errors.ts';
-import type { Change, Durability } from '../../../src/kernel/machine.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
+import type { Change, Durability } from '../../../src/core/kernel/machine.ts';
 import { WriteQueue } from '../../../src/runtime/store/write-queue.ts';
-import { codeOf, put } from '../../conformance/store.ts';
+import { codeOf, put } from '../../support/conformance/store.ts';
 
 /** A disk whose commits end when the test says so. */
 function slowDisk() {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { collection } from '../../../../src/collections/index.ts';
+import { collection } from '../../../../src/services/collections/index.ts';
 import type { Tabring } from '../../../../src/index.ts';
 
 /** The tasks as a collection of tabring, with two indexes and a search. */

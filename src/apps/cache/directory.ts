@@ -1,0 +1,85 @@
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
+import * as v from 'valibot';
+import type { CallOptions, Tabring, Transaction } from '../../index.ts';
+
+/** The directory has 4,096 keys of at most four entries each, so it cannot fill the ring's store. */
+const BUCKET_DIGITS = 3;
+const BUCKET_ENTRIES_MAX = 4;
+
+const TIMES = { bornAt: v.number(), expiresAt: v.number() };
+
+const ENTRY = v.variant('type', [
+  v.object({
+    type: v.literal('stored'),
+    ...TIMES,
+    id: v.string(),
+    headers: v.record(v.string(), v.string()),
+    /** The most recent first. */
+    holders: v.array(v.string()),
+  }),
+  /** One request is fetching from the origin, and the others wait for it. */
+  v.object({ type: v.literal('claim'), ...TIMES, token: v.number() }),
+  /** The response may not be shared, so nobody needs to wait. */
+  v.object({ type: v.literal('pass'), ...TIMES }),
+]);
+
+const BUCKET = v.array(v.tuple([v.string(), ENTRY]));
+
+export type Entry = v.InferOutput<typeof ENTRY>;
+export type Stored = Extract<Entry, { type: 'stored' }>;
+
+/** A value that is no bucket counts as empty, and the next write replaces it. */
+function bucketOf(value: unknown): Map<string, Entry> {
+  return new Map(v.is(BUCKET, value) ? value : []);
+}
+
+/** The ring's entry for one URL. The ring sees only a hash of the URL. */
+export class Slot {
+  readonly #ring: Tabring;
+  readonly #key: string;
+  readonly #hash: string;
+
+  constructor(ring: Tabring, url: string) {
+    this.#ring = ring;
+    this.#hash = bytesToHex(sha256(utf8ToBytes(url))).slice(0, 32);
+    this.#key = `cache/${this.#hash.slice(0, BUCKET_DIGITS)}`;
+  }
+
+  async read(options: CallOptions): Promise<Entry | undefined> {
+    return bucketOf(await this.#ring.get(this.#key, options)).get(this.#hash);
+  }
+
+  /** Replaces the entry atomically, unless `change` returns its argument. Resolves to the resulting entry. */
+  update(
+    change: (former: Entry | undefined) => Entry | undefined,
+    options: CallOptions = {},
+  ): Promise<Entry | undefined> {
+    const work = async (tx: Transaction): Promise<Entry | undefined> => {
+      const bucket = bucketOf(await tx.get(this.#key));
+      const former = bucket.get(this.#hash);
+      const entry = change(former);
+      if (entry === undefined || entry === former) return former;
+      bucket.delete(this.#hash);
+      tx.put(this.#key, [...bucket.set(this.#hash, entry)].slice(-BUCKET_ENTRIES_MAX));
+      return entry;
+    };
+    return this.#ring.transaction(work, options);
+  }
+
+  /** Resolves to the entry once it is no longer a claim, or to undefined when `signal` fires. */
+  afterClaim(signal: AbortSignal): Promise<Entry | undefined> {
+    return new Promise(resolve => {
+      const settle = (entry?: Entry): void => {
+        stop();
+        resolve(entry);
+      };
+      const stop = this.#ring.observe(this.#key, value => {
+        const entry = bucketOf(value).get(this.#hash);
+        if (entry?.type !== 'claim') settle(entry);
+      });
+      if (signal.aborted) settle();
+      else signal.addEventListener('abort', () => settle());
+    });
+  }
+}

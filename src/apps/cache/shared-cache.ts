@@ -1,0 +1,227 @@
+import type { Files } from '../../services/files/index.ts';
+import type { Environment, PeerId } from '../../index.ts';
+import { Slot, type Entry, type Stored } from './directory.ts';
+import { matchesIntegrity } from './integrity.ts';
+import { Lottery } from './lottery.ts';
+import { Patience } from './patience.ts';
+import { BODY_BYTES_MAX, freshnessOf, isActive, isFresh, sharedHeaders } from './responses.ts';
+
+const HOLDERS_MAX = 8;
+
+/** A claim lasts this many periods of patience, and other requests wait for it as long. */
+const CLAIM_FACTOR = 20;
+
+/** Requests that compete for a claim are this much more patient: their transactions conflict, and they share one holder. */
+const CROWD_FACTOR = 5;
+
+/**
+ * A tab makes this many claims at a time, in random order. Tabs that want the same URLs then claim different ones,
+ * instead of conflicting on each.
+ */
+const CLAIMING_COUNT_MAX = 3;
+
+/** How long a URL whose response was not shared is left to the origin. */
+const PASS_MS = 10_000;
+
+/** Readers enter themselves as holders at a random time within this period, so that their transactions seldom conflict. */
+const HOLDER_DELAY_MS_MAX = 10_000;
+
+/** Counters of one cache. Requests that may not be shared are not counted. */
+export interface CacheMetrics {
+  readonly fromDisk: number;
+  readonly fromPeers: number;
+  readonly fromOrigin: number;
+  /** Calls of the ring or of files that failed or took too long. No request fails because of them. */
+  readonly failures: number;
+}
+
+/** A request that may be shared. */
+interface Wanted {
+  /** Identifies the request's claim. */
+  readonly token: number;
+  readonly url: string;
+  readonly integrity: string;
+  readonly signal: AbortSignal;
+}
+
+/** Answers requests from the own disk, from a peer or from the origin, in this order. */
+export class SharedCache {
+  readonly metrics = { fromDisk: 0, fromPeers: 0, fromOrigin: 0, failures: 0 };
+  readonly #files: Files;
+  readonly #environment: Environment;
+  readonly #patience: Patience;
+  readonly #patienceMs: number;
+  readonly #claiming: Lottery;
+  readonly #fetch: typeof fetch;
+
+  constructor(files: Files, patienceMs: number, fetchOrigin: typeof fetch) {
+    this.#files = files;
+    this.#environment = files.ring.environment;
+    this.#patience = new Patience(files);
+    this.#patienceMs = patienceMs;
+    this.#claiming = new Lottery(CLAIMING_COUNT_MAX, () => this.#environment.random());
+    this.#fetch = fetchOrigin;
+  }
+
+  async get(given: Omit<Wanted, 'token'>): Promise<Response> {
+    const wanted = {
+      ...given,
+      url: given.url.replace(/#.*/s, ''),
+      token: this.#environment.random(),
+    };
+    const slot = new Slot(this.#files.ring, wanted.url);
+    const shared = await this.#share(slot, wanted).catch((error: unknown) =>
+      wanted.signal.aborted ? null : this.#onFailure(error),
+    );
+    return shared ?? this.#fromOrigin(slot, wanted);
+  }
+
+  /** Resolves to null if this request must ask the origin. */
+  async #share(slot: Slot, wanted: Wanted): Promise<Response | null> {
+    const run = <T>(factor: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> =>
+      this.#patience.run(factor * this.#patienceMs, wanted.signal, work);
+    const read = (factor: number, entry: Entry | undefined): Promise<Response | null> =>
+      run(factor, signal => this.#read(slot, entry, { ...wanted, signal }));
+    const first = await run(1, signal => slot.read({ signal }));
+    if (first?.type !== 'claim' && this.#isFresh(first)) return read(1, first);
+    const claimMs = CLAIM_FACTOR * this.#patienceMs;
+    const entry = this.#isFresh(first)
+      ? first
+      : await run(CROWD_FACTOR, signal => this.#claim(slot, { ...wanted, signal }, claimMs));
+    if (entry?.type !== 'claim') return read(CROWD_FACTOR, entry);
+    if (entry.token === wanted.token) return null;
+    const limit = AbortSignal.any([wanted.signal, this.#environment.timeout(claimMs)]);
+    return read(CROWD_FACTOR, await slot.afterClaim(limit));
+  }
+
+  /** Enters the request's claim, unless there is a fresh entry. Resolves to the entry that then stands. */
+  #claim(slot: Slot, { token, signal }: Wanted, claimMs: number): Promise<Entry | undefined> {
+    const claim = (former: Entry | undefined): Entry | undefined =>
+      this.#isFresh(former) ? former : { type: 'claim', token, ...this.#lasting(claimMs) };
+    return this.#claiming.run(signal, async didWait => {
+      // Another tab has probably claimed the URL meanwhile, and a read costs less than a transaction.
+      const entry = didWait ? await slot.read({ signal }) : undefined;
+      return this.#isFresh(entry) ? entry : slot.update(claim, { signal });
+    });
+  }
+
+  /** The whole body is read first, so that the origin can still take over. */
+  async #read(slot: Slot, entry: Entry | undefined, wanted: Wanted): Promise<Response | null> {
+    const { integrity, signal } = wanted;
+    if (entry?.type !== 'stored' || !this.#isFresh(entry)) return null;
+    if (integrity === '' && isActive(entry.headers)) return null;
+    const files = this.#files;
+    const isOwn = await files.has(entry.id);
+    const holders = entry.holders as PeerId[];
+    const body = await files.blob(entry.id, { holders, signal, to: BODY_BYTES_MAX });
+    const isGenuine =
+      integrity === '' || (await this.#environment.external(matchesIntegrity(body, integrity)));
+    if (!isGenuine || !this.#isFresh(entry)) return null;
+    this.metrics[isOwn ? 'fromDisk' : 'fromPeers']++;
+    if (!holders.includes(files.ring.id)) this.#enterLater(slot, entry.id);
+    const age = String(Math.max(0, Math.floor((this.#environment.wallMs() - entry.bornAt) / 1000)));
+    const headers = sharedHeaders(Object.entries(entry.headers));
+    return new Response(body, {
+      headers: { ...headers, age, 'content-length': String(body.size) },
+    });
+  }
+
+  async #fromOrigin(slot: Slot, { url, integrity, signal, token }: Wanted): Promise<Response> {
+    const requestedAt = this.#environment.wallMs();
+    let response: Response | undefined;
+    try {
+      signal.throwIfAborted();
+      this.metrics.fromOrigin++;
+      // With `no-cache` the browser revalidates its own copy, whose age it may hide, and the service worker stays out.
+      response = await this.#fetch.call(undefined, url, {
+        credentials: 'omit',
+        cache: 'no-cache',
+        integrity,
+        signal,
+      });
+      return response;
+    } finally {
+      const entering = response
+        ? this.#store(slot, response, requestedAt)
+        : this.#withdraw(slot, token);
+      entering.catch((error: unknown) => this.#onFailure(error));
+    }
+  }
+
+  /** Enters the response, or else that there is none to share: that ends the wait of others. */
+  async #store(slot: Slot, response: Response, requestedAt: number): Promise<void> {
+    const freshness = freshnessOf(response, requestedAt);
+    const body = freshness && response.clone().body;
+    const added =
+      body &&
+      (await this.#files
+        .add(body.pipeThrough(atMost(BODY_BYTES_MAX)), { cache: true })
+        .catch(() => void this.metrics.failures++)); // The caller's copy of the body reports a broken transfer.
+    await slot.update(former => {
+      if (!added) {
+        // Only a successful response that may not be shared ends a stored one.
+        const isKept =
+          former?.type === 'pass' || (former?.type === 'stored' && (freshness || !response.ok));
+        return isKept && this.#isFresh(former)
+          ? former
+          : { type: 'pass', ...this.#lasting(PASS_MS) };
+      }
+      const holders = former?.type === 'stored' && former.id === added.id ? former.holders : [];
+      const headers = sharedHeaders(response.headers);
+      return this.#withSelf({ type: 'stored', ...freshness, id: added.id, headers, holders });
+    });
+  }
+
+  /** Ends the claim of a request that has failed or was aborted. */
+  async #withdraw(slot: Slot, token: number): Promise<void> {
+    await slot.update(former =>
+      former?.type === 'claim' && former.token === token
+        ? { type: 'pass', ...this.#lasting(0) }
+        : former,
+    );
+  }
+
+  #enterLater(slot: Slot, id: string): void {
+    const enter = (entry: Entry | undefined): Entry | undefined =>
+      entry?.type === 'stored' && entry.id === id ? this.#withSelf(entry) : entry;
+    this.#environment.after(this.#environment.random() * HOLDER_DELAY_MS_MAX, () => {
+      slot
+        .update(enter, { priority: 'background' })
+        .catch((error: unknown) => this.#onFailure(error));
+    });
+  }
+
+  #withSelf(entry: Stored): Stored {
+    const holders = [...new Set([this.#files.ring.id, ...entry.holders])];
+    return { ...entry, holders: holders.slice(0, HOLDERS_MAX) };
+  }
+
+  #isFresh(entry: Entry | undefined): boolean {
+    return entry !== undefined && isFresh(entry, this.#environment.wallMs());
+  }
+
+  #lasting(durationMs: number): { bornAt: number; expiresAt: number } {
+    const bornAt = this.#environment.wallMs();
+    return { bornAt, expiresAt: bornAt + durationMs };
+  }
+
+  /** Errors with a code are those of the ring, of files and of signals. Any other is a defect. */
+  #onFailure(error: unknown): null {
+    this.metrics.failures++;
+    if (!(error instanceof Error && 'code' in error)) this.#environment.reportError(error);
+    return null;
+  }
+}
+
+function atMost(bytesMax: number): TransformStream<Uint8Array, Uint8Array> {
+  let bytes = 0;
+  return new TransformStream({
+    transform(chunk, controller) {
+      bytes += chunk.length;
+      if (bytes > bytesMax) {
+        throw new RangeError(`a shared body must have at most ${bytesMax} bytes`);
+      }
+      controller.enqueue(chunk);
+    },
+  });
+}

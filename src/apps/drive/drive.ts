@@ -1,0 +1,252 @@
+import type { StoreCallOptions } from '../../services/collections/index.ts';
+import type { FileData, Files, ReadOptions } from '../../services/files/index.ts';
+import { edit, type Edit } from './edit.ts';
+import { DriveError, pathError } from './errors.ts';
+import { parseEntryPath, parsePath } from './names.ts';
+import { observeFolder } from './observe.ts';
+import { isFolder, isTime, placed, ROOT, toEntry, toTrashEntry, TRASH, type Row } from './rows.ts';
+import { emptyTrash, trashed } from './trash.ts';
+import { Tree } from './tree.ts';
+import type {
+  Entry,
+  FileEntry,
+  Folder,
+  FolderItem,
+  FolderObserver,
+  ObserveFolderOptions,
+  TrashEntry,
+  Version,
+  WriteOptions,
+} from './types.ts';
+import { Upkeep } from './upkeep.ts';
+import { FolderWriter, type WriteAllOptions, type WriteAllResult } from './write-all.ts';
+
+/** The name is a part of a collection's name, which has 64 bytes. */
+const NAME_BYTES_MAX = 48;
+
+/** Opens the drive of this name. It need not be created first. */
+export function drive(files: Files, name: string): Drive {
+  if (typeof files?.add !== 'function') {
+    const text = 'the first argument of drive must be the result of await openFiles(ring)';
+    throw new DriveError('invalid-argument', text);
+  }
+  const byteCount = typeof name === 'string' ? new TextEncoder().encode(name).length : 0;
+  if (byteCount === 0 || byteCount > NAME_BYTES_MAX || name.includes('/')) {
+    const text = `a drive's name must be a string of 1 to ${NAME_BYTES_MAX} bytes without "/"`;
+    throw new DriveError('invalid-argument', text);
+  }
+  return new Drive(files, name);
+}
+
+/** Folders and files that all tabs of a ring share. Each change of one entry is a transaction. Created by `drive`. */
+export class Drive {
+  /** The files that hold the contents. */
+  readonly files: Files;
+  /** The name that was passed to `drive`. */
+  readonly name: string;
+  readonly #tree: Tree;
+  readonly #upkeep: Upkeep;
+
+  /** Use `drive`. */
+  constructor(files: Files, name: string) {
+    this.files = files;
+    this.name = name;
+    this.#tree = new Tree(files, name);
+    this.#upkeep = new Upkeep(this.#tree);
+  }
+
+  /** The entry at a path, or undefined. */
+  async stat(path: string, options: StoreCallOptions = {}): Promise<Entry | undefined> {
+    const names = parsePath(path);
+    const row = await this.#tree.find(names, options);
+    return row && toEntry(row, names.slice(0, -1));
+  }
+
+  /** The entries of a folder, in the order of their names' code points. */
+  async list(path = '', options: StoreCallOptions = {}): Promise<Entry[]> {
+    const names = parsePath(path);
+    const { id } = await this.#tree.require(names, 'folder', options);
+    return (await this.#tree.children(id, options)).map(row => toEntry(row, names));
+  }
+
+  /** Calls back with the entries of a folder, and again when they change. Returns an unsubscribe function. */
+  observe(path: string, observer: FolderObserver, options: ObserveFolderOptions = {}): () => void {
+    const { size = 1 } = options;
+    if (typeof observer !== 'function' || !Number.isInteger(size) || size < 1 || size > 1_000) {
+      const text = 'observe needs a function, and a size from 1 to 1,000';
+      throw new DriveError('invalid-argument', text);
+    }
+    return observeFolder(this.#tree, parsePath(path), observer, options);
+  }
+
+  /** All entries below a folder, each folder before its contents. It is not a snapshot. */
+  async *walk(path = '', options: StoreCallOptions = {}): AsyncGenerator<Entry> {
+    const names = parsePath(path);
+    const { id } = await this.#tree.require(names, 'folder', options);
+    // A folder that moves during the walk could be met again.
+    const seen = new Set([id]);
+    const waiting = [{ id, names }];
+    for (let next = waiting.pop(); next; next = waiting.pop()) {
+      for (const row of await this.#tree.children(next.id, options)) {
+        if (seen.has(row.id)) continue;
+        seen.add(row.id);
+        if (isFolder(row)) waiting.push({ id: row.id, names: [...next.names, row.name] });
+        yield toEntry(row, next.names);
+      }
+    }
+  }
+
+  /** Streams a file's current content. For an older version, use `files.read(version.file)`. */
+  async read(
+    path: string,
+    options: ReadOptions = {},
+  ): Promise<ReadableStream<Uint8Array<ArrayBuffer>>> {
+    const [{ file }] = await this.versions(path, options.signal ? { signal: options.signal } : {});
+    return this.files.read(file, options);
+  }
+
+  /** The contents of a folder, for `zip`, `writeAll` or a backup. A file is fetched when its `data` is read. */
+  async *readAll(path = '', options: StoreCallOptions = {}): AsyncGenerator<FolderItem> {
+    const folder = parsePath(path).join('/');
+    const fetching = options.signal ? { signal: options.signal } : {};
+    for await (const entry of this.walk(folder, options)) {
+      const item = { path: folder === '' ? entry.path : entry.path.slice(folder.length + 1) };
+      if (entry.kind === 'folder') yield item;
+      else {
+        const data = { stream: () => this.files.read(entry.file, fetching) };
+        yield { ...item, data, modifiedAt: entry.modifiedAt };
+      }
+    }
+  }
+
+  /** Creates a file or adds a version, and creates missing folders. Unchanged content adds no version. */
+  async write(path: string, data: FileData, options: WriteOptions = {}): Promise<FileEntry> {
+    const { folder, name, names } = parseEntryPath(path);
+    const { ifVersion, keepBoth, modifiedAt = this.#wallMs(), onProgress, ...call } = options;
+    if (!isTime(modifiedAt) || typeof (ifVersion ?? '') !== 'string') {
+      const text = 'modifiedAt must be a time in ms, and ifVersion a version string or null';
+      throw new DriveError('invalid-argument', text);
+    }
+    const adding = {
+      ...(call.signal && { signal: call.signal }),
+      ...(onProgress && { onProgress }),
+    };
+    const { id: file, size } = await this.files.add(data, adding);
+    const row = await this.#edit(call, async tx => {
+      const parent = await tx.folder(folder, { create: true });
+      let target = await tx.child(parent, name, { isLikelyFree: typeof ifVersion !== 'string' });
+      const current = target?.versions[0];
+      const isStale = ifVersion !== undefined && ifVersion !== (current?.version ?? null);
+      if (target && current?.file === file && (keepBoth || !isStale)) return target;
+      if (isStale || (target && !current)) {
+        if (!keepBoth) throw pathError(target && !current ? 'not-a-file' : 'changed', names);
+        target = tx.newRow(parent, await tx.freeName(parent.id, name));
+      }
+      return tx.addVersion(target ?? tx.newRow(parent, name), { file, size, modifiedAt });
+    });
+    return toEntry(row, folder) as FileEntry;
+  }
+
+  /** Writes the contents of a folder, several files at a time. Each file is a transaction of its own. */
+  async writeAll(
+    path: string,
+    folder: Folder,
+    options: WriteAllOptions = {},
+  ): Promise<WriteAllResult> {
+    return new FolderWriter(this, parsePath(path), options).run(folder);
+  }
+
+  /** Creates a folder and the missing ones above it. An existing folder is not an error. */
+  async mkdir(path: string, options: StoreCallOptions = {}): Promise<Entry> {
+    const names = parsePath(path);
+    const row = await this.#edit(options, tx => tx.folder(names, { create: true }));
+    return toEntry(row, names.slice(0, -1));
+  }
+
+  /** Moves or renames an entry, with all that it contains. `to` is its new path, which must be free. */
+  async move(from: string, to: string, options: StoreCallOptions = {}): Promise<Entry> {
+    const [source, target] = [parseEntryPath(from), parseEntryPath(to)];
+    const moved = await this.#edit(options, async tx => {
+      const row = await tx.entry(source.folder, source.name);
+      const ancestors = await tx.folders(target.folder);
+      if (ancestors.some(({ id }) => id === row.id)) throw pathError('cycle', source.names);
+      const parent = ancestors.at(-1)?.id ?? ROOT;
+      const other = await this.#tree.child(parent, target.name, options);
+      if (other && other.id !== row.id) throw pathError('exists', target.names);
+      return tx.put(placed(row, parent, target.name));
+    });
+    return toEntry(moved, target.folder);
+  }
+
+  /** Moves an entry to the trash, where it stays for 30 days. */
+  async remove(path: string, options: StoreCallOptions = {}): Promise<TrashEntry> {
+    const { folder, name } = parseEntryPath(path);
+    const removed = { at: this.#wallMs(), from: folder };
+    return toTrashEntry(
+      await this.#edit(options, async tx => tx.put(trashed(await tx.entry(folder, name), removed))),
+    );
+  }
+
+  /** The last 20 versions of a file, the current one first. */
+  async versions(path: string, options: StoreCallOptions = {}): Promise<[Version, ...Version[]]> {
+    const { versions } = await this.#tree.require(parsePath(path), 'file', options);
+    return versions as [Version, ...Version[]];
+  }
+
+  /** Adds a new version that has the content of an older one. */
+  async restore(path: string, version: string, options: StoreCallOptions = {}): Promise<FileEntry> {
+    const { folder, name, names } = parseEntryPath(path);
+    const restored = await this.#edit(options, async tx => {
+      const row = await tx.entry(folder, name);
+      if (isFolder(row)) throw pathError('not-a-file', names);
+      const old = row.versions.find(each => each.version === version);
+      if (!old) throw new DriveError('not-found', `"${path}" has no version ${version}`);
+      if (old.file === row.versions[0]?.file) return row;
+      return tx.addVersion(row, { file: old.file, size: old.size, modifiedAt: this.#wallMs() });
+    });
+    return toEntry(restored, folder) as FileEntry;
+  }
+
+  /** The removed entries, the latest first. */
+  async trash(options: StoreCallOptions = {}): Promise<TrashEntry[]> {
+    const rows = await this.#tree.children(TRASH, options);
+    return rows.map(toTrashEntry).sort((a, b) => b.removedAt - a.removedAt);
+  }
+
+  /** Moves an entry of the trash back to its folder, or to the folder `to`. If its name is taken, it gets a number. */
+  async undelete(
+    id: string,
+    options: StoreCallOptions & { readonly to?: string } = {},
+  ): Promise<Entry> {
+    const { to, ...call } = options;
+    return this.#edit(call, async tx => {
+      const row = await tx.get(id);
+      if (row?.parent !== TRASH) throw new DriveError('not-found', `the trash has no entry ${id}`);
+      const folder = to === undefined ? (row.removed?.from ?? []) : parsePath(to);
+      const parent = await tx.folder(folder, { create: true });
+      const back: Row = placed(row, parent.id, await tx.freeName(parent.id, row.name));
+      return toEntry(await tx.put(back), folder);
+    });
+  }
+
+  /** Deletes the entries of the trash for good, and returns their number. */
+  async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
+    await this.#upkeep.beforeWrite(options);
+    return emptyTrash(this.#tree, Infinity, options);
+  }
+
+  /** Stops this tab's background work for the drive. */
+  close(): void {
+    this.#upkeep.close();
+    this.#tree.rows.close();
+  }
+
+  async #edit<T>(options: StoreCallOptions, work: (tx: Edit) => Promise<T>): Promise<T> {
+    await this.#upkeep.beforeWrite(options);
+    return edit(this.#tree, work, options);
+  }
+
+  #wallMs(): number {
+    return this.files.ring.environment.wallMs();
+  }
+}

@@ -1,0 +1,264 @@
+import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { property, state } from 'lit/decorators.js';
+import { keyed } from 'lit/directives/keyed.js';
+import { controls, customElement, theme } from '../../../elements/index.ts';
+import type { Drive } from '../drive.ts';
+import type { Entry, TrashEntry } from '../types.ts';
+import { Activity, type Notice } from './activity.ts';
+import { download, moveInto, undelete, upload, type FolderAction } from './commands.ts';
+// oxlint-disable-next-line import/no-unassigned-import -- It defines an element.
+import './entry-dialog.ts';
+import type { DialogContext } from './entry-dialog.ts';
+import { FolderController, type Listing } from './folder-controller.ts';
+import { itemOfFile, readDropped } from './picked.ts';
+import { renderCrumbs, renderEntries, renderTrash, type ListContext } from './render-parts.ts';
+import { StatusController } from './status-controller.ts';
+import { listStyles, sharedStyles } from './styles.ts';
+import { count, describeError } from './words.ts';
+
+/** The type of a drag that started at a row. */
+const ENTRY_TYPE = 'application/x-tabring-entry';
+
+/**
+ * @summary A file manager for a drive: upload, preview, play, download, move, versions and trash.
+ * @event pathchange - The user has opened another folder. `path` has its path.
+ * @csspart toolbar - The path and the buttons.
+ * @csspart list - The table of entries.
+ * @csspart activity - Progress and results of commands.
+ */
+@customElement('ring-drive')
+export class RingDrive extends LitElement {
+  static override styles = [theme, controls, sharedStyles, listStyles];
+
+  /** The result of `drive(files, name)`. */
+  @property({ attribute: false }) drive: Drive | undefined;
+  /** The folder that is shown. */
+  @property() path = '';
+  /** Set it if the service worker answers `files.url`. Films then play while they are fetched. */
+  @property({ type: Boolean }) streaming = false;
+  /** Extra buttons for folders. */
+  @property({ attribute: false }) actions: readonly FolderAction[] = [];
+
+  /** The `after` of each page beyond the first, up to the one shown. */
+  @state() private pages: readonly string[] = [];
+  @state() private trash: { entries: readonly TrashEntry[]; isAsking?: boolean } | undefined;
+  @state() private dialog: { entry: Entry | undefined; context: DialogContext } | undefined;
+
+  readonly #folder = new FolderController(this, () => [this.drive, this.path, this.pages.at(-1)]);
+  readonly #status = new StatusController(this, () => this.drive?.files);
+  readonly #activity = new Activity(this);
+  readonly #list: ListContext = {
+    safetyOf: id => this.#status.of(id),
+    open: entry => (entry.kind === 'folder' ? this.#go(entry.path) : this.#openDialog(entry)),
+    showDetails: entry => this.#openDialog(entry),
+    onDragStart: ({ dataTransfer }, { id }) => dataTransfer?.setData(ENTRY_TYPE, id),
+  };
+  #dropTarget: Element | undefined;
+  #polled: unknown;
+  /** The control that had the focus before the current update. */
+  #focused: Element | null | undefined;
+
+  protected override willUpdate(changed: PropertyValues<this>): void {
+    this.#focused = this.shadowRoot?.activeElement;
+    if (!changed.has('path') && !changed.has('drive')) return;
+    this.path = (this.path ?? '').replace(/^\/|\/$/g, ''); // Null after the attribute is removed.
+    this.pages = [];
+    this.trash = this.dialog = undefined;
+  }
+
+  protected override updated(): void {
+    // A control that disappears would otherwise leave the focus at the start of the page.
+    if (this.#focused && !this.shadowRoot?.activeElement) this.#focusPath();
+    const { entries } = this.#folder.listing;
+    if (entries !== this.#polled) this.#status.poll({ onlyNew: true });
+    this.#polled = entries;
+  }
+
+  protected override render(): TemplateResult {
+    const { drive, trash } = this;
+    if (!drive) return html`<p class="empty">Opening the drive…</p>`;
+    const go = (path: string): void => this.#go(path);
+    return html`<div
+        class="drive"
+        @dragover=${this.#onDragOver}
+        @dragleave=${() => this.#markTarget(undefined)}
+        @drop=${(event: DragEvent) => this.#onDrop(drive, event)}
+      >
+        <div class="toolbar" part="toolbar">
+          ${renderCrumbs(drive.name, trash ? '' : this.path, go, trash && 'Trash')}
+          <div class="buttons">
+            ${trash ? this.#renderTrashButtons(drive) : this.#renderButtons(drive)}
+          </div>
+        </div>
+        ${trash ? this.#renderTrash(drive, trash.entries) : this.#renderFolder()}
+        ${this.#activity.render()}
+      </div>
+      ${this.#renderDialog()}`;
+  }
+
+  #renderButtons(drive: Drive): TemplateResult {
+    const { path } = this;
+    const here: Entry = { kind: 'folder', id: '', path, name: path.split('/').at(-1) ?? '' };
+    const pick = (id: string) => () => this.renderRoot.querySelector<HTMLElement>(id)?.click();
+    const onPicked = ({ target }: Event): void => {
+      const input = target as HTMLInputElement;
+      const items = Array.from(input.files ?? [], file => itemOfFile(file));
+      input.value = '';
+      if (items.length > 0) void this.#activity.run(job => upload(drive, path, items, job));
+    };
+    return html`<button class="primary" @click=${pick('#files')}>Add files</button>
+      <button @click=${pick('#folder')}>Add folder</button>
+      <button @click=${() => this.#openDialog(undefined)}>New folder</button>
+      <button @click=${() => this.#activity.run(job => download(drive, here, job))}>
+        Download zip
+      </button>
+      ${this.actions.map(
+        action =>
+          html`<button @click=${() => this.#activity.run(() => action.run(path))}>
+            ${action.label}
+          </button>`,
+      )}
+      <button @click=${() => this.#inTrash(drive)}>Trash</button>
+      <input id="files" type="file" multiple hidden @change=${onPicked} />
+      <input id="folder" type="file" webkitdirectory hidden @change=${onPicked} />`;
+  }
+
+  #renderFolder(): TemplateResult {
+    const { entries, next, error } = this.#folder.listing;
+    const { pages } = this;
+    return html`${error ? html`<p class="error" role="alert">${describeError(error)}</p>` : nothing}
+    ${this.#renderEntries(entries)}
+    ${
+      next === undefined && pages.length === 0
+        ? nothing
+        : html`<div class="buttons pages">
+            <button
+              ?disabled=${pages.length === 0}
+              @click=${() => (this.pages = pages.slice(0, -1))}
+            >
+              Previous page
+            </button>
+            <button
+              ?disabled=${next === undefined}
+              @click=${() => (this.pages = [...pages, next ?? ''])}
+            >
+              Next page
+            </button>
+          </div>`
+    }`;
+  }
+
+  #renderEntries(entries: Listing['entries']): TemplateResult {
+    if (entries === undefined) return html`<p class="empty">Reading the folder…</p>`;
+    if (entries === null) {
+      return html`<p class="empty">
+        <b>This folder does not exist</b>It may have been moved or deleted.
+      </p>`;
+    }
+    if (entries.length > 0) return renderEntries(entries, this.#list);
+    return html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
+  }
+
+  #renderTrashButtons(drive: Drive): TemplateResult | typeof nothing {
+    const { entries = [], isAsking = false } = this.trash ?? {};
+    if (entries.length === 0) return nothing;
+    const ask = (): void => void (this.trash = { entries, isAsking: !isAsking });
+    const empty = (): Promise<void> =>
+      this.#inTrash(drive, async () => ({
+        text: `Deleted ${count(await drive.emptyTrash(), 'item')} for good.`,
+      }));
+    return html`<button @click=${ask}>${isAsking ? 'Keep them' : 'Empty trash'}</button>
+      ${isAsking ? html`<button class="danger" @click=${empty}>Delete ${count(entries.length, 'item')} for good</button>` : nothing}`;
+  }
+
+  #renderTrash(drive: Drive, entries: readonly TrashEntry[]): TemplateResult {
+    if (entries.length > 0) {
+      return renderTrash(entries, ({ id }) => void this.#inTrash(drive, () => undelete(drive, id)));
+    }
+    return html`<p class="empty"><b>The trash is empty</b>Deleted items stay here for 30 days.</p>`;
+  }
+
+  #renderDialog(): unknown {
+    if (!this.dialog) return nothing;
+    const { entry, context } = this.dialog;
+    const current = this.#folder.listing.entries?.find(({ id }) => id === entry?.id) ?? entry;
+    return keyed(
+      context,
+      html`<ring-drive-dialog .context=${context} .entry=${current}></ring-drive-dialog>`,
+    );
+  }
+
+  /** Runs a command, if there is one, and shows the trash as it is afterwards. */
+  #inTrash(drive: Drive, work?: () => Promise<Notice>): Promise<void> {
+    return this.#activity.run(async () => {
+      try {
+        return await work?.();
+      } finally {
+        const entries = await drive.trash();
+        if (!work || this.trash) this.trash = { entries };
+      }
+    });
+  }
+
+  #go(path: string): void {
+    this.trash = undefined;
+    if (path === this.path) return;
+    this.path = path;
+    this.dispatchEvent(new Event('pathchange'));
+  }
+
+  #focusPath(): void {
+    this.renderRoot.querySelector<HTMLElement>('[aria-current]')?.focus({ preventScroll: true });
+  }
+
+  #openDialog(entry: Entry | undefined): void {
+    const { drive, path, streaming, actions } = this;
+    if (!drive) return;
+    const context: DialogContext = {
+      ...{ drive, path, streaming, actions },
+      run: work => void this.#activity.run(work),
+      onClose: () => {
+        if (this.dialog?.context === context) this.dialog = undefined;
+        if (document.activeElement === document.body) this.#focusPath();
+      },
+    };
+    this.dialog = { entry, context };
+  }
+
+  #onDragOver(event: DragEvent): void {
+    const types = event.dataTransfer?.types ?? [];
+    const folder = (event.target as Element).closest('[data-folder]');
+    const hasFiles = types.includes('Files');
+    if (!hasFiles && !(types.includes(ENTRY_TYPE) && folder)) return;
+    event.preventDefault();
+    this.#markTarget(folder ?? (event.currentTarget as Element));
+  }
+
+  #onDrop(drive: Drive, event: DragEvent): void {
+    const { dataTransfer, target } = event;
+    if (!dataTransfer) return;
+    event.preventDefault();
+    this.#markTarget(undefined);
+    const path =
+      (target as Element).closest<HTMLElement>('[data-folder]')?.dataset['folder'] ?? this.path;
+    const id = dataTransfer.getData(ENTRY_TYPE);
+    const entry = this.#folder.listing.entries?.find(each => each.id === id);
+    if (dataTransfer.types.includes('Files')) {
+      void this.#activity.run(job => upload(drive, path, readDropped(dataTransfer), job));
+    } else if (entry && path !== entry.path && path !== this.path) {
+      void this.#activity.run(() => moveInto(drive, entry, path));
+    }
+  }
+
+  #markTarget(element: Element | undefined): void {
+    this.#dropTarget?.removeAttribute('data-drop');
+    element?.setAttribute('data-drop', '');
+    this.#dropTarget = element;
+  }
+}
+
+declare global {
+  interface HTMLElementTagNameMap {
+    'ring-drive': RingDrive;
+  }
+}

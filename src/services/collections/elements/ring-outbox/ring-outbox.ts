@@ -1,0 +1,187 @@
+import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { property } from 'lit/decorators.js';
+import { repeat } from 'lit/directives/repeat.js';
+import { controls, customElement, RingController, theme } from '../../../../elements/index.ts';
+import type { Tabring } from '../../../../index.ts';
+import {
+  outbox,
+  type Outbox,
+  type OutboxState,
+  type PendingAction,
+  type RejectedAction,
+} from '../../index.ts';
+import { styles } from './ring-outbox.styles.ts';
+import { changes, describeProblem, explanation, headline } from './words.ts';
+
+const LISTED_COUNT_MAX = 20;
+/** Another tab may know the action that this page cannot send, and then sends it within this time. */
+const BLOCKED_NOTICE_MS = 3_000;
+
+/** Describes an action to the user, as text or as a Lit template. A rejected action has an `error`. */
+export type DescribeAction = (action: PendingAction | RejectedAction) => string | TemplateResult;
+
+/**
+ * Shows whether this browser's changes are saved, which ones wait, and which ones were rejected.
+ *
+ * @summary The pending and rejected actions of this browser.
+ * @csspart status - The status as text.
+ * @csspart pending - The list of pending actions.
+ * @csspart rejected - One rejected action, which the user can dismiss.
+ * @csspart notice - A problem that needs the user: a full disk, an unknown action, or a network that has lost its data.
+ */
+@customElement('ring-outbox')
+export class RingOutbox extends LitElement {
+  static override styles = [theme, controls, styles];
+
+  /** The ring, for an element outside of a `<tab-ring>`. */
+  @property({ attribute: false }) ring: Tabring | undefined;
+  /** Describes an action. Default: its name. */
+  @property({ attribute: false }) describe: DescribeAction = ({ name }) => name;
+
+  readonly #rings = new RingController(this);
+  #followed: Tabring | undefined;
+  #outbox: Outbox | undefined;
+  #stop: (() => void) | undefined;
+  /** Why the last button has failed. */
+  #failure: unknown = null;
+  /** The first pending action while this page is online and cannot send it. */
+  #blocker: { readonly id: string; readonly cancel: () => void; isLasting: boolean } | undefined;
+
+  override connectedCallback(): void {
+    super.connectedCallback();
+    this.requestUpdate();
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback();
+    this.#follow(undefined);
+    this.#watchBlocker();
+  }
+
+  protected override willUpdate(changed: PropertyValues<this>): void {
+    if (changed.has('ring')) this.#rings.own = this.ring;
+    const { ring } = this.#rings;
+    this.#follow(this.isConnected ? ring : undefined);
+    this.#watchBlocker();
+  }
+
+  protected override render(): TemplateResult | typeof nothing {
+    const own = this.#outbox;
+    if (!own) return nothing;
+    const state = { ...own.state, isBlocked: this.#blocker?.isLasting ?? false };
+    const error = this.#failure ?? state.error;
+    const look = state.rejected.length > 0 ? 'rejected' : state.status;
+    return html`<p class="line">
+        <span class="status ${look}" part="status" role="status" tabindex="-1"
+          >${headline(state)}</span
+        >
+        <span class="muted">${explanation(state)}</span>
+      </p>
+      ${this.#renderPending(state)}
+      ${error === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeProblem(error)}</p>`}
+      ${this.#renderDecision(own, state)}
+      ${repeat(
+        state.rejected.slice(0, LISTED_COUNT_MAX),
+        ({ id }) => id,
+        action => this.#renderRejected(own, action),
+      )}
+      ${renderMore(state.rejected.length, 'not saved')}`;
+  }
+
+  #renderPending({ pending, status, isBlocked }: OutboxState): TemplateResult | typeof nothing {
+    // Online, actions pass too quickly to be read.
+    if (pending.length === 0 || (status === 'online' && !isBlocked)) return nothing;
+    return html`<details part="pending">
+      <summary>Waiting changes</summary>
+      <ul>
+        ${pending.slice(0, LISTED_COUNT_MAX).map(action => html`<li>${this.describe(action)}</li>`)}
+      </ul>
+      ${renderMore(pending.length, 'waiting')}
+    </details>`;
+  }
+
+  #renderDecision(own: Outbox, state: OutboxState): TemplateResult | typeof nothing {
+    const { status, isBlocked } = state;
+    const [first] = state.pending;
+    if (status === 'other-network') {
+      return html`<p class="notice" part="notice">
+        <span>
+          This network was started again without the data that you see here.
+          <small
+            >Wait for a browser that has the data. Or continue: the rows shown here are then
+            replaced.</small
+          >
+        </span>
+        ${this.#renderButton('Continue in this network', () => own.continueHere())}
+      </p>`;
+    }
+    if (!isBlocked || !first) return nothing;
+    return html`<p class="notice" part="notice">
+      <span>
+        ${this.describe(first)}
+        <small
+          >This page cannot send this change. Reload it, or open the page that made the
+          change.</small
+        >
+      </span>
+      ${this.#renderButton('Discard the change', () => own.cancel(first.id))}
+    </p>`;
+  }
+
+  #renderRejected(own: Outbox, action: RejectedAction): TemplateResult {
+    return html`<p class="notice" part="rejected" role="alert">
+      <span
+        ><strong>Not saved:</strong> ${this.describe(action)}
+        <small>${action.error.message}</small></span
+      >
+      ${this.#renderButton('Dismiss', () => own.dismiss(action.id))}
+    </p>`;
+  }
+
+  #renderButton(label: string, work: () => Promise<void>): TemplateResult {
+    const onClick = async (): Promise<void> => {
+      // The button that has the focus is about to be removed.
+      this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
+      this.#failure = await work().then(
+        () => null,
+        (error: unknown) => error,
+      );
+      this.requestUpdate();
+    };
+    return html`<button type="button" @click=${onClick}>${label}</button>`;
+  }
+
+  #watchBlocker(): void {
+    const state = this.#outbox?.state;
+    const id = state?.status === 'online' && state.isBlocked ? state.pending[0]?.id : undefined;
+    if (id === this.#blocker?.id) return;
+    this.#blocker?.cancel();
+    this.#blocker = undefined;
+    if (id === undefined || !this.#followed) return;
+    const cancel = this.#followed.environment.after(BLOCKED_NOTICE_MS, () => {
+      if (this.#blocker) this.#blocker.isLasting = true;
+      this.requestUpdate();
+    });
+    this.#blocker = { id, cancel, isLasting: false };
+  }
+
+  #follow(ring: Tabring | undefined): void {
+    if (ring === this.#followed) return;
+    this.#stop?.();
+    this.#followed = ring;
+    this.#outbox = ring && outbox(ring);
+    this.#failure = null;
+    this.#stop = this.#outbox?.listen(() => this.requestUpdate());
+  }
+}
+
+function renderMore(count: number, what: string): TemplateResult | typeof nothing {
+  if (count <= LISTED_COUNT_MAX) return nothing;
+  return html`<p class="muted">And ${changes(count - LISTED_COUNT_MAX)} more, ${what}.</p>`;
+}
+
+declare global {
+  interface HTMLElementTagNameMap {
+    'ring-outbox': RingOutbox;
+  }
+}

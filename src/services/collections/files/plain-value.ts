@@ -1,0 +1,40 @@
+import type { Value } from '../../../index.ts';
+import { isExact } from './numbers.ts';
+
+/** The only field of the object that stands for bytes, which JSON does not have. */
+const BYTES = '$bytes';
+
+/** A stored value as JSON has it. Bytes become `{ $bytes: ⟨base64⟩ }`. */
+export function toPlain(value: Value): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Uint8Array) return { [BYTES]: toBase64(value) };
+  if (Array.isArray(value)) return (value as readonly Value[]).map(toPlain);
+  const fields = Object.entries(value as Readonly<Record<string, Value>>);
+  return Object.fromEntries(fields.map(([name, field]) => [name, toPlain(field)]));
+}
+
+/** Parses JSON and reverses `toPlain`. Throws where `JSON.parse` would silently round an integer. */
+export function parseJson(text: string): Value {
+  const value = revive(JSON.parse(text));
+  if (!/\d{16}/.test(text)) return value;
+  const withoutStrings = text.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '');
+  for (const [number] of withoutStrings.matchAll(/\d[\d.e+-]*/gi)) {
+    if (!isExact(number)) throw new RangeError(`${number} has more digits than a number can hold`);
+  }
+  return value;
+}
+
+function revive(plain: unknown): Value {
+  if (typeof plain !== 'object' || plain === null) return plain as Value;
+  if (Array.isArray(plain)) return plain.map(revive);
+  const fields = Object.entries(plain);
+  const [first] = fields;
+  if (fields.length === 1 && first?.[0] === BYTES && typeof first[1] === 'string') {
+    return Uint8Array.from(atob(first[1]), character => character.charCodeAt(0));
+  }
+  return Object.fromEntries(fields.map(([name, field]) => [name, revive(field)]));
+}
+
+function toBase64(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
+}

@@ -1,0 +1,271 @@
+import type { Environment, Value } from '../../index.ts';
+import { environmentOf, randomHex } from './environment.ts';
+import { invalid } from './errors.ts';
+import { isFolded } from './folded.ts';
+import type { StoredRow } from './stored-row.ts';
+import { isSameValue } from './same-value.ts';
+import { decodeKey } from './sort-key.ts';
+import { SortedMap, WHOLE } from './sorted-map.ts';
+import { utf8Length } from './value-size.ts';
+import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
+
+/** An index as all tabs know it, whether their code declares it or not: so each can write to it. */
+export interface IndexRecord {
+  readonly id: string;
+  readonly fields: readonly string[];
+  readonly isUnique: boolean;
+  /** Has an entry of every row: it may be read. It is written to in any case. */
+  readonly isReady: boolean;
+  /** Makes it a backlog: a list of the rows that do not have this shape. See backlog.ts. */
+  readonly wants?: RowShape;
+}
+
+/** What a version of a page expects of stored rows. */
+export interface RowShape {
+  readonly version: number;
+  readonly fields: readonly string[];
+}
+
+/** An index that was removed. */
+export interface DroppedIndex {
+  readonly id: string;
+  /** Whether its entries are deleted. */
+  readonly isCleared: boolean;
+  /** Why it could not be built. */
+  readonly reason?: { readonly code: 'duplicate' | 'invalid-row'; readonly message: string };
+}
+
+export interface SchemaRecord {
+  /** Grows with every change. The bounds of each run of rows have that by which rows are written there. */
+  readonly number: number;
+  readonly indexes: readonly IndexRecord[];
+  /** The map of the rows. Random, as are the ids of indexes: so networks that were founded apart can meet. */
+  readonly rows: string;
+  /** The key field. Missing in collections of releases that did not record it. */
+  readonly key?: string;
+  readonly dropped?: readonly DroppedIndex[];
+}
+
+/** The maps of a collection, as the network has them in which it was made. */
+export interface Founding {
+  readonly rows: string;
+  /** The ids of its indexes. */
+  readonly indexes: readonly string[];
+}
+
+/** What a page's code wants of an index. */
+export type IndexDeclaration = Pick<IndexRecord, 'fields' | 'isUnique' | 'wants'>;
+
+export const SCHEMA = 'schema';
+
+/** Where each founding is noted, beside the schema: where two networks meet, only one of them keeps its schema. */
+const [FOUNDINGS, FOUNDINGS_END] = ['rows/', 'rows0'];
+const NAME_BYTES_MAX = 64;
+
+/** Backlogs that are kept, for the versions of a page that may be open at once; the oldest is dropped. */
+const BACKLOGS_MAX = 3;
+/** Dropped indexes that are remembered, so that open tabs do not add them again. */
+const DROPPED_MAX = 32;
+
+/** Where a collection is kept, and by which schema. */
+export class Layout {
+  readonly store: PartitionStore;
+  readonly environment: Environment;
+  /** The partition with the schema. */
+  readonly name: string;
+  readonly #maps = new Map<string, SortedMap>();
+  #known: SchemaRecord | undefined;
+
+  constructor(store: PartitionStore, name: string) {
+    if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
+      throw invalid('the name of a collection must be a non-empty, well-formed string');
+    }
+    if (utf8Length(name) > NAME_BYTES_MAX) {
+      throw invalid(
+        `the name of a collection must be at most ${NAME_BYTES_MAX} bytes, got ${utf8Length(name)}`,
+      );
+    }
+    this.store = store;
+    this.environment = environmentOf(store);
+    this.name = `collection/${name}`;
+  }
+
+  /** The rows, once the schema is known. */
+  get rows(): SortedMap {
+    return this.#map(asSchema(this.#known).rows);
+  }
+
+  /** The schema with at least this number. */
+  async schema(number: number, options: StoreCallOptions = {}): Promise<SchemaRecord> {
+    if (this.#known && this.#known.number >= number) return this.#known;
+    return this.readSchema(options);
+  }
+
+  /** The schema as it is now. */
+  async readSchema(options: StoreCallOptions = {}): Promise<SchemaRecord> {
+    const value = await this.store.partition(this.name).get(SCHEMA, options);
+    this.#known = asSchema(value);
+    return this.#known;
+  }
+
+  entries(index: Pick<IndexRecord, 'id'>): SortedMap {
+    return this.#map(`index/${index.id}`);
+  }
+
+  /** Foundings that the schema does not know: their networks have become part of this one. */
+  async otherFoundings(): Promise<readonly Founding[]> {
+    const range = { from: FOUNDINGS, to: FOUNDINGS_END };
+    const { entries } = await this.store.partition(this.name).range(range);
+    const { rows: own } = await this.readSchema();
+    return entries.flatMap(([rows, indexes]) =>
+      rows === own ? [] : [{ rows, indexes: indexes as readonly string[] }],
+    );
+  }
+
+  /** Begins with empty maps. The rows are those of another founding then. */
+  async beginAnew(): Promise<void> {
+    await this.store.transaction(async tx => {
+      const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+      const indexes = before.indexes.map(index => ({
+        ...index,
+        id: newId(this.environment),
+        isReady: true,
+      }));
+      this.#found(tx, {
+        ...before,
+        number: before.number + 1,
+        indexes,
+        rows: newRows(this.environment),
+      });
+    });
+    await this.readSchema();
+  }
+
+  /** Writes a schema with maps of its own, and makes these. */
+  #found(tx: StoreTransaction, schema: SchemaRecord): void {
+    this.#map(schema.rows).create(tx, schema.number);
+    for (const index of schema.indexes) this.entries(index).create(tx);
+    this.#write(tx, schema);
+  }
+
+  #write(tx: StoreTransaction, schema: SchemaRecord): void {
+    tx.partition(this.name).put(SCHEMA, asValue(schema));
+    tx.partition(this.name).put(
+      schema.rows,
+      schema.indexes.map(({ id }) => id),
+    );
+  }
+
+  #map(name: string): SortedMap {
+    // Indexes need no journal: after a merge they are repaired from the rows.
+    const isJournaled = !name.startsWith('index/');
+    const map =
+      this.#maps.get(name) ?? new SortedMap(this.store, `${this.name}/${name}`, { isJournaled });
+    this.#maps.set(name, map);
+    return map;
+  }
+
+  /**
+   * Makes the collection, and adds the indexes that are missing. Those of a new collection are complete, as
+   * it has no rows; those of others are to be built.
+   */
+  async declare(
+    wanted: (schema: SchemaRecord) => readonly IndexDeclaration[],
+    key: string,
+  ): Promise<SchemaRecord> {
+    const schema = await this.readSchema();
+    if (schema.number > 0 && schema.key === undefined) await this.#checkRowsHave(key);
+    if (schema.key === key && missing(schema, wanted(schema)).length === 0) return schema;
+    const work = async (tx: StoreTransaction): Promise<void> => {
+      const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+      if ((before.key ?? key) !== key) throw this.#otherKey(before.key, key);
+      const isNew = before.number === 0;
+      const added = missing(before, wanted(before)).map((index): IndexRecord => ({
+        ...index,
+        id: newId(this.environment),
+        isReady: isNew,
+      }));
+      const number = before.number + 1;
+      if (isNew) {
+        return this.#found(tx, { number, key, indexes: added, rows: newRows(this.environment) });
+      }
+      if (added.length === 0) return before.key ? undefined : this.#write(tx, { ...before, key });
+      for (const index of added) this.entries(index).create(tx);
+      // A release that cannot fold may build the index: the backlog then lists all rows for a tab that can.
+      const isFolding = added.some(({ fields }) => fields.some(isFolded));
+      const kept = before.indexes.map(index =>
+        isFolding && index.wants ? { ...index, isReady: false } : index,
+      );
+      const indexes = [...kept, ...added];
+      const oldest = indexes.filter(({ wants }) => wants).slice(0, -BACKLOGS_MAX);
+      const dropped = oldest.map(({ id }) => ({ id, isCleared: false }));
+      this.#write(tx, without({ ...before, number, key, indexes }, dropped));
+    };
+    await this.store.transaction(work);
+    return this.readSchema();
+  }
+
+  /** Takes an index out of the schema; `clearDropped` deletes its entries. One that is ready has not failed. */
+  async drop(id: string, reason?: DroppedIndex['reason']): Promise<void> {
+    await this.store.transaction(async tx => {
+      const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+      if (!before.indexes.some(index => index.id === id && !(reason && index.isReady))) return;
+      const dropped = { id, isCleared: false, ...(reason && { reason }) };
+      this.#write(tx, without({ ...before, number: before.number + 1 }, [dropped]));
+    });
+    await this.readSchema();
+  }
+
+  /** Where the key field is not recorded, the rows tell whether it can be this one. */
+  async #checkRowsHave(key: string): Promise<void> {
+    const { entries } = await this.rows.page({ ...WHOLE, limit: 20 }, {});
+    const isKey = (field: string): boolean =>
+      entries.every(([sortKey, row]) => (row as StoredRow)[field] === decodeKey(sortKey)[0]);
+    if (isKey(key)) return;
+    const other = Object.keys(entries[0]?.[1] ?? {}).find(isKey);
+    if (other !== undefined) throw this.#otherKey(other, key);
+  }
+
+  #otherKey(stored: string | undefined, declared: string): Error {
+    const text = `the key field of ${this.name.slice(this.name.indexOf('/') + 1)} is ${stored}, and cannot become ${declared}`;
+    return invalid(`${text}: copy the rows into a new collection`);
+  }
+}
+
+function without(schema: SchemaRecord, gone: readonly DroppedIndex[]): SchemaRecord {
+  const indexes = schema.indexes.filter(index => !gone.some(({ id }) => id === index.id));
+  const all = [...(schema.dropped ?? []), ...gone];
+  const dropped = all.filter(({ isCleared }, at) => !isCleared || at >= all.length - DROPPED_MAX);
+  return { ...schema, indexes, dropped };
+}
+
+const newId = (environment: Environment): string => randomHex(environment, 6);
+const newRows = (environment: Environment): string => `${FOUNDINGS}${newId(environment)}`;
+
+export function asSchema(value: Value | SchemaRecord | undefined): SchemaRecord {
+  return { number: 0, indexes: [], rows: 'rows', ...(value as SchemaRecord | undefined) };
+}
+
+export function asValue(schema: SchemaRecord): Value {
+  return schema as unknown as Value;
+}
+
+/** An index is what it has, not how the code calls it. */
+export function findIndex(
+  schema: SchemaRecord,
+  { fields, isUnique, wants }: IndexDeclaration,
+): IndexRecord | undefined {
+  return schema.indexes.find(
+    index =>
+      index.isUnique === isUnique &&
+      index.fields.join('\n') === fields.join('\n') &&
+      isSameValue(index.wants, wants),
+  );
+}
+
+function missing(
+  schema: SchemaRecord,
+  declared: readonly IndexDeclaration[],
+): readonly IndexDeclaration[] {
+  return declared.filter(index => !findIndex(schema, index));
+}

@@ -1,0 +1,132 @@
+import type { Transaction } from '../../../index.ts';
+import { CollectionError } from '../errors.ts';
+import { VERSION, type RowId, type StoredRow } from '../index-entry.ts';
+import type { OperationContext } from '../operation-context.ts';
+import {
+  applyStep,
+  deleteStep,
+  insertValidStep,
+  putValidStep,
+  updateStep,
+  type RowStep,
+} from '../row-operations.ts';
+import { visible } from '../row-validator.ts';
+import { changedRow } from '../undo/apply-changes.ts';
+import type { RowChange } from '../undo/row-changes.ts';
+import type { Fields } from '../update-fields.ts';
+import type { ActionFunction, RowCall } from './contract.ts';
+import type { Intent } from './records.ts';
+import type { Table } from './table.ts';
+
+export interface ActionGroup {
+  readonly name: string;
+  readonly version: number;
+  readonly functions: Readonly<Record<string, ActionFunction>>;
+}
+
+/** Runs an action in a transaction or a draft. */
+export type ActionWork = (tx: Transaction) => unknown;
+
+type StoredChange = Omit<RowChange, 'context'> & {
+  readonly collection: string;
+  readonly version: number;
+};
+
+/** The actions that this page knows: the named ones that it has defined, and the writes of its offline collections. */
+export class Catalog {
+  readonly tables = new Map<string, Table>();
+  readonly #groups = new Map<string, ActionGroup>();
+  readonly #defined = new WeakSet<ActionGroup>();
+
+  /** Replaces a group of the same name and version. Returns false if this one was defined before. */
+  define(group: ActionGroup): boolean {
+    if (this.#defined.has(group)) return false;
+    this.#groups.set(groupKey(group.name, group.version), group);
+    this.#defined.add(group);
+    return true;
+  }
+
+  /** Null if this page does not know the action. */
+  workOf(intent: Intent): ActionWork | null {
+    const { kind, group, name, version, args } = intent;
+    if (kind === 'undo') return this.#changesWork(args as readonly StoredChange[]);
+    if (kind === 'row') {
+      const context = this.#contextOf(group, version);
+      return context && (async tx => applyStep(context, tx, await stepOf(context, intent)));
+    }
+    const functions = this.#groups.get(groupKey(group, version))?.functions;
+    if (!functions || !Object.hasOwn(functions, name)) return null;
+    return tx => functions[name]?.(tx, structuredClone(args) as never);
+  }
+
+  /** A page knows the writes of its own version of a collection, and of earlier ones. */
+  #contextOf(name: string, version: number): OperationContext | null {
+    const context = this.tables.get(name)?.port.context;
+    return context && context.validator.version >= version ? context : null;
+  }
+
+  #changesWork(stored: readonly StoredChange[]): ActionWork | null {
+    const changes: RowChange[] = [];
+    for (const { collection, version, ...change } of stored) {
+      const context = this.#contextOf(collection, version);
+      if (!context) return null;
+      changes.push({ context, ...change });
+    }
+    return async tx => {
+      for (const change of changes) {
+        await applyStep(change.context, tx, {
+          id: change.id,
+          change: row => changedRow(change, row),
+        });
+      }
+    };
+  }
+}
+
+/** A new row is stored as the validator has returned it, so that generated values stay the same in every run. */
+export function rowIntent(
+  { name, validator }: OperationContext,
+  call: RowCall,
+  { id, row }: RowStep,
+): Intent {
+  const args = call.type === 'update' ? { id, changes: call.changes } : row ? visible(row) : { id };
+  return { kind: 'row', group: name, name: call.type, version: validator.version, args };
+}
+
+export function undoIntent(changes: readonly RowChange[]): Intent {
+  const args = changes.map(({ context, ...change }): StoredChange => ({
+    collection: context.name,
+    version: context.validator.version,
+    ...change,
+  }));
+  return { kind: 'undo', group: 'undo', name: 'apply', version: 0, args };
+}
+
+async function stepOf(
+  context: OperationContext,
+  { name, version, args }: Intent,
+): Promise<RowStep> {
+  if (name === 'insert' || name === 'put') {
+    const stored = { ...(args as StoredRow), ...(version > 0 && { [VERSION]: version }) };
+    const row = await context.validator.current(stored);
+    const valid = { id: row[context.key] as RowId, row };
+    return name === 'insert' ? insertValidStep(context, valid) : putValidStep(context, valid);
+  }
+  const { id, changes } = args as { readonly id: RowId; readonly changes: Fields };
+  if (name === 'delete') return deleteStep(context, id);
+  const step = await updateStep(context, id, changes);
+  if (version === context.validator.version) return step;
+  // As for an old page that is still open: only the fields that the upgraded row has mean the same.
+  const change: RowStep['change'] = async before => {
+    const row = before && (await context.validator.read(before));
+    const gone = row && Object.keys(changes).find(field => !Object.hasOwn(row, field));
+    if (gone === undefined) return step.change(before);
+    const text = `version ${version} has changed ${gone}, which rows of version ${context.validator.version} do not have`;
+    throw new CollectionError('outdated', text);
+  };
+  return { id, change };
+}
+
+function groupKey(name: string, version: number): string {
+  return `${version} ${name}`;
+}

@@ -1,0 +1,246 @@
+import type { Environment, Tabring } from '../../../index.ts';
+import { environmentOf } from '../environment.ts';
+import { CollectionError } from '../errors.ts';
+import { isSameValue } from '../same-value.ts';
+import type { PartitionStore } from '../store.ts';
+import type { RowChange } from '../undo/row-changes.ts';
+import { unlessAborted, within } from '../within.ts';
+import { Catalog, undoIntent, type ActionGroup } from './catalog.ts';
+import type { CollectionPort, OfflineRows, OutboxState } from './contract.ts';
+import { devices, type Device } from './device.ts';
+import { Disk } from './disk.ts';
+import { isDiskError, isTransient } from './failures.ts';
+import { Intake, type Ticket } from './intake.ts';
+import { memoryDevice } from './memory-device.ts';
+import { Mirror } from './mirror.ts';
+import { OfflineCollection, PATIENCE_MS, TIMEOUT_MS } from './offline-collection.ts';
+import { OutboxStates } from './outbox-states.ts';
+import { PageDevice } from './page-device.ts';
+import { idOf } from './records.ts';
+import { Synchronizer } from './synchronizer.ts';
+import { Table } from './table.ts';
+
+/** A `Tabring` has these, too; another store may lack them. */
+type Ring = PartitionStore &
+  Partial<Pick<Tabring, 'enableOffline' | 'missing' | 'on' | 'status' | 'storagePrefix'>>;
+
+/** The offline collections, the actions and the outbox of one ring in one tab. */
+export class Engine {
+  readonly #ring: Ring;
+  readonly #environment: Environment;
+  readonly #device: Device;
+  readonly #disk: Disk;
+  readonly #catalog = new Catalog();
+  readonly #mirror: Mirror;
+  readonly #intake: Intake;
+  readonly #synchronizer: Synchronizer;
+  readonly #states = new OutboxStates();
+  readonly #listeners = new Set<() => void>();
+  /** How many `Collection` objects use each table. */
+  readonly #userCounts = new Map<Table, number>();
+  /** Why the last action could not be saved. */
+  #saveError: unknown = null;
+  #hadWork = false;
+
+  constructor(ring: Ring) {
+    const environment = environmentOf(ring);
+    ring.enableOffline?.();
+    const prefix = ring.storagePrefix;
+    const device =
+      devices.get(ring) ??
+      (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice());
+    const parts = { environment, device, disk: new Disk(device), catalog: this.#catalog };
+    const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
+    this.#ring = ring;
+    this.#environment = environment;
+    this.#device = device;
+    this.#disk = parts.disk;
+    this.#mirror = mirror;
+    this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror });
+    this.#intake = new Intake({
+      mirror,
+      environment,
+      refresh: () => this.refresh(),
+      onSaved: error => {
+        this.#saveError = error;
+        this.#onChange();
+      },
+    });
+    device.listen(() => void this.#catchUp());
+    this.#watchRing();
+    void this.#catchUp();
+    this.#synchronizer.wake();
+  }
+
+  get state(): OutboxState {
+    const { status, error, contactMs, hasWork } = this.#synchronizer;
+    const isProblem =
+      error !== null &&
+      (isDiskError(error) || !(isTransient(error) || error instanceof DOMException));
+    return this.#states.of(this.#mirror, {
+      status,
+      isBlocked: this.#mirror.actions.length > 0 && !hasWork,
+      lastContactMs: contactMs ?? this.#mirror.meta?.lastContactMs ?? null,
+      isDurable: this.#device.isDurable,
+      error: this.#saveError ?? (isProblem ? error : null),
+    });
+  }
+
+  listen(listener: () => void): void {
+    this.#listeners.add(listener);
+  }
+
+  /** Objects of one collection share a table, which follows the latest declaration. */
+  attach(port: CollectionPort): OfflineRows {
+    const known = this.#catalog.tables.get(port.context.name);
+    const table = known ?? new Table(port, () => this.#synchronizer.wake());
+    if (known && !isSameDeclaration(known.port, port)) known.redeclare(port);
+    this.#catalog.tables.set(table.name, table);
+    this.#userCounts.set(table, (this.#userCounts.get(table) ?? 0) + 1);
+    return new OfflineCollection(table, port, {
+      environment: this.#environment,
+      mirror: this.#mirror,
+      intake: this.#intake,
+      synchronizer: this.#synchronizer,
+      loaded: this.#catchUp().then(() => this.#synchronizer.wake()),
+      hasLeft: () => this.#ring.status === 'left',
+      flush: () => this.flush(),
+      detach: () => this.#detach(table),
+    });
+  }
+
+  define(group: ActionGroup): void {
+    if (this.#catalog.define(group)) void this.#mirror.changeCatalog();
+  }
+
+  call(group: ActionGroup, name: string, args: unknown): Ticket {
+    this.define(group);
+    const intent = {
+      kind: 'named',
+      group: group.name,
+      name,
+      version: group.version,
+      args,
+    } as const;
+    // A collection that was opened just now is read from disk first.
+    const isLoaded = [...this.#catalog.tables.values()].every(({ revision }) => revision >= 0);
+    return this.#intake.add(isLoaded ? intent : this.#catchUp().then(() => intent), {
+      mustSucceed: false,
+    });
+  }
+
+  /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */
+  async applyChanges(changes: readonly RowChange[]): Promise<void> {
+    await this.#intake.add(undoIntent(changes), { mustSucceed: true }).saved;
+  }
+
+  async flush(signal?: AbortSignal): Promise<void> {
+    await unlessAborted(
+      this.#intake.saved().then(() => this.#mirror.catchUp()),
+      signal,
+    );
+    const until = this.#mirror.meta;
+    let check = (): void => {};
+    const flushed = new Promise<void>((resolve, reject) => {
+      check = () => {
+        const { meta } = this.#mirror;
+        if (!until || meta?.browser !== until.browser || meta.settled >= until.last) resolve();
+        else if (this.#ring.status === 'left') {
+          reject(new CollectionError('aborted', 'the tab has left the ring'));
+        }
+      };
+    });
+    this.#listeners.add(check);
+    check();
+    await unlessAborted(flushed, signal).finally(() => this.#listeners.delete(check));
+  }
+
+  async dismiss(id: string): Promise<void> {
+    await this.#mirror.catchUp();
+    const rejection = this.#mirror.rejected.find(({ action }) => idOf(action) === id);
+    if (rejection) await this.#disk.dismiss(rejection.action);
+    await this.#mirror.catchUp();
+  }
+
+  async cancel(id: string): Promise<void> {
+    await this.#intake.saved();
+    await this.#mirror.catchUp();
+    const action = this.#mirror.actions.find(each => idOf(each) === id);
+    if (action) await this.#disk.cancel(action);
+    await this.#mirror.catchUp();
+  }
+
+  continueHere(): Promise<void> {
+    return this.#synchronizer.continueHere();
+  }
+
+  async #catchUp(): Promise<void> {
+    // The round fails in the same way, and reports it.
+    await this.#mirror.catchUp().catch(() => this.#synchronizer.wake());
+  }
+
+  /** Waits for the ring if it answered until just now, and longer if a table has no copy yet. */
+  async refresh(): Promise<void> {
+    const { status } = this.#synchronizer;
+    const hasCopies = [...this.#catalog.tables.values()].every(({ hasCopy }) => hasCopy);
+    if (status !== 'online' && (hasCopies || status !== 'connecting')) return;
+    await within(
+      this.#environment,
+      this.#synchronizer.nextRound(),
+      hasCopies ? PATIENCE_MS : TIMEOUT_MS,
+    );
+  }
+
+  #detach(table: Table): void {
+    const count = (this.#userCounts.get(table) ?? 0) - 1;
+    if (count > 0) return void this.#userCounts.set(table, count);
+    this.#userCounts.delete(table);
+    this.#catalog.tables.delete(table.name);
+    table.ring.stop();
+    void this.#mirror.changeCatalog();
+  }
+
+  #onChange(): void {
+    const { hasWork } = this.#synchronizer;
+    // While there is work, each round is followed by another.
+    if (hasWork && !this.#hadWork) this.#synchronizer.wake();
+    this.#hadWork = hasWork;
+    this.#intake.onChange();
+    for (const listener of [...this.#listeners]) listener();
+  }
+
+  #watchRing(): void {
+    const ring = this.#ring;
+    let isMissing = Boolean(ring.missing);
+    const onChange = (): void => {
+      if (ring.status === 'left') return this.#stop();
+      if (ring.status === 'paused') return this.#synchronizer.suspend();
+      void this.#catchUp(); // A frozen page misses announcements.
+      this.#synchronizer.onRingChange(!isMissing && ring.status !== 'isolated');
+    };
+    ring.on?.('statuschange', onChange);
+    ring.on?.('lineagechange', onChange);
+    ring.on?.('ringchange', () => {
+      if (isMissing === Boolean(ring.missing)) return;
+      isMissing = !isMissing;
+      onChange();
+    });
+  }
+
+  #stop(): void {
+    this.#synchronizer.suspend();
+    this.#intake.stop();
+    this.#device.close();
+    for (const table of this.#catalog.tables.values()) table.ring.stop();
+    this.#onChange();
+  }
+}
+
+function isSameDeclaration(a: CollectionPort, b: CollectionPort): boolean {
+  const traits = ({ context, indexes }: CollectionPort): unknown => [
+    context.key,
+    context.validator.version,
+    indexes,
+  ];
+  return a.schema === b.schema && isSameValue(traits(a), traits(b));
+}

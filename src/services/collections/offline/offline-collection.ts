@@ -1,0 +1,161 @@
+import type { Environment } from '../../../index.ts';
+import { CollectionError } from '../errors.ts';
+import type { ReadOptions } from '../query-types.ts';
+import type { RowPage } from '../row-order.ts';
+import type { StoreCallOptions } from '../store.ts';
+import { unlessAborted, within } from '../within.ts';
+import { rowIntent } from './catalog.ts';
+import type {
+  CollectionPort,
+  FindRequest,
+  ObserveRequest,
+  OfflineRows,
+  RowFeed,
+  RowSink,
+  WriteRequest,
+} from './contract.ts';
+import { isTransient } from './failures.ts';
+import type { Intake } from './intake.ts';
+import { selectRows, TableCopy } from './local-rows.ts';
+import { TableFeed, type TableFeedPorts } from './table-feed.ts';
+import type { Table, TableListener } from './table.ts';
+
+/** How long a call waits for a ring that answered until just now, before it uses the local copy. */
+export const PATIENCE_MS = 2_000;
+/** The default timeout of calls that cannot do without the ring. */
+export const TIMEOUT_MS = 10_000;
+
+export interface OfflinePorts extends TableFeedPorts {
+  readonly environment: Environment;
+  readonly intake: Intake;
+  hasLeft(): boolean;
+  flush(): Promise<void>;
+  detach(): void;
+}
+
+/** The reads and writes of one `Collection` object with `offline: true`. */
+export class OfflineCollection implements OfflineRows {
+  readonly copy: TableCopy;
+  readonly #table: Table;
+  readonly #port: CollectionPort;
+  readonly #ports: OfflinePorts;
+  readonly #onChange: TableListener = keys => {
+    if (this.copy.onChange(keys)) this.#port.onChange();
+  };
+
+  constructor(table: Table, port: CollectionPort, ports: OfflinePorts) {
+    this.#table = table;
+    this.#port = port;
+    this.#ports = ports;
+    this.copy = new TableCopy(table, async read => {
+      await this.#ready();
+      if (!table.hasCopy) await this.#firstCopy();
+      else if (table.ring.isStale) await this.#refresh();
+      await ports.mirror.publish();
+      await ports.mirror.view(read);
+    });
+    table.listeners.add(this.#onChange);
+  }
+
+  get #isOnline(): boolean {
+    return this.#ports.synchronizer.status === 'online';
+  }
+
+  async find(
+    request: FindRequest,
+    { optimistic = false, signal, timeoutMs }: ReadOptions,
+  ): Promise<RowPage> {
+    const { environment, mirror } = this.#ports;
+    const table = this.#table;
+    await unlessAborted(this.#ready(), signal);
+    if (this.#ports.hasLeft()) return request.read(); // It rejects, as for any collection.
+    if (table.failure !== null) throw table.failure;
+    if (!table.hasCopy) {
+      if (!optimistic) return request.read();
+      // Pending rows are shown also if the others cannot be read.
+      await within(
+        environment,
+        this.#ports.synchronizer.nextRound(),
+        timeoutMs ?? TIMEOUT_MS,
+        signal,
+      );
+    } else if (!optimistic && this.#isOnline) {
+      const page = await this.#readInTime(request, signal);
+      if (page) return page;
+    }
+    const page = await mirror.view(() => selectRows(table, request, optimistic));
+    return { ...page, isLocal: !optimistic || !this.#isOnline };
+  }
+
+  observe(request: ObserveRequest, sink: RowSink): RowFeed {
+    return new TableFeed(this.#table, request, sink, this.#ports);
+  }
+
+  async write({ call, step, direct }: WriteRequest, options: StoreCallOptions): Promise<unknown> {
+    if (call.type === 'update' && call.changes === null) return this.bypass(direct, options);
+    const intent = unlessAborted(Promise.all([step, this.#ports.loaded]), options.signal).then(
+      ([prepared]) => rowIntent(this.#port.context, call, prepared),
+    );
+    return (await this.#ports.intake.add(intent, { mustSucceed: true }).saved).result;
+  }
+
+  async bypass<T>(
+    direct: () => Promise<T>,
+    { signal, timeoutMs = TIMEOUT_MS }: StoreCallOptions,
+  ): Promise<T> {
+    if (!(await within(this.#ports.environment, this.#ports.flush(), timeoutMs, signal))) {
+      const text = `this write cannot be saved in the outbox, and earlier actions were still pending after ${timeoutMs} ms: nothing was written`;
+      throw new CollectionError('timeout', text);
+    }
+    const result = await direct();
+    // The ring has just answered. A first reading may have begun before the write, and its observers may come late.
+    if (!this.#isOnline) this.#table.ring.suspect();
+    await within(this.#ports.environment, this.#ports.synchronizer.nextRound(), PATIENCE_MS);
+    return result;
+  }
+
+  onWrite(key: string): void {
+    this.#table.ring.onWrite(key);
+  }
+
+  onSchemaChange(): void {
+    this.#ports.synchronizer.wake();
+  }
+
+  close(): void {
+    this.#table.listeners.delete(this.#onChange);
+    this.#ports.detach();
+  }
+
+  async #ready(): Promise<void> {
+    await this.#ports.loaded;
+    await this.#ports.intake.admitted();
+  }
+
+  async #firstCopy(): Promise<void> {
+    const { synchronizer } = this.#ports;
+    await synchronizer.nextRound();
+    const error = this.#table.failure ?? synchronizer.error;
+    if (!this.#table.hasCopy && error !== null) throw error;
+  }
+
+  async #refresh(): Promise<void> {
+    const { environment, synchronizer } = this.#ports;
+    if (this.#isOnline) await within(environment, synchronizer.nextRound(), PATIENCE_MS);
+  }
+
+  /** Null if the ring does not answer soon. */
+  async #readInTime(
+    { read }: FindRequest,
+    signal: AbortSignal | undefined,
+  ): Promise<RowPage | null> {
+    const reading = read();
+    try {
+      if (await within(this.#ports.environment, reading, PATIENCE_MS, signal)) return await reading;
+    } catch (error) {
+      if (signal?.aborted || !isTransient(error)) throw error;
+    }
+    this.#ports.synchronizer.wake(); // It finds out whether the majority is lost.
+    return null;
+  }
+}

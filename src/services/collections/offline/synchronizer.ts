@@ -1,0 +1,245 @@
+import type { Environment } from '../../../index.ts';
+import { codeOf } from '../errors.ts';
+import type { PartitionStore } from '../store.ts';
+import { unlessAborted } from '../within.ts';
+import type { Catalog } from './catalog.ts';
+import type { OutboxStatus } from './contract.ts';
+import type { Device } from './device.ts';
+import type { Disk } from './disk.ts';
+import { OutboxError } from './errors.ts';
+import { isDiskError, isTransient } from './failures.ts';
+import type { Mirror } from './mirror.ts';
+import { Receipts, receiptsName } from './receipts.ts';
+import type { Meta, Rejection, SavedAction } from './records.ts';
+import { checkLineage, lineageOf, Sender, type Round } from './sender.ts';
+import type { Table } from './table.ts';
+
+const RETRY_MS = 1_000;
+
+export interface SynchronizerPorts {
+  readonly store: PartitionStore;
+  readonly environment: Environment;
+  readonly device: Device;
+  readonly disk: Disk;
+  readonly catalog: Catalog;
+  readonly mirror: Mirror;
+}
+
+/**
+ * Exchanges actions and rows with the ring, in rounds. One tab of a browser runs a round at a time, under the lock.
+ *
+ * 1. A round commits some actions, reads the changed rows, and then reads the receipts. It stores the rows only if they
+ *    were read after all commits that the receipts list. So the stored rows include exactly the settled actions.
+ * 2. Actions and rows are exchanged only with a lineage that has this browser's history, or that continues one.
+ * 3. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
+ */
+export class Synchronizer {
+  status: OutboxStatus = 'connecting';
+  /** Why the last round has failed; null if it has not. */
+  error: unknown = null;
+  contactMs: number | null = null;
+  readonly sender: Sender;
+  readonly #ports: SynchronizerPorts;
+  /** Resolved after the next round that begins. */
+  #waiters: (() => void)[] = [];
+  #isDue = false;
+  #isRunning = false;
+  #isSuspended = false;
+  #round: AbortController | undefined;
+  #endPause = (): void => {};
+  /** A lineage that the user has chosen although it lacks this browser's history. */
+  #chosen: string | null = null;
+
+  constructor(ports: SynchronizerPorts) {
+    this.#ports = ports;
+    this.sender = new Sender({ ...ports, now: () => ports.environment.now() });
+  }
+
+  /** Whether this tab can send the first pending action. */
+  get hasWork(): boolean {
+    const { actions, meta } = this.#ports.mirror;
+    return actions[0] !== undefined && meta !== null && this.sender.canSend(actions[0], meta);
+  }
+
+  wake(): void {
+    this.#isDue = true;
+    if (!this.#isRunning) void this.#run();
+  }
+
+  /** Resolves after a complete round, whether it succeeds or fails; at once while no round can start. */
+  nextRound(): Promise<void> {
+    if (this.#isSuspended) return Promise.resolve();
+    const ended = new Promise<void>(resolve => this.#waiters.push(resolve));
+    this.wake();
+    return ended;
+  }
+
+  /** The ring's state has changed. `isReachable` is false if the majority may be lost. */
+  onRingChange(isReachable: boolean): void {
+    this.#isSuspended = false;
+    if (!isReachable && this.status !== 'other-network') this.#setStatus('offline', this.error);
+    this.#endPause();
+    this.wake();
+  }
+
+  /** Releases the lock, and starts no round until the ring's state changes. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#round?.abort();
+    this.#endPause();
+    this.#setStatus('offline', null);
+    for (const resolve of this.#waiters.splice(0)) resolve();
+  }
+
+  async continueHere(): Promise<void> {
+    if (this.status !== 'other-network') return;
+    this.#chosen = lineageOf(this.#ports.store);
+    this.#endPause();
+    await this.nextRound();
+  }
+
+  async #run(): Promise<void> {
+    const { environment } = this.#ports;
+    this.#isRunning = true;
+    while (this.#isDue && !this.#isSuspended) {
+      await this.#runRound();
+      if (this.status === 'online' && this.error === null) continue;
+      this.#isDue = true;
+      await new Promise<void>(resolve => {
+        const cancel = environment.after(RETRY_MS, resolve);
+        this.#endPause = () => {
+          cancel();
+          resolve();
+        };
+        if (this.#isSuspended) this.#endPause();
+      });
+    }
+    this.#isRunning = false;
+  }
+
+  async #runRound(): Promise<void> {
+    const round = (this.#round = new AbortController());
+    const { signal } = round;
+    let waiters: (() => void)[] = [];
+    try {
+      await this.#ports.device.exclusively(async () => {
+        if (signal.aborted) return;
+        this.#isDue = false;
+        waiters = this.#waiters.splice(0);
+        await unlessAborted(this.#exchange(signal), signal);
+      });
+      if (this.hasWork) this.#isDue = true;
+    } catch (error) {
+      this.#setStatus('offline', error);
+    }
+    round.abort(); // If the lock was taken away, the rest of the round must not write.
+    for (const resolve of waiters) resolve();
+  }
+
+  async #exchange(signal: AbortSignal): Promise<void> {
+    const { catalog, mirror, environment } = this.#ports;
+    const meta = await this.#followLineage(signal);
+    if (!meta) return this.#setStatus('other-network', null);
+    const round: Round = { meta, signal };
+    const tables = await this.#openTables(meta.lineage);
+    let problem: unknown = null;
+    // A full disk stops the sending, but the rows can still be read and shown.
+    const unlessDiskFails = (error: unknown): readonly SavedAction[] => {
+      if (!isDiskError(error)) throw error;
+      problem = error;
+      return [];
+    };
+    const sent = await this.sender.send(mirror.actions, round).catch(unlessDiskFails);
+    const decided = await this.#readRows(tables, sent, round);
+    signal.throwIfAborted();
+    // A collection that was opened meanwhile may lack the commits that are about to leave the outbox.
+    const isLate = (table: Table): boolean => table.failure === null && !tables.includes(table);
+    if ([...catalog.tables.values()].some(isLate)) return this.#exchange(signal);
+    this.contactMs = environment.wallMs();
+    const outcome = { ...decided, lineage: meta.lineage, contactMs: this.contactMs };
+    await mirror.settle(meta, tables, outcome).catch(unlessDiskFails);
+    if (!signal.aborted) this.#setStatus('online', problem);
+  }
+
+  /** Null while the tab is in a lineage that lacks this browser's history. */
+  async #followLineage(signal: AbortSignal): Promise<Round['meta'] | null> {
+    const { store, mirror, disk } = this.#ports;
+    await mirror.catchUp();
+    const { meta } = mirror;
+    if (!meta) throw new OutboxError('store-failed', 'the outbox cannot be read');
+    if (meta.lineage === lineageOf(store)) return { ...meta, lineage: meta.lineage };
+    await this.#readReceipts(meta, signal); // Before its first answer, the ring names the lineage of the last visit.
+    const [id, { lineage }] = [lineageOf(store), store];
+    const isMerged =
+      meta.lineage === null || !lineage || (await lineage.hasMerged(meta.lineage, { signal }));
+    checkLineage(store, id);
+    if (!isMerged && !lineage.isContinuation && this.#chosen !== id) return null;
+    await disk.adopt(meta, id, { isMerged });
+    return this.#followLineage(signal);
+  }
+
+  /** The tables that can be read. After a merge, their rows are first moved to their place. */
+  async #openTables(lineage: string): Promise<readonly Table[]> {
+    const loaded = [...this.#ports.catalog.tables.values()].filter(({ revision }) => revision >= 0);
+    const open = async (table: Table): Promise<void> => {
+      try {
+        const isMoved = table.lineage !== null && table.lineage !== lineage;
+        await (isMoved ? table.port.finishMerge() : table.port.context.open());
+        // Observers report what they have missed only some time after the ring answers again.
+        if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
+        table.failure = null;
+      } catch (error) {
+        if (isTransient(error) || codeOf(error) === undefined) throw error;
+        table.failure = error; // It must not hold back the other collections.
+      }
+    };
+    await Promise.all(loaded.map(open));
+    return loaded.filter(({ failure }) => failure === null);
+  }
+
+  /** Reads the tables, and returns the decided actions that their rows now include. */
+  async #readRows(
+    tables: readonly Table[],
+    sent: readonly SavedAction[],
+    { meta, signal }: Round,
+  ): Promise<{
+    readonly actions: readonly SavedAction[];
+    readonly rejections: readonly Rejection[];
+  }> {
+    const { store, mirror } = this.#ports;
+    // The tables have heard of the rows that this tab's transaction has written.
+    for (let expected = sent.at(-1)?.position ?? 0; ;) {
+      await Promise.all(tables.map(({ ring }) => ring.read()));
+      const receipts = await this.#readReceipts(meta, signal);
+      checkLineage(store, meta.lineage);
+      const [actions, rejections]: [SavedAction[], Rejection[]] = [[], []];
+      let lastCommitted = 0;
+      for (const action of mirror.actions) {
+        const verdict = receipts.verdictOf(action, meta.doubted);
+        // A page that does not know the action may not have the collections that it has written.
+        const isForeign = verdict === 'committed' && !this.sender.canSend(action, meta);
+        if (verdict === 'open' || isForeign) break;
+        actions.push(action);
+        if (verdict === 'committed') lastCommitted = action.position;
+        else rejections.push({ action, failure: verdict });
+      }
+      if (lastCommitted <= expected) return { actions, rejections };
+      // A tab that has crashed, or a copy of this profile, has written rows that this tab cannot name.
+      for (const { ring } of tables) ring.suspect();
+      expected = lastCommitted;
+    }
+  }
+
+  async #readReceipts({ browser }: Meta, signal: AbortSignal): Promise<Receipts> {
+    const partition = this.#ports.store.partition(receiptsName(browser));
+    return new Receipts(await partition.range({ limit: 1_000, signal }));
+  }
+
+  #setStatus(status: OutboxStatus, error: unknown): void {
+    if (status === this.status && error === this.error) return;
+    if (this.status === 'online') this.contactMs = this.#ports.environment.wallMs();
+    this.status = status;
+    this.error = error;
+    void this.#ports.mirror.publish();
+  }
+}

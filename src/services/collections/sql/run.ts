@@ -1,0 +1,116 @@
+import type { Value } from '../../../index.ts';
+import type { StoredRow } from '../index-entry.ts';
+import { distinct, type Term, type Tuple } from './compile.ts';
+import { groupsOf, joinTables } from './join.ts';
+import { parse } from './parse.ts';
+import { Plan } from './plan.ts';
+import { Table, type TableSource } from './table.ts';
+import { QueryText } from './tokens.ts';
+import { compare, keyOfAll, toResult, type Datum } from './values.ts';
+
+/** The joined rows behind one row of the result: exactly one, unless the query has groups or aggregates. */
+type Group = readonly Tuple[];
+
+type Result = Record<string, Value>;
+
+interface SortKey {
+  readonly term: Term;
+  readonly isDescending?: boolean;
+  readonly areNullsFirst?: boolean;
+}
+
+/** The part of a collection that queries use. */
+interface Readable extends TableSource {
+  localRows(): Promise<readonly unknown[]>;
+}
+
+/** Parses a query, reads its collections, and runs it. */
+export async function runQuery(
+  strings: readonly string[],
+  values: readonly unknown[],
+): Promise<Result[]> {
+  const text = new QueryText(strings, values);
+  const select = parse(text);
+  const sources = select.sources.map(({ value, alias, at }) => {
+    if (isReadable(value)) return { collection: value, alias };
+    throw text.error(`expected a collection, got ${value === null ? 'null' : typeof value}`, at);
+  });
+  // A collection that is joined with itself is read once, so that both sides have the same rows.
+  const readings = new Map<Readable, Promise<readonly unknown[]>>();
+  const tables = sources.map(async ({ collection, alias }) => {
+    const reading = readings.get(collection) ?? collection.localRows();
+    readings.set(collection, reading);
+    return new Table(collection, alias, (await reading) as readonly StoredRow[]);
+  });
+  return run(new Plan(select, await Promise.all(tables), text));
+}
+
+function isReadable(value: unknown): value is Readable {
+  return typeof (value as Partial<Readable> | null | undefined)?.localRows === 'function';
+}
+
+function run(plan: Plan): Result[] {
+  const { select, compiler, having, columns } = plan;
+  let groups = groupTuples(joinTables(plan), plan.groupBy);
+  if (having) {
+    const isKept = compiler.condition(having);
+    groups = groups.filter(group => isKept(group[0] ?? [], group));
+  }
+  if (select.isDistinct) {
+    const terms = columns.map(({ term }) => term);
+    groups = distinct(groups, group => keyOfAll(valuesOf(terms, group)));
+  }
+  return sort(groups, plan.orderBy)
+    .slice(select.offset, select.offset + select.limit)
+    .map(resultReader(plan));
+}
+
+function valuesOf(terms: readonly Term[], group: Group): Datum[] {
+  return terms.map(term => term.evaluate(group[0] ?? [], group));
+}
+
+function groupTuples(tuples: readonly Tuple[], groupBy: readonly Term[] | null): Group[] {
+  if (groupBy === null) return tuples.map(tuple => [tuple]);
+  if (groupBy.length === 0) return [tuples]; // One row, even of no tuples.
+  const groups = groupsOf(tuples, tuple => keyOfAll(valuesOf(groupBy, [tuple])));
+  // SQLite returns groups in the order of their keys, and people rely on it.
+  const keys = groupBy.map(term => ({ term }));
+  return sort([...groups.values()], keys);
+}
+
+function sort(groups: Group[], keys: readonly SortKey[]): Group[] {
+  if (keys.length === 0) return groups;
+  const terms = keys.map(({ term }) => term);
+  const keyed = groups.map(group => ({ group, values: valuesOf(terms, group) }));
+  keyed.sort((first, second) => {
+    for (let at = 0; at < keys.length; at++) {
+      const a = first.values[at] ?? null;
+      const b = second.values[at] ?? null;
+      const order = compare(a, b);
+      if (order === 0) continue;
+      const key = keys[at];
+      const isReversed =
+        a === null || b === null ? key?.areNullsFirst === false : key?.isDescending;
+      return isReversed ? -order : order;
+    }
+    return 0;
+  });
+  return keyed.map(({ group }) => group);
+}
+
+function resultReader({ columns, compiler }: Plan): (group: Group) => Result {
+  const readers = columns.map(({ name, term, starField }) => ({
+    name,
+    starField,
+    read: compiler.guard(term, (tuple, group) => toResult(term.evaluate(tuple, group))),
+  }));
+  return group => {
+    const tuple = group[0] ?? [];
+    const entries: [string, Value][] = [];
+    for (const { name, starField, read } of readers) {
+      const row = starField && tuple[starField.index];
+      if (!row || Object.hasOwn(row, starField.name)) entries.push([name, read(tuple, group)]);
+    }
+    return Object.fromEntries(entries);
+  };
+}

@@ -1,0 +1,112 @@
+import type { Environment, Lineage, Priority, Value } from '../../index.ts';
+
+/*
+ * What collections need of a ring. A `Tabring` has it; so does any store with ordered partitions and
+ * serializable transactions.
+ */
+
+/** Options of every call that reads or writes the ring. */
+export interface StoreCallOptions {
+  /** Cancels the call. */
+  readonly signal?: AbortSignal;
+  /** The deadline, in ms. */
+  readonly timeoutMs?: number;
+  /** Background calls yield to this tab's other calls. Default `'background'` for calls that write many rows. */
+  readonly priority?: Priority;
+}
+
+/** The options of work that no user is waiting for. */
+export const BACKGROUND: StoreCallOptions = { priority: 'background' };
+
+/** A part of a partition, in the order of the UTF-8 bytes of its sort keys. */
+export interface StoreRange {
+  /** The first sort key, inclusive. */
+  readonly from?: string;
+  /** The end, exclusive. */
+  readonly to?: string;
+  /** Continues after this sort key, in the direction of reading. */
+  readonly after?: string;
+  readonly reverse?: boolean;
+  /** The maximum number of entries, up to 1,000. */
+  readonly limit?: number;
+}
+
+export interface StorePage {
+  readonly entries: readonly (readonly [sortKey: string, value: Value])[];
+  /** Pass it as `after` for the next page; null on the last page. */
+  readonly next: string | null;
+}
+
+export interface StoreChange {
+  readonly sortKey: string;
+}
+
+export interface StorePartition {
+  get(sortKey: string, options?: StoreCallOptions): Promise<Value | undefined>;
+  /** One linearizable read. */
+  range(range: StoreRange & StoreCallOptions): Promise<StorePage>;
+  /** Calls back with the current entries, then with the changes of each commit. Returns an unsubscribe function. */
+  observe(
+    range: { readonly from?: string; readonly to?: string },
+    observer: (changes: readonly StoreChange[]) => void,
+  ): () => void;
+}
+
+export interface StoreTransactionPartition {
+  get(sortKey: string): Promise<Value | undefined>;
+  /** Reads a range. The transaction runs again if the range changes before the commit. */
+  range(range: StoreRange): Promise<StorePage>;
+  put(sortKey: string, value: Value): void;
+  delete(sortKey: string): void;
+  /** A faster way to put many new entries. The transaction rejects with `conflict` if one of them exists. */
+  insertAll?(entries: readonly (readonly [sortKey: string, value: Value])[]): void;
+}
+
+/** The part of a transaction that collections use. */
+export interface StoreTransaction {
+  partition(name: string): StoreTransactionPartition;
+  /** Throws `reason`; the transaction writes nothing, even if its function catches that. */
+  abort(reason: unknown): never;
+}
+
+/** The part of a `Tabring` that collections use: ordered partitions and serializable transactions. */
+export interface PartitionStore {
+  /** The clock and randomness to use. Default: the global ones. */
+  readonly environment?: Environment;
+  /** The history that the data belongs to, if the store can split and merge. */
+  readonly lineage?: Lineage;
+  /** Whether the calling code is part of a transaction's function, where the store can tell. */
+  readonly isInTransaction?: boolean;
+  partition(name: string): StorePartition;
+  /** Runs `work` atomically. It runs again if another transaction has changed what it read. */
+  transaction<T>(
+    work: (transaction: StoreTransaction) => Promise<T>,
+    options?: StoreCallOptions,
+  ): Promise<T>;
+}
+
+/** All pages of a range, one after the other. */
+export async function* pagesOf<Range extends StoreRange>(
+  partition: { range(range: Range): Promise<StorePage> },
+  range: Range,
+): AsyncGenerator<StorePage['entries']> {
+  for (let after: string | null | undefined; after !== null;) {
+    const page = await partition.range(after === undefined ? range : { ...range, after });
+    yield page.entries;
+    after = page.next;
+  }
+}
+
+/** Picks the call options, so that they can be spread into the options of a range. */
+export function callOptions({ signal, timeoutMs, priority }: StoreCallOptions): StoreCallOptions {
+  return {
+    ...(signal && { signal }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(priority !== undefined && { priority }),
+  };
+}
+
+/** The call options of an operation on many rows. */
+export function bulkOptions(options: StoreCallOptions): StoreCallOptions {
+  return { ...BACKGROUND, ...callOptions(options) };
+}

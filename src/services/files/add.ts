@@ -1,0 +1,57 @@
+import type { Environment } from '../../index.ts';
+import type { Disk, Draft } from './disk/disk.ts';
+import { FilesError } from './errors.ts';
+import { INLINE_BYTES, type Keeping } from './keeping/index.ts';
+import { createManifest, FILE_BYTES_MAX, hashOf, idOf, type Bytes } from './manifest.ts';
+import { split } from './split.ts';
+import type { AddedFile, AddOptions, FileData } from './types.ts';
+
+export interface AddPorts {
+  readonly environment: Environment;
+  readonly disk: Disk;
+  readonly keeping: Keeping;
+}
+
+/** The options of `add`, checked. The signal's reason is the error to throw. */
+type Request = Omit<AddOptions, 'signal' | 'copies'> & { signal: AbortSignal; copies: number };
+
+/** Hashes and stores the data piece by piece, and then enters its record. */
+export async function addFile(
+  data: FileData,
+  request: Request,
+  { environment, disk, keeping }: AddPorts,
+): Promise<AddedFile> {
+  const { signal, copies, cache = false, elsewhere = false } = request;
+  const pieces = split(data, environment, signal);
+  checkSize(pieces.size ?? 0);
+  const hashes: Uint8Array[] = [];
+  let size = 0;
+  let inline: Bytes = new Uint8Array();
+  let draft: Draft | null = cache ? await disk.draft(pieces.size) : null;
+  try {
+    for await (const piece of pieces) {
+      signal.throwIfAborted();
+      checkSize((size += piece.length));
+      if (size <= INLINE_BYTES) inline = piece;
+      else draft ??= await disk.draft(pieces.size);
+      const [hash] = await Promise.all([hashOf(piece, environment), draft?.append(piece)]);
+      hashes.push(hash);
+      request.onProgress?.(size);
+    }
+    const manifest = createManifest(size, hashes);
+    const id = await idOf(manifest, environment);
+    signal.throwIfAborted();
+    const commit = async (): Promise<void> =>
+      draft?.commit({ id, manifest: manifest.bytes, retention: cache ? 'cache' : 'kept' });
+    const record = { id, size, copies, elsewhere, bytes: draft ? null : inline };
+    await (cache ? commit() : keeping.register(record, commit, signal));
+    return { id, size };
+  } finally {
+    await draft?.abort();
+  }
+}
+
+function checkSize(size: number): void {
+  if (size <= FILE_BYTES_MAX) return;
+  throw new FilesError('too-large', `a file must have at most 8 GiB, got ${size} bytes or more`);
+}

@@ -1,0 +1,147 @@
+import type { PeerId, Value } from '../../../index.ts';
+import { FilesError } from '../errors.ts';
+import type { FileId, FileStatus, KeptOptions, Pins } from '../types.ts';
+import { copyOf, Custodian, type Addition } from './custodian.ts';
+import { DISKS, diskRowIn, ownRow } from './disk-row.ts';
+import { untilKept } from './kept.ts';
+import { parseRequest, type Answer } from './messages.ts';
+import { pinsIn } from './pins.ts';
+import type { Context, RowTransaction } from './port.ts';
+import { isInline } from './record.ts';
+import { Recruiter } from './recruiter.ts';
+import { Roster } from './roster.ts';
+import { readBytes, readLiveRecord } from './rows.ts';
+import { Service } from './service.ts';
+import { inspect, type Inspection } from './status.ts';
+
+/** Where a file can be read. */
+export interface Location {
+  readonly size: number;
+  /** The content of an inline file, not checked; otherwise null. */
+  readonly bytes: Uint8Array | null;
+  /** The last known peers of the other disks that hold the file. They have not been probed. */
+  readonly peers: PeerId[];
+  /** No disk that holds the file is left. */
+  readonly isLost: boolean;
+}
+
+/**
+ * The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. A call
+ * rejects with the reason of its signal as soon as that fires.
+ */
+export class Keeping {
+  readonly #closing = new AbortController();
+  readonly #context: Context;
+  readonly #roster: Roster;
+  readonly #recruiter: Recruiter;
+  readonly #custodian: Custodian;
+  readonly #stopServing: () => void;
+  #service: Service | null = null;
+  #hasDiskRow = false;
+
+  constructor(settings: Omit<Context, 'signal'>) {
+    const { signal } = this.#closing;
+    const space = settings.disk.isDurable ? settings.space : 0;
+    const context = { ...settings, space, signal };
+    const roster = new Roster(context);
+    const recruiter = new Recruiter(context, roster);
+    const custodian = new Custodian(context, roster, recruiter);
+    this.#context = context;
+    this.#roster = roster;
+    this.#recruiter = recruiter;
+    this.#custodian = custodian;
+    context.port.handle(payload => this.#answer(payload), signal);
+    this.#stopServing = context.disk.serve(term => {
+      this.#service = new Service({ ...context, signal: term }, { roster, custodian });
+    });
+  }
+
+  /** Enters an added file and pins it for a day. `commit` puts a file that is not inline on the disk, as `kept`. */
+  register(file: Addition, commit: () => Promise<void>, signal?: AbortSignal): Promise<void> {
+    return untilAborted(signal, async () => {
+      const options = signal ? { signal } : {};
+      if (file.bytes && isInline(file)) return this.#custodian.addInline(file, file.bytes, options);
+      await this.#ensureDiskRow();
+      await this.#custodian.add(file, commit, options);
+    });
+  }
+
+  /** Rejects with `not-found` or `gone`. */
+  locate(id: FileId, signal?: AbortSignal): Promise<Location> {
+    const { port, disk } = this.#context;
+    return untilAborted(signal, async () => {
+      const record = await readLiveRecord(port, id);
+      const bytes = isInline(record) ? await readBytes(port, id) : null;
+      const peers = await this.#roster.sources(record);
+      const isLost = bytes === null && peers.length === 0 && !copyOf(disk, id);
+      return { size: record.size, bytes, peers, isLost };
+    });
+  }
+
+  /** The error `away` or `lost` if no disk with a whole copy answers; otherwise null. */
+  async absence(id: FileId, signal?: AbortSignal): Promise<FilesError | null> {
+    return (await this.#inspect(id, signal)).absence;
+  }
+
+  async status(id: FileId, { signal }: Pick<KeptOptions, 'signal'> = {}): Promise<FileStatus> {
+    return (await this.#inspect(id, signal)).status;
+  }
+
+  kept(id: FileId, { signal, onProgress }: KeptOptions = {}): Promise<void> {
+    const ended = signal ?? this.#closing.signal;
+    const wait = { roster: this.#roster, recruiter: this.#recruiter, onProgress, signal: ended };
+    return untilAborted(ended, () => untilKept(this.#context, id, wait));
+  }
+
+  in(tx: RowTransaction): Pins {
+    return pinsIn(tx, this.#context.port.environment);
+  }
+
+  /** Stops serving the disk and recruiting. */
+  async close(): Promise<void> {
+    this.#closing.abort(new FilesError('closed', 'the files were closed'));
+    this.#stopServing();
+  }
+
+  #inspect(id: FileId, signal: AbortSignal | undefined): Promise<Inspection> {
+    return untilAborted(signal, async () => {
+      const record = await readLiveRecord(this.#context.port, id);
+      return inspect(this.#context, this.#roster, { id, record });
+    });
+  }
+
+  /** Readers find a holder by its row, which the serving tab may not have written yet. */
+  async #ensureDiskRow(): Promise<void> {
+    const { port, disk, space } = this.#context;
+    if (this.#hasDiskRow) return;
+    await port.transaction(async tx => {
+      if (await diskRowIn(tx, disk.id)) return;
+      const row = ownRow(this.#context, null, { free: space, wasPresent: false });
+      tx.partition(DISKS).put(disk.id, row);
+    });
+    this.#hasDiskRow = true;
+  }
+
+  async #answer(payload: Value): Promise<Answer> {
+    const { disk } = this.#context;
+    const request = parseRequest(payload);
+    if (request?.disk !== disk.id) return 'no';
+    if (request.type === 'ping') return 'yes';
+    if (request.type === 'holds') return copyOf(disk, request.id) === 'whole' ? 'yes' : 'no';
+    return this.#service?.keep(request.id) ?? 'failed';
+  }
+}
+
+async function untilAborted<T>(
+  signal: AbortSignal | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
+  signal?.throwIfAborted();
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal?.reason);
+    signal?.addEventListener('abort', onAbort);
+    void work()
+      .then(resolve, reject)
+      .then(() => signal?.removeEventListener('abort', onAbort));
+  });
+}

@@ -1,0 +1,78 @@
+import type {
+  CallOptions,
+  Environment,
+  Lineage,
+  PeerId,
+  RangeOptions,
+  RangePage,
+  TransactionPartition,
+  Value,
+} from '../../../index.ts';
+import type { Disk } from '../disk/index.ts';
+import type { FileId } from '../types.ts';
+import type { KeepingTiming } from './timing.ts';
+
+/** The part of a `Transaction` that keeping uses. */
+export interface RowTransaction {
+  partition(name: string): Omit<TransactionPartition, 'assume'>;
+}
+
+/** All that keeping needs of the ring. Tests implement it with a model that runs a month in a moment. */
+export interface RingPort {
+  readonly environment: Environment;
+  readonly peer: PeerId;
+  readonly isAlwaysOn: boolean;
+  readonly lineage: Pick<Lineage, 'id' | 'hasMerged'>;
+  transaction<T>(work: (tx: RowTransaction) => Promise<T>, options?: CallOptions): Promise<T>;
+  get(partition: string, sortKey: string, options?: CallOptions): Promise<Value | undefined>;
+  /** Reads a page with background priority. */
+  range(partition: string, range: RangeOptions): Promise<RangePage>;
+  request(peer: PeerId, payload: Value, timeoutMs: number): Promise<Value>;
+  /** Answers the requests of other tabs until the signal fires. */
+  handle(handler: (payload: Value) => Promise<Value>, signal: AbortSignal): void;
+  /** The peers that serve a disk now. A crashed one may be listed for another minute. */
+  members(): Promise<readonly PeerId[]>;
+  /** Makes this peer a member until the signal fires. Calls back when a member has started or ended. */
+  attend(onChange: (members: readonly PeerId[]) => void, signal: AbortSignal): void;
+  /** Calls back when `lineage` has changed, until the signal fires. */
+  watchLineage(onChange: () => void, signal: AbortSignal): void;
+}
+
+/** The part of a `Disk` that keeping uses. */
+export type KeepingDisk = Pick<
+  Disk,
+  | 'id'
+  | 'isDurable'
+  | 'file'
+  | 'files'
+  | 'watch'
+  | 'retain'
+  | 'remove'
+  | 'usage'
+  | 'serve'
+  | 'exclusive'
+  | 'readNote'
+  | 'writeNote'
+>;
+
+/** What keeping needs of the swarm. */
+export interface Transfer {
+  /** Stores the missing pieces as a `kept` file, checked and flushed. Rejects if no holder delivers them. */
+  fetch(id: FileId, holders: readonly PeerId[], signal: AbortSignal): Promise<void>;
+  /** Checks the hashes of the own copy, and discards bad pieces. Resolves to whether the copy is whole. */
+  verify(id: FileId): Promise<boolean>;
+}
+
+/** What all parts of keeping in one tab share. */
+export interface Context {
+  readonly port: RingPort;
+  readonly disk: KeepingDisk;
+  readonly transfer: Transfer;
+  /** Bytes offered for the files of other browsers. */
+  readonly space: number;
+  /** The default number of copies. */
+  readonly copies: number;
+  readonly timing: KeepingTiming;
+  /** Fires when the tab closes its files. */
+  readonly signal: AbortSignal;
+}

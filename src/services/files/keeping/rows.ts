@@ -1,0 +1,172 @@
+import * as v from 'valibot';
+import type { RangeOptions, Value } from '../../../index.ts';
+import { FilesError } from '../errors.ts';
+import type { FileId } from '../types.ts';
+import type { RingPort, RowTransaction } from './port.ts';
+import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts';
+
+/*
+ * The rows of a file lie in one of 16 partitions, the shards. So a few range reads list all files.
+ *
+ *   r/ID       the record
+ *   p/ID/NAME  a pin
+ *   t/ID       the time until which the file is pinned without a name
+ *   b/ID       the bytes of an inline file
+ *
+ * When networks merge, one record wins and the other is lost. All that protects a file is therefore a row of its own.
+ */
+
+/** The first digits of file ids. */
+export const SHARDS: readonly string[] = '0123456789abcdef'.split('');
+
+const PAGE_ROWS = 1_000;
+
+/** What the store has about one file. */
+export interface StoredFile {
+  record: FileRecord | null;
+  hasPin: boolean;
+  pinnedUntil: number | null;
+  /** The length of the inline bytes, if there are any. */
+  inlineSize: number | null;
+}
+
+export function isPinned(file: Pick<StoredFile, 'hasPin' | 'pinnedUntil'>, nowMs: number): boolean {
+  return file.hasPin || (file.pinnedUntil ?? 0) > nowMs;
+}
+
+/** The rows of one file within a transaction. */
+export class FileRows {
+  readonly #rows: ReturnType<RowTransaction['partition']>;
+  readonly #id: FileId;
+
+  constructor(tx: RowTransaction, id: FileId) {
+    this.#rows = tx.partition(partitionOf(id));
+    this.#id = id;
+  }
+
+  async record(): Promise<FileRecord | null> {
+    return parseRecord(await this.#rows.get(`r/${this.#id}`));
+  }
+
+  /** Like `record`, but first takes a drop back if the file has a pin. Only a merge brings a pin to a dropped file. */
+  async currentRecord(nowMs: number): Promise<FileRecord | null> {
+    const record = await this.record();
+    if (record === null || record.droppedAt === null) return record;
+    if (!isPinned(await this.#pins(), nowMs)) return record;
+    this.putRecord(revived(record));
+    return revived(record);
+  }
+
+  async all(): Promise<StoredFile> {
+    const bytes = this.#rows.get(`b/${this.#id}`);
+    const [record, pins, value] = await Promise.all([this.record(), this.#pins(), bytes]);
+    return { record, ...pins, inlineSize: parseBytes(value)?.length ?? null };
+  }
+
+  putRecord(record: FileRecord): void {
+    this.#rows.put(`r/${this.#id}`, record);
+  }
+
+  putBytes(bytes: Uint8Array): void {
+    this.#rows.put(`b/${this.#id}`, bytes);
+  }
+
+  putPin(name: string): void {
+    this.#rows.put(`p/${this.#id}/${name}`, true);
+  }
+
+  /** Pins the file at least until this time. */
+  async pinUntil(untilMs: number): Promise<void> {
+    const key = `t/${this.#id}`;
+    if (parseTime(await this.#rows.get(key)) < untilMs) this.#rows.put(key, untilMs);
+  }
+
+  deletePin(name: string): void {
+    this.#rows.delete(`p/${this.#id}/${name}`);
+  }
+
+  delete(row: 'record' | 'timedPin' | 'bytes'): void {
+    this.#rows.delete(`${row.charAt(0)}/${this.#id}`);
+  }
+
+  async #pins(): Promise<Pick<StoredFile, 'hasPin' | 'pinnedUntil'>> {
+    const [{ entries }, until] = await Promise.all([
+      this.#rows.range({ prefix: `p/${this.#id}/`, limit: 1 }),
+      this.#rows.get(`t/${this.#id}`),
+    ]);
+    const pinnedUntil = until === undefined ? null : parseTime(until);
+    return { hasPin: entries.length > 0, pinnedUntil };
+  }
+}
+
+/** Returns the record of a file that is not dropped. Throws `not-found` or `gone`. */
+export function checkLive(id: FileId, record: FileRecord | null): FileRecord {
+  if (record === null) throw new FilesError('not-found', `file ${id} has not been added`);
+  if (record.droppedAt === null) return record;
+  throw new FilesError('gone', `file ${id} had no pin and has been deleted; add it again`);
+}
+
+/** Reads the record of a file that is not dropped. Rejects with `not-found` or `gone`. */
+export async function readLiveRecord(port: RingPort, id: FileId): Promise<FileRecord> {
+  const record = parseRecord(await port.get(partitionOf(id), `r/${id}`));
+  if (record === null || record.droppedAt === null) return checkLive(id, record);
+  const nowMs = port.environment.wallMs();
+  const current = await port.transaction(tx => new FileRows(tx, id).currentRecord(nowMs));
+  return checkLive(id, current);
+}
+
+export async function readBytes(port: RingPort, id: FileId): Promise<Uint8Array | null> {
+  return parseBytes(await port.get(partitionOf(id), `b/${id}`));
+}
+
+/** Lists the files of a shard. With `'records'`, all other fields stay empty. The result is not a snapshot. */
+export async function scanShard(
+  port: RingPort,
+  shard: string,
+  scope: 'records' | 'all',
+): Promise<Map<FileId, StoredFile>> {
+  const files = new Map<FileId, StoredFile>();
+  const range = scope === 'records' ? { prefix: 'r/' } : {};
+  await forEachRow(port, partitionOf(shard), range, (sortKey, value) => {
+    const [kind, id] = sortKey.split('/', 2);
+    if (!v.is(fileIdSchema, id)) return;
+    const file = files.get(id) ?? {
+      record: null,
+      hasPin: false,
+      pinnedUntil: null,
+      inlineSize: null,
+    };
+    files.set(id, file);
+    if (kind === 'r') file.record = parseRecord(value);
+    if (kind === 'p') file.hasPin = true;
+    if (kind === 't') file.pinnedUntil = parseTime(value);
+    if (kind === 'b') file.inlineSize = parseBytes(value)?.length ?? null;
+  });
+  return files;
+}
+
+export async function forEachRow(
+  port: RingPort,
+  partition: string,
+  range: RangeOptions,
+  visit: (sortKey: string, value: Value) => void,
+): Promise<void> {
+  let page = await port.range(partition, { ...range, limit: PAGE_ROWS });
+  for (;;) {
+    for (const [sortKey, value] of page.entries) visit(sortKey, value);
+    if (page.next === null) return;
+    page = await port.range(partition, { ...range, limit: PAGE_ROWS, after: page.next });
+  }
+}
+
+function partitionOf(id: string): string {
+  return `tabring/files/${id.charAt(0)}`;
+}
+
+function parseTime(value: unknown): number {
+  return typeof value === 'number' ? value : 0;
+}
+
+function parseBytes(value: unknown): Uint8Array | null {
+  return value instanceof Uint8Array ? value : null;
+}

@@ -1,0 +1,160 @@
+import type { PeerId } from '../../../index.ts';
+import { FilesError } from '../errors.ts';
+import { smallManifest } from '../manifest.ts';
+import type { DownloadPorts, Download } from './download.ts';
+
+/** After this long without a source, the keepers are probed, which is faster than a failing dial. */
+const PROBE_MS = 400;
+
+/** Other readers that lack a piece may still get it. They are given up when they gain nothing for this long. */
+const PATIENCE_MS = 2_500;
+
+/** A call that waits for a holder looks the keepers up this often. */
+const REPEAT_MS = 3_000;
+
+/** The lookups for one piece, if each of them finds a source that is then lost. */
+const LOOKUP_COUNT_MAX = 3;
+
+/** Where a file can be found. */
+export interface Origin {
+  /** Whether the peers are keepers, which once had the whole file. */
+  readonly isKept: boolean;
+  /** Resolves to the peers that should have the file, or to its content if that lies in its record. */
+  locate(): Promise<{ readonly peers: readonly PeerId[]; readonly bytes: Uint8Array | null }>;
+  /** Resolves to the reason why none of these peers is there; null if one is, or if that is unknown. */
+  absence(): Promise<FilesError | null>;
+}
+
+/** The origin of a file whose holders the caller knows. */
+export function namedHolders(peers: readonly PeerId[]): Origin {
+  return { isKept: false, locate: async () => ({ peers, bytes: null }), absence: async () => null };
+}
+
+type Step<T> = null | 'running' | { readonly result: T; readonly atMs: number };
+
+/** Finds holders for one call, and decides when the call has failed. */
+export class Search {
+  readonly #origin: Origin;
+  readonly #isPatient: boolean;
+  readonly #download: Download;
+  readonly #ports: DownloadPorts;
+  /** The result is the error of the lookup, if it has failed. */
+  #lookup: Step<Error | null> = null;
+  #probe: Step<FilesError | null> = null;
+  #named: readonly PeerId[] = [];
+  #lookupCount = 0;
+  #hadSource = false;
+
+  constructor(call: { origin: Origin; wait: boolean }, download: Download, ports: DownloadPorts) {
+    this.#origin = call.origin;
+    this.#isPatient = call.wait;
+    this.#download = download;
+    this.#ports = ports;
+  }
+
+  /** Looks the holders up, unless that has been done. */
+  begin(): void {
+    if (this.#lookup === null) this.#lookUp();
+  }
+
+  /** The call has got what it waited for. */
+  onProgress(): void {
+    this.#lookupCount = 0;
+    this.#hadSource = true;
+  }
+
+  /** The error with which a call fails that waits for this piece, or for the manifest; null while there is hope. */
+  verdict(piece: number | null, nowMs: number): Error | null {
+    const lookup = this.#lookup;
+    if (lookup === null || lookup === 'running') return null;
+    if (this.#download.canSupply(piece)) {
+      this.#hadSource = true;
+      return null;
+    }
+    if (lookup.result instanceof FilesError) return lookup.result;
+    const hasHope = this.#hasHope(nowMs);
+    if (!hasHope && this.#hadSource && this.#lookupCount < LOOKUP_COUNT_MAX) return this.#lookUp();
+    if (this.#isPatient) return !hasHope && nowMs - lookup.atMs > REPEAT_MS ? this.#lookUp() : null;
+    if (this.#probe === null && (!hasHope || nowMs - lookup.atMs > PROBE_MS)) this.#startProbe();
+    if (hasHope || this.#probe === 'running') return null;
+    return lookup.result ?? this.#failure();
+  }
+
+  get #absence(): FilesError | null {
+    return this.#probe === 'running' ? null : (this.#probe?.result ?? null);
+  }
+
+  #hasHope(nowMs: number): boolean {
+    const { candidates, sources } = this.#download;
+    const isAbsent = (peer: PeerId): boolean => this.#absence !== null && candidates.isNamed(peer);
+    return (
+      this.#download.pending().some(peer => !isAbsent(peer)) ||
+      sources.some(({ usefulMs }) => nowMs - usefulMs < PATIENCE_MS)
+    );
+  }
+
+  #failure(): FilesError {
+    const { candidates, sources } = this.#download;
+    const { copy, neighbours } = this.#ports;
+    const isDamaged =
+      copy.damaged.size > 0 ||
+      candidates.hasFailed('bad') ||
+      this.#named.some(peer => neighbours.isBanned(peer)) ||
+      sources.some(s => s.isDamaged || (this.#origin.isKept && this.#named.includes(s.peer)));
+    if (candidates.hasFailed('denied')) {
+      return new FilesError(
+        'denied',
+        `the holders of file ${copy.id} refused to give it to this tab`,
+      );
+    }
+    if (isDamaged) {
+      return new FilesError('damaged', `every reachable copy of file ${copy.id} is damaged`);
+    }
+    const text = `no browser that has file ${copy.id} can be reached`;
+    return this.#absence ?? new FilesError('away', text);
+  }
+
+  #lookUp(): null {
+    this.#lookup = 'running';
+    this.#lookupCount += 1;
+    this.#hadSource = false;
+    const finish = (result: Error | null): void => {
+      this.#lookup = { result, atMs: this.#ports.context.ring.environment.now() };
+      this.#probe = null;
+      this.#download.update();
+      this.#ports.onLoss();
+    };
+    this.#ports.context.background(this.#locate().then(() => finish(null), finish));
+    return null;
+  }
+
+  async #locate(): Promise<void> {
+    const { copy, context } = this.#ports;
+    const { environment } = context.ring;
+    const { peers, bytes } = await this.#origin.locate();
+    // A random order spreads the readers of small files over the holders.
+    const shuffled = peers.map(peer => ({ peer, rank: environment.random() }));
+    this.#named = shuffled.sort((a, b) => a.rank - b.rank).map(({ peer }) => peer);
+    for (const peer of this.#named) this.#download.candidates.name(peer);
+    if (!bytes) return;
+    const content = new Uint8Array(bytes);
+    const manifest = await smallManifest(content, environment);
+    if (!(await copy.adopt(manifest.bytes))) {
+      throw new FilesError('damaged', `the record of file ${copy.id} holds other content`);
+    }
+    if (content.length === 0) return;
+    await copy.reserve(manifest, 'cache');
+    await copy.accept(0, content);
+  }
+
+  #startProbe(): void {
+    this.#probe = 'running';
+    const finish = (result: FilesError | null): void => {
+      if (this.#probe !== 'running') return; // A lookup has found other keepers meanwhile.
+      this.#probe = { result, atMs: this.#ports.context.ring.environment.now() };
+      this.#ports.onLoss();
+    };
+    // The probe only words the error and hastens it. If it fails, the dials decide.
+    this.#ports.context.background(this.#origin.absence().then(finish, () => finish(null)));
+  }
+}

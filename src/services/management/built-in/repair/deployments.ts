@@ -1,0 +1,150 @@
+import * as v from 'valibot';
+import type { Tabring, Value } from '../../../../index.ts';
+import {
+  ObjectsError,
+  refTo,
+  type AnyObject,
+  type Ref,
+  type Space,
+  type WaitOptions,
+} from '../../../objects/index.ts';
+import { ManagementError } from '../../errors.ts';
+import { assemble, Assembly } from './assembly.ts';
+import {
+  checkDescription,
+  refuse,
+  seatsOf,
+  STORED,
+  type DeploymentDescription,
+  type Stored,
+} from './description.ts';
+import { isPrescribed, type Examiner } from './examine.ts';
+
+/** The key of the list of all descriptions. */
+export const DEPLOYMENTS_KEY = 'tabring/management/deployments';
+
+const DEPLOYMENT_COUNT_MAX = 8;
+
+/** A deployed architecture. */
+export interface Deployment {
+  readonly name: string;
+  /** The present instance of a part. A replacement changes it; ports follow by themselves. */
+  part<T = AnyObject>(name: string, index?: number): Promise<Ref<T>>;
+  /** The differences from the description, in words. Empty if there are none. */
+  faults(): Promise<string[]>;
+  /** Ends the repair of this deployment. Its objects and bindings stay. */
+  remove(options?: WaitOptions): Promise<void>;
+}
+
+/** The valid descriptions in the value of the key. Others are of a later release, and are kept as they are. */
+export function descriptionsIn(value: Value | undefined): Stored[] {
+  return listIn(value).flatMap(item => {
+    const parsed = v.safeParse(STORED, item);
+    return parsed.success ? [parsed.output] : [];
+  });
+}
+
+function listIn(value: Value | undefined): readonly Value[] {
+  return Array.isArray(value) ? value : [];
+}
+
+function without(value: Value | undefined, name: string): Value[] {
+  return listIn(value).filter(item => !v.is(v.object({ name: v.literal(name) }), item));
+}
+
+/** Stores descriptions, and assembles them for the first time. */
+export class Deployments {
+  readonly #ring: Tabring;
+  readonly #space: Space;
+  readonly #examiner: Examiner;
+
+  constructor(space: Space, examiner: Examiner) {
+    this.#ring = space.ring;
+    this.#space = space;
+    this.#examiner = examiner;
+    space.register(Assembly, { host: true });
+  }
+
+  async deploy(description: DeploymentDescription, options: WaitOptions = {}): Promise<Deployment> {
+    const stored = checkDescription(description);
+    for (const part of Object.values(description.parts)) {
+      for (const Class of [part.class, part.fallback]) {
+        if (Class && !this.#space.classOf(Class.type)) this.#space.register(Class);
+      }
+    }
+    await this.#store(stored, options);
+    try {
+      await assemble(this.#space, stored, options);
+    } catch (error) {
+      // Another tab has listed the same parts first, so a second look finds nothing to do.
+      if (!(error instanceof ObjectsError && error.code === 'invalid-argument')) throw error;
+      await assemble(this.#space, stored, options);
+    }
+    return this.#handleOf(stored);
+  }
+
+  async read(name: string): Promise<Stored | undefined> {
+    return descriptionsIn(await this.#ring.get(DEPLOYMENTS_KEY)).find(
+      stored => stored.name === name,
+    );
+  }
+
+  /** Whether a description says where this object must run. */
+  async prescribes({ name }: Ref): Promise<boolean> {
+    const [deployment = '', partName = '', index] = name.split('/');
+    const part = index === undefined ? undefined : (await this.read(deployment))?.parts[partName];
+    return part?.where !== undefined && isPrescribed(part);
+  }
+
+  #store(stored: Stored, options: WaitOptions): Promise<void> {
+    return this.#ring.transaction(async tx => {
+      const value = await tx.get(DEPLOYMENTS_KEY);
+      const old = descriptionsIn(value).find(({ name }) => name === stored.name);
+      if (JSON.stringify(old) === JSON.stringify(v.parse(STORED, stored))) return;
+      for (const [name, { type, isReplaceable }] of Object.entries(stored.parts)) {
+        const oldType = old && Object.hasOwn(old.parts, name) ? old.parts[name]?.type : type;
+        if (oldType !== type && !isReplaceable) {
+          refuse(
+            `parts.${name}.class`,
+            `only a part that isReplaceable can change from ${oldType} to ${type}`,
+          );
+        }
+      }
+      const others = without(value, stored.name);
+      if (others.length >= DEPLOYMENT_COUNT_MAX) {
+        throw new ManagementError(
+          'limit',
+          `a ring can have at most ${DEPLOYMENT_COUNT_MAX} deployments`,
+        );
+      }
+      tx.put(DEPLOYMENTS_KEY, [...others, stored]);
+    }, options);
+  }
+
+  #handleOf(stored: Stored): Deployment {
+    const { name } = stored;
+    return {
+      name,
+      part: async <T>(partName: string, index = 0) => {
+        const seat = seatsOf(stored).find(one => one.partName === partName && one.index === index);
+        if (!seat) {
+          throw new ManagementError(
+            'invalid-argument',
+            `${name} has no instance ${index} of a part ${partName}`,
+          );
+        }
+        const { parts } = await this.#space.inspect(refTo(Assembly, name));
+        return (parts[seat.name] ?? seat.first) as Ref<T>;
+      },
+      faults: async () => {
+        const faults = await this.#examiner.examine((await this.read(name)) ?? stored, 0);
+        return faults.map(({ seat, text }) => `${seat} ${text}`);
+      },
+      remove: options =>
+        this.#ring.transaction(
+          async tx => tx.put(DEPLOYMENTS_KEY, without(await tx.get(DEPLOYMENTS_KEY), name)),
+          options,
+        ),
+    };
+  }
+}

@@ -1,0 +1,130 @@
+import * as v from 'valibot';
+import { backoffMs, randomName, sleep } from '../../../kit/claims/index.ts';
+import { TabringError, type PeerId, type Tabring, type Value } from '../../../index.ts';
+import {
+  ObjectsError,
+  type Activation,
+  type ObjectClass,
+  type Remote,
+  type Space,
+} from '../../objects/index.ts';
+import type { LoopSet } from '../loop/loop-set.ts';
+import type { Loop } from '../loop/loop.ts';
+import { entrySchema } from '../loop/record.ts';
+import { Runner, type Runtime } from '../loop/runner.ts';
+import type { JournalEntry } from '../loop/status.ts';
+import { standingLedger, type Ledger } from './ledger.ts';
+import type { Member } from './member.ts';
+import { HANDLERS, leaseSchema } from './messages.ts';
+import { RingSite, type Tenure } from './ring-site.ts';
+import { Rounds } from './rounds.ts';
+
+export interface SeatParts {
+  readonly ring: Tabring;
+  readonly space: Space;
+  readonly loops: LoopSet;
+  readonly runtime: Runtime;
+  readonly member: Member;
+  readonly signal: AbortSignal;
+}
+
+/** Offers this tab as the host of the ledger, and runs the rounds and the ring loops while it is. */
+export class Seat {
+  readonly #parts: SeatParts;
+  readonly #Class: ObjectClass<Ledger>;
+  readonly #ledger: Remote<Ledger>;
+  #tenure: Tenure | null = null;
+
+  constructor(parts: SeatParts) {
+    this.#parts = parts;
+    this.#Class = standingLedger(activation => void this.#serve(activation));
+    parts.space.register(this.#Class, { host: true });
+    this.#ledger = parts.space.get(this.#Class, 'manager');
+  }
+
+  /** Returns a function that stops serving leases. */
+  start(): () => void {
+    const { ring, space, signal } = this.#parts;
+    void this.#persist(signal, () => space.create(this.#ledger, { signal }));
+    return ring.handle(HANDLERS.lease, (message: Value) => {
+      const sql = v.parse(leaseSchema, message);
+      this.prompt();
+      return sql === null ? null : (this.#rounds?.lease(sql) ?? null);
+    });
+  }
+
+  get isHost(): boolean {
+    return this.#rounds !== undefined;
+  }
+
+  /** If this tab is the host, starts the next round soon. */
+  prompt(): void {
+    this.#rounds?.prompt();
+  }
+
+  /** If this tab is the host, starts a ring loop. */
+  run(loop: Loop): void {
+    const tenure = this.#tenure;
+    if (!tenure) return;
+    const signal = AbortSignal.any([tenure.signal, loop.signal]);
+    void new Runner(loop, new RingSite(loop, tenure), this.#parts.runtime, signal).run();
+  }
+
+  async findHost(): Promise<PeerId | null> {
+    return (await this.#parts.space.inspect(this.#ledger)).host;
+  }
+
+  async journal(): Promise<JournalEntry[]> {
+    return (await this.#ledger.journal()).filter(entry => v.is(entrySchema, entry));
+  }
+
+  /** Stops offering this tab, and hands the ledger to another one. */
+  vacate(): void {
+    const { ring, space } = this.#parts;
+    if (ring.status === 'left') return;
+    try {
+      space.register(this.#Class, { host: false });
+    } catch (error) {
+      // A space that was closed first hosts nothing.
+      if (!(error instanceof ObjectsError && error.code === 'closed')) throw error;
+    }
+  }
+
+  get #rounds(): Rounds | undefined {
+    return this.#tenure?.signal.aborted ? undefined : this.#tenure?.rounds;
+  }
+
+  async #serve(activation: Activation): Promise<void> {
+    const { ring, loops, runtime, member } = this.#parts;
+    const { epoch } = activation;
+    const [ledger, signal] = [
+      this.#ledger,
+      AbortSignal.any([activation.signal, this.#parts.signal]),
+    ];
+    const birth = await this.#persist(signal, () =>
+      ledger.open(epoch, randomName(ring.environment)),
+    );
+    if (birth === undefined || signal.aborted) return;
+    const term = { birth, epoch };
+    const rounds = new Rounds(ring, loops, term, signal);
+    this.#tenure = { ring, ledger, term, rounds, member, gate: runtime.gate, signal };
+    for (const loop of loops.ofRing) this.run(loop);
+    await rounds.run();
+  }
+
+  /** Repeats a call until it succeeds. Resolves to undefined if the signal fires first, or the space is closed. */
+  async #persist<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T | undefined> {
+    const { environment } = this.#parts.ring;
+    for (let failureCount = 0; !signal.aborted; failureCount++) {
+      try {
+        return await call();
+      } catch (error) {
+        const isKnown = error instanceof ObjectsError || error instanceof TabringError;
+        if (!isKnown && !signal.aborted) environment.reportError(error);
+        if (!isKnown || error.code === 'closed') break;
+        await sleep(environment, 5 * backoffMs(environment, failureCount), signal);
+      }
+    }
+    return undefined;
+  }
+}

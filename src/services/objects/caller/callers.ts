@@ -1,0 +1,244 @@
+import { backoffMs, sleep } from '../../../kit/claims/index.ts';
+import type { PeerId } from '../../../index.ts';
+import { aborted, checkObject, checkWait } from '../arguments.ts';
+import { describe, hasCode, invalid, ObjectsError } from '../errors.ts';
+import { renewLease } from '../operations.ts';
+import { methodProxy } from '../proxy.ts';
+import { Recent } from '../recent.ts';
+import { byName, checkName, keyOf, markProxy } from '../refs.ts';
+import type { ObjectCallOptions, WaitOptions, Watcher } from '../space-types.ts';
+import { checkReaches, reaches } from '../store/directory.ts';
+import { checkOpen, isPassing, type Tab } from '../tab.ts';
+import type { Ref } from '../types.ts';
+import { Watch } from '../watch.ts';
+import { Call } from './call.ts';
+import { Link } from './link.ts';
+import { runRead } from './reads.ts';
+import type { Network, Route, Wish } from './route.ts';
+
+const OBJECT_COUNT_MAX = 10_000;
+
+/** This tab as a caller: its proxies, sessions and watches. */
+export class Callers {
+  readonly #tab: Tab;
+  readonly #network: Network;
+  readonly #links = new Recent<Link>(OBJECT_COUNT_MAX, link => link.isIdle);
+  readonly #proxies = new Recent<object>(OBJECT_COUNT_MAX);
+  readonly #watches = new Map<string, Watch>();
+
+  constructor(network: Network) {
+    this.#tab = network.tab;
+    this.#network = network;
+    this.#tab.onClose(() => {
+      for (const link of this.#links.values()) link.close();
+      this.onCutOff();
+    });
+  }
+
+  /** Equal refs share a proxy, so that it is stable in dependency lists. */
+  proxy(ref: Ref): object {
+    const key = `${keyOf(ref)}\t${ref.birth ?? ''}`;
+    return this.#proxies.get(key) ?? this.#proxies.set(key, this.proxyWith(ref, {}));
+  }
+
+  proxyWith(ref: Ref, given: ObjectCallOptions): object {
+    const { id, consistency = 'linearizable' } = checkObject(given, 'options');
+    if (consistency !== 'linearizable' && consistency !== 'local') {
+      throw invalid(`consistency must be 'linearizable' or 'local', got ${describe(consistency)}`);
+    }
+    const options = {
+      ...checkWait(given),
+      consistency,
+      ...(id !== undefined && { id: checkName(id, 'id') }),
+    };
+    const proxy = methodProxy(ref, this.#tab.classes.get(ref.type), (method, args) => {
+      try {
+        return this.#call(ref, method, args, options);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    });
+    markProxy(proxy, ref);
+    return proxy;
+  }
+
+  watch(ref: Ref, watcher: Watcher): () => void {
+    for (const name of ['change', 'event', 'fault', 'conflict'] as const) {
+      const callback = checkObject(watcher, 'the watcher')[name];
+      if (callback === undefined || typeof callback === 'function') continue;
+      throw invalid(`${name} must be a function, got ${describe(callback)}`);
+    }
+    if (this.#tab.signal.aborted) return reportClosed(watcher);
+    const key = keyOf(ref);
+    const watch =
+      this.#watches.get(key) ?? new Watch(this.#tab, byName(ref), () => this.#probe(ref));
+    this.#watches.set(key, watch);
+    const subscriber = watch.add(ref, watcher);
+    const stopKeeping = this.keep(ref);
+    const stop = (): void => {
+      forget();
+      stopKeeping();
+      if (!watch.subscribers.delete(subscriber) || watch.subscribers.size > 0) return;
+      watch.stop();
+      this.#watches.delete(key);
+    };
+    const forget = this.#tab.onClose(stop);
+    return stop;
+  }
+
+  keep(ref: Ref): () => void {
+    checkOpen(this.#tab);
+    const controller = new AbortController();
+    const forget = this.#tab.onClose(() => controller.abort());
+    void renewLease(this.#tab, ref, controller.signal);
+    return () => {
+      forget();
+      controller.abort();
+    };
+  }
+
+  /** Gives the object a host, and starts it if it is standing. */
+  async host(ref: Ref, wish: Wish, options: WaitOptions): Promise<void> {
+    await this.#retry(ref, options, async route => {
+      await checkReaches(this.#tab, ref, await route.read());
+      await route.reach(wish);
+      return true;
+    });
+  }
+
+  async wake(ref: Ref, options: WaitOptions): Promise<void> {
+    await this.#retry(ref, options, ping);
+  }
+
+  /** With `from`, an object that has another host by now stays there. */
+  async move(ref: Ref, peer: PeerId, options: WaitOptions, from?: PeerId): Promise<void> {
+    const isFinal = (error: unknown): boolean => hasCode(error, 'no-host');
+    await this.#retry(
+      ref,
+      options,
+      async route => {
+        const seen = await route.read();
+        await checkReaches(this.#tab, ref, seen);
+        if (from !== undefined && seen?.holder !== from) return true;
+        try {
+          const { holder, epoch } = await route.claim(peer, seen, 'move');
+          await route.read(); // If this tab was the host, its cached head now says that it is not.
+          return holder === peer && epoch !== seen?.epoch;
+        } catch (error) {
+          throw hasCode(error, 'outdated') ? new ObjectsError('no-host', error.message) : error;
+        }
+      },
+      isFinal,
+    );
+  }
+
+  /** Births and versions of the former lineage mean nothing in the new one. */
+  onLineageChange(): void {
+    for (const link of this.#links.values()) link.route.location = undefined;
+    for (const watch of this.#watches.values()) watch.restart();
+  }
+
+  onCutOff(): void {
+    for (const watch of this.#watches.values()) watch.setFault('unreachable');
+  }
+
+  #linkOf(ref: Ref): Link {
+    const key = keyOf(ref);
+    const link = this.#links.get(key);
+    return (
+      link ??
+      this.#links.set(
+        key,
+        new Link(this.#network, byName(ref), fault => this.#watches.get(key)?.setFault(fault)),
+      )
+    );
+  }
+
+  #call(
+    ref: Ref,
+    method: string,
+    args: unknown[],
+    options: ObjectCallOptions & { timeoutMs: number },
+  ): Promise<unknown> {
+    checkOpen(this.#tab);
+    if (options.signal?.aborted) throw aborted(options.signal);
+    const info = this.#tab.classes.get(ref.type);
+    info.checkMethod(method);
+    const call = new Call(ref, method, args, { ...options, isRead: info.reads.has(method) });
+    const isLocal = options.consistency === 'local' && call.isRead && call.isReady;
+    const snapshot = isLocal ? this.#watches.get(keyOf(ref))?.snapshot : null;
+    if (!snapshot || !reaches(ref, snapshot.head)) {
+      this.#linkOf(ref).add(call, options);
+      return call.promise;
+    }
+    runRead(this.#tab, snapshot, call)
+      .then(reply => (reply ? call.reply(reply) : this.#linkOf(ref).add(call, options)))
+      .catch((error: unknown) => call.fail(error));
+    return call.promise;
+  }
+
+  async #probe(ref: Ref): Promise<boolean> {
+    const { route } = this.#linkOf(ref);
+    const isOffered = async (): Promise<boolean> =>
+      (await this.#network.trading.candidates(ref.type)).length > 0;
+    // Asking must not create a head.
+    return (await route.read()) ? ping(route) : isOffered();
+  }
+
+  /** Repeats a step until it resolves to true, fails for good, or the deadline passes. */
+  async #retry(
+    ref: Ref,
+    options: WaitOptions,
+    step: (route: Route) => Promise<boolean>,
+    isFinal: (error: unknown) => boolean = () => false,
+  ): Promise<void> {
+    const { environment } = this.#tab;
+    const { signal, timeoutMs } = checkWait(options);
+    let obstacle: unknown = null;
+    const ended = new AbortController();
+    const loop = async (): Promise<void> => {
+      for (let failures = 0; !ended.signal.aborted; failures++) {
+        checkOpen(this.#tab);
+        try {
+          if (await step(this.#linkOf(ref).route)) return;
+        } catch (error) {
+          if (!isPassing(error) || isFinal(error)) throw error;
+          obstacle = error;
+        }
+        await sleep(environment, backoffMs(environment, failures), ended.signal);
+      }
+    };
+    const end = (): void => ended.abort();
+    const late = async (): Promise<never> => {
+      await sleep(environment, timeoutMs, ended.signal);
+      if (signal?.aborted) throw aborted(signal);
+      if (hasCode(obstacle, 'no-host')) throw obstacle;
+      throw new ObjectsError('unreachable', `${keyOf(ref)} did not answer within ${timeoutMs} ms`, {
+        cause: obstacle,
+      });
+    };
+    if (signal?.aborted) throw aborted(signal);
+    signal?.addEventListener('abort', end);
+    try {
+      await Promise.race([late(), loop()]);
+    } finally {
+      signal?.removeEventListener('abort', end);
+      end();
+    }
+  }
+}
+
+/** Whether a host has answered. */
+async function ping(route: Route): Promise<boolean> {
+  const answer = await route.wake([]);
+  return answer.kind === 'done' || (answer.kind === 'refused' && answer.reason === 'frozen');
+}
+
+/** Views subscribe while they render, where an exception would take the page down. */
+function reportClosed(watcher: Watcher): () => void {
+  let isStopped = false;
+  queueMicrotask(() => {
+    if (!isStopped) watcher.fault?.('unreachable');
+  });
+  return () => void (isStopped = true);
+}

@@ -1,0 +1,384 @@
+import { randomName } from '../../kit/claims/index.ts';
+import type { PeerId, Tabring, Transaction, Value } from '../../index.ts';
+import { checkAttributes, checkInteger, checkObject, checkWait, checkWhere } from './arguments.ts';
+import { Callers } from './caller/callers.ts';
+import { Peers } from './caller/peers.ts';
+import type { Network } from './caller/route.ts';
+import { Classes, ClassInfo } from './classes.ts';
+import { Keeper } from './due/keeper.ts';
+import { describe, invalid, ObjectsError } from './errors.ts';
+import { Activations } from './host/activations.ts';
+import { Host } from './host/host.ts';
+import { refusal, type Answer, type Request } from './messages.ts';
+import { assemble, editHead, inspect, inTransaction, list } from './operations.ts';
+import { fromTicket, refOf, refTo, toTicket } from './refs.ts';
+import type * as Api from './space-types.ts';
+import { Backlogs } from './store/backlogs.ts';
+import { collectSteps } from './store/components.ts';
+import { Copies } from './store/copies.ts';
+import { deadLetters } from './store/dead-letters.ts';
+import { Rivalry } from './store/rivalry.ts';
+import { variable } from './store/variables.ts';
+import { checkOpen, isPassing, reportUnexpected, type Tab } from './tab.ts';
+import { Trading } from './trading.ts';
+import { Transport } from './transport.ts';
+import type {
+  AnyObject,
+  Attributes,
+  InTransaction,
+  ObjectClass,
+  Placement,
+  Ref,
+  Remote,
+  StateOf,
+  Target,
+  Where,
+} from './types.ts';
+
+/** Handovers of a withdrawal that run at once. */
+const MOVES_MAX = 16;
+
+const spaces = new WeakMap<Tabring, RingSpace>();
+
+/**
+ * The objects of a ring. A ring has one space: a further call adds its classes and options to it.
+ * Throws `invalid-argument`, and then changes nothing.
+ */
+export function objects(ring: Tabring, options: Api.SpaceOptions = {}): Api.Space {
+  if (typeof ring?.commit !== 'function') {
+    throw invalid(`the first argument must be a Tabring that has joined, got ${describe(ring)}`);
+  }
+  const settings = checkSettings(options);
+  const space = spaces.get(ring) ?? new RingSpace(ring);
+  spaces.set(ring, space);
+  space.configure(settings);
+  return space;
+}
+
+type Settings = Omit<Api.SpaceOptions, 'classes'> & { readonly infos: readonly ClassInfo[] };
+
+function checkSettings(options: Api.SpaceOptions): Settings {
+  const { classes = [], ...rest } = checkObject(options, 'options');
+  const { host, offer, objectsPerCommit, onError } = rest;
+  if (!Array.isArray(classes)) throw invalid(`classes must be an array, got ${describe(classes)}`);
+  const infos = [...new Set<ObjectClass>(classes)].map(Class => new ClassInfo(Class));
+  const twice = infos.find((info, i) => infos.findIndex(({ type }) => type === info.type) < i);
+  if (twice) throw invalid(`two classes have the static type ${describe(twice.type)}`);
+  const isList = Array.isArray(host) && host.every(Class => classes.includes(Class));
+  if (host !== undefined && typeof host !== 'boolean' && !isList) {
+    throw invalid('host must be a boolean, or an array of some of the classes');
+  }
+  if (objectsPerCommit !== undefined) checkInteger(objectsPerCommit, 'objectsPerCommit', [1, 32]);
+  if (onError !== undefined && typeof onError !== 'function') {
+    throw invalid(`onError must be a function, got ${describe(onError)}`);
+  }
+  return { ...rest, infos, ...(offer !== undefined && { offer: checkAttributes(offer) }) };
+}
+
+/** Connects the parts of a space, and validates the arguments of its methods. */
+class RingSpace implements Api.Space {
+  readonly ring: Tabring;
+  readonly #tab: Tab;
+  readonly #network: Network;
+  readonly #host: Host;
+  readonly #callers: Callers;
+  readonly #keepers = new Map<string, Keeper>();
+  readonly #life = new AbortController();
+  readonly #onClose = new Set<() => void>();
+  #closing: Promise<void> | null = null;
+  #hostsByDefault = true;
+  #onError: (error: unknown) => void;
+
+  constructor(ring: Tabring) {
+    const { environment } = ring;
+    const transport = new Transport(ring, (request, from, deadlineMs) =>
+      this.#handle(request, from, deadlineMs),
+    );
+    const send: Tab['send'] = (peer, request, signal) => transport.send(peer, request, signal);
+    const tab: Tab = {
+      ring,
+      environment,
+      run: randomName(environment),
+      signal: this.#life.signal,
+      classes: new Classes(),
+      copies: new Copies(),
+      rivalry: new Rivalry({ environment, send }),
+      backlogs: new Backlogs(ring, error => reportUnexpected(tab, error)),
+      send,
+      onError: error => this.#onError(error),
+      onClose: callback => {
+        this.#onClose.add(callback);
+        return () => void this.#onClose.delete(callback);
+      },
+    };
+    const trading = new Trading(tab, () =>
+      this.hosted().reduce((sum, one) => sum + 1 + one.waiting, 0),
+    );
+    this.ring = ring;
+    this.#tab = tab;
+    this.#onError = error => environment.reportError(error);
+    this.#network = { tab, trading, peers: new Peers(tab) };
+    this.#host = new Host(tab, new Activations(tab, this));
+    this.#callers = new Callers(this.#network);
+    tab.onClose(transport.close);
+    tab.onClose(trading.close);
+    tab.onClose(ring.on('lineagechange', () => this.#onLineageChange()));
+    tab.onClose(ring.on('statuschange', () => this.#onStatusChange()));
+  }
+
+  configure({ infos, host, offer, objectsPerCommit, onError }: Settings): void {
+    const { classes } = this.#tab;
+    if (typeof host === 'boolean') this.#hostsByDefault = host;
+    if (offer) classes.attributes = offer;
+    if (objectsPerCommit) this.#host.objectsPerCommit = objectsPerCommit;
+    if (onError) this.#onError = onError;
+    for (const info of infos) {
+      classes.add(
+        info,
+        typeof host === 'object' ? host.includes(info.Class) : this.#hostsByDefault,
+      );
+    }
+    this.#review();
+  }
+
+  get isOffering(): boolean {
+    return this.#tab.classes.isOffering;
+  }
+
+  get offer(): Attributes {
+    return { ...this.#tab.classes.attributes };
+  }
+
+  get<T extends AnyObject>(target: ObjectClass<T> | Target<T>, name?: string): Remote<T> {
+    const ref = typeof target === 'function' ? refTo(target, name as string) : refOf(target);
+    return this.#callers.proxy(ref) as Remote<T>;
+  }
+
+  with<T extends AnyObject>(target: Target<T>, options: Api.ObjectCallOptions): Remote<T> {
+    return this.#callers.proxyWith(refOf(target), options) as Remote<T>;
+  }
+
+  in<T extends AnyObject>(tx: Transaction, target: Target<T>): InTransaction<T> {
+    return inTransaction(this.#open, tx, refOf(target)) as InTransaction<T>;
+  }
+
+  async create(target: Target, options: Api.CreateOptions = {}): Promise<void> {
+    const [tab, ref] = [this.#open, refOf(target)];
+    const { isStanding } = tab.classes.get(ref.type);
+    const isBalanced = checkObject(options, 'options').balance === true;
+    await this.#callers.host(ref, { isBalanced, needsBirth: true }, options);
+    await assemble(tab, assembly => assembly.create(ref), options);
+    if (isStanding) await this.#callers.wake(ref, options);
+  }
+
+  async delete(target: Target, options: Api.WaitOptions = {}): Promise<void> {
+    const ref = refOf(target);
+    await assemble(this.#open, assembly => assembly.destroy(ref), options);
+  }
+
+  async list<T extends AnyObject>(
+    Class: ObjectClass<T>,
+    options: Parameters<Api.Space['list']>[1] = {},
+  ): Promise<Ref<T>[]> {
+    return (await list(this.#open, typeOf(Class), options)) as Ref<T>[];
+  }
+
+  async inspect<T extends AnyObject>(
+    target: Target<T>,
+    options: Api.WaitOptions = {},
+  ): Promise<Api.Inspection<StateOf<T>>> {
+    return inspect(this.#open, refOf(target), options);
+  }
+
+  watch<T extends AnyObject>(target: Target<T>, watcher: Api.Watcher<StateOf<T>>): () => void {
+    return this.#callers.watch(refOf(target), watcher);
+  }
+
+  keep(target: Target): () => void {
+    return this.#callers.keep(refOf(target));
+  }
+
+  async ticket(target: Target, options: Api.WaitOptions = {}): Promise<string> {
+    const ref = refOf(target);
+    const { birth } = await assemble(this.#open, assembly => assembly.create(ref), options);
+    return toTicket(ref, birth);
+  }
+
+  take<T extends AnyObject>(Class: ObjectClass<T>, ticket: string): Remote<T> {
+    const ref = fromTicket(ticket);
+    if (ref.type === typeOf(Class)) return this.#callers.proxy(ref) as Remote<T>;
+    throw invalid(`expected a ticket of a ${Class.type}, got one of a ${ref.type}`);
+  }
+
+  variable<T = Value>(name: string): Api.Variable<T> {
+    return variable(this.#open, name);
+  }
+
+  deadLetters(Class: ObjectClass): Api.DeadLetters {
+    return deadLetters(this.#open, typeOf(Class));
+  }
+
+  async reconfigure(
+    describeSteps: (steps: Api.Reconfiguration) => void,
+    options: Api.WaitOptions = {},
+  ): Promise<void> {
+    const steps = collectSteps(this.#open, describeSteps);
+    await assemble(
+      this.#tab,
+      async assembly => {
+        for (const step of steps) await step(assembly);
+      },
+      options,
+    );
+  }
+
+  async move(target: Target, peer: PeerId, options: Api.WaitOptions = {}): Promise<void> {
+    if (typeof peer !== 'string' || peer === '' || peer.length > 128) {
+      throw invalid(`peer must be a peer id, got ${describe(peer)}`);
+    }
+    await this.#callers.move(refOf(target), peer, options);
+  }
+
+  async pin(target: Target, options: Api.WaitOptions = {}): Promise<void> {
+    await editHead(this.#open, refOf(target), { isPinned: true }, options);
+  }
+
+  async unpin(target: Target, options: Api.WaitOptions = {}): Promise<void> {
+    await editHead(this.#open, refOf(target), { isPinned: false }, options);
+  }
+
+  async setPlacement(
+    target: Target,
+    placement: Placement | null,
+    options: Api.WaitOptions = {},
+  ): Promise<void> {
+    if (placement !== null && placement !== 'stationary' && placement !== 'mobile') {
+      throw invalid(`placement must be 'stationary', 'mobile' or null, got ${describe(placement)}`);
+    }
+    await editHead(this.#open, refOf(target), { placement }, options);
+  }
+
+  async find(
+    Class: ObjectClass,
+    where: Where = {},
+    options: Api.WaitOptions = {},
+  ): Promise<Api.Offer[]> {
+    checkOpen(this.#tab);
+    return this.#network.trading.find(
+      typeOf(Class),
+      checkWhere(where, 'where'),
+      checkWait(options),
+    );
+  }
+
+  hosted(): Api.HostedObject[] {
+    return this.#host.list();
+  }
+
+  classOf(type: string): ObjectClass | undefined {
+    return this.#tab.classes.find(type)?.Class;
+  }
+
+  register(Class: ObjectClass, options: { readonly host?: boolean } = {}): void {
+    const { host = this.#hostsByDefault } = checkObject(options, 'options');
+    if (typeof host !== 'boolean') throw invalid(`host must be a boolean, got ${describe(host)}`);
+    this.#open.classes.add(new ClassInfo(Class), host);
+    this.#review();
+  }
+
+  setOffer(attributes: Attributes): void {
+    this.#open.classes.attributes = checkAttributes(attributes);
+    this.#review();
+  }
+
+  async withdraw(options: Api.WaitOptions = {}): Promise<{ moved: number; kept: number }> {
+    checkWait(options);
+    this.#open.classes.isOffering = false;
+    const all = this.hosted();
+    const waiting = all.filter(({ isPinned }) => !isPinned);
+    let moved = 0;
+    const work = async (): Promise<void> => {
+      for (let next; !this.isOffering && (next = waiting.pop());) {
+        if (await this.#handOver(next.ref, options)) moved += 1;
+      }
+    };
+    await Promise.all(Array.from({ length: MOVES_MAX }, work));
+    return { moved, kept: all.length - moved };
+  }
+
+  restore(): void {
+    this.#open.classes.isOffering = true;
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    spaces.delete(this.ring);
+    this.#life.abort();
+    for (const callback of [...this.#onClose]) callback();
+    await Promise.all([
+      this.#host.close(),
+      ...[...this.#keepers.values()].map(keeper => keeper.stop()),
+    ]);
+  }
+
+  /** The tab, for an operation that needs an open space. */
+  get #open(): Tab {
+    checkOpen(this.#tab);
+    return this.#tab;
+  }
+
+  async #handOver(ref: Ref, options: Api.WaitOptions): Promise<boolean> {
+    const offers = await this.#network.trading.candidates(ref.type);
+    for (const { peer } of offers.filter(offer => offer.peer !== this.ring.id)) {
+      try {
+        await this.#callers.move(ref, peer, options, this.ring.id);
+        return true;
+      } catch (error) {
+        const isRefused =
+          error instanceof ObjectsError &&
+          (error.code === 'pinned' || error.code === 'migration-failed');
+        if (!isRefused && !isPassing(error)) throw error;
+      }
+    }
+    return false;
+  }
+
+  async #handle(request: Request, from: PeerId, deadlineMs: number): Promise<Answer> {
+    if (request.kind !== 'keeper') return this.#host.handle(request, from, deadlineMs);
+    return this.#keepers.get(request.type)?.isKeeping ? { kind: 'done' } : refusal('vacant');
+  }
+
+  /** Brings hosting and keeping in line with the classes and the offer. */
+  #review(): void {
+    const { classes } = this.#tab;
+    for (const type of classes.types) {
+      const keeper = this.#keepers.get(type);
+      const isWanted = classes.runnable(type) !== undefined && !this.ring.lineage.isContinuation;
+      if (isWanted && !keeper) this.#keepers.set(type, new Keeper(this.#network, type));
+      if (!isWanted && this.#keepers.delete(type)) void keeper?.stop();
+    }
+    void this.#host.review();
+  }
+
+  #onLineageChange(): void {
+    this.#tab.copies.clear();
+    this.#host.forget();
+    this.#callers.onLineageChange();
+    for (const keeper of this.#keepers.values()) void keeper.stop();
+    this.#keepers.clear();
+    this.#review();
+  }
+
+  #onStatusChange(): void {
+    if (this.ring.status === 'left') void this.close();
+    if (this.ring.status === 'isolated') this.#callers.onCutOff();
+  }
+}
+
+function typeOf(Class: ObjectClass): string {
+  return refTo(Class, 'any').type;
+}

@@ -1,0 +1,68 @@
+import type { Transaction, Value } from '../../../index.ts';
+import { aborted, checkWait } from '../arguments.ts';
+import { fromErrorData, ObjectsError } from '../errors.ts';
+import { LIMITS } from '../limits.ts';
+import { checkName } from '../refs.ts';
+import { parseRow, PLACES, type Reply } from '../rows.ts';
+import type { Variable, WaitOptions } from '../space-types.ts';
+import { checkWritable, closed, type Tab } from '../tab.ts';
+import { isSame, pack } from '../values.ts';
+
+/** Binds the variable unless it is bound. Resolves to an error if it has another value. */
+export async function bindIn(
+  tx: Transaction,
+  name: string,
+  reply: Reply,
+): Promise<ObjectsError | null> {
+  const bound = parseRow('reply', await tx.get(PLACES.variable(name)));
+  if (!bound) tx.put(PLACES.variable(name), reply);
+  if (!bound || isSame(bound, reply)) return null;
+  return new ObjectsError('already-bound', `the variable ${name} already has another value`);
+}
+
+/** Implements `Space.variable`. */
+export function variable<T>(tab: Tab, name: string): Variable<T> {
+  const key = PLACES.variable(checkName(name));
+  return {
+    name,
+    async bind(data, options = {}) {
+      const reply =
+        data === undefined
+          ? {}
+          : { value: pack(data, 'the value of a variable', LIMITS.valueBytes).value };
+      checkWritable(tab);
+      const error = await tab.ring.transaction(tx => bindIn(tx, name, reply), checkWait(options));
+      if (error) throw error;
+    },
+    async value(options = {}) {
+      const { value, error } = parseRow('reply', await untilBound(tab, key, options)) ?? {};
+      if (error) throw fromErrorData(error);
+      return value as T;
+    },
+    async delete(options = {}) {
+      checkWritable(tab);
+      await tab.ring.delete(key, checkWait(options));
+    },
+  };
+}
+
+async function untilBound(tab: Tab, key: string, options: WaitOptions): Promise<Value> {
+  const { signal, timeoutMs } = checkWait(options);
+  if (signal?.aborted) throw aborted(signal);
+  if (tab.signal.aborted) throw closed();
+  const stops: (() => void)[] = [];
+  try {
+    return await new Promise<Value>((resolve, reject) => {
+      stops.push(tab.ring.observe(key, value => value !== undefined && resolve(value)));
+      stops.push(tab.onClose(() => reject(closed())));
+      const abort = (): void => reject(aborted(signal));
+      signal?.addEventListener('abort', abort);
+      stops.push(() => signal?.removeEventListener('abort', abort));
+      if (options.timeoutMs === undefined) return;
+      const late = new ObjectsError('timeout', `the variable was not bound within ${timeoutMs} ms`);
+      stops.push(tab.environment.after(timeoutMs, () => reject(late)));
+    });
+  } finally {
+    for (const stop of stops) stop();
+  }
+}

@@ -1,0 +1,69 @@
+import { hasLeft, isTransient } from '../../kit/claims/index.ts';
+import type { Environment, PeerId, Tabring } from '../../index.ts';
+import type { Classes } from './classes.ts';
+import { hasCode, ObjectsError } from './errors.ts';
+import type { Answer, Request } from './messages.ts';
+import type { Head } from './rows.ts';
+import type { Copies } from './store/copies.ts';
+import type { Ref } from './types.ts';
+
+/** What all parts of one space share. */
+export interface Tab {
+  readonly ring: Tabring;
+  readonly environment: Environment;
+  /** A random name of this space. */
+  readonly run: string;
+  /** Fires when the space is closed. */
+  readonly signal: AbortSignal;
+  readonly classes: Classes;
+  readonly copies: Copies;
+  /** Lets transactions get past a busy host. */
+  readonly rivalry: {
+    beforeRead(ref: Ref): Promise<void>;
+    afterRead(ref: Ref, head: Head | null): void;
+  };
+  /** Limits the posts that wait for an object. */
+  readonly backlogs: {
+    /** Counts a post. Rejects with `busy` if too many wait. */
+    admit(target: Ref, bytes: number): Promise<void>;
+  };
+  /** Sends a request, also to this tab. Never rejects: a failure is an answer. */
+  send(peer: PeerId, request: Request, signal: AbortSignal): Promise<Answer>;
+  /** Reports an error that no call reports. */
+  onError(error: unknown): void;
+  /** Calls back when the space is closed. Returns an unsubscribe function. */
+  onClose(callback: () => void): () => void;
+}
+
+/** Whether the head names this space as the host. */
+export function isHost(tab: Tab, head: Pick<Head, 'holder' | 'run'> | null): boolean {
+  return head?.holder === tab.ring.id && head.run === tab.run;
+}
+
+/** Throws `no-majority` in a network whose writes a merge could tear apart. */
+export function checkWritable({ ring }: Tab): void {
+  if (!ring.lineage.isContinuation) return;
+  const text = 'objects are read-only while the network continues without a majority';
+  throw new ObjectsError('no-majority', text);
+}
+
+/** Whether the failure is one of the ring or of other tabs, so that a later try may succeed. */
+export function isPassing(error: unknown): boolean {
+  return isTransient(error) || hasCode(error, 'unreachable') || hasCode(error, 'no-host');
+}
+
+/** For background work that is tried again: reports the error unless it is expected. */
+export function reportUnexpected(tab: Tab, error: unknown): void {
+  const isExpected = isPassing(error) || hasLeft(error) || hasCode(error, 'no-majority');
+  if (!isExpected && !tab.signal.aborted) tab.onError(error);
+}
+
+/** Throws `closed` if the space is. */
+export function checkOpen({ signal }: Tab): void {
+  if (signal.aborted) throw closed();
+}
+
+/** The error of a space that was closed. */
+export function closed(): ObjectsError {
+  return new ObjectsError('closed', 'the space is closed, or the tab has left the ring');
+}

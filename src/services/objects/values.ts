@@ -1,0 +1,167 @@
+import type { Value } from '../../index.ts';
+import { invalid, ObjectsError } from './errors.ts';
+import { LIMITS } from './limits.ts';
+import { refOfProxy } from './refs.ts';
+
+/** A value that no user code can reach, with its encoded size. */
+export interface Packed {
+  readonly value: Value;
+  readonly bytes: number;
+}
+
+const encoder = new TextEncoder();
+
+/**
+ * Copies user data. Proxies become refs, and undefined properties are left out. Throws
+ * `invalid-argument` for what cannot be stored, and `too-large` as soon as the limit is passed.
+ * `what` names the data in errors.
+ */
+export function pack(data: unknown, what: string, bytesMax: number): Packed {
+  const packer = new Packer(what, bytesMax, LIMITS.depth);
+  return { value: packer.copy(data), bytes: packer.bytes };
+}
+
+/** The encoded size of a valid value. */
+export function sizeOf(value: Value): number {
+  const packer = new Packer('a row', Infinity, Infinity);
+  packer.copy(value);
+  return packer.bytes;
+}
+
+/** A deep copy of a valid value. */
+export function clone<T extends Value | undefined>(value: T): T {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Uint8Array) return new Uint8Array(value) as Value as T;
+  if (Array.isArray(value)) return (value as Value[]).map(clone) as Value as T;
+  const copy: Record<string, Value> = { ...(value as Record<string, Value>) };
+  for (const name of Object.keys(copy)) copy[name] = clone(copy[name] as Value);
+  return copy as T;
+}
+
+/** Deep equality. With `isOrdered`, the order of properties counts too. */
+export function isSame(a: unknown, b: unknown, isOrdered = false): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return a === b;
+  if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
+  if (Array.isArray(a) || a instanceof Uint8Array) {
+    const [first, second] = [a as unknown[], b as unknown[]];
+    const isEqual = (item: unknown, i: number): boolean => isSame(item, second[i], isOrdered);
+    return first.length === second.length && first.every(isEqual);
+  }
+  const [names, others] = [Object.keys(a), Object.keys(b)];
+  if (names.length !== others.length) return false;
+  return names.every(
+    (name, i) =>
+      (isOrdered ? name === others[i] : Object.hasOwn(b, name)) &&
+      isSame(Reflect.get(a, name), Reflect.get(b, name), isOrdered),
+  );
+}
+
+/** Counts bytes as MessagePack does. */
+class Packer {
+  bytes = 0;
+  readonly #path: (string | number)[] = [];
+  readonly #what: string;
+  readonly #bytesMax: number;
+  readonly #depthMax: number;
+
+  constructor(what: string, bytesMax: number, depthMax: number) {
+    this.#what = what;
+    this.#depthMax = depthMax;
+    this.#bytesMax = bytesMax;
+  }
+
+  copy(data: unknown): Value {
+    if (typeof data === 'string') return this.#text(data);
+    if (typeof data === 'number') {
+      if (!Number.isFinite(data)) throw this.#refusal(String(data));
+      this.#count(numberBytes(data));
+      return data;
+    }
+    if (data === null || typeof data === 'boolean') {
+      this.#count(1);
+      return data;
+    }
+    if (typeof data !== 'object') {
+      throw this.#refusal(data === undefined ? 'undefined' : `a ${typeof data}`);
+    }
+    if (this.#path.length >= this.#depthMax) {
+      throw invalid(
+        `${this.#what} must not be cyclic or nested more than ${this.#depthMax} levels`,
+      );
+    }
+    return this.#object(refOfProxy(data) ?? data);
+  }
+
+  #object(data: object): Value {
+    if (data instanceof Uint8Array) {
+      this.#count(data.length + Math.max(2, headerBytes(data.length, 0, true)));
+      return new Uint8Array(data);
+    }
+    if (Array.isArray(data)) {
+      this.#count(headerBytes(data.length, 16, false));
+      const items: Value[] = [];
+      for (let i = 0; i < data.length; i++) items.push(this.#member(i, data[i]));
+      return items;
+    }
+    const prototype = Object.getPrototypeOf(data) as object | null;
+    if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
+      throw this.#refusal(`an instance of ${data.constructor?.name || 'a class'}`);
+    }
+    const copy: Record<string, Value> = {};
+    let count = 0;
+    for (const name of Object.keys(data)) {
+      const member: unknown = Reflect.get(data, name);
+      if (member === undefined) continue;
+      if (name === '__proto__') throw this.#refusal('an object with a property named __proto__');
+      copy[this.#text(name)] = this.#member(name, member);
+      count += 1;
+    }
+    this.#count(headerBytes(count, 16, false));
+    return copy;
+  }
+
+  #member(name: string | number, data: unknown): Value {
+    this.#path.push(name);
+    const value = this.copy(data);
+    this.#path.pop();
+    return value;
+  }
+
+  #text(text: string): string {
+    this.#count(text.length);
+    let { length } = text;
+    if (/[\u0080-\uffff]/.test(text)) {
+      if (!text.isWellFormed()) throw this.#refusal('a string with a lone surrogate');
+      length = encoder.encode(text).length;
+    }
+    this.#count(length - text.length + headerBytes(length, 32, true));
+    return text;
+  }
+
+  #count(bytes: number): void {
+    this.bytes += bytes;
+    if (this.bytes <= this.#bytesMax) return;
+    throw new ObjectsError(
+      'too-large',
+      `${this.#what} must be at most ${this.#bytesMax / 1024} KiB`,
+    );
+  }
+
+  #refusal(found: string): ObjectsError {
+    const where = this.#path.length > 0 ? ` at ${this.#path.join('.').slice(0, 200)}` : '';
+    return invalid(`${this.#what} must be plain data, got ${found}${where}`);
+  }
+}
+
+function numberBytes(number: number): number {
+  if (!Number.isInteger(number) || number >= 2 ** 32 || number < -(2 ** 31)) return 9;
+  if (number >= -32 && number < 128) return 1;
+  const magnitude = number < 0 ? -2 * number - 1 : number;
+  return magnitude < 256 ? 2 : magnitude < 65_536 ? 3 : 5;
+}
+
+function headerBytes(length: number, inlineBelow: number, hasByteLength: boolean): number {
+  if (length < inlineBelow) return 1;
+  if (hasByteLength && length < 256) return 2;
+  return length < 65_536 ? 3 : 5;
+}

@@ -1,0 +1,23 @@
+import type { Priority, Tabring } from '../../../index.ts';
+import type { Definition } from '../definition.ts';
+import type { Semaphore } from '../support/semaphore.ts';
+import type { Message } from '../types.ts';
+
+/** What the lanes of one consumer share. */
+export interface Settings {
+  readonly ring: Tabring;
+  readonly definition: Definition;
+  readonly attempts: number;
+  readonly retryDelayMs: number;
+  readonly timeoutMs: number;
+  readonly priority: Priority;
+  /** Handlers that run at once; null for handlers that run in transactions. */
+  readonly concurrency: number | null;
+  /** Lets one lane at a time run a message that may kill the tab, so that the right one is blamed. */
+  readonly trials: Semaphore;
+  /** Other lineages that are known to be wholly merged. */
+  readonly merged: Set<string>;
+  /** These two never throw. */
+  onFailure(error: unknown, message: Message): void;
+  onError(error: unknown): void;
+}

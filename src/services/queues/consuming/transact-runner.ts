@@ -1,0 +1,186 @@
+import { hasLeft, isTransient, sleep } from '../../../kit/claims/index.ts';
+import type { Transaction } from '../../../index.ts';
+import { codeOf, QueueError } from '../errors.ts';
+import { FULL_WAIT_MS } from '../limits.ts';
+import { toMessage } from '../rows.ts';
+import { TransactionSends } from '../sending/transaction-sends.ts';
+import type { TransactHandler } from '../types.ts';
+import type { Item } from './item.ts';
+import type { Lane } from './lane.ts';
+import type { Plan } from './plan.ts';
+
+const BATCH_COUNT_MAX = 1_000;
+/** The batch doubles while its handlers take less than this time, or than this many commits. */
+const BATCH_MS = 100;
+const COMMITS_PER_BATCH = 4;
+/** The lane's share of a transaction's 256 keys. */
+const BATCH_ROWS_MAX = 64;
+/** After a batch has exceeded a limit of transactions, this many do not grow. */
+const STEADY_COUNT = 16;
+/** Failed commits in a row after which the application is told. */
+const REPORT_COUNT = 5;
+/** More segments than a transaction can have. */
+const SEGMENTS_PER_REVISION = 1_000;
+
+/** One run of a batch's transaction. */
+type Run = {
+  readonly count: number;
+  /** The position of the handler that is running or has thrown; null before and after all. */
+  index: number | null;
+  isInHandler: boolean;
+  tookMs: number;
+};
+
+/**
+ * Runs a lane's handlers in batches. Each batch is one transaction with its acknowledgement.
+ *
+ * A failure is counted only for the first message of a batch. After any other one, the messages before
+ * it commit without it, and it runs again: it may have failed only because the batch was too large.
+ */
+export class TransactRunner {
+  readonly #lane: Lane;
+  readonly #handler: TransactHandler;
+  /** Messages that are taken from the backlog, in order. */
+  #held: Item[] = [];
+  #size = 1;
+  /** Limits the next batch only. */
+  #cut = Infinity;
+  #steadyCount = 0;
+  #failureCount = 0;
+
+  constructor(lane: Lane, handler: TransactHandler) {
+    this.#lane = lane;
+    this.#handler = handler;
+  }
+
+  /** Resolves when the lane has ended, or is drained. */
+  async run(): Promise<void> {
+    const lane = this.#lane;
+    while (!lane.tenure.isEnding) {
+      const batch = lane.mayStart ? this.#nextBatch() : [];
+      const [first] = batch;
+      if (lane.backlog.outcomes.size > 0) await lane.flush();
+      else if (!first) await lane.idle();
+      if (!first || !lane.mayStart) continue;
+      if (lane.isRisky(first)) await lane.runAlone(first, () => this.#runBatch([first]));
+      else await this.#runBatch(batch);
+    }
+    await lane.flush();
+  }
+
+  #nextBatch(): Item[] {
+    const lane = this.#lane;
+    const count = Math.min(this.#size, this.#cut);
+    const held = this.#held.filter(item => !item.hasEnded && !lane.backlog.endIfOver(item));
+    while (held.length < count) {
+      const item = lane.backlog.take();
+      if (!item) break;
+      held.push(item);
+    }
+    this.#held = held;
+    this.#cut = Infinity;
+    const risky = held.findIndex(item => lane.isRisky(item));
+    return held.slice(0, risky < 0 ? count : Math.min(count, Math.max(1, risky)));
+  }
+
+  async #runBatch(batch: readonly Item[]): Promise<void> {
+    const lane = this.#lane;
+    const { environment } = lane.settings.ring;
+    const startMs = environment.now();
+    const runs: Run[] = [];
+    const work = (tx: Transaction): Promise<Plan> => {
+      const before = runs.at(-1);
+      if (before) this.#size = Math.ceil(before.count / 2); // The run before has conflicted.
+      const plan = lane.newPlan(BATCH_ROWS_MAX);
+      for (const item of batch.slice(0, this.#size)) {
+        if (plan.hasRoom) plan.add(item, { type: 'done' });
+      }
+      const run: Run = { count: plan.items.length, index: null, isInHandler: false, tookMs: 0 };
+      runs.push(run);
+      return this.#runHandlers(tx, plan.write(tx), run);
+    };
+    try {
+      const { timeoutMs } = lane.settings;
+      const plan = await lane.commit(work, { ...lane.tenure.callOptions, timeoutMs });
+      for (const item of plan.items) lane.backlog.endCommitted(item);
+    } catch (error) {
+      if (lane.tenure.signal.aborted || hasLeft(error)) throw error;
+      return this.#onError(error, batch, runs.at(-1));
+    }
+    this.#failureCount = 0;
+    if (runs.length === 1 && runs[0]) this.#resize(runs[0], environment.now() - startMs);
+  }
+
+  #runHandlers(tx: Transaction, plan: Plan, run: Run): Promise<Plan> {
+    const { ring, definition } = this.#lane.settings;
+    // The lane is the sender, so that the order of what its handlers send survives a takeover.
+    const { birth, revision } = this.#lane.tenure.head;
+    let number = revision * SEGMENTS_PER_REVISION;
+    const nextSegment = () => ({ session: `l${birth}`, number: ++number });
+    const startMs = ring.environment.now();
+    return new TransactionSends(ring, tx, { nextSegment, queue: definition.name }).buffer(
+      async () => {
+        for (const [index, item] of plan.items.entries()) {
+          run.index = index;
+          run.isInHandler = true;
+          try {
+            await this.#handler(toMessage(item.message, item.attempts + 1), tx);
+          } finally {
+            run.isInHandler = false;
+          }
+        }
+        run.index = null;
+        run.tookMs = ring.environment.now() - startMs;
+        return plan;
+      },
+    );
+  }
+
+  /** On slow links one read takes longer than `BATCH_MS`, so the time of the commit counts too. */
+  #resize({ count, tookMs }: Run, totalMs: number): void {
+    const allowedMs = Math.max(BATCH_MS, COMMITS_PER_BATCH * (totalMs - tookMs));
+    const goalMs = Math.min(allowedMs, this.#lane.settings.timeoutMs / 8);
+    if (tookMs > 4 * goalMs) this.#size = Math.ceil(count / 2);
+    if (this.#steadyCount > 0) this.#steadyCount -= 1;
+    else if (tookMs < goalMs && count >= this.#size) {
+      this.#size = Math.min(2 * count, BATCH_COUNT_MAX);
+    }
+  }
+
+  async #onError(error: unknown, batch: readonly Item[], run: Run | undefined): Promise<void> {
+    const { settings, tenure } = this.#lane;
+    const { environment } = settings.ring;
+    const [first] = batch;
+    if (!run && !isTransient(error)) throw error;
+    if (!run || !first) return tenure.backOff(this.#failureCount++);
+    const { count, index } = run;
+    // A handler that waits for a read ends with the transaction. One that hangs does not.
+    if (run.isInHandler) await sleep(environment, 0);
+    const hangs = run.isInHandler && run.index === index;
+    const isTooLarge = count > 1 && codeOf(error) === 'invalid-argument';
+    if (isTransient(error) && !hangs) {
+      this.#size = Math.ceil(count / 2);
+      // A full partition does not empty by itself, unlike the other causes.
+      if (error.code === 'busy' && this.#failureCount === REPORT_COUNT) settings.onError(error);
+      await tenure.backOff(this.#failureCount++);
+    } else if (isTooLarge || (count > 1 && index === null)) {
+      this.#size = index === null ? Math.ceil(count / 2) : Math.max(1, index);
+      this.#steadyCount = STEADY_COUNT;
+    } else if (index) this.#cut = index;
+    else if (error instanceof QueueError && error.code === 'busy') {
+      await sleep(environment, FULL_WAIT_MS, tenure.signal); // The next queue is full.
+    } else {
+      const text = `the handler did not finish within ${settings.timeoutMs} ms`;
+      this.#fail(first, hangs ? new QueueError('timeout', text) : error);
+    }
+  }
+
+  #fail(item: Item, error: unknown): void {
+    const { key } = item.message;
+    this.#lane.backlog.fail(item, error);
+    if (item.hasEnded) return;
+    // The backlog has taken back the later messages of the key.
+    const isBehind = (other: Item): boolean => key !== undefined && other.message.key === key;
+    this.#held = this.#held.filter(other => other !== item && !isBehind(other));
+  }
+}

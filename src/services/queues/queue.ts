@@ -1,0 +1,162 @@
+import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
+import { Administration } from './administration.ts';
+import {
+  checkCall,
+  checkInteger,
+  checkQueueName,
+  checkQueueOptions,
+  checkRing,
+  checkTransaction,
+  checkType,
+  prepareMessage,
+} from './arguments.ts';
+import { QueueConsumer } from './consuming/queue-consumer.ts';
+import type { Settings } from './consuming/settings.ts';
+import { TransactRunner } from './consuming/transact-runner.ts';
+import { WorkRunner } from './consuming/work-runner.ts';
+import { QueueDeadLetters } from './dead-letters.ts';
+import { senderOf, type Sender } from './sending/sender.ts';
+import { TransactionSends } from './sending/transaction-sends.ts';
+import { Semaphore } from './support/semaphore.ts';
+import type {
+  ConsumeOptions,
+  Consumer,
+  DeadLetters,
+  MessageOptions,
+  Queue,
+  QueueOptions,
+  QueueStats,
+  SendOptions,
+  SendResult,
+  TransactHandler,
+  TransactionQueue,
+  WorkHandler,
+  WorkOptions,
+} from './types.ts';
+
+/**
+ * The queue with this name, which is created if it does not exist. The type `T` of its messages is not
+ * checked. Throws QueueError `invalid-argument`.
+ */
+export function queue<T = Value>(
+  ring: Tabring,
+  name: string,
+  options: QueueOptions = {},
+): Queue<T> {
+  checkRing(ring);
+  checkQueueName(name);
+  checkQueueOptions(options);
+  const sender = senderOf(ring, name, options);
+  sender.definition.prefetch();
+  return new RingQueue(sender, options) as unknown as Queue<T>;
+}
+
+/** Implements `Queue`. It holds nothing that must be closed. */
+export class RingQueue implements Queue {
+  readonly name: string;
+  readonly dead: DeadLetters;
+  readonly #ring: Tabring;
+  readonly #sender: Sender;
+  readonly #options: QueueOptions;
+
+  constructor(sender: Sender, options: QueueOptions) {
+    this.name = sender.definition.name;
+    this.dead = new QueueDeadLetters(sender);
+    this.#ring = sender.definition.ring;
+    this.#sender = sender;
+    this.#options = { ...options };
+  }
+
+  async ready(): Promise<void> {
+    await this.#sender.definition.open();
+  }
+
+  async send(body: Value, options: SendOptions = {}): Promise<SendResult> {
+    return this.#sender.send(prepareMessage(this.#ring.environment, { body }, options), options);
+  }
+
+  in(tx: Transaction): TransactionQueue {
+    const sends = TransactionSends.of(this.#ring, checkTransaction(tx));
+    const send = (body: Value, options: MessageOptions = {}): SendResult | Promise<SendResult> => {
+      const outgoing = prepareMessage(this.#ring.environment, { body }, options);
+      if (options.id === undefined) return sends.add(this.#sender, outgoing);
+      const results = sends.addAll([{ sender: this.#sender, outgoing }]);
+      return results.then(([result = 'stored']) => result);
+    };
+    return { send } as TransactionQueue;
+  }
+
+  transact(handler: TransactHandler, options: ConsumeOptions = {}): Consumer {
+    checkType('handler', handler, 'function');
+    const settings = this.#settings(options, null);
+    return new QueueConsumer(
+      settings,
+      lane => new TransactRunner(lane, handler).run(),
+      options.signal,
+    );
+  }
+
+  work(handler: WorkHandler, options: WorkOptions = {}): Consumer {
+    checkType('handler', handler, 'function');
+    checkCall(options);
+    const { concurrency = 1, signal } = options;
+    checkInteger('concurrency', concurrency, [1, 1_000]);
+    const settings = this.#settings(options, concurrency);
+    const slots = new Semaphore(concurrency);
+    return new QueueConsumer(settings, lane => new WorkRunner(lane, handler, slots).run(), signal);
+  }
+
+  async stats(options: CallOptions = {}): Promise<QueueStats> {
+    return this.#administer(options).stats();
+  }
+
+  async pause(options: CallOptions = {}): Promise<void> {
+    await this.#administer(options).setPaused(true);
+  }
+
+  async resume(options: CallOptions = {}): Promise<void> {
+    await this.#administer(options).setPaused(false);
+  }
+
+  async purge(options: CallOptions = {}): Promise<number> {
+    return this.#administer(options).purge();
+  }
+
+  async delete(options: CallOptions = {}): Promise<void> {
+    await this.#administer(options).delete();
+  }
+
+  #administer(options: CallOptions): Administration {
+    checkCall(options);
+    return new Administration(this.#sender.definition, options);
+  }
+
+  #settings(options: ConsumeOptions, concurrency: number | null): Settings {
+    checkCall(options);
+    const ring = this.#ring;
+    const report = (error: unknown): void => ring.environment.reportError(error);
+    const { onFailure = () => undefined, onError = report } = options;
+    checkType('onFailure', onFailure, 'function');
+    checkType('onError', onError, 'function');
+    const guarded = (callback: () => void): void => {
+      try {
+        callback();
+      } catch (error) {
+        report(error); // As for event listeners: the consumer goes on.
+      }
+    };
+    return {
+      ring,
+      definition: this.#sender.definition,
+      attempts: this.#options.attempts ?? 5,
+      retryDelayMs: this.#options.retryDelayMs ?? 1_000,
+      timeoutMs: options.timeoutMs ?? 30_000,
+      priority: options.priority ?? 'background',
+      concurrency,
+      trials: new Semaphore(1),
+      merged: new Set(),
+      onFailure: (error, message) => guarded(() => onFailure(error, message)),
+      onError: error => guarded(() => onError(error)),
+    };
+  }
+}

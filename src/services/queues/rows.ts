@@ -1,0 +1,218 @@
+/*
+ * The rows of a queue. A lane is a partition with these sort keys:
+ *
+ *   head/<lineage>        the claim, the counters, and what is done of partly handled segments
+ *   s/<session>/<number>  a segment: messages of one sender
+ *   p/<session>           the number of that sender's last segment
+ *   w/<name>              a bin: parked messages, which are delayed or wait for a retry
+ *   id/<id>               the time at which a message with this id was stored
+ *   paused, probe         the flag of `pause`, and a barrier for the consumer's observer
+ *
+ * Heads and sessions belong to one lineage, so no row collides when two networks merge.
+ */
+
+import * as v from 'valibot';
+import {
+  claimEntries,
+  countSchema,
+  HeadRow,
+  UNCLAIMED,
+  type Claim,
+} from '../../kit/claims/index.ts';
+import type { Tabring, Value } from '../../index.ts';
+import { QueueError } from './errors.ts';
+import { LANE_SEGMENTS_MAX, SEGMENT_MESSAGES_MAX } from './limits.ts';
+import type { DeadLetter, EndCounts, Message } from './types.ts';
+import { copyBody } from './values.ts';
+
+export type StoredMessage = {
+  readonly body: Value;
+  readonly atMs: number;
+  readonly key?: string;
+  readonly id?: string;
+  readonly subject?: string;
+  /** Not handled before this time. */
+  readonly dueMs?: number;
+  /** Expired from this time on. */
+  readonly endMs?: number;
+};
+
+export type SegmentRow = { readonly lineage: string; readonly messages: readonly StoredMessage[] };
+
+export type SessionRow = {
+  readonly last: number;
+  readonly atMs: number;
+  /** Indexes of the last segment's messages that were left out because of their id. */
+  readonly duplicates: readonly number[];
+};
+
+/** `delayed`: not yet in line. `suspect`: an attempt was started, and its tab has not reported. */
+export type ParkState = 'delayed' | 'waiting' | 'suspect';
+
+/** A tuple, because a lane can have 100,000 of them. `order` is their order within a key. */
+export type Parked = readonly [
+  order: number,
+  state: ParkState,
+  attempts: number,
+  dueMs: number,
+  message: StoredMessage,
+];
+
+export type BinRow = { readonly lineage: string; readonly parked: readonly Parked[] };
+
+export type Size = { readonly rows: number; readonly bytes: number };
+
+export type Head = Claim & {
+  /** Random; with `revision` it numbers the segments that the lane's handlers send. */
+  readonly birth: string;
+  readonly revision: number;
+  /** For each partly handled segment, one bit for each message that has left it. */
+  readonly taken: { readonly [segment: string]: Uint8Array };
+  readonly counts: { readonly [End in keyof EndCounts]: number };
+  /** Number of messages that must still run alone, after takeovers without progress. */
+  readonly careful: number;
+  /** The size of the rows that hold no messages. It does not count against the capacity. */
+  readonly overhead: Size;
+};
+
+export type DeadRow = {
+  readonly message: StoredMessage;
+  readonly attempts: number;
+  readonly error: DeadLetter['error'];
+  readonly atMs: number;
+};
+
+const messageSchema: v.GenericSchema<StoredMessage> = v.object({
+  body: v.custom<Value>(body => body !== undefined),
+  atMs: v.number(),
+  key: v.exactOptional(v.string()),
+  id: v.exactOptional(v.string()),
+  subject: v.exactOptional(v.string()),
+  dueMs: v.exactOptional(v.number()),
+  endMs: v.exactOptional(v.number()),
+});
+
+export const segmentSchema: v.GenericSchema<SegmentRow> = v.object({
+  lineage: v.string(),
+  messages: v.pipe(v.array(messageSchema), v.nonEmpty(), v.maxLength(SEGMENT_MESSAGES_MAX)),
+});
+
+export const sessionSchema: v.GenericSchema<SessionRow> = v.object({
+  last: countSchema,
+  atMs: v.number(),
+  duplicates: v.array(countSchema),
+});
+
+const stateSchema = v.picklist(['delayed', 'waiting', 'suspect']);
+
+export const binSchema: v.GenericSchema<BinRow> = v.object({
+  lineage: v.string(),
+  parked: v.array(v.tuple([countSchema, stateSchema, countSchema, v.number(), messageSchema])),
+});
+
+export const countEntries: { readonly [End in keyof EndCounts]: typeof countSchema } = {
+  done: countSchema,
+  dead: countSchema,
+  expired: countSchema,
+  purged: countSchema,
+};
+
+export const headSchema: v.GenericSchema<Head> = v.object({
+  ...claimEntries,
+  birth: v.string(),
+  revision: countSchema,
+  taken: v.record(v.string(), v.instance(Uint8Array)),
+  counts: v.object(countEntries),
+  careful: countSchema,
+  overhead: v.object({ rows: countSchema, bytes: countSchema }),
+});
+
+export const deadSchema: v.GenericSchema<DeadRow> = v.object({
+  message: messageSchema,
+  attempts: countSchema,
+  error: v.object({ name: v.string(), message: v.string(), code: v.nullable(v.string()) }),
+  atMs: v.number(),
+});
+
+export const NEW_HEAD: Head = {
+  ...UNCLAIMED,
+  birth: '',
+  revision: 0,
+  taken: {},
+  counts: { done: 0, dead: 0, expired: 0, purged: 0 },
+  careful: 0,
+  overhead: { rows: 0, bytes: 0 },
+};
+
+export function damaged(sortKey: string): QueueError {
+  return new QueueError('damaged', `the row ${JSON.stringify(sortKey)} of a queue is not valid`);
+}
+
+/** Throws `damaged` unless the value fits the schema. */
+export function parseRow<Row>(schema: v.GenericSchema<Row>, sortKey: string, value: unknown): Row {
+  if (v.is(schema, value)) return value;
+  throw damaged(sortKey);
+}
+
+export function partitionOf(queue: string, part: number | 'control' | 'dead'): string {
+  return `tabring/queues/${part}/${queue}`;
+}
+
+export function headRowOf(ring: Tabring, partition: string, lineage: string): HeadRow<Head> {
+  const sortKey = `head/${lineage}`;
+  const parse = (value: Value | undefined): Head =>
+    value === undefined ? NEW_HEAD : parseRow(headSchema, sortKey, value);
+  return new HeadRow(ring, { partition, sortKey, parse });
+}
+
+/** Names a segment within its lane. */
+export type SegmentName = { readonly session: string; readonly number: number };
+
+export function segmentKey({ session, number }: SegmentName): string {
+  return `s/${session}/${String(number).padStart(16, '0')}`;
+}
+
+/** The inverse of `segmentKey`; null for any other sort key. */
+export function parseSegmentKey(sortKey: string): SegmentName | null {
+  const [, session, digits] = /^s\/(\w{1,64})\/(\d{16})$/.exec(sortKey) ?? [];
+  const number = Number(digits);
+  return session !== undefined && Number.isSafeInteger(number + 1) ? { session, number } : null;
+}
+
+/** The first letter of a session whose transactions may commit out of the order of their numbers. */
+export const OVERLAPPING = 't';
+
+/** The lane of a message with a key or an id; null if any lane will do. Stored data depends on it. */
+export function laneOf({ key, id }: StoredMessage, laneCount: number): number | null {
+  const name = key ?? id;
+  if (name === undefined) return null;
+  let hash = 0x811c9dc5; // FNV-1a. Its low bits are weak, so the high ones are folded in.
+  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
+  return ((hash ^ (hash >>> 16)) >>> 0) % laneCount;
+}
+
+/** How full a lane is whose segments and bins have this size. */
+export function fillOf({ rows, bytes }: Size, capacity: number): number {
+  return Math.max(0, bytes / capacity, rows / LANE_SEGMENTS_MAX);
+}
+
+export function hasBit(bits: Uint8Array | undefined, index: number): boolean {
+  return ((bits?.[index >> 3] ?? 0) & (1 << (index & 7))) !== 0;
+}
+
+export function countBits(bits: Uint8Array | undefined): number {
+  let count = 0;
+  for (const byte of bits ?? []) for (let rest = byte; rest > 0; rest &= rest - 1) count += 1;
+  return count;
+}
+
+export function addCounts(a: EndCounts, b: Partial<EndCounts>): Head['counts'] {
+  const sum = (end: keyof EndCounts): number => a[end] + (b[end] ?? 0);
+  return { done: sum('done'), dead: sum('dead'), expired: sum('expired'), purged: sum('purged') };
+}
+
+/** The message as the application sees it. */
+export function toMessage(stored: StoredMessage, attempt: number): Message {
+  const { body, id = '', key = '', subject = '', atMs } = stored;
+  return { body: copyBody(body), id, key, subject, sentAtMs: atMs, attempt };
+}

@@ -1,0 +1,108 @@
+import { sleep } from '../../../kit/claims/index.ts';
+import type { CallOptions, PeerId } from '../../../index.ts';
+import type { Definition } from '../definition.ts';
+import { DROP_FILL } from '../limits.ts';
+import { fillOf, headRowOf, partitionOf, type Head } from '../rows.ts';
+
+const FRESH_MS = 1_000;
+/** A reading is also outdated once this tab has added this much to the fill. */
+const ADDED_FILL_MAX = 1 / 8;
+/** An older reading says nothing. */
+const FORGET_MS = 60_000;
+
+/** What a sender knows of a lane: how full it is, and which tab consumes it. */
+export class Gauge {
+  readonly lane: number;
+  readonly partition: string;
+  readonly #definition: Definition;
+  #fill = 0;
+  #addedFill = 0;
+  #readAtMs = -Infinity;
+  #usedAtMs = -Infinity;
+  #isWatching = false;
+  #head: Pick<Head, 'holder' | 'epoch' | 'stamp'> | null = null;
+  /** The claim whose holder has not answered. `stamp` is null until the head has been read again. */
+  #silent: { readonly epoch: number; stamp: string | null } | null = null;
+  #reading: Promise<void> | null = null;
+
+  constructor(definition: Definition, lane: number) {
+    this.#definition = definition;
+    this.lane = lane;
+    this.partition = partitionOf(definition.name, lane);
+  }
+
+  get isFresh(): boolean {
+    return this.#ageMs < FRESH_MS && this.#addedFill < ADDED_FILL_MAX;
+  }
+
+  get fill(): number {
+    return this.#ageMs < FORGET_MS ? this.#fill + this.#addedFill : 0;
+  }
+
+  /** Null if the lane has no consumer, or one that has not answered. */
+  get holder(): PeerId | null {
+    return this.#silent ? null : (this.#head?.holder ?? null);
+  }
+
+  get #ageMs(): number {
+    return this.#definition.ring.environment.now() - this.#readAtMs;
+  }
+
+  /** Records a new reading. */
+  set(fill: number): void {
+    this.#fill = fill;
+    this.#addedFill = 0;
+    this.#readAtMs = this.#definition.ring.environment.now();
+  }
+
+  /** Records a segment that this tab has written. */
+  add(bytes: number, rows: number): void {
+    this.#addedFill += fillOf({ rows, bytes }, this.#definition.shape.capacity);
+  }
+
+  /** Stops using the holder until it commits again or is replaced. */
+  onSilence(): void {
+    this.#silent = { epoch: this.#head?.epoch ?? 0, stamp: null };
+    this.#readAtMs = Math.min(this.#readAtMs, this.#definition.ring.environment.now() - FRESH_MS);
+  }
+
+  refresh(options: CallOptions = {}): Promise<void> {
+    this.#reading ??= this.#read(options).finally(() => (this.#reading = null));
+    return this.#reading;
+  }
+
+  /** Keeps the reading current for a transaction, which cannot wait for one. */
+  prefetch(): void {
+    this.#usedAtMs = this.#definition.ring.environment.now();
+    // The last reading stays in use. If the lane is unavailable, the caller's commit reports that.
+    if (!this.isFresh) this.refresh().catch(() => undefined);
+    if (!this.#isWatching && this.fill >= DROP_FILL) void this.#watch();
+  }
+
+  /** Follows a crowded lane for a while, so that it does not count as full after it has drained. */
+  async #watch(): Promise<void> {
+    const { ring } = this.#definition;
+    const isWanted = (): boolean => ring.environment.now() - this.#usedAtMs < FORGET_MS;
+    this.#isWatching = true;
+    while (this.fill >= DROP_FILL && isWanted() && ring.status !== 'left') {
+      await sleep(ring.environment, FRESH_MS);
+      await Promise.allSettled([this.refresh()]);
+    }
+    this.#isWatching = false;
+  }
+
+  async #read(options: CallOptions): Promise<void> {
+    const { ring, shape } = this.#definition;
+    const [size, { head }] = await Promise.all([
+      ring.partition(this.partition).size(options),
+      headRowOf(ring, this.partition, ring.lineage.id).read(options),
+    ]);
+    const { holder, epoch, stamp, overhead } = head;
+    const used = { rows: size.rows - overhead.rows, bytes: size.bytes - overhead.bytes };
+    this.set(fillOf(used, shape.capacity));
+    this.#head = { holder, epoch, stamp };
+    if (this.#silent?.epoch !== epoch || (this.#silent.stamp ??= stamp) !== stamp) {
+      this.#silent = null;
+    }
+  }
+}

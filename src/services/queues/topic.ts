@@ -1,0 +1,136 @@
+import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
+import { checkMajority } from './administration.ts';
+import {
+  checkCall,
+  checkName,
+  checkQueueOptions,
+  checkRing,
+  checkTransaction,
+  checkType,
+  prepareMessage,
+} from './arguments.ts';
+import { QueueError } from './errors.ts';
+import { SUBSCRIPTION_COUNT_MAX } from './limits.ts';
+import { Publisher } from './publisher.ts';
+import { RingQueue } from './queue.ts';
+import { senderOf } from './sending/sender.ts';
+import {
+  isSameRow,
+  Subscriptions,
+  type Subscriber,
+  type SubscriptionRow,
+} from './subscriptions.ts';
+import type {
+  PublishResult,
+  Queue,
+  QueueOptions,
+  SendOptions,
+  SubscribeOptions,
+  Subscription,
+  Topic,
+  TransactionTopic,
+} from './types.ts';
+
+const topics = new WeakMap<Tabring, Map<string, RingTopic>>();
+
+/**
+ * The topic with this name. It need not be created. The type `T` of its messages is not checked.
+ * Throws QueueError `invalid-argument`.
+ */
+export function topic<T = Value>(ring: Tabring, name: string): Topic<T> {
+  checkRing(ring);
+  checkName('name', name);
+  const all = topics.get(ring) ?? new Map<string, RingTopic>();
+  const found = all.get(name) ?? new RingTopic(ring, name);
+  topics.set(ring, all.set(name, found));
+  return found as unknown as Topic<T>;
+}
+
+/** The queue of a subscription. Without the subscription it would fill up and hold publishers up. */
+class SubscriptionQueue extends RingQueue {
+  readonly #subscriptions: Subscriptions;
+  readonly #subscription: string;
+
+  constructor(subscriptions: Subscriptions, name: string, options: QueueOptions) {
+    super(senderOf(subscriptions.ring, subscriptions.queueName(name), options), options);
+    this.#subscriptions = subscriptions;
+    this.#subscription = name;
+  }
+
+  override async delete(options: CallOptions = {}): Promise<void> {
+    const { ring } = this.#subscriptions;
+    checkCall(options);
+    checkMajority(ring, 'delete');
+    await ring.transaction(tx => this.#subscriptions.rows(tx).delete(this.#subscription), options);
+    await super.delete(options);
+  }
+}
+
+class RingTopic implements Topic {
+  readonly name: string;
+  readonly #ring: Tabring;
+  readonly #subscriptions: Subscriptions;
+  readonly #publisher: Publisher;
+
+  constructor(ring: Tabring, name: string) {
+    this.name = name;
+    this.#ring = ring;
+    this.#subscriptions = new Subscriptions(ring, name);
+    this.#publisher = new Publisher(this.#subscriptions);
+  }
+
+  async publish(subject: string, body: Value, options: SendOptions = {}): Promise<PublishResult> {
+    const outgoing = prepareMessage(this.#ring.environment, { subject, body }, options);
+    return this.#publisher.publish(outgoing, options);
+  }
+
+  in(tx: Transaction): TransactionTopic {
+    checkTransaction(tx);
+    return {
+      publish: async (subject, body, options = {}) => {
+        const outgoing = prepareMessage(this.#ring.environment, { subject, body }, options);
+        return this.#subscriptions.publish(tx, await this.#subscriptions.read(tx), outgoing);
+      },
+    };
+  }
+
+  async subscribe(name: string, options: SubscribeOptions = {}): Promise<Queue> {
+    checkName('name', name);
+    checkQueueOptions(options);
+    const { prefix = '', isDroppable = false } = options;
+    if (prefix !== '') checkName('prefix', prefix);
+    checkType('isDroppable', isDroppable, 'boolean');
+    const subscriptions = this.#subscriptions;
+    // Checked first too, so that a refused subscription leaves no queue behind.
+    const before = await this.#ring.transaction(tx => subscriptions.read(tx));
+    this.#checkRoom(before, name);
+    const { definition } = senderOf(this.#ring, subscriptions.queueName(name), options);
+    const row: SubscriptionRow = { prefix, isDroppable, shape: await definition.verify() };
+    // Every page subscribes when it starts, and a write would conflict with all publishers.
+    if (!before.some(one => one.name === name && isSameRow(one, row))) {
+      await this.#ring.transaction(async tx => {
+        this.#checkRoom(await subscriptions.read(tx), name);
+        subscriptions.rows(tx).put(name, row);
+      });
+    }
+    return new SubscriptionQueue(subscriptions, name, options);
+  }
+
+  async unsubscribe(name: string, options: CallOptions = {}): Promise<void> {
+    await new SubscriptionQueue(this.#subscriptions, checkName('name', name), {}).delete(options);
+  }
+
+  async subscriptions(options: CallOptions = {}): Promise<Subscription[]> {
+    checkCall(options);
+    const all = await this.#ring.transaction(tx => this.#subscriptions.read(tx), options);
+    return all.map(({ name, prefix, isDroppable }) => ({ name, prefix, isDroppable }));
+  }
+
+  #checkRoom(all: readonly Subscriber[], name: string): void {
+    if (all.length < SUBSCRIPTION_COUNT_MAX || all.some(one => one.name === name)) return;
+    throw new QueueError(
+      'busy',
+      `a topic can have at most ${SUBSCRIPTION_COUNT_MAX} subscriptions`,
+    );
+  }
+}

@@ -1,0 +1,443 @@
+import { readFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { FINGER_CONFIG } from '../../../core/routing/finger-table.ts';
+import {
+  faultsOf,
+  integer,
+  networkOf,
+  number,
+  parse,
+  planOf,
+  range,
+  refuseStrange,
+  scheduleOf,
+  sessionsOf,
+  UsageError,
+  workloadOf,
+  type Values,
+} from './cli-options.ts';
+import { AVAILABILITY_SCENARIOS } from '../workloads/availability-run.ts';
+import { availabilityRuns } from './cli-availability.ts';
+import { loadRuns } from './cli-load.ts';
+import { peopleRuns } from './cli-people.ts';
+import type { PeopleReport } from '../workloads/people-run.ts';
+import { partOf, progressOn } from './cli-progress.ts';
+import { USAGE } from './cli-usage.ts';
+import { viewRun } from './cli-views.ts';
+import { commitOrdersRun } from './cli-commit-orders.ts';
+import { exploreCommit } from '../explorers/commit-explorer.ts';
+import { explore, EXPLORE_SCENARIOS, replaySchedule } from '../explorers/explorer.ts';
+import { growStoreCrash, type GrowOptions } from '../workloads/grow-store-crash.ts';
+import { likeLaterRelease } from '../../faults/later-release.ts';
+import {
+  runOverlay,
+  type OverlayReport,
+  type OverlayRunOptions,
+} from '../workloads/overlay-run.ts';
+import { Random } from '../../world/random.ts';
+import { shrinkRun } from '../workloads/shrink.ts';
+
+const SEEDS = [0, 2 ** 32 - 1] as const;
+const NODES = [1, 10_000] as const;
+
+/** Above this number of peers messages are encoded only on request. */
+const CODEC_NODES_MAX = 256;
+
+/** Time limit of the search for a smaller failing run. */
+const SHRINK_MS = 60_000;
+
+function print(values: Values, figures: object): void {
+  if (values.json) return console.log(JSON.stringify(figures));
+  for (const [name, value] of Object.entries(figures)) {
+    console.log(`${name}: ${typeof value === 'object' ? JSON.stringify(value) : value}`);
+  }
+}
+
+type Changes = Readonly<Record<string, string | true | null>>;
+
+/** The command line of this run with changed options; `null` removes one, `true` is a flag. */
+function commandWith(changes: Changes): string {
+  const kept: string[] = [];
+  const { tokens } = parseArgs({ args: process.argv.slice(2), tokens: true, strict: false });
+  const args = process.argv.slice(2);
+  for (const token of tokens) {
+    if (token.kind !== 'option' || token.name in changes) continue;
+    kept.push(token.rawName);
+    // The parser has already separated a value in the same word.
+    const value = token.value ?? (isValue(args[token.index + 1]) ? args[token.index + 1] : null);
+    if (value) kept.push(quote(value));
+  }
+  for (const [name, value] of Object.entries(changes)) {
+    if (value === true) kept.push(`--${name}`);
+    else if (value === '') kept.push(`--${name}=`);
+    else if (value !== null) kept.push(`--${name}`, quote(value));
+  }
+  return `npm run sim -- ${kept.join(' ')}`;
+}
+
+function isValue(word: string | undefined): boolean {
+  return word !== undefined && !word.startsWith('--');
+}
+
+function quote(word: string): string {
+  return /^[\w.,:/-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+function storeRun(values: Values, seed: number): number {
+  const nodes = integer('nodes', values.nodes, NODES) ?? 32;
+  const degree = integer('degree', values.degree, [1, 8]) ?? 4;
+  // Enough peers remain for replicas on different peers.
+  const mostCrashes = Math.max(0, nodes - 4);
+  const crashes = integer('crashes', values.crashes, [0, mostCrashes]);
+  const options: GrowOptions = {
+    nodes,
+    degree,
+    ...slotsOf(values),
+    seed,
+    keys: integer('keys', values.keys, [0, 100_000]) ?? 64,
+    // With fewer than three replicas a crash can lose data.
+    crashes: crashes ?? (degree < 3 ? 0 : Math.min(mostCrashes, Math.floor(nodes / 4))),
+    hasCodec: values.plain !== true,
+    onProgress: progressOn(process.stderr),
+  };
+  const { faults, ...figures } = growStoreCrash(options);
+  for (const fault of faults) console.error(`violation: ${fault}`);
+  if (figures.violations > 0) console.error(`again: ${commandWith({ seed: String(seed) })}`);
+  print(values, figures);
+  return figures.violations > 0 ? 1 : 0;
+}
+
+function overlayOptions(values: Values, seed: number, nodes: number): OverlayRunOptions {
+  const workload = workloadOf(values);
+  if (workload === 'store') {
+    throw new UsageError('--seeds and faults cannot be used with --workload store');
+  }
+  const durationS = number('duration', values.duration, [0, 86_400]) ?? 30;
+  const arity = integer('arity', values.arity, [2, 16]);
+  const sessions = sessionsOf(values.sessions);
+  const boundS = number('bound', values.bound, [1, 3_600]);
+  const plan = planOf(values, readPlan);
+  const keyCount = integer('keys', values.keys, [1, 100_000]);
+  const peersPerMachine = integer('processors', values.processors, [1, 10_000]);
+  return {
+    nodes,
+    seed,
+    workload,
+    durationMs: 1_000 * durationS,
+    faults: faultsOf(values, workload),
+    network: networkOf(values),
+    degree: integer('degree', values.degree, [1, 8]) ?? 4,
+    hasCodec: values.plain === undefined ? nodes <= CODEC_NODES_MAX : !values.plain,
+    hasBlocks: true,
+    ...slotsOf(values),
+    ...(keyCount !== null && { keyCount }),
+    ...(plan && { plan }),
+    ...(sessions && { sessions }),
+    ...(values['one-browser'] && { isOneBrowser: true }),
+    ...(peersPerMachine !== null && { processors: { peersPerMachine } }),
+    ...(values.mixed && { tamper: likeLaterRelease }),
+    ...(boundS !== null && { healMsMax: 1_000 * boundS }),
+    ...(arity !== null && { config: { fingers: { ...FINGER_CONFIG, arity } } }),
+  };
+}
+
+function slotsOf(values: Values): { readonly slotCount?: number } {
+  const slotCount = integer('slots', values.slots, [1, 65_536]);
+  if (slotCount === null) return {};
+  if (!Number.isInteger(Math.log2(slotCount))) {
+    throw new UsageError(`--slots must be a power of two, got "${values.slots}"`);
+  }
+  return { slotCount };
+}
+
+function readPlan(name: string): string {
+  try {
+    return readFileSync(name, 'utf8');
+  } catch (error) {
+    throw new UsageError(`--plan: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+function tellViolations({ found, stormMs }: OverlayReport): void {
+  for (const { check, atMs, text } of found) {
+    const when = stormMs === null ? `${Math.round(atMs)} ms` : `storm ${signed(atMs - stormMs)} ms`;
+    console.error(`violation (${check}, ${when}): ${text}`);
+  }
+}
+
+function signed(ms: number): string {
+  return `${ms < 0 ? '-' : '+'} ${Math.round(Math.abs(ms))}`;
+}
+
+function overlayRun(values: Values, seed: number): number {
+  const nodes = integer('nodes', values.nodes, NODES) ?? 32;
+  const options = overlayOptions(values, seed, nodes);
+  const report = runOverlay({ ...options, onProgress: progressOn(process.stderr) });
+  tellViolations(report);
+  if (report.violations > 0) {
+    console.error(`again: ${commandWith({ seed: String(seed) })}`);
+    if (values.shrink !== false) shrink(options, report);
+  }
+  const { found: _, plan, work, cycleStride, ...figures } = report;
+  const { heapUsed, rss } = process.memoryUsage();
+  print(values, {
+    ...figures,
+    workload: options.workload,
+    planned: plan.length,
+    ...work,
+    claimsSample: 1,
+    cycleSample: 1 / cycleStride,
+    isEncoded: options.hasCodec,
+    memoryMiB: Math.round(rss / 2 ** 20),
+    heapKiBPerPeer: Math.round(heapUsed / 2 ** 10 / Math.max(1, report.peers)),
+  });
+  return report.violations > 0 ? 1 : 0;
+}
+
+function shrink(options: OverlayRunOptions, report: OverlayReport): void {
+  const untilMs = Date.now() + SHRINK_MS;
+  const progress = progressOn(process.stderr);
+  const small = shrinkRun(options, report, () => {
+    progress('looking for a smaller run', Math.min(0.99, 1 - (untilMs - Date.now()) / SHRINK_MS));
+    return Date.now() < untilMs;
+  });
+  progress('', 1);
+  const { nodes, durationMs, workload, plan } = small.options;
+  const [first] = small.report.found;
+  const size = `${nodes} peers, ${plan.length} faults, ${durationMs / 1_000} s`;
+  console.error(`smaller (of ${small.runs} tried): ${size}: ${first?.text ?? ''}`);
+  const changes: Changes = {
+    nodes: String(nodes),
+    seed: String(options.seed),
+    duration: String(durationMs / 1_000),
+    workload,
+    faults: null,
+    plan: JSON.stringify(plan),
+    // Messages are encoded as in the original run, whatever the new size.
+    plain: options.hasCodec === false ? true : null,
+    // A smaller run may do without data.
+    ...(workload === 'register' ? {} : { keys: null }),
+  };
+  console.error(`again, smaller: ${commandWith(changes)}`);
+}
+
+/** Figures that are summed over many runs. */
+const SUMMED = [
+  'events',
+  'violations',
+  'overlaps',
+  'overlapsApart',
+  'cycleLooks',
+  'cycleGaps',
+] as const;
+
+/** Summarises many runs. Reports each failing seed with the command that repeats it. */
+function batch(values: Values, seeds: readonly [number, number]): number {
+  const sizes = range('nodes', values.nodes, NODES);
+  const size = sizes ? null : (integer('nodes', values.nodes, NODES) ?? 32);
+  const progress = progressOn(process.stderr);
+  const totals: Record<string, number> = {};
+  let cycleStride = 1;
+  const heals: number[] = [];
+  const failed: number[] = [];
+  const [first, last] = seeds;
+  for (let seed = first; seed <= last; seed++) {
+    const nodes = size ?? sizeOf(seed, sizes ?? [1, 1]);
+    const name = `seed ${seed}, ${failed.length} failed`;
+    const onProgress = partOf(progress, seed - first, last - first + 1, name);
+    const report = runOverlay({ ...overlayOptions(values, seed, nodes), onProgress });
+    cycleStride = Math.max(cycleStride, report.cycleStride);
+    for (const figure of SUMMED) totals[figure] = (totals[figure] ?? 0) + report[figure];
+    for (const [figure, value] of Object.entries(report.work)) {
+      if (/Mean|P99|PerPeer/.test(figure)) continue; // Figures of a single run, which cannot be summed.
+      totals[figure] = figure.endsWith('Max')
+        ? Math.max(totals[figure] ?? 0, value)
+        : (totals[figure] ?? 0) + value;
+    }
+    if (report.healMs !== null) heals.push(report.healMs);
+    if (report.violations === 0) continue;
+    failed.push(seed);
+    tellViolations(report);
+    // Named explicitly, because the default workload differs without a range of seeds.
+    const workload = workloadOf(values);
+    const again = { seeds: null, seed: String(seed), nodes: String(nodes), workload };
+    console.error(`again: ${commandWith(again)}`);
+  }
+  progress('', 1);
+  heals.sort((a, b) => a - b);
+  print(values, {
+    seeds: `${first}..${last}`,
+    runs: last - first + 1,
+    nodes: size ?? values.nodes,
+    ...totals,
+    claimsSample: 1,
+    cycleSample: 1 / cycleStride,
+    failedSeeds: failed,
+    healMsMedian: heals[heals.length >> 1] ?? null,
+    healMsMax: heals.at(-1) ?? null,
+  });
+  return failed.length > 0 ? 1 : 0;
+}
+
+/** Draws a size, uniform in its logarithm, because small rings have most of the special cases. */
+function sizeOf(seed: number, [least, most]: readonly [number, number]): number {
+  return Math.round(least * (most / least) ** new Random(seed ^ 0x2545f491).next());
+}
+
+function exploreRun(values: Values, seed: number): number {
+  const scenario = EXPLORE_SCENARIOS.find(name => name === (values.scenario ?? 'join'));
+  if (!scenario) throw new UsageError(`--scenario must be one of ${EXPLORE_SCENARIOS.join(', ')}`);
+  const options = {
+    scenario,
+    seed,
+    nodes: integer('nodes', values.nodes, [2, 5]) ?? 3,
+    scheduleCountMax: integer('schedules', values.schedules, [1, 10_000_000]) ?? 2_000,
+    stepCountMax: integer('depth', values.depth, [1, 100_000]) ?? 400,
+  };
+  const choices = scheduleOf(values);
+  if (choices) {
+    const { steps, violations } = replaySchedule(options, choices);
+    for (const step of steps) console.error(step);
+    for (const text of violations) console.error(`violation: ${text}`);
+    print(values, {
+      seed,
+      nodes: options.nodes,
+      events: steps.length,
+      violations: violations.length,
+    });
+    return violations.length > 0 ? 1 : 0;
+  }
+  const progress = progressOn(process.stderr);
+  const { found, ...figures } = explore({ ...options, onProgress: progress });
+  for (const { text, schedule } of found) {
+    console.error(`violation: ${text}`);
+    console.error(`again: ${commandWith({ schedule: schedule.join(','), seed: String(seed) })}`);
+  }
+  print(values, { seed, nodes: options.nodes, scenario, ...figures, violations: found.length });
+  return found.length > 0 ? 1 : 0;
+}
+
+function exploreViewsRun(values: Values): number {
+  const { figures, violations } = viewRun(values, progressOn(process.stderr));
+  for (const { text, steps } of violations) {
+    for (const [i, step] of steps.entries()) console.error(`${i + 1}. ${step}`);
+    console.error(`violation: ${text}`);
+  }
+  if (violations.length > 0) console.error(`again: ${commandWith({})}`);
+  print(values, figures);
+  return violations.length > 0 ? 1 : 0;
+}
+
+function exploreCommitOrdersRun(values: Values, seed: number): number {
+  const progress = progressOn(process.stderr);
+  const { figures, steps, violations } = commitOrdersRun(values, seed, progress);
+  for (const step of steps) console.error(step);
+  for (const { text, schedule } of violations) {
+    console.error(`violation: ${text}`);
+    console.error(`again: ${commandWith({ schedule: schedule.join(','), seed: String(seed) })}`);
+  }
+  print(values, figures);
+  return violations.length > 0 ? 1 : 0;
+}
+
+function exploreCommitRun(values: Values, seed: number): number {
+  const progress = progressOn(process.stderr);
+  const degree = integer('degree', values.degree, [1, 8]) ?? 3;
+  const onProgress = (share: number): void => progress('crashes', share);
+  const { violations, ...figures } = exploreCommit({ seed, degree, onProgress });
+  for (const text of violations) console.error(`violation: ${text}`);
+  if (violations.length > 0) console.error(`again: ${commandWith({ seed: String(seed) })}`);
+  print(values, { seed, degree, ...figures, violations: violations.length });
+  return violations.length > 0 ? 1 : 0;
+}
+
+function loadRun(values: Values, seeds: readonly [number, number]): number {
+  const figures = loadRuns(seeds, progressOn(process.stderr), ({ seed, found }) => {
+    for (const { check, text } of found) console.error(`violation (${check}): ${text}`);
+    console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
+  });
+  print(values, figures);
+  return figures.violations > 0 ? 1 : 0;
+}
+
+function peopleRun(values: Values, seeds: readonly [number, number]): number {
+  const durationS = number('duration', values.duration, [0, 86_400]);
+  const figures = peopleRuns(
+    seeds,
+    {
+      hasCodec: values.plain !== true,
+      hasAlwaysOn: values['always-on'] === true,
+      ...(durationS !== null && { durationMs: 1_000 * durationS }),
+    },
+    progressOn(process.stderr),
+    printFailedSeed,
+  );
+  print(values, figures);
+  return figures.violations > 0 ? 1 : 0;
+}
+
+function availabilityRun(values: Values, seeds: readonly [number, number]): number {
+  const scenario = AVAILABILITY_SCENARIOS.find(name => name === values.availability);
+  if (!scenario) {
+    const names = AVAILABILITY_SCENARIOS.join(', ');
+    throw new UsageError(`--availability must be one of ${names}, got "${values.availability}"`);
+  }
+  const options = { scenario, hasCodec: values.plain !== true };
+  const figures = availabilityRuns(seeds, options, progressOn(process.stderr), printFailedSeed);
+  print(values, figures);
+  return figures.violations > 0 ? 1 : 0;
+}
+
+function printFailedSeed({ seed, violations }: Pick<PeopleReport, 'seed' | 'violations'>): void {
+  for (const { check, atMs, text } of violations) {
+    console.error(`violation (${check}, ${Math.round(atMs)} ms): ${text}`);
+  }
+  console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
+}
+
+export function main(): number {
+  const values = parse(process.argv.slice(2));
+  if (values.help) {
+    console.log(USAGE);
+    return 0;
+  }
+  if (values['explore-views'] !== undefined) {
+    refuseStrange(values, 'explore-views');
+    return exploreViewsRun(values);
+  }
+  const seed = integer('seed', values.seed, SEEDS) ?? 1;
+  if (values.explore) {
+    refuseStrange(values, 'explore');
+    return exploreRun(values, seed);
+  }
+  if (values['explore-commit']) {
+    refuseStrange(values, 'explore-commit');
+    return exploreCommitRun(values, seed);
+  }
+  if (values['explore-commit-orders'] !== undefined) {
+    refuseStrange(values, 'explore-commit-orders');
+    return exploreCommitOrdersRun(values, seed);
+  }
+  const seeds = range('seeds', values.seeds, SEEDS);
+  if (values.seeds !== undefined && !seeds) {
+    throw new UsageError(`--seeds must be a range A..B, got "${values.seeds}"`);
+  }
+  if (values.load) {
+    refuseStrange(values, 'load');
+    return loadRun(values, seeds ?? [seed, seed]);
+  }
+  if (values.availability !== undefined) {
+    refuseStrange(values, 'availability');
+    return availabilityRun(values, seeds ?? [seed, seed]);
+  }
+  if (values.people) {
+    refuseStrange(values, 'people');
+    return peopleRun(values, seeds ?? [seed, seed]);
+  }
+  if (!seeds && range('nodes', values.nodes, NODES)) {
+    throw new UsageError('--nodes can be a range only together with --seeds');
+  }
+  const workload = workloadOf(values);
+  if (seeds) return batch(values, seeds);
+  return workload === 'store' ? storeRun(values, seed) : overlayRun(values, seed);
+}

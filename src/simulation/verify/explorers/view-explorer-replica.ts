@@ -1,0 +1,565 @@
+import type { Change, PeerId } from '../../../core/kernel/machine.ts';
+import { parseItem } from '../../../core/replication/content/item-table.ts';
+import { Placement } from '../../../core/replication/views/placement.ts';
+import type {
+  ReplicaOut,
+  ReplicaRouter,
+  SlotView,
+} from '../../../core/replication/replica-contract.ts';
+import { ReplicaKeeper } from '../../../core/replication/replica-keeper.ts';
+import type { KeeperPorts } from '../../../core/replication/replica-parts.ts';
+import type {
+  Item,
+  ReplicaRequest,
+  ReplicaRouted,
+} from '../../../core/replication/replica-message.ts';
+import {
+  LAST_WORDS_KEY,
+  parseLastWords,
+  type LastWordsMessage,
+  type LastWordsRecord,
+} from '../../../core/replication/views/last-words-message.ts';
+import { parseBlock, type SlotRecord } from '../../../core/replication/views/slot-records.ts';
+import type { RingState } from '../../../core/ring/ring-state.ts';
+import type {
+  Cast,
+  ExploredNode,
+  NodeEffects,
+  NodeInput,
+  NodeState,
+  Troupe,
+} from './view-explorer-contract.ts';
+import { attemptName, ReplicaMemory } from './view-explorer-memory.ts';
+import type { MessageTable } from './view-explorer-messages.ts';
+import { newOut, newRing, pullOf } from './view-explorer-parts.ts';
+import { faultOf, tell, TOLD_NOTHING, type Told } from './view-explorer-told.ts';
+
+/**
+ * Longer than any timeout and retry pause of the modules, so that all timers are overdue. Shorter than the time for
+ * which a steward remembers that a cell was taken from it.
+ */
+const LEAP_MS = 15_000;
+
+/** Only views are explored here, without transactions: items are copied from peers that have them. */
+const NO_TRANSACTIONS: KeeperPorts = {
+  write: () => {
+    throw new Error('nobody writes here');
+  },
+  learnEnds: (_source, _near, _timeoutMs, onDone) => onDone(true),
+  isNeeded: () => false,
+  isConnected: () => true,
+};
+
+/** Number of requests whose sender does not wait for the answer. */
+const NO_REQUEST = -1;
+
+/** The state that survives a crash, and additional data of the explorer. */
+type Boot = {
+  readonly incarnation: number;
+  readonly slot: SlotRecord | null;
+  readonly item: Item | null;
+  readonly words: LastWordsRecord | null;
+  readonly told: Told;
+  readonly claimCount: number;
+};
+
+/** One run of the peer. */
+type Run = {
+  readonly keeper: ReplicaKeeper;
+  readonly ring: RingState;
+  readonly memory: ReplicaMemory;
+  readonly timers: Map<string, number>;
+  readonly waiting: Map<number, ((answer: ReplicaRouted | null) => void)[]>;
+  /** Number of further writes that become durable, and none after them; null: all. */
+  durableCount: number | null;
+  /** The last written record of the slot, durable or not. */
+  record: SlotRecord | null;
+  /** The last written record of other peers' last words. */
+  words: LastWordsRecord | null;
+  /** Pending notifications of durable writes, in order. */
+  readonly kept: { readonly name: string; readonly go: () => void }[];
+  readonly met: Map<number, number>;
+  /** The incarnation in which each peer was met when its former last words were dropped. */
+  readonly forgotten: Map<number, number>;
+  isGone: boolean;
+};
+
+/**
+ * A peer with the real `ReplicaKeeper`, and with a simple ring, router, disk and clock. Answers are sent when all
+ * earlier writes are durable, requests at once, as by the write gate. A write is durable at once or never: until it
+ * is, no other peer can see a difference.
+ *
+ * The clock stands still except for leaps, after which all timers are due. A tick that the keeper requests without
+ * delay runs in the same step.
+ */
+export class ExploredReplica implements ExploredNode {
+  readonly #cast: Cast;
+  readonly #troupe: Troupe;
+  readonly #messages: MessageTable;
+  readonly #placement: Placement;
+  readonly #out: ReplicaOut;
+  #incarnation: number;
+  #durable: Pick<Boot, 'slot' | 'item' | 'words'>;
+  #told: Told;
+  #claimCount: number;
+  #run: Run;
+  #isBooted = true;
+  #nowMs = 0;
+  /** Whether all other peers are suspected: a claim is made when the owner seems to be gone. */
+  #isSuspicious = false;
+  /** The peers that seem to be gone in this step. */
+  #gone: readonly PeerId[] = [];
+  /** The peer to which a link opens in this step. */
+  #meeting: number | null = null;
+  /** Whether sent messages get lost. */
+  #isMuted = false;
+  #delivered: { readonly request: ReplicaRequest; readonly at: SlotView | null } | null = null;
+  #effects: NodeEffects = { sent: [], dropped: [], writeCount: 0 };
+
+  constructor(cast: Cast, troupe: Troupe, messages: MessageTable, boot?: Boot) {
+    this.#cast = cast;
+    this.#troupe = troupe;
+    this.#messages = messages;
+    this.#placement = new Placement({ degree: troupe.view.owners.length, slotCount: 1 });
+    this.#out = newOut(() => this.#nowMs, {
+      setTimer: (name, delayMs) => void this.#run.timers.set(name, this.#nowMs + delayMs),
+      clearTimer: name => void this.#run.timers.delete(name),
+      persist: changes => this.#write(changes),
+    });
+    const from = boot ?? firstBoot(cast);
+    this.#incarnation = from.incarnation;
+    this.#durable = { slot: from.slot, item: from.item, words: from.words };
+    this.#told = from.told;
+    this.#claimCount = from.claimCount;
+    this.#run = this.#start();
+  }
+
+  step(input: NodeInput): NodeEffects {
+    this.#effects = { sent: [], dropped: [], writeCount: 0 };
+    this.#delivered = null;
+    this.#meeting = input.type === 'meet' ? input.peer : null;
+    this.#isBooted = input.type === 'restart' || input.type === 'return';
+    const was = this.#slot()?.view ?? null;
+    this.#take(input);
+    const delivered = this.#delivered as { request: ReplicaRequest } | null;
+    this.#run.memory.afterStep(was, this.#slot(), delivered?.request ?? null);
+    this.#forgetAttempts();
+    return this.#effects;
+  }
+
+  key(): string {
+    const run = this.#run;
+    const slot = this.#slot();
+    return JSON.stringify([
+      this.#cast.asks ? this.#incarnation : 0,
+      this.#claimCount,
+      this.#told,
+      this.#durable,
+      slot,
+      [...(slot?.cells ?? [])],
+      run.record,
+      run.keeper.items.get(this.#troupe.item.key),
+      [...run.waiting.keys()].sort((a, b) => a - b),
+      run.durableCount,
+      this.#confirmations(),
+      run.words,
+      inOrder(run.met).map(([peer, run]) => [peer, run, this.#wordsTo(peer)]),
+      inOrder(run.forgotten),
+      run.kept.map(({ name }) => name),
+      this.#coming(),
+      run.isGone,
+      run.memory.key(slot, this.#isRetaining(run, slot), this.#claimCount > 0),
+    ]);
+  }
+
+  state(): NodeState {
+    const run = this.#run;
+    const slot = this.#slot();
+    const states = [...(slot?.cells ?? [])];
+    const { claim, peer } = this.#cast;
+    const isRetaining = this.#isRetaining(run, slot);
+    const isBusy =
+      isRetaining ||
+      (slot?.accepted ?? null) !== null ||
+      states.some(([, state]) => state === 'learning');
+    return {
+      isStalled: run.durableCount === 0,
+      may: {
+        claim:
+          slot !== null &&
+          claim !== null &&
+          this.#claimCount > 0 &&
+          slot.view.owners[claim.replica] !== peer,
+        late: isBusy || run.waiting.size > 0,
+        retry: false,
+        kept: run.kept.length > 0,
+        goodbye: run.met.size > 0,
+      },
+      incarnation: this.#incarnation,
+      isGone: run.isGone,
+      met: run.met,
+      waiting: new Set(run.waiting.keys()),
+      view: slot?.view ?? null,
+      attempt: run.memory.attempt,
+      isRetaining,
+      active: states.filter(([, state]) => state === 'active').map(([replica]) => replica),
+      hasItem: (run.keeper.items.get(this.#troupe.item.key) ?? null) !== null,
+      durable: {
+        epoch: this.#durable.slot?.view.epoch ?? 0,
+        promised: this.#durable.slot?.promised ?? null,
+        accepted: this.#durable.slot?.accepted?.ballot ?? null,
+        hasItem: this.#durable.item !== null,
+      },
+      isDone: false,
+      fault: faultOf(peer, this.#told, slot),
+    };
+  }
+
+  boot(): (() => ExploredNode) | null {
+    if (!this.#isBooted) return null;
+    const boot: Boot = {
+      incarnation: this.#incarnation,
+      ...this.#durable,
+      told: this.#told,
+      claimCount: this.#claimCount,
+    };
+    return () => new ExploredReplica(this.#cast, this.#troupe, this.#messages, boot);
+  }
+
+  #take(input: NodeInput): void {
+    switch (input.type) {
+      case 'deliver': {
+        const message = this.#messages.get(input.message);
+        if (message.kind === 'answer') this.#conclude(message.request, message.payload);
+        else if (message.kind === 'words') this.#hear(message.from, message.payload);
+        else this.#handle(message.payload, message.kind === 'request' ? message.id : NO_REQUEST);
+        return this.#tick();
+      }
+      case 'restart':
+      case 'return':
+        this.#effects.dropped.push(...this.#run.waiting.keys());
+        this.#incarnation += 1;
+        this.#run = this.#start();
+        return;
+      case 'goodbye':
+        return this.#sayGoodbye();
+      case 'meet':
+        this.#meet(input.peer, input.incarnation);
+        return this.#tick();
+      case 'kept':
+        this.#run.kept.shift()?.go();
+        return this.#tick();
+      case 'stall':
+        this.#run.durableCount = input.writeCount;
+        return;
+      case 'claim':
+        this.#claimCount -= 1;
+        return this.#leap(true);
+      case 'late':
+        return this.#leap(false);
+      case 'suspect':
+        return this.#suspect(input.peers);
+      case 'giveUp':
+        this.#conclude(input.message, null);
+        return this.#tick();
+      default:
+        throw new TypeError(`a replica knows no ${input.type}`);
+    }
+  }
+
+  #start(): Run {
+    const { slot, item, words } = this.#durable;
+    const ring = newRing(this.#cast, this.#incarnation, this.#troupe.view, this.#placement);
+    const whereabouts = {
+      isSuspected: () => this.#isSuspicious,
+      isGone: (peer: PeerId) => this.#gone.includes(peer),
+      locate: (_: unknown, onFound: (position: null) => void) => onFound(null),
+    };
+    const keeper = new ReplicaKeeper(
+      { ring, router: this.#newRouter(), whereabouts },
+      {
+        items: item ? [item] : [],
+        slots: slot ? [slot] : [],
+        lastWords: words,
+        damagedKeys: [],
+        damagedSlots: [],
+        isAllDamaged: false,
+      },
+      NO_TRANSACTIONS,
+    );
+    const memory = new ReplicaMemory(slot);
+    const [timers, waiting] = [new Map<string, number>(), new Map<number, []>()];
+    this.#nowMs = 0;
+    const run: Run = {
+      ...{ keeper, ring, memory, timers, waiting, durableCount: null, record: slot, words },
+      ...{ kept: [], met: new Map<number, number>(), forgotten: new Map<number, number>() },
+      isGone: false,
+    };
+    this.#run = run; // The keeper's first messages need it.
+    keeper.joined(this.#out);
+    if (!slot) {
+      // A peer without a cell of the slot has received its view from another peer.
+      const from = {
+        key: this.#placement.anchor(0),
+        trail: [],
+        request: NO_REQUEST,
+        incarnation: 1,
+      };
+      keeper.onDelivery({ ...from, payload: pullOf(this.#troupe.view) }, this.#out);
+    }
+    this.#tick();
+    return run;
+  }
+
+  #newRouter(): ReplicaRouter {
+    return {
+      request: (_key, payload, { only }, onAnswer) => {
+        const to = this.#troupe.cast.findIndex(({ peer }) => peer === only);
+        if (to < 0) throw new Error('only owners are asked here, and by their names');
+        this.#ask(to, payload, onAnswer);
+      },
+      send: () => {
+        throw new Error('nothing is said here that wants no answer');
+      },
+      answer: ({ request, payload }) => {
+        const delivered = this.#delivered;
+        if (request === null || request < 0 || !delivered) return;
+        const { answer, isHasty } = this.#troupe.defect;
+        const said = payload as Parameters<NonNullable<typeof answer>>[0];
+        const spoilt = answer?.(said, delivered.request, delivered.at) ?? said;
+        // The answer waits for earlier writes, which will never be durable.
+        if (this.#run.durableCount === 0 && !isHasty) return;
+        this.#leave(this.#messages.answer(request, spoilt));
+      },
+    };
+  }
+
+  #ask(to: number, payload: ReplicaRequest, onAnswer: (answer: ReplicaRouted | null) => void) {
+    if (this.#troupe.lost.has(payload.type)) return;
+    if (payload.type === 'view.ask' && payload.slots.length === 0) return; // A suspected peer gets no probe.
+    if (payload.type === 'view.confirm') {
+      // It waits for earlier writes. Requests at other times than a meeting fail at once, to keep the states few.
+      const isSent = this.#troupe.hasConfirmations && this.#meeting === to;
+      if (!isSent || this.#run.durableCount === 0) return onAnswer(null);
+    }
+    const run = this.#run;
+    if (payload.type === 'view.keep') {
+      // A write that is not durable now never will be.
+      const name = JSON.stringify([run.words, inOrder(run.met), this.#coming()]);
+      const go = (): void => onAnswer({ type: 'view.kept' });
+      const promised = this.#slot()?.promised;
+      if (promised?.peer === this.#cast.peer) run.memory.onDecided(promised);
+      if (run.durableCount !== 0) run.kept.push({ name, go });
+      return;
+    }
+    run.memory.onAsked(payload, this.#slot(), run.words);
+    if (!this.#cast.asks) throw new Error(`${this.#cast.peer} was to ask nothing`);
+    const from = this.#cast.index;
+    const peers = { from, to, incarnation: this.#incarnation };
+    // The sender ignores the answers to notifications.
+    const isTold = payload.type === 'view.chosen' || payload.type === 'view.active';
+    const id = this.#messages.request(peers, payload, isTold ? 'oneWay' : 'request');
+    if (!isTold) run.waiting.set(id, [...(run.waiting.get(id) ?? []), onAnswer]);
+    // Like the router, handles messages to this peer itself directly.
+    if (to === from) return this.#handle(payload, id);
+    if (this.#isMuted) return;
+    this.#effects.sent.push(id);
+    if (payload.type !== 'view.chosen') return;
+    // A peer that gets a range asks for its views, so it will learn of this one at some time from any peer.
+    for (const { index, claim } of this.#troupe.cast) {
+      if (!claim || index === from) continue;
+      this.#effects.sent.push(this.#messages.request({ ...peers, to: index }, payload, 'oneWay'));
+    }
+  }
+
+  #meet(peer: number, incarnation: number): void {
+    const id = this.#troupe.cast[peer]?.peer;
+    if (!id) throw new RangeError(`no peer ${peer}`);
+    const { met, forgotten, keeper, words } = this.#run;
+    met.set(peer, incarnation);
+    keeper.onLinkUp(id, incarnation, this.#out);
+    if (this.#run.words !== words) forgotten.set(peer, incarnation);
+  }
+
+  /** Handles last words. They come over a link, so the peer has one. */
+  #hear(from: number, words: LastWordsMessage): void {
+    if ((this.#run.met.get(from) ?? 0) < words.incarnation) this.#meet(from, words.incarnation);
+    const peer = this.#troupe.cast[from]?.peer;
+    const isForThisRun = this.#troupe.defect.areWordsForAnyRun === true;
+    const heard = isForThisRun ? { ...words, to: this.#incarnation } : words;
+    if (peer) this.#run.keeper.onLastWords(peer, heard, this.#out);
+  }
+
+  #sayGoodbye(): void {
+    const run = this.#run;
+    for (const peer of run.met.keys()) {
+      const words = this.#wordsTo(peer);
+      const peers = { from: this.#cast.index, to: peer };
+      if (words) this.#effects.sent.push(this.#messages.words(peers, words));
+    }
+    if (this.#troupe.defect.isTalkative) return;
+    run.isGone = true;
+    this.#effects.dropped.push(...run.waiting.keys());
+    run.waiting.clear();
+  }
+
+  /** The last words to a peer; null if it must not send any, because it may still have that peer's own on disk. */
+  #wordsTo(peer: number): LastWordsMessage | null {
+    const { met, keeper } = this.#run;
+    const id = this.#troupe.cast[peer]?.peer;
+    return id ? keeper.parts.lastWords.to(id, met.get(peer) ?? 0) : null;
+  }
+
+  /** For each peer: its latest known run, and the first epoch for which it has confirmed this one. */
+  #confirmations(): unknown {
+    if (!this.#troupe.hasConfirmations) return null;
+    const { lastWords, confirmations } = this.#run.keeper.parts;
+    return this.#troupe.cast.map(({ peer }) => [
+      lastWords.runOf(peer),
+      confirmations.firstEpoch(0, [peer]),
+      lastWords.to(peer, 0) === null,
+    ]);
+  }
+
+  /** The epoch of a chosen view that the peer uses only when it is durable. */
+  #coming(): number {
+    return this.#run.keeper.parts.slots.latestEpoch(0);
+  }
+
+  #handle(request: ReplicaRequest, id: number): void {
+    const run = this.#run;
+    const outer = this.#delivered;
+    this.#delivered = { request, at: this.#slot() };
+    if (request.type === 'view.active') run.memory.onHurry();
+    let payload = this.#troupe.defect.deliver?.(request, this.#delivered.at) ?? request;
+    const isForThisRun = this.#troupe.defect.areConfirmationsForAnyRun === true;
+    if (isForThisRun && payload.type === 'view.confirm' && payload.confirmation) {
+      payload = { ...payload, confirmation: { ...payload.confirmation, to: this.#incarnation } };
+    }
+    const to = { key: this.#placement.anchor(0), trail: [], request: id, incarnation: 1 };
+    const delivery = { ...to, payload };
+    run.keeper.onDelivery(delivery, this.#out);
+    if (outer) this.#delivered = outer;
+  }
+
+  #conclude(request: number, answer: Parameters<ReplicaMemory['onAnswer']>[2]): void {
+    const asked = this.#messages.get(request);
+    const run = this.#run;
+    const callbacks = run.waiting.get(request);
+    if (!callbacks || (asked.kind !== 'request' && asked.kind !== 'oneWay')) return;
+    run.waiting.delete(request);
+    this.#effects.dropped.push(request);
+    run.memory.onAnswer(asked.to, asked.payload, answer);
+    for (const onAnswer of callbacks) onAnswer(answer);
+  }
+
+  /** Drops answers to finished phases of an attempt, which could at most bring newer views. */
+  #forgetAttempts(): void {
+    const { waiting, memory } = this.#run;
+    for (const id of waiting.keys()) {
+      const { payload } = this.#messages.get(id);
+      const isVote = payload.type === 'view.prepare' || payload.type === 'view.accept';
+      if (!isVote || memory.attempt === attemptName(payload)) continue;
+      waiting.delete(id);
+      this.#effects.dropped.push(id);
+    }
+  }
+
+  #write(changes: readonly Change[]): void {
+    const run = this.#run;
+    this.#effects.writeCount += 1;
+    const isDurable = run.durableCount !== 0;
+    if (run.durableCount) run.durableCount -= 1;
+    let { slot, item, words } = this.#durable;
+    for (const { table, key, value } of changes) {
+      if (table === 'meta' && key === LAST_WORDS_KEY) {
+        words = parseLastWords(value);
+        run.words = words;
+      }
+      if (table === 'items') item = parseItem(value);
+      const [record] = table === 'cells' ? (parseBlock(key, value) ?? []) : [];
+      if (!record) continue;
+      run.record = record;
+      slot = this.#troupe.defect.write?.(record) ?? record;
+    }
+    if (isDurable) this.#durable = { slot, item, words };
+  }
+
+  #leave(id: number): void {
+    if (this.#isMuted) return;
+    const message = this.#messages.get(id);
+    this.#effects.sent.push(id);
+    if (message.kind === 'answer') this.#told = tell(this.#told, message.asked, message.payload);
+  }
+
+  /** Lets all timeouts expire. For a claim, the cell is in this peer's range for a moment. */
+  #leap(isClaim: boolean): void {
+    this.#endAttempt();
+    this.#pass(isClaim);
+  }
+
+  /** Lets all timeouts expire while these peers seem to be gone. */
+  #suspect(peers: number): void {
+    this.#endAttempt();
+    this.#gone = this.#troupe.cast.flatMap(({ index, peer }) => (peers & (1 << index) ? peer : []));
+    for (const peer of this.#gone) this.#run.keeper.parts.doubt(peer, this.#out);
+    this.#tick();
+    this.#pass(false);
+    this.#gone = [];
+    // A renewal of the view that the suspicion has held back is due now.
+    this.#run.timers.set('replica.tick', this.#nowMs);
+    this.#tick();
+  }
+
+  #endAttempt(): void {
+    if (!this.#run.memory.attempt) return;
+    // A failed attempt is followed by a pause, so nothing new begins in this round.
+    this.#isMuted = true;
+    this.#pass(false);
+    this.#isMuted = false;
+  }
+
+  #pass(isClaim: boolean): void {
+    const run = this.#run;
+    this.#nowMs += LEAP_MS;
+    for (const request of [...run.waiting.keys()]) this.#conclude(request, null);
+    run.memory.onLeap();
+    const { ring, keeper } = run;
+    ring.standing = isClaim ? 'member' : 'isolated';
+    this.#isSuspicious = isClaim;
+    const change = { from: ring.pred, pred: ring.pred, leaver: null };
+    if (isClaim) {
+      run.memory.onClaim(this.#slot());
+      keeper.onRangeChanged(change, this.#out);
+    }
+    run.timers.set('replica.tick', this.#nowMs);
+    this.#tick();
+    ring.standing = 'isolated';
+    this.#isSuspicious = false;
+  }
+
+  #tick(): void {
+    const run = this.#run;
+    while ((run.timers.get('replica.tick') ?? Infinity) <= this.#nowMs) {
+      run.timers.delete('replica.tick');
+      run.keeper.onTimer('replica.tick', this.#out);
+    }
+  }
+
+  #slot(): SlotView | null {
+    return this.#run.keeper.slot(0);
+  }
+
+  #isRetaining({ record }: Run, slot: SlotView | null): boolean {
+    return record?.retained !== null && record?.view.epoch === slot?.view.epoch;
+  }
+}
+
+function inOrder(numbers: ReadonlyMap<number, number>): [number, number][] {
+  return [...numbers].sort(([a], [b]) => a - b);
+}
+
+function firstBoot({ slot, claim }: Cast): Boot {
+  const claimCount = claim?.count ?? 0;
+  return { incarnation: 1, slot, item: null, words: null, told: TOLD_NOTHING, claimCount };
+}

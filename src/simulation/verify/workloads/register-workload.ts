@@ -1,0 +1,204 @@
+import type { PeerOp, PeerResult } from '../../../core/peer/contract.ts';
+import type { Random } from '../../world/random.ts';
+import { RegisterHistory, type Recorded } from '../../checkers/register-history.ts';
+import { replicaFaults, transactionFaults } from '../../checkers/replica-checks.ts';
+import type { ReplicaWatch } from '../../checkers/replica-watch.ts';
+import type { RingWatch } from '../../checkers/ring-watch.ts';
+import { isInVain } from '../../world/simulated-transaction.ts';
+import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
+import { Tally, type Workload } from './workload.ts';
+
+/** Timeout of an operation. */
+const OPERATION_MS = 10_000;
+
+/** Number of keys that half of the operations use, so that many conflict. */
+const HOT_COUNT = 2;
+const HOT_SHARE = 0.5;
+
+/** The share of work that is a burst of `BURST_COUNT` operations on one hot key, each at another peer. */
+const BURST_SHARE = 0.05;
+const BURST_COUNT = 8;
+
+/** Interval of operations while the ring is healing. */
+const HEALING_INTERVAL_MS = 50;
+
+const READ_SHARE = 0.5;
+const DELETE_SHARE = 0.1;
+
+export type RegisterOptions = {
+  /** Number of keys. */
+  readonly keyCount: number;
+};
+
+/**
+ * Concurrent readers and writers of a few keys at random members. Every value is written only once. Always: the
+ * history of each key is that of one register (`RegisterHistory`), and an acknowledged write is on the disks of a
+ * majority (`ReplicaWatch`). In calm: every operation is answered, all keys can be read, and the replicas become
+ * correct (`replicaFaults`).
+ */
+export class RegisterWorkload implements Workload {
+  readonly perSecond = 25;
+  readonly calmCount = 50;
+  readonly #sim: Simulation;
+  readonly #watch: RingWatch;
+  readonly #replicas: ReplicaWatch;
+  readonly #random: Random;
+  readonly #keys: readonly string[];
+  readonly #history = new RegisterHistory();
+  readonly #answerMs = new Tally();
+  /** The open operations, each with its caller and the caller's incarnation. */
+  readonly #open = new Map<
+    Recorded,
+    { readonly host: SimulatedPeer; readonly incarnation: number }
+  >();
+  #beganMs: number | null = null;
+  #valueCount = 0;
+  #healingMs = 0;
+  #healingCount = 0;
+  /** When the faults ended. */
+  #calmMs = Infinity;
+
+  constructor(
+    parts: { readonly sim: Simulation; readonly watch: RingWatch; readonly replicas: ReplicaWatch },
+    { keyCount }: RegisterOptions,
+  ) {
+    this.#sim = parts.sim;
+    this.#watch = parts.watch;
+    this.#replicas = parts.replicas;
+    this.#random = parts.sim.random.fork();
+    this.#keys = Array.from({ length: Math.max(1, keyCount) }, (_, i) => `key-${i}`);
+  }
+
+  act(): void {
+    const random = this.#random;
+    this.#beganMs ??= this.#sim.nowMs;
+    const isBurst = random.next() < BURST_SHARE;
+    const hotCount = Math.min(HOT_COUNT, this.#keys.length);
+    const isHot = isBurst || random.next() < HOT_SHARE;
+    const key = isHot ? this.#keys[random.below(hotCount)] : random.pick(this.#keys);
+    if (key === undefined) return;
+    for (let i = 0; i < (isBurst ? BURST_COUNT : 1); i++) {
+      const host = this.#sim.anyMember(random);
+      if (host && !this.#sim.isPaused(host)) this.#begin(host, key);
+    }
+  }
+
+  /** Tries one key after the other, to find the time at which each is available again. */
+  onHealing(): void {
+    if (this.#beganMs === null) return;
+    const { nowMs } = this.#sim;
+    // Operations that were due while this was not called are not all made up for at once.
+    const sinceMs = nowMs - HEALING_INTERVAL_MS * this.#keys.length;
+    this.#healingMs = Math.max(this.#healingMs, sinceMs);
+    for (; this.#healingMs < nowMs; this.#healingMs += HEALING_INTERVAL_MS) {
+      const key = this.#keys[this.#healingCount++ % this.#keys.length];
+      const host = this.#sim.anyMember(this.#random);
+      if (host && key !== undefined && !this.#sim.isPaused(host)) this.#begin(host, key);
+    }
+  }
+
+  onCalm(): void {
+    this.#calmMs = this.#sim.nowMs;
+  }
+
+  /** Whether all operations are answered, except those whose callers are gone. */
+  get isIdle(): boolean {
+    for (const { host, incarnation } of this.#open.values()) {
+      if (host.peer !== null && host.incarnation === incarnation) return false;
+    }
+    return true;
+  }
+
+  faults(): readonly string[] {
+    return replicaFaults(this.#sim);
+  }
+
+  leftovers(): readonly string[] {
+    return transactionFaults(this.#sim);
+  }
+
+  /** Checks that all keys can be read, and that the histories are correct. */
+  finish(): void {
+    for (const [operation, { host, incarnation }] of this.#open) {
+      if (host.peer === null || host.incarnation !== incarnation) continue;
+      const { kind, key, invokedMs } = operation;
+      const text = `${host.id} never heard of its ${kind} of "${key}", begun at ${invokedMs} ms`;
+      this.#report(text);
+    }
+    for (const key of this.#keys) this.#readBack(key);
+    for (const text of this.#history.faults()) this.#report(text);
+  }
+
+  get figures() {
+    const history = this.#history;
+    return {
+      operationsTried: history.size,
+      operationsAcknowledged: history.count('acknowledged'),
+      /** Operations without effect, because no majority could be reached. */
+      operationsRefused: history.count('refused'),
+      operationsUnknown: history.count('unknown'),
+      /** Operations whose caller was gone or leaving before the answer. */
+      operationsAbandoned: history.count('abandoned'),
+      operationMsMean: this.#answerMs.mean,
+      operationMsP99: this.#answerMs.quantile(0.99),
+      keyUnavailableMsMax: history.unavailableMsMax(this.#beganMs ?? 0, this.#sim.nowMs),
+      views: this.#replicas.viewCount,
+      slotChanges: this.#replicas.changeCount,
+    };
+  }
+
+  #begin(host: SimulatedPeer, key: string): void {
+    const drawn = this.#random.next();
+    const kind =
+      drawn < READ_SHARE ? 'read' : drawn < READ_SHARE + DELETE_SHARE ? 'delete' : 'write';
+    this.#call(host, key, kind);
+  }
+
+  #call(host: SimulatedPeer, key: string, kind: Recorded['kind']): Recorded {
+    const value = kind === 'write' ? String(++this.#valueCount) : null;
+    const { nowMs } = this.#sim;
+    const process = `${host.id}.${host.incarnation}`;
+    const operation = this.#history.begin({ process, key, kind, value, invokedMs: nowMs });
+    const op: PeerOp =
+      kind === 'read'
+        ? { type: 'get', key, isLocal: false }
+        : { type: 'put', key, value: value === null ? null : new TextEncoder().encode(value) };
+    this.#open.set(operation, { host, incarnation: host.incarnation });
+    this.#sim.call(host, op, result => this.#onResult(operation, result), OPERATION_MS);
+    return operation;
+  }
+
+  #onResult(operation: Recorded, result: PeerResult): void {
+    this.#open.delete(operation);
+    operation.endedMs = this.#sim.nowMs;
+    operation.outcome = outcomeOf(operation, result);
+    if (result.type === 'value') {
+      operation.value = result.value && new TextDecoder().decode(result.value);
+    }
+    if (result.type === 'value' || result.type === 'written') operation.version = result.version;
+    if (result.type === 'written') this.#replicas.onAcknowledged(operation.key, result.version);
+    if (operation.outcome === 'acknowledged') {
+      this.#answerMs.add(this.#sim.nowMs - operation.invokedMs);
+    } else if (operation.invokedMs >= this.#calmMs) {
+      const { kind, key, process } = operation;
+      this.#report(`in calm ${process}’s ${kind} of "${key}" came to nothing: ${result.type}`);
+    }
+  }
+
+  #readBack(key: string): void {
+    const host = this.#sim.anyMember(this.#random);
+    if (!host) return;
+    const read = this.#call(host, key, 'read');
+    this.#sim.runUntil(() => read.outcome !== null, OPERATION_MS + 1_000);
+    if (read.outcome === null) this.#report(`"${key}" cannot be read: ${host.id} got no answer`);
+  }
+
+  #report(text: string): void {
+    this.#watch.report({ check: 'register', text });
+  }
+}
+
+function outcomeOf({ kind }: Recorded, result: PeerResult): Recorded['outcome'] {
+  if (result.type === (kind === 'read' ? 'value' : 'written')) return 'acknowledged';
+  return isInVain(result) ? 'refused' : 'unknown';
+}

@@ -1,0 +1,172 @@
+import { createHash } from 'node:crypto';
+import { expect } from 'chai';
+import fc from 'fast-check';
+import { CacheError, webCache, type CachedFetch } from '../../../src/apps/cache/index.ts';
+import { matchesIntegrity } from '../../../src/apps/cache/integrity.ts';
+import { freshnessOf } from '../../../src/apps/cache/responses.ts';
+import { simulateFiles, type FilesWorld } from '../../services/files/world.ts';
+
+const PREFIX = 'https://origin.invalid/public/';
+const PUBLIC = { 'content-type': 'text/plain', 'cache-control': 'max-age=60' };
+
+interface Caches {
+  readonly caches: readonly CachedFetch[];
+  /** The URLs that the origin was asked for. */
+  readonly asked: readonly string[];
+}
+
+/** Each response of the origin has the number of its request as its body. */
+function cachesOf({ files, simulation }: FilesWorld, headers: HeadersInit = PUBLIC): Caches {
+  const asked: string[] = [];
+  const origin: typeof fetch = async input => {
+    const count = asked.push(new Request(input).url);
+    await simulation.sleep(100);
+    return new Response(`${count}`, { headers });
+  };
+  return {
+    asked,
+    caches: files.map(each => webCache(each, { prefixes: [PREFIX], fetch: origin })),
+  };
+}
+
+/** Fetches, and then gives the entry time to be stored. */
+async function text(
+  world: FilesWorld,
+  cache: CachedFetch,
+  init?: RequestInit,
+  path = 'a',
+): Promise<string> {
+  const body = await world.rings[0]!.environment.external(
+    (await cache(PREFIX + path, init)).text(),
+  );
+  await world.simulation.sleep(1_000);
+  return body;
+}
+
+describe('the web cache (simulated)', () => {
+  it('asks the origin once for a crowd', () =>
+    simulateFiles(4, async world => {
+      const { caches, asked } = cachesOf(world);
+      const paths = ['a', 'b', 'c', 'a#fragment'];
+      await Promise.all(caches.flatMap(cache => paths.map(path => cache(PREFIX + path))));
+      expect(asked).to.have.length(3);
+    }));
+
+  it('counts the age from the first fetch, and asks the origin when it is stale or its holder is dead', () =>
+    simulateFiles(4, async world => {
+      const [a, b, c] = cachesOf(world, { ...PUBLIC, age: '20' }).caches;
+      expect(await text(world, a!)).to.equal('1');
+      await world.simulation.sleep(30_000);
+      expect([await text(world, b!), await text(world, b!)]).to.deep.equal(['1', '1']);
+      expect(b!.metrics()).to.include({ fromPeers: 1, fromDisk: 1, fromOrigin: 0 });
+      expect(Number((await b!(`${PREFIX}a`)).headers.get('age'))).to.be.within(52, 56);
+      await world.simulation.sleep(8_000);
+      expect(await text(world, b!)).to.equal('2');
+      world.crash(world.files[1]!);
+      const startMs = world.rings[2]!.environment.now();
+      await c!(`${PREFIX}a`);
+      expect(c!.metrics().fromOrigin).to.equal(1);
+      expect(world.rings[2]!.environment.now() - startMs).to.be.below(1_000);
+    }));
+
+  it('lets the others go on at once when the first request fails', () =>
+    simulateFiles(2, async world => {
+      const { environment } = world.rings[0]!;
+      const broken = async (): Promise<Response> => {
+        await world.simulation.sleep(1_000);
+        throw new TypeError('offline');
+      };
+      const failing = webCache(world.files[0]!, { prefixes: [PREFIX], fetch: broken });
+      const first = failing(`${PREFIX}a`).catch(String);
+      await world.simulation.sleep(500);
+      const startMs = environment.now();
+      expect((await cachesOf(world).caches[1]!(`${PREFIX}a`)).status).to.equal(200);
+      expect(environment.now() - startMs).to.be.within(500, 1_500);
+      expect(await first).to.equal('TypeError: offline');
+    }));
+
+  it('leaves other requests to the origin', () =>
+    simulateFiles(1, async world => {
+      const [cache] = cachesOf(world).caches;
+      await text(world, cache!);
+      const inits: RequestInit[] = [
+        ...([{ method: 'POST' }, { credentials: 'include' }, { cache: 'reload' }] as const),
+        ...['authorization', 'range', 'accept-language'].map(name => ({
+          headers: { [name]: 'x' },
+        })),
+      ];
+      for (const init of inits) {
+        expect(await text(world, cache!, init), JSON.stringify(init)).to.not.equal('1');
+      }
+      for (const _ of [1, 2]) await text(world, cache!, {}, '../account');
+      expect(cache!.metrics()).to.include({ fromOrigin: 1, fromDisk: 0 });
+      expect(await text(world, cache!)).to.equal('1');
+      expect(() => webCache(world.files[0]!, { prefixes: ['data:,'] })).to.throw(CacheError);
+    }));
+
+  it('takes a script from a peer only if it has the expected hash', () =>
+    simulateFiles(2, async world => {
+      const [a, b] = cachesOf(world, { ...PUBLIC, 'content-type': 'text/javascript' }).caches;
+      const of = (body: string): RequestInit => ({
+        integrity: `sha256-${createHash('sha256').update(body).digest('base64')}`,
+      });
+      expect(await text(world, a!)).to.equal('1');
+      expect(await text(world, b!, of('1'))).to.equal('1');
+      expect(await text(world, b!, of('2'))).to.equal('2');
+      expect(await text(world, a!)).to.equal('3');
+    }));
+});
+
+describe('the lifetime of a response', () => {
+  const now = Date.UTC(2030, 0, 1);
+  const date = (seconds: number): string => new Date(now + seconds * 1000).toUTCString();
+  const lifeOf = (headers: Record<string, string>, status = 200): number | null => {
+    const freshness = freshnessOf(new Response('', { status, headers }), now);
+    return freshness && (freshness.expiresAt - now) / 1000;
+  };
+
+  it('is what is left of an explicit one', () => {
+    expect(
+      lifeOf({ 'cache-control': 'max-age=60, s-maxage=30', vary: 'Accept-Encoding' }),
+    ).to.equal(30);
+    expect(lifeOf({ ...PUBLIC, date: date(-45), age: '10' })).to.equal(15);
+    expect(lifeOf({ expires: date(90) })).to.equal(90);
+  });
+
+  it('is none if a shared cache must not use it', () => {
+    const controls = ['private', 'Private', 'no-store', 'no-cache', 'private="x"', 's-maxage=0'];
+    const refused = [
+      ...controls.map(control => ({ 'cache-control': `max-age=60, ${control}` })),
+      ...['*', 'cookie', 'origin, accept'].map(vary => ({ ...PUBLIC, vary })),
+      ...[{ 'last-modified': date(-1e6) }, { 'cache-control': 'immutable' }, { expires: '0' }],
+      { ...PUBLIC, age: '60' },
+    ];
+    for (const headers of refused) expect(lifeOf(headers), JSON.stringify(headers)).to.equal(null);
+    expect(lifeOf(PUBLIC, 404)).to.equal(null);
+  });
+});
+
+describe('an integrity value', () => {
+  it('matches if a hash of its strongest algorithm does', () => {
+    const item = fc.record({
+      size: fc.constantFrom(256, 384, 512),
+      of: fc.constantFrom('right', 'wrong'),
+    });
+    const decides = async (
+      items: { size: number; of: string }[],
+      junk: string,
+    ): Promise<boolean> => {
+      const hashes = items.map(
+        ({ size, of }) => `sha${size}-${createHash(`sha${size}`).update(of).digest('base64')}`,
+      );
+      const strongest = Math.max(...items.map(({ size }) => size));
+      const expected = items.some(({ size, of }) => size === strongest && of === 'right');
+      return (
+        (await matchesIntegrity(new Blob(['right']), [junk, ...hashes].join(' '))) === expected
+      );
+    };
+    return fc.assert(fc.asyncProperty(fc.array(item, { maxLength: 3 }), fc.string(), decides), {
+      seed: 1,
+    });
+  });
+});

@@ -1,0 +1,216 @@
+import { expect } from 'chai';
+import { zip } from '../../../src/apps/drive/index.ts';
+import { bytesOf, isSame, sample } from '../../services/files/world.ts';
+import { codeOf, itLong, range, until } from '../../services/queues/world.ts';
+import {
+  dataOf,
+  ODD_NAMES,
+  pathsOf,
+  rowsOf,
+  textOf,
+  unzip,
+  withDrives,
+  withPins,
+} from './world.ts';
+
+describe('a drive', () => {
+  it('shares folders and files, also empty ones, and refuses what would lose data', () =>
+    withDrives(2, async ([ann, bob]) => {
+      await ann.write('/docs/2027/plan.bin', sample(300_000));
+      await ann.write('docs/empty.txt', '');
+      await bob.mkdir('docs/none/');
+      expect(await textOf(bob, 'docs/empty.txt')).to.equal('');
+      await bob.move('docs/2027', 'archive');
+      expect(isSame(await bytesOf(await bob.read('archive/plan.bin')), sample(300_000))).to.equal(
+        true,
+      );
+      const paths = ['archive/', 'archive/plan.bin', 'docs/', 'docs/empty.txt', 'docs/none/'];
+      const refused: [string, () => Promise<unknown>][] = [
+        ['exists', () => ann.move('archive', 'docs')],
+        ['cycle', () => ann.move('docs', 'docs/none/docs')],
+        ['cycle', () => ann.move('docs', 'docs/docs')],
+        ['not-found', () => ann.move('docs', 'nowhere/docs')],
+        ['not-found', () => ann.remove('docs/2027')],
+        ['not-found', () => ann.list('docs/2027')],
+        ['not-a-file', () => ann.write('docs', 'x')],
+        ['not-a-file', () => ann.read('docs')],
+        ['not-a-folder', () => ann.write('docs/empty.txt/a', 'x')],
+        ['not-a-folder', () => ann.mkdir('docs/empty.txt')],
+        ['invalid-name', () => ann.remove('/')],
+        ['invalid-argument', () => ann.write('a', 'x', { ifVersion: 1 as never })],
+        ['invalid-argument', () => ann.writeAll('', [{ path: 'a', data: 'x' as never }])],
+      ];
+      for (const [code, call] of refused) expect(await codeOf(call), String(call)).to.equal(code);
+      expect(await pathsOf(ann)).to.deep.equal(paths);
+    }));
+
+  it('keeps odd names as text, and both Unicode forms as one name', () =>
+    withDrives(1, async ([team]) => {
+      for (const name of ODD_NAMES) await team.write(`${name}/${name}`, name);
+      expect((await team.list()).map(({ name }) => name)).to.have.members(ODD_NAMES);
+      for (const name of ODD_NAMES) expect(await textOf(team, `${name}/${name}`)).to.equal(name);
+      expect(await textOf(team, 'Cafe\u0301.txt/Cafe\u0301.txt')).to.equal('Caf\u00e9.txt');
+      const deep = 'a/'.repeat(48);
+      for (const path of [
+        '..',
+        'a/../b',
+        'a//b',
+        './a',
+        'a\0',
+        '\ud800',
+        'x'.repeat(256),
+        `${deep}a`,
+      ]) {
+        expect(await codeOf(team.write(path, 'x')), path).to.equal('invalid-name');
+      }
+      expect(await team.list()).to.have.length(ODD_NAMES.length);
+    }));
+
+  itLong('moves between two paths of the greatest depth', async () => {
+    await withDrives(1, async ([team]) => {
+      const [from, to] = ['a/'.repeat(48), 'b/'.repeat(47)];
+      await team.write(from, 'deepest');
+      await team.mkdir(to);
+      await team.move(from, `${to}moved`);
+      expect(await textOf(team, `${to}moved`)).to.equal('deepest');
+    });
+  });
+
+  it('rejects a stale version, or keeps both', () =>
+    withDrives(2, async ([ann, bob]) => {
+      const { version: ifVersion } = await ann.write('a.txt', 'first', { ifVersion: null });
+      const writes = [ann, bob].map((team, i) =>
+        codeOf(team.write('a.txt', `${i}`, { ifVersion })),
+      );
+      expect(await Promise.all(writes)).to.have.members(['no error', 'changed']);
+      const kept = await bob.write('a.txt', 'late', { ifVersion, keepBoth: true });
+      expect(kept.path).to.equal('a (2).txt');
+      await ann.remove('a.txt');
+      await ann.write('a.txt', 'first');
+      expect(await codeOf(bob.write('a.txt', 'x', { ifVersion }))).to.equal('changed');
+    }));
+
+  it('pins exactly the last 20 versions, and nothing after the trash is emptied', () =>
+    withDrives(1, async (_, { files }) => {
+      const { team, pinned } = withPins(files[0]!);
+      for (const n of [...range(22), 21, 3]) await team.write('a/b/n.txt', `${n}`);
+      const versions = await team.versions('a/b/n.txt');
+      expect(versions).to.have.length(20);
+      await team.restore('a/b/n.txt', versions[2]!.version);
+      expect(await textOf(team, 'a/b/n.txt')).to.equal('20');
+      expect(await codeOf(team.restore('a/b/n.txt', versions[19]!.version))).to.equal('not-found');
+      const needed = new Set((await team.versions('a/b/n.txt')).map(({ file }) => file));
+      expect(await pinned()).to.have.members([...needed]);
+
+      for (const n of range(10)) await team.write(`a/${n}`, 'same');
+      const kept = await team.write('kept', 'same');
+      await team.remove('a');
+      expect(await pinned()).to.have.length(needed.size + 11);
+      expect(await team.emptyTrash()).to.equal(1);
+      expect(await pinned()).to.deep.equal([kept.file]);
+      expect(await rowsOf(team)).to.have.length(1);
+    }));
+
+  it('restores from the trash beside a newer entry, and empties it after 30 days', () =>
+    withDrives(1, async ([team], { simulation }) => {
+      await team.write('a/n.txt', 'old');
+      const { id } = await team.remove('a/n.txt');
+      await team.write('a/n.txt', 'new');
+      expect((await team.undelete(id)).path).to.equal('a/n (2).txt');
+      expect(await codeOf(team.undelete(id))).to.equal('not-found');
+
+      const { environment } = team.files.ring;
+      const { wallMs } = environment;
+      for (const [path, days] of [
+        ['a/n.txt', 31],
+        ['a', 29],
+      ] as const) {
+        Object.assign(environment, { wallMs: () => wallMs() - days * 86_400_000 });
+        await team.remove(path);
+      }
+      Object.assign(environment, { wallMs });
+      expect((await team.trash()).map(({ path }) => path)).to.deep.equal(['a', 'a/n.txt']);
+      await simulation.sleep(125_000);
+      const [left, ...others] = await team.trash();
+      expect(others).to.deep.equal([]);
+      await team.undelete(left!.id, { to: 'b' });
+      expect(await textOf(team, 'b/a/n (2).txt')).to.equal('old');
+    }));
+
+  it('observes a path in pages, also when a folder above it is moved', () =>
+    withDrives(1, async ([team], { simulation }) => {
+      const seen: Record<string, string> = {};
+      const follow = (key: string, options: object) =>
+        team.observe(
+          'a/b',
+          (entries, { hasMore }) =>
+            (seen[key] = `${entries?.map(({ name }) => name).join()} ${hasMore}`),
+          options,
+        );
+      follow('first', { size: 1 });
+      follow('rest', { after: 'x' });
+      const shows = (first: string, rest: string) =>
+        until(simulation, () => seen['first'] === first && seen['rest'] === rest);
+      await shows('undefined false', 'undefined false');
+      for (const name of ['x', 'x y', 'z']) await team.write(`a/b/${name}`, name);
+      await shows('x true', 'x y,z false');
+      await team.move('a', 'c');
+      await shows('undefined false', 'undefined false');
+      await team.write('a/b/new', '');
+      await shows('new false', ' false');
+    }));
+
+  it('writes a folder, reports the items that it cannot take, and zips it', () =>
+    withDrives(1, async ([team]) => {
+      const items = [
+        ...range(12).map(n => ({ path: `many/${n}`, data: dataOf(`${n}`) })),
+        { path: 'Caf\u00e9', data: dataOf('composed') },
+        { path: 'Cafe\u0301', data: dataOf('decomposed') },
+        { path: '../outside', data: dataOf('x') },
+        { path: 'empty', data: dataOf('') },
+        { path: 'none/inner' },
+      ];
+      const { fileCount, bytes, renamed, failures } = await team.writeAll('in', items);
+      expect([fileCount, bytes]).to.deep.equal([15, 32]);
+      expect(renamed.map(({ path }) => path)).to.deep.equal(['in/Caf\u00e9 (2)']);
+      expect(failures.map(({ path }) => path)).to.deep.equal(['../outside']);
+      expect((await team.list()).map(({ name }) => name)).to.deep.equal(['in']);
+
+      const entries = unzip(await bytesOf(zip(team.readAll('in'))));
+      expect(entries.size).to.equal(18);
+      const names = ['Caf\u00e9', 'Caf\u00e9 (2)', 'empty', 'none/inner/', 'many/11'];
+      const texts = names.map(name => entries.get(name)?.toString());
+      expect(texts).to.deep.equal(['composed', 'decomposed', '', '', '11']);
+    }));
+
+  it('writes into new folders without conflicts between its own transactions', () =>
+    withDrives(2, async ([team]) => {
+      const { ring } = team.files;
+      await team.mkdir('');
+      let runCount = 0;
+      const transaction = ring.transaction.bind(ring);
+      const counting: typeof transaction = (work, options) =>
+        transaction(tx => ((runCount += 1), work(tx)), options);
+      Object.assign(ring, { transaction: counting });
+      const items = range(12).map(n => ({ path: `x/y/${n % 3}/${n}`, data: dataOf(`${n}`) }));
+      expect((await team.writeAll('', items)).fileCount).to.equal(12);
+      // One for each content and each row, and a few for the folders.
+      expect(runCount).to.be.at.most(2 * 12 + 8);
+    }));
+
+  it('stops writing a folder when the disk is full, and keeps what it wrote', () =>
+    withDrives(
+      1,
+      async ([team]) => {
+        await team.write('first', sample(5_000));
+        const items = range(30).map(n => ({ path: `${n}`, data: dataOf(sample(400_000, n)) }));
+        expect(await codeOf(team.writeAll('', items))).to.equal('no-space');
+        for (const { path, ...entry } of await team.list()) {
+          expect({ size: (await bytesOf(await team.read(path))).length }).to.deep.equal({
+            size: entry.kind === 'file' && entry.size,
+          });
+        }
+      },
+      { capacityBytes: 1e6 },
+    ));
+});

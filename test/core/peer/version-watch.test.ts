@@ -1,0 +1,37 @@
+import { expect } from 'chai';
+import { VersionWatch, type VersionEvent } from '../../../src/core/peer/version-watch.ts';
+
+/** What a page of this version is told when those it has links to run these. */
+function told(own: string | null, ...looks: (string | undefined)[][]): string[] {
+  const events: VersionEvent[] = [];
+  const out = { setTimer: () => {}, emit: (event: VersionEvent) => events.push(event) };
+  const watch = new VersionWatch(own);
+  for (const versions of looks) {
+    const linked = versions.map(version => (version === undefined ? {} : { version }));
+    watch.look(linked, out);
+  }
+  return events.map(({ version }) => version);
+}
+
+describe('VersionWatch', () => {
+  it('tells when more than half of all run a later version, and not before', () => {
+    expect(told('2026-12-21', ['2026-12-22'])).to.deep.equal([]);
+    expect(told('2026-12-21', ['2026-12-22', '2026-12-22'])).to.deep.equal(['2026-12-22']);
+    expect(told('2', ['3', '3', '2'])).to.deep.equal([]);
+    expect(told('2', ['1', '1', '1'])).to.deep.equal([]);
+  });
+
+  it('tells the latest version that more than half run, or run a later one than', () => {
+    expect(told('1', ['2', '3', '4'])).to.deep.equal(['2']);
+    expect(told('1', ['3', '3', '2', '2'])).to.deep.equal(['2']);
+  });
+
+  it('tells each of them once', () => {
+    expect(told('1', ['2', '2'], ['2', '2'], ['3', '3'], ['2', '2'])).to.deep.equal(['2', '3']);
+  });
+
+  it('takes those that name none for no later ones, and tells nothing to a page that names none', () => {
+    expect(told('1', [undefined, undefined, '2'])).to.deep.equal([]);
+    expect(told(null, ['2', '2'])).to.deep.equal([]);
+  });
+});

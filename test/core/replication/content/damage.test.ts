@@ -1,0 +1,84 @@
+import { expect } from 'chai';
+import type { StoreTable } from '../../../../src/core/kernel/machine.ts';
+import { readRecords } from '../../../../src/core/peer/records.ts';
+import { FORGOTTEN_KEY, recordsOf } from '../../../../src/core/replication/views/slot-records.ts';
+import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
+
+type Row = { readonly table: string; readonly key: string; readonly value: unknown };
+type Lost = { readonly table: StoreTable; readonly key: string | null };
+
+function found(records: readonly Row[], damaged: readonly Lost[] = []) {
+  return readRecords({ records, damaged }).replicas;
+}
+
+const WHOLE = { damagedKeys: [], damagedSlots: [], isAllDamaged: false };
+
+describe('what is damaged in a store', () => {
+  const record = slotRecord(3, viewOf(3, 'X B C'), { cells: { 0: 'holding' } });
+  const cells = recordsOf([record]).map(({ table, key, value }) => ({ table, key, value }));
+
+  it('is nothing where all records are as they were written', () => {
+    const item = itemOf('k', 1);
+    const replicas = found([...cells, { table: 'items', key: 'k', value: item }]);
+    expect(replicas).to.deep.include({ items: [item], slots: [record], ...WHOLE });
+  });
+
+  it('is the key, or the slots of the block, that the store or the record itself does not stand for', () => {
+    const slots = Array.from({ length: 64 }, (_, i) => 64 + i);
+    const byStore = found(
+      [],
+      [
+        { table: 'items', key: 'k' },
+        { table: 'cells', key: '1' },
+      ],
+    );
+    const byItself = found([
+      { table: 'items', key: 'k', value: itemOf('another', 1) },
+      { table: 'cells', key: '1', value: 'no record' },
+    ]);
+    for (const replicas of [byStore, byItself]) {
+      expect(replicas).to.deep.include({ ...WHOLE, damagedKeys: ['k'], damagedSlots: slots });
+      expect([replicas.items, replicas.slots]).to.deep.equal([[], []]);
+    }
+  });
+
+  it('may be anything when its key is lost, or the list of what was lost before', () => {
+    const cases: Lost[] = [
+      { table: 'items', key: null },
+      { table: 'cells', key: null },
+      { table: 'meta', key: null },
+      { table: 'cells', key: 'odd' },
+      { table: 'meta', key: FORGOTTEN_KEY },
+    ];
+    for (const lost of cases) {
+      expect(found([], [lost]).isAllDamaged, JSON.stringify(lost)).to.equal(true);
+    }
+    const odd = { table: 'meta', key: FORGOTTEN_KEY, value: [[3, 1]] };
+    expect(found([odd]).isAllDamaged).to.equal(true);
+    expect(found([], [{ table: 'meta', key: 'place' }]).isAllDamaged).to.equal(false);
+  });
+
+  it('is what was lost before, as long as no own view has made up for it', () => {
+    const row = {
+      table: 'meta',
+      key: FORGOTTEN_KEY,
+      value: [
+        [2, 3],
+        [9, 9],
+      ],
+    };
+    expect(found([row]).damagedSlots).to.deep.equal([2, 3, 9]);
+  });
+
+  it('is known at the start after next, though all records have been replaced by then', () => {
+    const world = new HandmadeReplicas().add('X', { damaged: [{ table: 'cells', key: '0' }] });
+    const view = viewOf(3, 'X B C');
+    const groups = [{ slots: [[0, 0]] as [number, number][], view, before: view }];
+    world.throwAt('X', { type: 'view.chosen', groups });
+    expect(world.stored('X', 0)?.cells).to.deep.equal([{ replica: 0, state: 'lost' }]);
+    world.restart('X');
+    const other = [{ slots: [[1, 1]] as [number, number][], view, before: view }];
+    world.throwAt('X', { type: 'view.chosen', groups: other });
+    expect(world.stored('X', 1)?.cells).to.deep.equal([{ replica: 0, state: 'lost' }]);
+  });
+});

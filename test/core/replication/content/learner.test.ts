@@ -1,0 +1,257 @@
+import { expect } from 'chai';
+import type { ReplicaAnswer } from '../../../../src/core/replication/replica-message.ts';
+import {
+  HandmadeReplicas,
+  itemOf,
+  slotRecord,
+  versionOf,
+  viewOf,
+  type Name,
+} from '../handmade-replicas.ts';
+
+const BEFORE = viewOf(3, 'A B C');
+/** X got replica 2 from C. */
+const VIEW = viewOf(4, 'A B X', [1, 1, 4]);
+const KEY = new HandmadeReplicas().keyIn(0);
+
+type Holder = { epoch: number; replicas: number[] };
+
+/** A source that has the same as the asker, as these replicas. */
+function same(...holders: Holder[]): ReplicaAnswer {
+  return {
+    type: 'replica.pullOk',
+    newer: [],
+    holders: holders.map(holder => ({ slots: [[0, 0]], ...holder })),
+    same: [[0, 0]],
+    different: [],
+    pending: [],
+  };
+}
+
+function learning(parts: Parameters<typeof slotRecord>[2] = {}, degree = 3): HandmadeReplicas {
+  const record = slotRecord(0, VIEW, { cells: { 2: 'learning' }, before: BEFORE, ...parts });
+  const world = new HandmadeReplicas({ degree }).add('X', { slots: [record] });
+  world.run(10);
+  return world;
+}
+
+/** Answers what X wants to copy for a while, as each source would. */
+function answerPulls(world: HandmadeReplicas, say: (peer: Name) => ReplicaAnswer | null): void {
+  for (let i = 0; i < 20; i++) {
+    world.run(100);
+    for (const { to, payload, answer } of [...world.questions]) {
+      if (payload.type === 'replica.pull') answer(say(to ?? ''));
+    }
+  }
+}
+
+describe('Learner', () => {
+  it('asks the former owner first, and holds when two of three replicas’ data is here', () => {
+    const world = learning();
+    expect(world.cells('X', 0)).to.equal('--l');
+    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
+    world.run(10);
+    expect(world.cells('X', 0), 'with one source').to.equal('--l');
+    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--a');
+    expect(world.stored('X', 0)?.cells).to.deep.equal([{ replica: 2, state: 'holding' }]);
+  });
+
+  it('has what the sources have before it answers anything', () => {
+    const world = learning();
+    const read = { type: 'replica.read' as const, key: KEY, view: VIEW, replicas: [2] };
+    const pulled = same({ epoch: 3, replicas: [2] });
+    if (pulled.type !== 'replica.pullOk') throw new Error('never');
+    const different = [
+      { slot: 0, collected: 0, raised: 0, items: [itemOf(KEY, 7)], versions: [], next: null },
+    ];
+    world.take('C', 'replica.pull').answer({ ...pulled, same: [], different });
+    const early = world.ask('X', { ...read, valueBytesMax: 1_000 }, 'replica.no');
+    expect(early.reason).to.equal('busy');
+    world.run(10);
+    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
+    world.run(10);
+    const said = world.ask('X', { ...read, valueBytesMax: 1_000 }, 'replica.readOk');
+    expect(said.version).to.deep.equal(versionOf(7));
+  });
+
+  it('counts no source that falls silent before it has given what it listed', () => {
+    const world = learning();
+    const versions = [{ key: KEY, version: versionOf(7) }];
+    const different = [{ slot: 0, collected: 0, raised: 0, items: [], versions, next: null }];
+    const listed = same({ epoch: 3, replicas: [2] });
+    if (listed.type !== 'replica.pullOk') throw new Error('never');
+    world.take('C', 'replica.pull').answer({ ...listed, same: [], different });
+    world.take('C', 'replica.fetch').answer(null);
+    world.run(10);
+    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--l');
+    world.take('B', 'replica.pull').answer(same({ epoch: 4, replicas: [1] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--a');
+  });
+
+  it('counts replicas, not sources: one peer may have several, and say so twice', () => {
+    const world = learning();
+    world.take('C', 'replica.pull').answer(null);
+    world.run(10);
+    world
+      .take('A', 'replica.pull')
+      .answer(same({ epoch: 4, replicas: [0] }, { epoch: 3, replicas: [0] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--l');
+    world.take('B', 'replica.pull').answer(same({ epoch: 4, replicas: [1] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--a');
+  });
+
+  it('counts no copy of an epoch before the last', () => {
+    const world = learning();
+    world.take('C', 'replica.pull').answer(same({ epoch: 2, replicas: [2] }));
+    world.run(10);
+    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--l');
+  });
+
+  it('asks again whoever had nothing to give, round after round', () => {
+    const world = learning();
+    for (const peer of ['C', 'A', 'B']) {
+      world.take(peer, 'replica.pull').answer(null);
+      world.run(10);
+    }
+    expect(world.questions).to.deep.equal([]);
+    world.run(1_000);
+    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
+    world.run(10);
+    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--a');
+  });
+
+  it('begins anew in a newer epoch, with what an answer of the old one says left out', () => {
+    const world = learning();
+    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
+    world.run(10);
+    const late = world.take('A', 'replica.pull');
+    const view = viewOf(5, 'A D X', [1, 5, 4]);
+    const groups = [{ slots: [[0, 0]] as [number, number][], view, before: VIEW }];
+    world.ask('X', { type: 'view.chosen', groups }, 'view.chosenOk');
+    world.run(10);
+    // What A has written as these since is not in it.
+    late.answer(same({ epoch: 4, replicas: [0, 1] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--l');
+  });
+
+  it('counts a source as what it was from the first answer about a slot to the last', () => {
+    const world = learning();
+    const [first, second] = [KEY, world.keyIn(0, 1)].sort() as [string, string];
+    const answer = (replicas: number[], key: string, next: string | null): ReplicaAnswer => {
+      const pulled = same({ epoch: 3, replicas });
+      if (pulled.type !== 'replica.pullOk') throw new Error('never');
+      const items = [itemOf(key, 1)];
+      const different = [{ slot: 0, collected: 0, raised: 0, items, versions: [], next }];
+      return { ...pulled, same: [], different };
+    };
+    world.take('C', 'replica.pull').answer(answer([2], first, first));
+    // It has learned replica 1 in the meantime, and with it perhaps a newer version of the first key.
+    world.take('C', 'replica.pull').answer(answer([1, 2], second, null));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('--l');
+  });
+
+  it('counts what its peer itself held until the epoch before', () => {
+    const record = slotRecord(0, viewOf(4, 'A X C', [1, 4, 1]), {
+      cells: { 1: 'learning' },
+      before: viewOf(3, 'X B C'),
+      retained: { epoch: 3, replicas: [0] },
+    });
+    const world = new HandmadeReplicas().add('X', { slots: [record] });
+    world.run(10);
+    world.take('B', 'replica.pull').answer(same({ epoch: 3, replicas: [1] }));
+    world.run(10);
+    expect(world.cells('X', 0)).to.equal('-a-');
+  });
+
+  for (const [degree, owners, needed] of [
+    [4, 'A B C X', 2],
+    [5, 'A B C D X', 3],
+  ] as const) {
+    it(`needs ${needed} replicas of ${degree}`, () => {
+      const view = viewOf(4, owners, [...Array<number>(degree - 1).fill(1), 4]);
+      const record = slotRecord(0, view, { cells: { [degree - 1]: 'learning' } });
+      const world = new HandmadeReplicas({ degree }).add('X', { slots: [record] });
+      world.run(10);
+      ['A', 'B', 'C'].slice(0, needed).forEach((peer, replica) => {
+        expect(world.cells('X', 0).at(-1)).to.equal('l');
+        world.take(peer, 'replica.pull').answer(same({ epoch: 4, replicas: [replica] }));
+        world.run(10);
+      });
+      expect(world.cells('X', 0).at(-1)).to.equal('a');
+    });
+  }
+
+  it('never fills a cell whose promises are lost', () => {
+    const world = learning({ cells: { 2: 'lost' } });
+    world.run(5_000);
+    expect(world.questions.filter(({ payload }) => payload.type === 'replica.pull')).to.deep.equal(
+      [],
+    );
+    expect(world.cells('X', 0)).to.equal('--l');
+  });
+
+  describe('with a damaged item', () => {
+    /** X held replica 0 in epoch 4, and may have confirmed writes of that epoch. */
+    function damaged(): HandmadeReplicas {
+      const record = slotRecord(0, viewOf(4, 'X A B D D', [1, 1, 4, 1, 1]), {
+        cells: { 0: 'holding' },
+        before: viewOf(3, 'X A D D D'),
+      });
+      const world = new HandmadeReplicas({ degree: 5 }).add('X', { slots: [record] });
+      world.restart('X', [{ table: 'items', key: world.keyIn(0) }]);
+      return world;
+    }
+
+    it('keeps in its store that the cells are to be filled anew', () => {
+      const world = damaged();
+      expect(world.cells('X', 0)).to.equal('l----');
+      world.restart('X'); // Before anything else has happened; and the store has the item by now.
+      expect(world.cells('X', 0)).to.equal('l----');
+    });
+
+    it('counts copies of its own epoch only', () => {
+      const world = damaged();
+      // D has two cells of this epoch, and keeps a third as of the epoch before. A write of this epoch
+      // may be at X, A and B alone.
+      let count = 0;
+      answerPulls(world, peer => {
+        if (peer !== 'D') return null;
+        count += 1;
+        return same({ epoch: 4, replicas: [3, 4] }, { epoch: 3, replicas: [2] });
+      });
+      expect(count).to.be.above(0);
+      expect(world.cells('X', 0)).to.equal('l----');
+    });
+
+    it('answers when a recovery quorum of its epoch has given copies', () => {
+      const world = damaged();
+      answerPulls(world, peer => {
+        if (peer === 'A') return same({ epoch: 4, replicas: [1] });
+        return peer === 'D' ? same({ epoch: 4, replicas: [3, 4] }) : null;
+      });
+      expect(world.cells('X', 0)).to.equal('a----');
+    });
+  });
+
+  it('tells those who keep the data that it is here', () => {
+    const world = learning();
+    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
+    world.run(10);
+    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
+    world.run(10);
+    expect(world.take('C', 'view.active').payload.slots).to.deep.equal([[0, 0]]);
+  });
+});

@@ -1,0 +1,42 @@
+import { expect } from 'chai';
+import fc from 'fast-check';
+import type { PeerId } from '../../../../src/core/kernel/machine.ts';
+import * as v from 'valibot';
+import { isTagOf, overKey, tagOf } from '../../../../src/core/replication/lineage/lineage-tag.ts';
+import {
+  compareVersions,
+  version,
+  type Version,
+} from '../../../../src/core/replication/content/version.ts';
+
+const peers = fc.stringMatching(/^[A-Za-z0-9_-]{1,22}$/).map(name => name as PeerId);
+const lineages = fc.record({ foundedAtMs: fc.nat(), id: peers });
+const versions: fc.Arbitrary<Version> = fc.record({
+  counter: fc.integer({ min: 1, max: 1_000 }),
+  writer: peers,
+  incarnation: fc.nat(1_000),
+});
+
+describe('writers of what is put back from another network', () => {
+  it('are writers of versions, the same every time, and tell where they are from', () => {
+    fc.assert(
+      fc.property(lineages, lineages, versions, versions, (from, other, mine, theirs) => {
+        const tag = { ...theirs, writer: tagOf(from, mine) };
+        expect(v.is(version, tag)).to.equal(true);
+        expect(isTagOf(from, tag)).to.equal(true);
+        expect(isTagOf(other, tag)).to.equal(overKey(from) === overKey(other));
+        expect(tagOf({ ...from }, { ...mine })).to.equal(tag.writer);
+        expect(isTagOf(from, theirs)).to.equal(false);
+      }),
+    );
+  });
+
+  it('are others for other versions', () => {
+    fc.assert(
+      fc.property(lineages, versions, versions, (from, mine, other) => {
+        const isSame = compareVersions(mine, other) === 0;
+        expect(tagOf(from, mine) === tagOf(from, other)).to.equal(isSame);
+      }),
+    );
+  });
+});

@@ -1,0 +1,55 @@
+import { expect } from 'chai';
+import type { PeerId } from '../../../../src/core/kernel/machine.ts';
+import { ballotOf, HandmadeReplicas, slotRecord, viewOf } from '../handmade-replicas.ts';
+
+type Parts = Parameters<typeof slotRecord>[2];
+
+/** One slot of which A, the senior, and B own two cells each. */
+function worldOf(ofJunior: Parts = {}, isOldRelease = false): HandmadeReplicas {
+  const world = new HandmadeReplicas({ degree: 4, slotCount: 1 });
+  world.isLost = (_, __, { type }) => isOldRelease && type === 'view.confirm';
+  const view = viewOf(3, 'A A B B');
+  const senior = slotRecord(0, view, { cells: { 0: 'holding', 1: 'holding' } });
+  const junior = slotRecord(0, view, { cells: { 2: 'holding', 3: 'holding' }, ...ofJunior });
+  world.add('A', { range: [0, 1], slots: [senior] }).add('B', { slots: [junior] });
+  world.run(5_000);
+  return world;
+}
+
+function afterJuniorVanished(world: HandmadeReplicas): string {
+  world.crash('B');
+  world.doubt('A', 'B' as PeerId);
+  world.run(30_000);
+  return world.cells('A', 0);
+}
+
+describe('SeniorsHalf', () => {
+  it('takes the cells of a junior that vanished before it had their data', () => {
+    const world = worldOf({ cells: { 2: 'learning', 3: 'learning' } });
+    expect(afterJuniorVanished(world)).to.equal('aaaa');
+  });
+
+  it('has the same owners chosen again if a promise prevents the confirmation', () => {
+    const world = worldOf({ promised: ballotOf(7, 'B') });
+    expect(world.keeper('B').slot(0)?.view).to.deep.equal(viewOf(4, 'A A B B'));
+    expect(afterJuniorVanished(world)).to.equal('aaaa');
+  });
+
+  it('waits for an owner that never confirms, and says so', () => {
+    const world = worldOf({}, true);
+    expect(afterJuniorVanished(world)).to.equal('aa--');
+    expect(world.keeper('A').awaited().peers).to.deep.equal(['B']);
+  });
+
+  it('waits for an owner that has lost its promises', () => {
+    expect(afterJuniorVanished(worldOf({ cells: { 2: 'lost', 3: 'lost' } }))).to.equal('aa--');
+  });
+
+  it('leaves its cells to an owner that answers without a link', () => {
+    const world = worldOf();
+    world.gone.add('B');
+    world.doubt('A', 'B' as PeerId);
+    world.run(30_000);
+    expect(world.epoch('A', 0)).to.equal(3);
+  });
+});

@@ -1,0 +1,26 @@
+import { expect } from 'chai';
+import { overlayFaults } from '../../../src/simulation/index.ts';
+import { grow } from '../scenario/helpers.ts';
+
+describe('a place that was given over a link that was dying', () => {
+  it('is given again over the next link, though the founder is alone and looks at nothing for a minute', () => {
+    for (let seed = 1; seed <= 3; seed++) {
+      const sim = grow(2, { seed, config: { hasReplicas: false } });
+      const [founder, other] = sim.members;
+      sim.close(other!);
+      sim.run(3_000);
+      sim.throttleTimers(founder!, 60_000);
+      sim.run(61_000);
+      let isLost = false;
+      sim.onSend.push((host, { type }) => {
+        if (isLost || host !== founder || type !== 'ring.joinOk') return;
+        isLost = true;
+        sim.loseLink(founder, other!);
+      });
+      sim.restart(other!);
+      const isPerfect = () => isLost && overlayFaults(sim).length === 0;
+      // Some two seconds later it would have given that place up.
+      expect(sim.runUntil(isPerfect, 6_500), `seed ${seed}`).to.equal(true);
+    }
+  });
+});

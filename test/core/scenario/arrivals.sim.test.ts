@@ -1,0 +1,189 @@
+import { expect } from 'chai';
+import type { Role, Tabring } from '../../../src/index.ts';
+import { REPLICA_CONFIG } from '../../../src/core/replication/replica-contract.ts';
+import { slotsOf } from '../../../src/core/replication/views/slot-runs.ts';
+import { cellFaults, Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import { seedsTo } from '../../support/scale.ts';
+
+const { quietMs, postponeMsMax, movingSlotsMax } = REPLICA_CONFIG;
+const KEYS = Array.from({ length: 100 }, (_, i) => `key ${i}`);
+
+/** A ring of members that has stored `KEYS`, and whose placement is balanced. */
+class Meeting {
+  readonly sim: Simulation;
+  readonly rings: Tabring[] = [];
+  /** The first phases of view changes since the ring was balanced. */
+  readonly prepares: { atMs: number; by: string; slots: number[] }[] = [];
+
+  private constructor(options: Partial<SimulationOptions>) {
+    this.sim = new Simulation({ seed: 1, slotCount: 16, hasCodec: false, ...options });
+  }
+
+  static hold(
+    { count, ...options }: Partial<SimulationOptions> & { readonly count: number },
+    story: (meeting: Meeting) => Promise<void>,
+  ): Promise<void> {
+    const meeting = new Meeting(options);
+    return meeting.sim.drive(async () => {
+      await meeting.#begin(count);
+      await story(meeting);
+    });
+  }
+
+  async #begin(count: number): Promise<void> {
+    const { sim } = this;
+    const host = await this.join();
+    await Promise.all(KEYS.map(key => host.put(key, key)));
+    while (this.rings.length < count) await this.join();
+    await sim.sleep(postponeMsMax + 5_000);
+    expect(cellFaults(sim)).to.deep.equal([]);
+    sim.onSend.push(({ id }, message) => {
+      if (message.type !== 'route.forward' || message.payload.type !== 'view.prepare') return;
+      const slots = message.payload.groups.flatMap(group => [...slotsOf(group.slots)]);
+      if (id === message.payload.ballot.peer) {
+        this.prepares.push({ atMs: sim.nowMs, by: id, slots });
+      }
+    });
+  }
+
+  async join(role: Role = 'member'): Promise<Tabring> {
+    const ring = await this.sim.join({ network: 'meeting', role });
+    this.rings.push(ring);
+    return ring;
+  }
+
+  /** A member arrives in every second, so membership is never quiet. */
+  async keepArriving(forMs: number): Promise<void> {
+    for (const endMs = this.sim.nowMs + forMs; this.sim.nowMs < endMs;) {
+      await Promise.all([this.join(), this.sim.sleep(1_000)]);
+    }
+  }
+
+  get epochMax(): number {
+    const slots = this.sim.livePeers.flatMap(({ peer }) => [...(peer?.keeper?.slots() ?? [])]);
+    return Math.max(...slots.map(({ view }) => view.epoch));
+  }
+}
+
+const cellsOf = (ring: Tabring): number => ring.snapshot().replicas.activeCells;
+
+describe('people who arrive together', () => {
+  const network = { latency: { type: 'uniform', minMs: 20, maxMs: 60 } } as const;
+  for (const seed of seedsTo(10)) {
+    it(`lose no write, and have their share of the replicas 20 s later (seed ${seed})`, () =>
+      Meeting.hold({ count: 1, seed, slotCount: 1_024, network }, async meeting => {
+        const { sim, rings } = meeting;
+        const endMs = sim.nowMs + 20_000;
+        const work = async (ring: Tabring): Promise<void> => {
+          for (let i = 0; sim.nowMs < endMs; i++) {
+            await ring.put(`${ring.id} ${i}`, i);
+            await sim.sleep(500);
+          }
+        };
+        const arrive = async (index: number): Promise<void> => {
+          await sim.sleep(80 * index);
+          await work(await meeting.join());
+        };
+        const checkBalance = async (): Promise<void> => {
+          await sim.sleep(20_000);
+          expect(cellFaults(sim)).to.deep.equal([]);
+          expect(rings.filter(ring => cellsOf(ring) > 0)).to.have.length(13);
+        };
+        const arrivals = Array.from({ length: 12 }, (_, index) => arrive(index));
+        await Promise.all([checkBalance(), work(rings[0]!), ...arrivals]);
+        // The founding, the first copy in a second browser, and one move for each of the four cells.
+        expect(meeting.epochMax).to.be.at.most(6);
+        expect(await Promise.all(KEYS.map(key => rings[12]!.get(key)))).to.deep.equal(KEYS);
+      }));
+  }
+});
+
+describe('a move that only improves the balance', () => {
+  it('starts when membership has been quiet', () =>
+    Meeting.hold({ count: 4 }, async meeting => {
+      const { sim, prepares } = meeting;
+      await meeting.keepArriving(2_000);
+      const lastMs = sim.nowMs;
+      const last = await meeting.join();
+      await sim.sleep(quietMs + 1_000);
+      expect(prepares[0]?.atMs).to.be.at.least(lastMs + quietMs);
+      await sim.sleep(3_000);
+      expect(cellsOf(last)).to.be.above(0);
+    }));
+
+  it('is not postponed for ever by further arrivals', () =>
+    Meeting.hold({ count: 2 }, async meeting => {
+      const firstMs = meeting.sim.nowMs;
+      await meeting.keepArriving(postponeMsMax + 1_000);
+      expect(meeting.prepares[0]?.atMs).to.be.below(firstMs + postponeMsMax + 1_000);
+    }));
+
+  it('takes a few slots at a time, whose items it has copied before', () =>
+    Meeting.hold({ count: 2, slotCount: 1_024 }, async meeting => {
+      const { sim, prepares } = meeting;
+      const newcomer = await meeting.join();
+      const keeper = sim.livePeers.find(({ id }) => id === newcomer.id)!.peer!.keeper!;
+      const lacking = new Set<string>();
+      sim.onSend.push(() => {
+        const slots = new Set(prepares.at(-1)?.by === newcomer.id ? prepares.at(-1)?.slots : []);
+        for (const key of KEYS) {
+          if (slots.has(keeper.placement.slotOf(key)) && !keeper.items.get(key)) lacking.add(key);
+        }
+      });
+      await sim.sleep(10_000);
+      expect(cellsOf(newcomer)).to.equal(1_024);
+      expect(Math.max(...prepares.map(({ slots }) => slots.length))).to.be.at.most(movingSlotsMax);
+      expect([...lacking]).to.deep.equal([]);
+    }));
+
+  it('freezes nothing while its copy fails', () => {
+    let isLosing = false;
+    const tamper: SimulationOptions['tamper'] = (_host, _to, message) => {
+      const isPull = message.type === 'route.forward' && message.payload.type === 'replica.pull';
+      return isLosing && isPull ? null : message;
+    };
+    return Meeting.hold({ count: 2, tamper }, async meeting => {
+      isLosing = true;
+      const newcomer = await meeting.join();
+      await meeting.sim.sleep(2 * postponeMsMax);
+      expect(meeting.prepares).to.deep.equal([]);
+      isLosing = false;
+      await meeting.sim.sleep(postponeMsMax);
+      expect(cellsOf(newcomer)).to.equal(16);
+    });
+  });
+});
+
+describe('a move that protects the data does not wait for quiet:', () => {
+  it('the first copy in a second browser', () =>
+    Meeting.hold({ count: 1 }, async meeting => {
+      const second = await meeting.join();
+      await meeting.sim.sleep(quietMs / 2);
+      expect(cellsOf(second)).to.be.at.least(16);
+    }));
+
+  it('the majority of an always-on peer', () =>
+    Meeting.hold({ count: 3 }, async meeting => {
+      const peer = await meeting.join('always-on');
+      await meeting.sim.sleep(quietMs / 2);
+      expect(cellsOf(peer)).to.equal(3 * 16);
+    }));
+
+  it('the cells of a tab that leaves', () =>
+    Meeting.hold({ count: 3 }, async meeting => {
+      await meeting.join();
+      const startMs = meeting.sim.nowMs;
+      await meeting.rings[0]!.leave();
+      expect(meeting.sim.nowMs - startMs).to.be.below(quietMs);
+      const counts = meeting.rings.slice(1).map(cellsOf);
+      expect(counts.reduce((sum, count) => sum + count)).to.equal(4 * 16);
+    }));
+
+  it('the cells of a tab that has crashed', () =>
+    Meeting.hold({ count: 4 }, async meeting => {
+      const { sim, rings } = meeting;
+      sim.crash(rings.shift()!);
+      await meeting.keepArriving(postponeMsMax - quietMs);
+      expect(rings.map(cellsOf).reduce((sum, count) => sum + count)).to.equal(4 * 16);
+    }));
+});

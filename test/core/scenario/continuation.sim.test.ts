@@ -1,0 +1,334 @@
+import { expect } from 'chai';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
+import type { PeerConfig } from '../../../src/core/peer/contract.ts';
+import {
+  cellFaults,
+  ringFaults,
+  Simulation,
+  type SimulatedPeer,
+} from '../../../src/simulation/index.ts';
+import { goOn } from './go-on.ts';
+import { bytes, fill, get, put, settle } from './helpers.ts';
+import { seeds } from '../../support/scale.ts';
+
+/**
+ * Goal: who is left without a majority goes on in a network of its own, and when the others are back
+ * all become one again: nothing that was confirmed on either side is lost, what only one side has
+ * changed is as that side wants it, and what both have changed is told. Method: peers crash without a word, so that
+ * no slot has a majority; a peer that is left goes on with a copy of its store, beside the former one, as a
+ * page does; both sides write; the others come back; in the end there must be one network with every value.
+ */
+type Conflict = { readonly key: string; readonly mine: string; readonly theirs: string | null };
+
+const ONE_MS = 120_000;
+
+const text = (value: Uint8Array | null): string => (value ? new TextDecoder().decode(value) : '');
+
+function world(seed: number, size: number, config: PeerConfig = {}, degree = 4) {
+  const sim = new Simulation({ seed, degree, slotCount: 16, config });
+  const conflicts: Conflict[] = [];
+  sim.onEvent.push((_host, event) => {
+    if (event.type !== 'lineage.conflict') return;
+    const { key, mine, theirs } = event;
+    conflicts.push({ key, mine: text(mine), theirs: theirs && text(theirs) });
+  });
+  for (let i = 0; i < size; i++) {
+    sim.addPeer();
+    sim.run(300);
+  }
+  settle(sim);
+  return { sim, conflicts };
+}
+
+function founders(sim: Simulation): PeerId[] {
+  const all = sim.members.map(host => host.peer?.ring.state.terms?.founder);
+  return [...new Set(all)].filter(founder => founder !== undefined);
+}
+
+function expectOne(sim: Simulation, founder: PeerId): void {
+  const isOne = (): boolean =>
+    sim.eventCount % 50 === 0 &&
+    sim.memberCount === sim.liveCount &&
+    founders(sim).length === 1 &&
+    ringFaults(sim).length === 0 &&
+    cellFaults(sim).length === 0;
+  sim.runUntil(isOne, ONE_MS);
+  expect(founders(sim)).to.deep.equal([founder]);
+  expect([...ringFaults(sim), ...cellFaults(sim)]).to.deep.equal([]);
+}
+
+function expectValues(sim: Simulation, expected: ReadonlyMap<string, string | null>): void {
+  for (const [key, value] of expected) {
+    expect(get(sim, sim.random.pick(sim.members), key), key).to.equal(value);
+  }
+}
+
+describe('a network that goes on without its majority (simulated)', () => {
+  for (const seed of seeds([1, 2, 3])) {
+    it(`has all values, and gives its own back when the others return (seed ${seed})`, () => {
+      const { sim, conflicts } = world(seed, 2);
+      const expected = new Map<string, string | null>(fill(sim, 30));
+      const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
+      const founder = first.peer?.ring.state.terms?.founder as PeerId;
+      sim.crash(second);
+      sim.run(5_000);
+      const alone = goOn(sim, first);
+      for (const [key, value] of expected) expect(get(sim, alone, key), key).to.equal(value);
+      const keys = [...expected.keys()];
+      for (const key of keys.slice(0, 5)) {
+        put(sim, alone, key, 'changed');
+        expected.set(key, 'changed');
+      }
+      for (const key of keys.slice(5, 10)) {
+        put(sim, alone, key, null);
+        expected.set(key, null);
+      }
+      put(sim, alone, 'new', 'here');
+      expected.set('new', 'here');
+      sim.run(90_000); // Deletions are forgotten by then.
+      sim.restart(second);
+      expectOne(sim, founder);
+      expectValues(sim, expected);
+      expect(conflicts).to.deep.equal([]);
+    });
+  }
+
+  it('tells what both sides have changed, and keeps what only one has (seed 4)', () => {
+    const keepBoth: PeerConfig = {
+      onLineageConflict: (_key, mine, theirs) =>
+        bytes([text(mine), theirs ? text(theirs) : ''].sort().join('+')),
+    };
+    const { sim, conflicts } = world(4, 4, keepBoth);
+    const expected = new Map<string, string | null>(fill(sim, 30));
+    const keys = [...expected.keys()];
+    const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+    const [cutOff, ...others] = sim.members as [SimulatedPeer, ...SimulatedPeer[]];
+    sim.partition([[cutOff.id], others.map(({ id }) => id)]);
+    sim.run(5_000);
+    // The new peer must find itself on the side of the one that it goes on from.
+    const alone = goOn(sim, cutOff);
+    sim.partition([[cutOff.id, alone.id], others.map(({ id }) => id)]);
+    const [other] = others as [SimulatedPeer];
+    for (const key of keys.slice(0, 4)) put(sim, alone, key, 'alone');
+    for (const key of keys.slice(2, 6)) put(sim, other, key, 'together');
+    put(sim, alone, keys[6] as string, null);
+    put(sim, other, keys[7] as string, null);
+    const changed = ['alone', 'alone', 'alone+together', 'alone+together', 'together', 'together'];
+    changed.forEach((value, i) => expected.set(keys[i] as string, value));
+    for (const i of [6, 7]) expected.set(keys[i] as string, null);
+    sim.heal();
+    expectOne(sim, founder);
+    expectValues(sim, expected);
+    expect(new Set(conflicts.map(({ key }) => key))).to.deep.equal(new Set(keys.slice(2, 4)));
+  });
+
+  for (const seed of seeds([5, 6, 7, 19])) {
+    it(`may be what each of those who are left does (seed ${seed})`, () => {
+      const { sim, conflicts } = world(seed, 4);
+      const expected = new Map<string, string | null>(fill(sim, 30));
+      const keys = [...expected.keys()];
+      const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+      const [a, b, ...gone] = sim.members.toReversed() as [
+        SimulatedPeer,
+        SimulatedPeer,
+        ...SimulatedPeer[],
+      ];
+      for (const host of gone) sim.crash(host);
+      sim.run(5_000);
+      const [first, second] = [goOn(sim, a), goOn(sim, b)];
+      put(sim, first, keys[0] as string, 'changed');
+      expected.set(keys[0] as string, 'changed');
+      const networkOf = ({ peer }: SimulatedPeer) => peer?.ring.state.terms?.founder;
+      // The younger one gives way, and needs a new place. In the former network, where the two others still wait, it
+      // could neither read nor write, nor would its page know that it has to go on from there.
+      const hasMoved = (): boolean => ![undefined, second.id].includes(networkOf(second));
+      expect(sim.runUntil(hasMoved, ONE_MS), 'the younger one gives way').to.equal(true);
+      expect([first, second].map(networkOf), 'the two become one').to.deep.equal([
+        first.id,
+        first.id,
+      ]);
+      sim.run(5_000);
+      put(sim, second, keys[1] as string, 'changed later');
+      expected.set(keys[1] as string, 'changed later');
+      for (const [key, value] of expected) expect(get(sim, first, key), key).to.equal(value);
+      for (const host of gone) sim.restart(host);
+      expectOne(sim, founder);
+      expectValues(sim, expected);
+      expect(conflicts).to.deep.equal([]);
+    });
+  }
+
+  it('gives way however many have joined it meanwhile (seed 8)', () => {
+    const { sim, conflicts } = world(8, 2, { settledMs: 0 });
+    const expected = new Map<string, string | null>(fill(sim, 30));
+    const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+    const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
+    sim.crash(second);
+    sim.run(5_000);
+    const alone = goOn(sim, first);
+    sim.run(10_000); // Who cannot decide anything sends newcomers away by then.
+    const joined = Array.from({ length: 4 }, () => {
+      const host = sim.addPeer();
+      sim.run(2_000);
+      return host;
+    });
+    const isWithIt = (host: SimulatedPeer): boolean =>
+      host.peer?.ring.state.terms?.founder === alone.id;
+    expect(joined.filter(isWithIt).length, 'newcomers').to.be.above(2);
+    const [key] = [...expected.keys()] as [string];
+    put(sim, joined.find(isWithIt) as SimulatedPeer, key, 'changed');
+    expected.set(key, 'changed');
+    sim.restart(second);
+    expectOne(sim, founder);
+    expectValues(sim, expected);
+    expect(conflicts).to.deep.equal([]);
+  });
+
+  for (const seed of [1, 2]) {
+    it(`refuses reads of keys without a copy, and lets their changes win (seed ${seed})`, () => {
+      const { sim, conflicts } = world(seed, 8, {
+        replicas: { deletedMs: 4_000, repairMs: 2_000 },
+      });
+      const expected = new Map<string, string | null>(fill(sim, 40));
+      const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+      const [last, ...gone] = sim.members.toReversed() as [SimulatedPeer, ...SimulatedPeer[]];
+      for (const host of gone) sim.crash(host);
+      sim.run(15_000);
+      const alone = goOn(sim, last);
+      const read = (key: string) => sim.await(alone, { type: 'get', key, isLocal: false }).type;
+      const unknown = [...expected.keys()].filter(key => read(key) === 'noMajority');
+      expect(unknown.length).to.be.within(6, 34);
+      for (const [key, value] of expected) {
+        if (!unknown.includes(key)) expect(get(sim, alone, key), key).to.equal(value);
+      }
+      expect(alone.peer?.keeper?.awaited()).to.include({ reason: 'no-copy', share: 0 });
+      const changed = unknown.slice(0, 6);
+      const replaced = changed.map(key => ({ key, theirs: expected.get(key) }));
+      changed.forEach((key, i) => expected.set(key, i % 2 ? null : 'new'));
+      for (const key of changed) put(sim, alone, key, expected.get(key) ?? null);
+      sim.run(20_000); // Other deletions are forgotten by then.
+      for (const key of changed) expect(get(sim, alone, key), key).to.equal(expected.get(key));
+      for (const host of gone) sim.restart(host);
+      expectOne(sim, founder);
+      expectValues(sim, expected);
+      expect(conflicts.map(({ key, theirs }) => ({ key, theirs }))).to.have.deep.members(replaced);
+    });
+  }
+
+  it('keeps the changes of a visitor that was left without any replica (seed 9)', () => {
+    const sim = new Simulation({ seed: 9, slotCount: 16 });
+    const all = Array.from({ length: 6 }, () => {
+      const host = sim.addPeer({ role: 'auto' });
+      sim.run(700);
+      return host;
+    });
+    const expected = new Map<string, string | null>(fill(sim, 20));
+    sim.run(5_000);
+    const [last, ...gone] = all.toReversed() as [SimulatedPeer, ...SimulatedPeer[]];
+    const founder = last.peer?.ring.state.terms?.founder as PeerId;
+    for (const host of gone) sim.crash(host);
+    sim.run(10_000);
+    expect(last.peer?.keeper?.awaited().share).to.equal(1);
+    const alone = goOn(sim, last);
+    [...expected.keys()].forEach((key, i) => expected.set(key, i % 2 ? null : 'new'));
+    for (const [key, value] of expected) put(sim, alone, key, value);
+    for (const host of gone) sim.restart(host);
+    expectOne(sim, founder);
+    expectValues(sim, expected);
+  });
+
+  it('tells every peer who is missing, and takes the copies of all that are left (seed 3)', () => {
+    const { sim } = world(3, 8);
+    const expected = fill(sim, 40);
+    const owners = sim.members[0]?.peer?.keeper?.slot(0)?.view.owners ?? [];
+    const gone = sim.members.filter(({ id }) => owners.slice(0, 3).includes(id));
+    for (const host of gone) sim.crash(host);
+    sim.run(15_000);
+    for (const { id, peer } of sim.members) {
+      expect(peer?.keeper?.awaited().peers, id).to.have.members(gone.map(host => host.id));
+    }
+    const outsider = sim.members.find(({ id }) => !owners.includes(id)) as SimulatedPeer;
+    const alone = goOn(sim, outsider);
+    for (const [key, value] of expected) expect(get(sim, alone, key), key).to.equal(value);
+  });
+
+  it('gives a place to peers of another network that return together (seed 4)', () => {
+    const { sim } = world(4, 5);
+    const expected = new Map<string, string | null>(fill(sim, 20));
+    const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+    const all = [...sim.members];
+    const last = all.at(-1) as SimulatedPeer;
+    for (const host of all.slice(0, -1)) sim.crash(host);
+    sim.run(10_000);
+    put(sim, goOn(sim, last), 'key-0', 'alone');
+    expected.set('key-0', 'alone');
+    sim.crash(last);
+    sim.run(5_000);
+    for (const host of all) sim.restart(host);
+    expectOne(sim, founder);
+    expectValues(sim, expected);
+  });
+
+  for (const degree of seeds([4, 3, 5])) {
+    it(`loses nothing that either side has confirmed, whoever goes on, and when (degree ${degree})`, () => {
+      const seeds = Array.from({ length: 8 }, (_, i) => i + 1);
+      expect(seeds.filter(seed => storm(seed, degree)).length, 'storms').to.be.above(3);
+    });
+  }
+});
+
+/**
+ * Half of a few peers vanish, some of the others go on, all write, and come back one after the other. False when
+ * enough were left.
+ */
+function storm(seed: number, degree: number): boolean {
+  const replicas = { deletedMs: 4_000, repairMs: 2_000 };
+  const { sim, conflicts } = world(seed, 2 + (seed % 4), { replicas }, degree);
+  const { random } = sim;
+  const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
+  const keys = Array.from({ length: 10 }, (_, i) => `key-${i}`);
+  /** What each key may have in the end: the last that was confirmed, and what may have been written since. */
+  const expected = new Map(keys.map(key => [key, new Set<string | null>([null])]));
+  let count = 0;
+  const write = (host: SimulatedPeer): void => {
+    const key = random.pick(keys);
+    const value = `${++count}`;
+    const result = sim.await(host, { type: 'put', key, value: bytes(value) }, 2_500);
+    if (result.type === 'written') expected.set(key, new Set([value]));
+    else expected.get(key)?.add(value);
+  };
+  for (let i = 0; i < 20; i++) write(random.pick(sim.members));
+  const all = [...sim.members];
+  const gone = random.sample(all, Math.ceil(all.length / 2));
+  for (const host of gone) sim.crash(host, random.pick(['lost', 'prefix'] as const));
+  sim.run(random.between(2_000, 6_000));
+  const isStuck = (host: SimulatedPeer): boolean => (host.peer?.keeper?.awaited().share ?? 0) > 0;
+  if (!all.some(isStuck)) return false; // Nobody would go on.
+  const next: SimulatedPeer[] = [];
+  for (const host of all) {
+    if (gone.includes(host) || !isStuck(host) || (next.length > 0 && random.next() < 0.4)) continue;
+    next.push(goOn(sim, host));
+  }
+  // Where several go on, each for itself, they have to find each other before they see the same.
+  const founderOf = ({ peer }: SimulatedPeer) => peer?.ring.state.terms?.founder;
+  const isOne = (): boolean => {
+    const [one, ...others] = new Set(next.map(founderOf));
+    return others.length === 0 && one !== undefined && one !== founder;
+  };
+  expect(sim.runUntil(isOne, ONE_MS), 'those that go on become one').to.equal(true);
+  sim.run(3_000);
+  for (let i = 0; i < 12; i++) write(random.pick(next));
+  sim.run(random.between(0, 20_000));
+  for (const host of gone) {
+    sim.restart(host);
+    sim.run(random.between(0, 4_000));
+  }
+  expectOne(sim, founder);
+  sim.run(3_000);
+  for (const [key, may] of expected) {
+    const value = get(sim, random.pick(sim.members), key);
+    const isTold = conflicts.some(one => one.key === key);
+    if (!isTold) expect([...may], `${key} (seed ${seed})`).to.include(value);
+  }
+  return true;
+}

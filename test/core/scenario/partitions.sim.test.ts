@@ -1,0 +1,209 @@
+import { expect } from 'chai';
+import {
+  PARTITION_ITEMS_MAX,
+  partitionKey,
+  toElement,
+  WHOLE,
+} from '../../../src/core/replication/content/sort-key.ts';
+import { digestOfItems } from '../../../src/core/replication/content/partition-index.ts';
+import type { ElementRange } from '../../../src/core/replication/content/partition-key.ts';
+import type {
+  RangeQuery,
+  RangeResult,
+} from '../../../src/core/replication/content/partition-reader.ts';
+import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
+import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
+import type { CommitItem } from '../../../src/core/transaction/transaction-contract.ts';
+import { anyone, bytes, grow } from './helpers.ts';
+
+const ROOM = partitionKey('room');
+
+type Rows = Extract<RangeResult, { type: 'rows' }>;
+
+function keyOf(sortKey: string): string {
+  return ROOM + toElement(sortKey);
+}
+
+function write(sortKey: string, value: string | null): CommitItem {
+  return { key: keyOf(sortKey), base: null, value: value === null ? null : bytes(value) };
+}
+
+function queryOf(range: ElementRange, options: Partial<RangeQuery> = {}): RangeQuery {
+  return { partition: ROOM, range, isReverse: false, countMax: 1_000, ...options };
+}
+
+function read(sim: Simulation, host: SimulatedPeer, query: RangeQuery): Rows {
+  const result = sim.await(host, { type: 'getRange', ...query });
+  if (result.type !== 'rows') throw new Error(`the range cannot be read: ${result.type}`);
+  return result;
+}
+
+function readOf({ range }: RangeQuery, { rows }: Pick<Rows, 'rows'>): CommitItem {
+  const ranges = [{ ...range, content: digestOfItems(rows) }];
+  return { key: ROOM, base: 0, ranges, value: undefined };
+}
+
+function fill(sim: Simulation, sortKeys: readonly string[]): void {
+  const items = sortKeys.map(sortKey => write(sortKey, sortKey));
+  for (let from = 0; from < items.length; from += 250) {
+    const op = { type: 'commit', items: items.slice(from, from + 250), attempt: 0 } as const;
+    expect(sim.await(anyone(sim), op).type).to.equal('committed');
+  }
+}
+
+/** What a peer makes of a message that knows of sets, and of no other partitions. */
+function asEarlierRelease(message: PeerMessage): PeerMessage {
+  if (message.type !== 'route.forward') return message;
+  const { payload } = message;
+  if (payload.type === 'replica.readRange') {
+    return { ...message, payload: { type: 'later.question' } } as unknown as PeerMessage;
+  }
+  if (payload.type !== 'transaction.prepare') return message;
+  const items = payload.plan.items.map(item => {
+    const known = { ...item };
+    delete known.ranges;
+    return known;
+  });
+  return { ...message, payload: { ...payload, plan: { ...payload.plan, items } } };
+}
+
+describe('partitions (simulated)', function () {
+  this.timeout(120_000);
+
+  it('are read in portions where they do not fit into one message, in both directions', () => {
+    const config = { replicas: { portionItemsMax: 7, portionBytes: 100_000 } };
+    const sim = grow(5, { seed: 1, config });
+    const sortKeys = Array.from({ length: 30 }, (_, i) => String(i).padStart(2, '0'));
+    fill(sim, sortKeys);
+    sim.await(anyone(sim), { type: 'put', key: keyOf('12'), value: null });
+    const left = sortKeys.filter(key => key !== '12');
+    for (const host of sim.members) {
+      for (const isReverse of [false, true]) {
+        const expected = (isReverse ? left.toReversed() : left).map(keyOf);
+        for (const countMax of [1, 7, 20, 100]) {
+          const { rows } = read(sim, host, queryOf(WHOLE, { isReverse, countMax }));
+          expect(rows.map(({ key }) => key)).to.deep.equal(expected.slice(0, countMax));
+        }
+      }
+    }
+  });
+
+  it('are told as a snapshot only where nobody is writing', () => {
+    const sim = grow(6, { seed: 2 });
+    fill(sim, ['a', 'b', 'c']);
+    sim.run(1_000);
+    const [host, writer] = sim.members as [SimulatedPeer, SimulatedPeer];
+    const query = queryOf({ from: 'a', to: 'c' });
+    expect(read(sim, host, query)).to.include({ isSnapshot: true });
+    let isStopped = false;
+    const writeOn = (): void => {
+      if (isStopped) return;
+      sim.call(writer, { type: 'put', key: keyOf('b'), value: bytes('x') }, writeOn);
+    };
+    writeOn();
+    const found = Array.from({ length: 40 }, () => read(sim, host, query).isSnapshot);
+    isStopped = true;
+    expect(found).to.include(false);
+  });
+
+  it('let no phantom in: each of many transactions counts the rows of all before it', () => {
+    const sim = grow(8, { seed: 4 });
+    fill(sim, ['a', 'z']);
+    const query = queryOf({ from: 'b', to: 'c' });
+    const sizes: number[] = [];
+    let [openCount, conflictCount] = [sim.members.length, 0];
+    const attemptOf = (host: SimulatedPeer, sortKey: string, attempt: number): void => {
+      sim.call(host, { type: 'getRange', ...query }, found => {
+        if (found.type !== 'rows') throw new Error(`cannot read: ${found.type}`);
+        const items = [readOf(query, found), write(sortKey, 'x')];
+        sim.call(host, { type: 'commit', items, attempt }, ({ type }) => {
+          expect(type).to.be.oneOf(['committed', 'conflict']);
+          if (type === 'committed') {
+            sizes.push(found.rows.length);
+            openCount -= 1;
+            return;
+          }
+          conflictCount += 1;
+          sim.after(sim.random.between(0, 100), () => attemptOf(host, sortKey, attempt + 1));
+        });
+      });
+    };
+    sim.members.forEach((host, i) => attemptOf(host, `b${i}`, 0));
+    sim.runUntil(() => openCount === 0, 30_000);
+    expect(sizes).to.have.members(sim.members.map((_, i) => i));
+    expect(conflictCount, 'nobody was ever in the way: too mild a test').to.be.above(0);
+  });
+
+  it('do not hold up who writes outside of a range that is read', () => {
+    const sim = grow(6, { seed: 5 });
+    const [reader, ...writers] = sim.members as [SimulatedPeer, ...SimulatedPeer[]];
+    const query = queryOf({ from: 'b', to: 'c' });
+    for (const host of sim.members) read(sim, host, query); // Now all know who the owners are.
+    let readCount = 0;
+    const readOn = (): void => {
+      const items = [readOf(query, { rows: [] })];
+      sim.call(reader, { type: 'commit', items, attempt: 0 }, ({ type }) => {
+        expect(type).to.equal('committed');
+        if (++readCount < 30) readOn();
+      });
+    };
+    readOn();
+    let refusedCount = 0;
+    writers.forEach((host, i) => {
+      const writeOn = (left: number): void => {
+        if (left === 0) return;
+        const items = [write(`${'ad'[i % 2]}${i}`, String(left))];
+        sim.call(host, { type: 'commit', items, attempt: 0 }, ({ type }) => {
+          refusedCount += Number(type !== 'committed');
+          writeOn(left - 1);
+        });
+      };
+      writeOn(20);
+    });
+    sim.run(10_000);
+    expect([readCount, refusedCount]).to.deep.equal([30, 0]);
+  });
+
+  it('are read and locked while one of four owners is of an earlier release, and refused with more', () => {
+    const earlier = new Set<string>();
+    const sim = grow(4, {
+      seed: 7,
+      tamper: (_, to, message) => (earlier.has(to) ? asEarlierRelease(message) : message),
+    });
+    const [host, ...others] = sim.members as [SimulatedPeer, ...SimulatedPeer[]];
+    fill(sim, ['a', 'b']);
+    earlier.add(others[0]?.id ?? '');
+    const query = queryOf(WHOLE);
+    const found = read(sim, host, query);
+    expect(found.rows).to.have.length(2);
+    const add = (sortKey: string): string => {
+      const items = [readOf(query, found), write(sortKey, '1')];
+      return sim.await(host, { type: 'commit', items, attempt: 0 }).type;
+    };
+    expect(add('c')).to.equal('committed');
+    expect(add('d'), 'the range has changed').to.equal('conflict');
+    earlier.add(others[1]?.id ?? '');
+    expect(sim.await(host, { type: 'getRange', ...query }).type).to.equal('noMajority');
+    expect(sim.await(host, { type: 'put', key: keyOf('d'), value: bytes('1') }).type).to.equal(
+      'written',
+    );
+    expect(add('e')).to.equal('conflict');
+  });
+
+  it('take no more than 10,000 items, but changes of those that are there', () => {
+    const sim = grow(4, { seed: 6 });
+    const sortKeys = Array.from({ length: PARTITION_ITEMS_MAX - 1 }, (_, i) => `row-${i}`);
+    fill(sim, sortKeys);
+    const commit = (...items: CommitItem[]): string =>
+      sim.await(anyone(sim), { type: 'commit', items, attempt: 0 }).type;
+    expect(commit(write('x', '1'), write('y', '1')), 'two too many').to.equal('full');
+    expect(commit(write('x', '1'))).to.equal('committed');
+    const put = (sortKey: string): string =>
+      sim.await(anyone(sim), { type: 'put', key: keyOf(sortKey), value: bytes('1') }).type;
+    sim.run(500); // Writers that are under way do not count.
+    expect(put('y')).to.equal('full');
+    expect(put('x')).to.equal('written');
+    sim.run(500); // Until the decision has freed the lock: a bare commit is not repeated.
+    expect(commit(write('x', null), write('y', '1')), 'one for another').to.equal('committed');
+  });
+});

@@ -1,0 +1,155 @@
+import { expect } from 'chai';
+import type { AcceptedEnd } from '../../../src/core/replication/locks/plan.ts';
+import type { Ballot, View } from '../../../src/core/replication/views/view.ts';
+import {
+  ballotOf,
+  HandmadeReplicas,
+  itemOf,
+  slotRecord,
+  viewOf,
+} from '../replication/handmade-replicas.ts';
+import { idOf, outcomeOf, planOf, prepareOf, voteOf } from './handmade-plans.ts';
+
+const VIEW = viewOf(3, 'X B C');
+const KEY = new HandmadeReplicas().keyIn(0);
+const ID = idOf(1);
+const PLAN = planOf([VIEW], [{ key: KEY, base: 4 }]);
+
+/** X owns the first cell of the transaction’s home. */
+function world(view: View = VIEW, parts: Parameters<typeof slotRecord>[2] = {}): HandmadeReplicas {
+  const slots = [slotRecord(0, view, { cells: { 0: 'holding' }, ...parts })];
+  return new HandmadeReplicas().add('X', { slots, items: [itemOf(KEY, 4)] });
+}
+
+function claim(own: HandmadeReplicas, ballot: Ballot) {
+  const message = { type: 'transaction.claim', id: ID, plan: PLAN, ballot } as const;
+  return own.ask('X', message, 'transaction.claimOk');
+}
+
+function accept(own: HandmadeReplicas, end: AcceptedEnd) {
+  const message = { type: 'transaction.accept', id: ID, plan: PLAN, end } as const;
+  return own.ask('X', message, 'transaction.acceptOk');
+}
+
+const committed = outcomeOf(PLAN, ID, [5]);
+const aborted = outcomeOf(PLAN, ID, null);
+
+describe('Acceptor', () => {
+  it('tells whoever claims a transaction how its cells have voted', () => {
+    const own = world();
+    own.throwAt('X', prepareOf(ID, PLAN), 'M');
+    const { promised, cells, accepted } = claim(own, ballotOf(1, 'B'));
+    expect(promised).to.deep.equal(ballotOf(1, 'B'));
+    expect(cells).to.deep.equal([{ epoch: 3, votes: [voteOf([0], 4)] }]);
+    expect(accepted).to.equal(null);
+  });
+
+  it('votes no for good when it has not voted by then, also if it was waiting for a lock', () => {
+    const own = world();
+    const plan = planOf([VIEW], [{ key: KEY, base: 4 }], 1);
+    own.throwAt('X', prepareOf(idOf(2), PLAN), 'M');
+    own.throwAt('X', prepareOf(ID, plan), 'M');
+    expect(own.takeAll('M', 'transaction.vote')).to.have.length(1);
+    expect(claim(own, ballotOf(1, 'B')).cells[0]?.votes).to.deep.equal([voteOf([0], null)]);
+    const { outcome } = { outcome: outcomeOf(PLAN, idOf(2), null) };
+    own.ask('X', { type: 'transaction.decide', id: idOf(2), outcome }, 'transaction.decideOk');
+    own.restart('X');
+    own.throwAt('X', prepareOf(ID, plan), 'M');
+    for (const { payload } of own.takeAll('M', 'transaction.vote')) {
+      expect(payload.votes).to.deep.equal([voteOf([0], null)]);
+    }
+    expect(own.keeper('X').parts.locks.isWriteLocked(KEY)).to.equal(false);
+  });
+
+  it('follows the highest ballot, and keeps what it has promised and accepted over a crash', () => {
+    const own = world();
+    const end = { ballot: ballotOf(2, 'B'), outcome: committed };
+    claim(own, end.ballot);
+    expect(accept(own, { ballot: null, outcome: aborted }).promised).to.deep.equal(end.ballot);
+    const said = accept(own, end);
+    expect([said.promised, said.epoch, said.replicas]).to.deep.equal([end.ballot, 3, [0]]);
+    own.restart('X');
+    expect(claim(own, ballotOf(1, 'C'))).to.deep.include({ promised: end.ballot, cells: [] });
+    expect(claim(own, ballotOf(3, 'C')).accepted).to.deep.equal(end);
+    expect(accept(own, end).replicas, 'by now somebody else leads').to.deep.equal([]);
+  });
+
+  it('accepts what the manager wants as long as nobody leads', () => {
+    const own = world();
+    const end = { ballot: null, outcome: committed };
+    expect(accept(own, end).replicas).to.deep.equal([0]);
+    expect(claim(own, ballotOf(1, 'B')).accepted).to.deep.equal(end);
+  });
+
+  it('says nothing for cells that are frozen or learning, and names newer views', () => {
+    const proposal = { owners: VIEW.owners, since: VIEW.since };
+    const ballot = ballotOf(5, 'B');
+    const frozen = { promised: ballot, accepted: { ballot, proposal } };
+    for (const parts of [frozen, { cells: { 0: 'learning' } }] as const) {
+      const own = world(VIEW, parts);
+      const of = { id: ID, plan: PLAN };
+      const end = { ballot: null, outcome: aborted };
+      expect(own.answers('X', { type: 'transaction.claim', ...of, ballot })).to.equal(false);
+      expect(own.answers('X', { type: 'transaction.accept', ...of, end })).to.equal(false);
+    }
+    const without = world(VIEW, { cells: {} });
+    expect(claim(without, ballotOf(1, 'B')).cells).to.deep.equal([]);
+    expect(accept(without, { ballot: null, outcome: aborted }).replicas).to.deep.equal([]);
+    const next = viewOf(4, 'D B C', [4, 1, 1]);
+    const { cells, newer } = claim(world(next, { cells: {} }), ballotOf(1, 'B'));
+    expect([cells, newer]).to.deep.equal([[], [{ slots: [[0, 0]], view: next }]]);
+  });
+
+  it('answers a prepare and a claim that met a frozen cell as soon as the view has changed', () => {
+    const ballot = ballotOf(5, 'B');
+    const proposal = { owners: VIEW.owners, since: VIEW.since };
+    const own = world(VIEW, { promised: ballot, accepted: { ballot, proposal } });
+    own.throwAt('X', prepareOf(ID, PLAN), 'M');
+    own.answers('X', { type: 'transaction.claim', id: ID, plan: PLAN, ballot });
+    const claimed = () =>
+      own.answered.filter(({ answer }) => answer.type === 'transaction.claimOk');
+    own.transactions('X').onSlotsChanged();
+    expect([own.takeAll('M', 'transaction.moved'), claimed()]).to.deep.equal([[], []]);
+
+    const view = { ...VIEW, epoch: VIEW.epoch + 1 };
+    own.throwAt('X', { type: 'view.chosen', groups: [{ slots: [[0, 0]], view, before: VIEW }] });
+    own.transactions('X').onSlotsChanged();
+    const newer = [{ slots: [[0, 0]], view }];
+    expect(own.take('M', 'transaction.moved').payload.newer).to.deep.equal(newer);
+    expect(claimed().map(({ answer }) => answer)).to.deep.equal([
+      {
+        type: 'transaction.claimOk',
+        promised: ballot,
+        cells: [{ epoch: view.epoch, votes: [voteOf([0], null)] }],
+        accepted: null,
+        newer,
+      },
+    ]);
+  });
+
+  it('has not agreed in an epoch in which it was never asked', () => {
+    const own = world(viewOf(4, 'X B D', [1, 1, 4]));
+    expect(claim(own, ballotOf(1, 'B')).cells).to.deep.equal([
+      { epoch: 4, votes: [voteOf([0], null)] },
+    ]);
+  });
+
+  it('says how it ended where that is known, and nothing where its record is damaged', () => {
+    const own = world();
+    own.throwAt('X', prepareOf(ID, PLAN), 'M');
+    const message = {
+      type: 'transaction.claim',
+      id: ID,
+      plan: PLAN,
+      ballot: ballotOf(1, 'B'),
+    } as const;
+    own.ask(
+      'X',
+      { type: 'transaction.decide', id: ID, outcome: committed },
+      'transaction.decideOk',
+    );
+    expect(own.ask('X', message, 'transaction.ended').outcome).to.deep.equal(committed);
+    own.restart('X', [{ table: 'transactions', key: 'part 1 1 M' }]);
+    expect(own.answers('X', message)).to.equal(false);
+  });
+});

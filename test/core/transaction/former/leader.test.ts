@@ -1,0 +1,105 @@
+import { expect } from 'chai';
+import type { Vote } from '../../../../src/core/replication/locks/plan.ts';
+import type { TransactionLeadOk } from '../../../../src/core/transaction/transaction-message.ts';
+import { ballotOf, type Question } from '../../replication/handmade-replicas.ts';
+import { ID, leading, PLAN } from './handmade-former.ts';
+import { outcomeOf, voteOf } from '../handmade-plans.ts';
+
+function promise(
+  { payload }: Question<'transaction.lead'>,
+  accepted: TransactionLeadOk['accepted'] = [],
+): TransactionLeadOk {
+  return { type: 'transaction.leadOk', promised: payload.ballot, accepted, outcome: null };
+}
+
+function accepted({ payload }: Question<'transaction.propose'>) {
+  return { type: 'transaction.proposeOk', promised: payload.ballot, outcome: null } as const;
+}
+
+/** What is proposed, by replica. */
+function proposed(votes: readonly Vote[]): (number | null)[] {
+  const counters: (number | null)[] = [];
+  for (const { replicas, counter } of votes) {
+    for (const replica of replicas) counters[replica] = counter;
+  }
+  return counters;
+}
+
+describe('FormerLeader', () => {
+  it('proposes what may be chosen, and *no* for the rest', () => {
+    const world = leading();
+    const ask = world.take('B', 'transaction.lead');
+    ask.answer(promise(ask, [{ ballot: null, votes: [voteOf([2], 3)] }]));
+    const question = world.take('C', 'transaction.propose');
+    expect(proposed(question.payload.votes)).to.deep.equal([0, null, 3]);
+    world.run(1);
+    question.answer(accepted(question));
+    world.run(1);
+    const { outcome } = world.take('C', 'transaction.decide').payload;
+    expect(outcome).to.deep.equal(outcomeOf(PLAN, ID, [5]));
+  });
+
+  it('takes of several proposals that were accepted the one of the highest ballot', () => {
+    const world = leading();
+    const ask = world.take('B', 'transaction.lead');
+    ask.answer(
+      promise(ask, [
+        { ballot: ballotOf(1, 'B'), votes: [voteOf([0, 1], null)] },
+        { ballot: null, votes: [voteOf([2], 4)] },
+      ]),
+    );
+    expect(proposed(world.take('B', 'transaction.propose').payload.votes)).to.deep.equal([
+      null,
+      null,
+      4,
+    ]);
+  });
+
+  it('decides nothing on its own word', () => {
+    const world = leading();
+    world.take('B', 'transaction.lead').answer(null);
+    world.run(1_600);
+    expect(world.takeAll('B', 'transaction.propose')).to.deep.equal([]);
+    expect(world.takeAll('B', 'transaction.decide')).to.deep.equal([]);
+    expect(world.waitFor('B', 'transaction.lead').payload.ballot.counter).to.equal(2);
+  });
+
+  it('gives way to a higher ballot, and comes back above it after a pause', () => {
+    const world = leading();
+    for (const peer of ['B', 'C']) {
+      const highest = { promised: ballotOf(7, 'C'), accepted: [], outcome: null };
+      world.take(peer, 'transaction.lead').answer({ type: 'transaction.leadOk', ...highest });
+    }
+    expect(world.takeAll('B', 'transaction.lead')).to.deep.equal([]);
+    const sinceMs = world.nowMs;
+    expect(world.waitFor('B', 'transaction.lead').payload.ballot.counter).to.equal(8);
+    expect(world.nowMs - sinceMs).to.be.above(50);
+  });
+
+  it('tells what others know already, whatever the votes are', () => {
+    const world = leading();
+    const outcome = outcomeOf(PLAN, ID, null);
+    const ask = world.take('B', 'transaction.lead');
+    ask.answer({ ...promise(ask), outcome });
+    world.run(1);
+    expect(world.take('C', 'transaction.decide').payload.outcome).to.deep.equal(outcome);
+  });
+
+  it('forgets a transaction that somebody knows to be settled, and decides nothing', () => {
+    const world = leading();
+    world.take('B', 'transaction.lead').answer({ type: 'transaction.settled' });
+    world.run(1);
+    expect(world.takeAll('C', 'transaction.decide')).to.deep.equal([]);
+    expect(world.transactions('X').leftovers()).to.deep.equal([]);
+  });
+
+  it('does not count a promise of the first phase for the second, nor one that comes late', () => {
+    const world = leading();
+    const [first, second] = ['B', 'C'].map(peer => world.take(peer, 'transaction.lead'));
+    first!.answer(promise(first!));
+    second!.answer(promise(second!));
+    world.run(1);
+    expect(world.takeAll('B', 'transaction.decide')).to.deep.equal([]);
+    expect(world.takeAll('B', 'transaction.propose')).to.have.length(1);
+  });
+});

@@ -1,0 +1,61 @@
+import { expect } from 'chai';
+import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
+import {
+  replicaFaults,
+  transactionFaults,
+  type SimulatedPeer,
+  type Simulation,
+} from '../../../src/simulation/index.ts';
+import type {
+  CommitItem,
+  CommitResult,
+} from '../../../src/core/transaction/transaction-contract.ts';
+import { bytes } from '../scenario/helpers.ts';
+
+/** Locks of a manager that is gone are old after some seconds; then others end what it had begun. */
+const END_MS = 60_000;
+
+/** The type of what a message brings, if it is routed; else its own. */
+export function typeOf(message: PeerMessage): string {
+  return 'payload' in message && message.payload !== null && typeof message.payload === 'object'
+    ? String((message.payload as { type?: unknown }).type)
+    : message.type;
+}
+
+/** What a transaction would commit that has read these keys and writes some of them. */
+export function readAll(
+  sim: Simulation,
+  host: SimulatedPeer,
+  keys: readonly string[],
+  written: Readonly<Record<string, string>>,
+): CommitItem[] {
+  return keys.map(key => {
+    const found = sim.await(host, { type: 'get', key, isLocal: false });
+    if (found.type !== 'value') throw new Error(`get ${key}: ${found.type}`);
+    const text = written[key];
+    const value = text === undefined ? undefined : bytes(text);
+    return { key, base: found.base, wasAbsent: found.value === null, value };
+  });
+}
+
+/** Begins a commit, and gives where its result will be. */
+export function commit(
+  sim: Simulation,
+  host: SimulatedPeer,
+  items: readonly CommitItem[],
+  attempt = 0,
+): { result: CommitResult['type'] | null } {
+  const call: { result: CommitResult['type'] | null } = { result: null };
+  sim.call(host, { type: 'commit', items, attempt }, result => {
+    call.result = result.type as CommitResult['type'];
+  });
+  return call;
+}
+
+/** Lets time pass until nobody has anything of a transaction any more, and all replicas are equal. */
+export function finish(sim: Simulation): void {
+  const faults = (): string[] => [...transactionFaults(sim), ...replicaFaults(sim)];
+  const untilMs = sim.nowMs + END_MS;
+  while (faults().length > 0 && sim.nowMs < untilMs) sim.run(200);
+  expect(faults(), `after ${END_MS} ms`).to.deep.equal([]);
+}

@@ -1,0 +1,133 @@
+import { expect } from 'chai';
+import type { AcceptedEnd } from '../../../src/core/replication/locks/plan.ts';
+import type { TransactionClaimOk } from '../../../src/core/transaction/transaction-message.ts';
+import {
+  ballotOf,
+  HandmadeReplicas,
+  slotRecord,
+  viewOf,
+  type Question,
+} from '../replication/handmade-replicas.ts';
+import { idOf, outcomeOf, planOf, prepareOf, voteOf } from './handmade-plans.ts';
+
+const VIEW = viewOf(3, 'X B C');
+const ID = idOf(1);
+const KEY = new HandmadeReplicas().keyIn(0);
+const PLAN = planOf([VIEW], [{ key: KEY, base: 4 }]);
+
+/** X leads, because the manager is gone; it has agreed itself. */
+function begin(): HandmadeReplicas {
+  const slots = [slotRecord(0, VIEW, { cells: { 0: 'holding' } })];
+  const world = new HandmadeReplicas().add('X', { slots }).add('M');
+  world.crash('M');
+  world.throwAt('X', prepareOf(ID, PLAN), 'M');
+  world.run(500);
+  return world;
+}
+
+/** The asker’s ballot is promised, and this cell has voted so. */
+function promise(
+  { payload }: Question<'transaction.claim'>,
+  replica: number,
+  counter: number | null,
+  accepted: AcceptedEnd | null = null,
+  epoch = 3,
+): TransactionClaimOk {
+  const cells = [{ epoch, votes: [voteOf([replica], counter)] }];
+  const { ballot: promised } = payload;
+  return { type: 'transaction.claimOk', promised, cells, accepted, newer: [] };
+}
+
+/** What is proposed to B, which accepts it; then everybody is told. */
+function proposed(world: HandmadeReplicas): AcceptedEnd {
+  world.run(1);
+  const { payload, answer } = world.take('B', 'transaction.accept');
+  const { ballot: promised } = payload.end;
+  answer({ type: 'transaction.acceptOk', promised, epoch: 3, replicas: [1], newer: [] });
+  world.run(1);
+  expect(world.take('C', 'transaction.decide').payload.outcome).to.deep.equal(payload.end.outcome);
+  return payload.end;
+}
+
+const committed = outcomeOf(PLAN, ID, [5]);
+const aborted = outcomeOf(PLAN, ID, null);
+
+describe('Leader', () => {
+  it('commits what all have agreed to that it hears of: that may be known already', () => {
+    const world = begin();
+    const ask = world.take('B', 'transaction.claim');
+    ask.answer(promise(ask, 1, 2));
+    expect(proposed(world).outcome).to.deep.equal(committed);
+  });
+
+  it('aborts what one of them has refused', () => {
+    const world = begin();
+    const ask = world.take('B', 'transaction.claim');
+    ask.answer(promise(ask, 1, null));
+    expect(proposed(world).outcome).to.deep.equal(aborted);
+  });
+
+  it('takes what the home has accepted, whatever the votes are', () => {
+    const world = begin();
+    const ask = world.take('B', 'transaction.claim');
+    ask.answer(promise(ask, 1, 2, { ballot: null, outcome: aborted }));
+    expect(proposed(world).outcome).to.deep.equal(aborted);
+  });
+
+  it('decides nothing without a majority of one epoch', () => {
+    const world = begin();
+    const ask = world.take('B', 'transaction.claim');
+    ask.answer(promise(ask, 1, 2, null, 2));
+    world.take('C', 'transaction.claim').answer(null);
+    world.run(1_600);
+    expect(world.takeAll('B', 'transaction.accept')).to.deep.equal([]);
+    expect(world.waitFor('B', 'transaction.claim').payload.ballot.counter).to.equal(2);
+  });
+
+  it('asks those who own the cells by now', () => {
+    const world = begin();
+    const ask = world.take('B', 'transaction.claim');
+    const view = viewOf(4, 'D B E', [4, 1, 4]);
+    const newer = [{ slots: [[0, 0]] as [number, number][], view }];
+    ask.answer({ ...promise(ask, 1, 2), cells: [], newer });
+    world.run(1);
+    for (const [replica, peer] of [
+      [0, 'D'],
+      [2, 'E'],
+    ] as const) {
+      const again = world.take(peer, 'transaction.claim');
+      again.answer(promise(again, replica, 4, null, 4));
+    }
+    world.run(1);
+    expect(world.take('D', 'transaction.accept').payload.end.outcome.isCommitted).to.equal(true);
+  });
+
+  it('gives way to a higher ballot, and comes back above it after a pause', () => {
+    const world = begin();
+    for (const peer of ['B', 'C']) {
+      const { answer } = world.take(peer, 'transaction.claim');
+      const promised = ballotOf(7, 'C');
+      answer({ type: 'transaction.claimOk', promised, cells: [], accepted: null, newer: [] });
+    }
+    expect(world.takeAll('B', 'transaction.claim')).to.deep.equal([]);
+    const sinceMs = world.nowMs;
+    expect(world.waitFor('B', 'transaction.claim').payload.ballot.counter).to.equal(8);
+    expect(world.nowMs - sinceMs).to.be.above(50);
+  });
+
+  it('tells what others know already, whatever the votes are', () => {
+    const world = begin();
+    const { answer } = world.take('B', 'transaction.claim');
+    answer({ type: 'transaction.ended', outcome: aborted });
+    world.run(1);
+    expect(world.take('C', 'transaction.decide').payload.outcome).to.deep.equal(aborted);
+  });
+
+  it('forgets a transaction that somebody knows to be settled, and decides nothing', () => {
+    const world = begin();
+    world.take('B', 'transaction.claim').answer({ type: 'transaction.settled' });
+    world.run(1);
+    expect(world.takeAll('C', 'transaction.decide')).to.deep.equal([]);
+    expect(world.transactions('X').leftovers()).to.deep.equal([]);
+  });
+});

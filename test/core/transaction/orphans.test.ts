@@ -1,0 +1,92 @@
+import { expect } from 'chai';
+import type { Plan } from '../../../src/core/replication/locks/plan.ts';
+import { HandmadeReplicas, slotRecord, viewOf } from '../replication/handmade-replicas.ts';
+import { formerPlanOf, partOf } from './former/handmade-former.ts';
+import { idOf, outcomeOf, planOf, prepareOf } from './handmade-plans.ts';
+
+const VIEW = viewOf(3, 'X B C');
+const empty = new HandmadeReplicas();
+
+/** Writes the first or another key of the slot that X has a cell of. */
+function plan(index = 0): Plan {
+  return { ...planOf([VIEW], [{ key: empty.keyIn(0, index) }]), home: 0 };
+}
+
+function owner(): HandmadeReplicas {
+  return new HandmadeReplicas().add('X', {
+    slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' } })],
+  });
+}
+
+describe('Orphans', () => {
+  it('has a manager that has come back end what it began, though it has forgotten it', () => {
+    const world = owner().add('M');
+    world.throwAt('X', prepareOf(idOf(1), plan()), 'M');
+    world.restart('M');
+    const { from, payload } = world.waitFor('B', 'transaction.claim');
+    expect([from, payload.id]).to.deep.equal(['M', idOf(1)]);
+  });
+
+  it('does not take the time that a lock lay in the store for that of a commit', () => {
+    const world = owner();
+    const id = idOf(1);
+    world.restart('X', [], partOf(id, plan()));
+    const outcome = outcomeOf(plan(), id, null);
+    world.ask('X', { type: 'transaction.decide', id, outcome }, 'transaction.decideOk');
+    const of = { manager: id.manager, incarnation: 1, floor: 2, settled: [] };
+    world.ask('X', { type: 'transaction.forget', of }, 'transaction.forgetOk');
+    world.throwAt('X', prepareOf(idOf(2), plan(1)), 'M');
+    expect(world.waitFor('M', 'transaction.resolve').payload.id).to.deep.equal(idOf(2));
+  });
+
+  it('tells others soon how one ended whose manager is gone, however slow commits have been', () => {
+    const world = owner();
+    const decide = (counter: number): void => {
+      const id = idOf(counter);
+      const outcome = outcomeOf(plan(), id, null);
+      world.ask(
+        'X',
+        { type: 'transaction.decide', id, outcome, plan: plan() },
+        'transaction.decideOk',
+      );
+    };
+    for (const counter of [1, 2]) {
+      world.throwAt('X', prepareOf(idOf(counter), plan()), 'M');
+      world.run(counter === 1 ? 3_900 : 0);
+      decide(counter);
+    }
+    world.waitFor('M', 'transaction.resolve').answer(null);
+    const { payload } = world.waitFor('B', 'transaction.decide');
+    expect(payload.id.manager).to.equal('M');
+  });
+
+  it('takes over soon from a silent manager without a link, however slow commits have been', () => {
+    const world = owner();
+    const id = idOf(1);
+    world.throwAt('X', prepareOf(id, plan()), 'M');
+    world.run(2_000);
+    const outcome = outcomeOf(plan(), id, null);
+    world.ask('X', { type: 'transaction.decide', id, outcome }, 'transaction.decideOk');
+    const of = { manager: id.manager, incarnation: 1, floor: 2, settled: [] };
+    world.ask('X', { type: 'transaction.forget', of }, 'transaction.forgetOk');
+    world.throwAt('X', prepareOf(idOf(2), plan(1)), 'M');
+    world.gone.add(id.manager);
+    world.run(9_000);
+    expect(world.waitFor('B', 'transaction.claim').payload.id).to.deep.equal(idOf(2));
+  });
+
+  it('asks those who decide one of an earlier release, and leads by its rules when none is there', () => {
+    const items = [{ key: empty.keyIn(0), group: 1 }, { key: empty.keyIn(1) }];
+    const former = formerPlanOf([viewOf(3, 'D E F'), VIEW], items);
+    const world = owner();
+    world.restart('X', [], partOf(idOf(1), former));
+    for (const manager of ['D', 'E', 'F']) {
+      const asked = world.waitFor(manager, 'transaction.resolve');
+      expect(world.takeAll('D', 'transaction.lead')).to.deep.equal([]);
+      asked.answer(null);
+    }
+    const { payload } = world.waitFor('D', 'transaction.lead');
+    expect(payload.plan).to.deep.equal(former);
+    expect(world.questions.map(({ payload }) => payload.type)).to.not.include('transaction.claim');
+  });
+});

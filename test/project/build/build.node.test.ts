@@ -1,0 +1,249 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { dirname, join, posix } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { expect } from 'chai';
+import { ROOT } from '../../support/runner/files.ts';
+import { Page } from '../../system/signaling/clients.ts';
+import { withLab } from '../../system/tabs/harness.ts';
+import { COLLECTIONS, REACT, RELEASED, TYPED } from './consumers.ts';
+import { overBudget, type EntryName, type Size } from '../../../scripts/build/sizes.ts';
+
+const BUILD_MS = 5 * 60_000;
+
+/** The files that are served as they are. */
+const READY_FILES = [
+  'elements.js',
+  'streams.js',
+  'files.js',
+  'worker.js',
+  'site.html',
+  'site-worker.js',
+].map(name => `dist/tabring-${name}`);
+
+function run(args: readonly string[], cwd: string, env: NodeJS.ProcessEnv = {}) {
+  const options = { cwd, env: { ...process.env, ...env }, timeout: BUILD_MS } as const;
+  return spawnSync(process.execPath, [...args], { ...options, encoding: 'utf8' });
+}
+
+function binaryOf(name: string, path: string): string {
+  return join(dirname(createRequire(import.meta.url).resolve(`${name}/package.json`)), path);
+}
+
+describe('the build', () => {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'tabring-build-')));
+  const clone = join(folder, 'clone');
+  const dist = join(clone, 'dist');
+
+  /** What npm runs after `npm install`, called in this folder. */
+  const prepare = (calledIn: string) =>
+    run(['scripts/build/prepare.mjs'], clone, { INIT_CWD: calledIn });
+
+  /** An application that has installed the package, and the types of one version of React or none. */
+  function makeConsumer(name: string, react: string | null): string {
+    const consumer = join(folder, name);
+    const modules = join(consumer, 'node_modules');
+    mkdirSync(join(modules, '@types'), { recursive: true });
+    const installed = readdirSync(join(ROOT, 'node_modules'));
+    for (const each of installed.filter(each => !['@types', 'react'].includes(each))) {
+      symlinkSync(join(ROOT, 'node_modules', each), join(modules, each));
+    }
+    const types = ['trusted-types', ...(react === null ? [] : [react])];
+    for (const each of types) {
+      const target = join(modules, '@types', each === react ? 'react' : each);
+      symlinkSync(join(ROOT, 'node_modules/@types', each), target);
+    }
+    // Not linked: TypeScript would look for React beside the original.
+    cpSync(join(dist, 'types'), join(modules, 'tabring/dist/types'), { recursive: true });
+    cpSync(join(ROOT, 'package.json'), join(modules, 'tabring/package.json'));
+    writeFileSync(join(consumer, 'package.json'), '{ "type": "module" }');
+    writeFileSync(join(consumer, 'released.ts'), RELEASED);
+    writeFileSync(join(consumer, 'typed.ts'), TYPED);
+    writeFileSync(join(consumer, 'collections.ts'), COLLECTIONS);
+    writeFileSync(join(consumer, 'react.tsx'), REACT);
+    return consumer;
+  }
+
+  before(() => {
+    mkdirSync(clone);
+    for (const name of readdirSync(ROOT)) {
+      if (name === 'node_modules') symlinkSync(join(ROOT, name), join(clone, name), 'dir');
+      else if (name !== 'dist' && name !== '.git') {
+        cpSync(join(ROOT, name), join(clone, name), { recursive: true });
+      }
+    }
+    expect(prepare(clone).status).to.equal(0);
+    expect(existsSync(dist), 'built by `npm install` in a clone').to.equal(false);
+    // As when an application installs the package from a git address.
+    const { status, stderr, stdout } = prepare(folder);
+    expect(status, `${stdout}\n${stderr}`).to.equal(0);
+  });
+
+  after(() => rmSync(folder, { recursive: true, force: true }));
+
+  it('writes the sizes of its entry points, within their budgets', () => {
+    const text = readFileSync(join(dist, 'sizes.json'), 'utf8');
+    const sizes = JSON.parse(text) as Record<EntryName, Size>;
+    expect(overBudget(sizes)).to.deep.equal([]);
+    expect(sizes.elements.brotli).to.be.above(sizes.library.brotli);
+  });
+
+  it('leaves nothing but the declared dependencies to the application', () => {
+    const manifest = readFileSync(join(ROOT, 'package.json'), 'utf8');
+    const { dependencies, peerDependencies } = JSON.parse(manifest) as Record<
+      'dependencies' | 'peerDependencies',
+      Record<string, string>
+    >;
+    const files = readdirSync(dist, { recursive: true, encoding: 'utf8' });
+    const code = files.filter(name => /^(?!tabring-)([\w-]+|chunks.*)\.js$/.test(name));
+    expect(code).to.have.length.above(3);
+    const imports = code.flatMap(name =>
+      [
+        ...readFileSync(join(dist, name), 'utf8').matchAll(/^import\b.*["']([^."'][^"']*)["'];$/gm),
+      ].map(([, from]) => from ?? ''),
+    );
+    const names = new Set(imports.map(name => name.split('/', name[0] === '@' ? 2 : 1).join('/')));
+    expect(Object.keys({ ...dependencies, ...peerDependencies })).to.include.members([...names]);
+  });
+
+  it('needs no new entry in the import map of a page that loads collections', () => {
+    const files = new Set(['collections.js']);
+    const names = new Set<string>();
+    for (const file of files) {
+      const code = readFileSync(join(dist, file), 'utf8');
+      for (const [, from = ''] of code.matchAll(/^import\b.*["']([^"']+)["'];$/gm)) {
+        if (from.startsWith('.')) files.add(posix.join(posix.dirname(file), from));
+        else names.add(from);
+      }
+    }
+    expect([...names]).to.deep.equal(['valibot']);
+  });
+
+  describe('the package', () => {
+    let files: string[];
+    const read = (file: string): string => readFileSync(join(clone, file), 'utf8');
+
+    before(() => {
+      const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
+      const shell = process.platform === 'win32';
+      const { status, stdout, stderr } = spawnSync('npm', args, {
+        cwd: clone,
+        encoding: 'utf8',
+        shell,
+      });
+      expect(status, stderr).to.equal(0);
+      const [packed] = JSON.parse(stdout) as [{ files: { path: string }[] }];
+      files = packed.files.map(({ path }) => path);
+    });
+
+    /** The entry points and commands, and all files that they import. */
+    function reachable(): string[] {
+      const { exports, bin } = JSON.parse(read('package.json')) as {
+        exports: Record<string, string | Record<string, string>>;
+        bin: Record<string, string>;
+      };
+      const entries = Object.values(exports).flatMap(entry =>
+        typeof entry === 'string' ? [] : Object.values(entry),
+      );
+      const found = new Set(entries.map(entry => posix.normalize(entry)));
+      for (const file of found) {
+        for (const [, path] of read(file).matchAll(
+          /(?:from |import ?\(?)['"](\.\.?\/[^'"]+)\.js['"]/g,
+        )) {
+          found.add(
+            posix.join(posix.dirname(file), path + (file.endsWith('.d.ts') ? '.d.ts' : '.js')),
+          );
+        }
+      }
+      return [...found, ...Object.values(bin)];
+    }
+
+    it('has the entry points, the commands, the manual and the pictures of the README', () => {
+      const pictures = [...read('README.md').matchAll(/!\[[^\]]*\]\((?!https?:)([^)]+)\)/g)];
+      expect(files).to.include.members([
+        ...reachable(),
+        ...pictures.map(([, path]) => path),
+        ...readdirSync(join(dist, 'member'))
+          .filter(name => name.includes('.'))
+          .map(name => `dist/member/${name}`),
+        ...READY_FILES,
+        ...['dist/tabring-elements.licenses.md', 'dist/tabring-streams.licenses.md'],
+        ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/api.md', 'signaling/README.md'],
+      ]);
+    });
+
+    it('has nothing else: no sources, tests, demo, source maps or unused declarations', () => {
+      const used = new Set([...reachable(), ...READY_FILES]);
+      // npm runs `prepare` when an application installs the unpacked folder.
+      const allowed =
+        /\.(md|png)$|^dist\/member\/|^(LICENSE|package\.json|scripts\/build\/prepare\.mjs)$/;
+      expect(files.filter(file => !used.has(file) && !allowed.test(file))).to.deep.equal([]);
+    });
+  });
+
+  for (const [resolution, react] of [
+    ['bundler', 'react'],
+    ['nodenext', 'react-18'],
+    ['bundler', null],
+  ] as const) {
+    it(`has types for a consumer with ${resolution} and ${react ?? 'without React'}`, () => {
+      const consumer = makeConsumer(`${resolution}-${react}`, react);
+      const module = resolution === 'bundler' ? 'esnext' : resolution;
+      const files = [
+        'released.ts',
+        'typed.ts',
+        'collections.ts',
+        ...(react === null ? [] : ['react.tsx']),
+      ];
+      const { status, stdout } = run(
+        [
+          binaryOf('typescript', 'bin/tsc'),
+          ...['--noEmit', '--strict', '--target', 'es2022', '--lib', 'es2023,dom,dom.iterable'],
+          ...['--module', module, '--moduleResolution', resolution, '--types', ''],
+          ...['--jsx', 'react-jsx', ...files],
+        ],
+        consumer,
+      );
+      expect(stdout).to.equal('');
+      expect(status).to.equal(0);
+    });
+  }
+
+  it('has the signaling server as a command that needs nothing but Node', async () => {
+    const command = join(folder, 'tabring-signaling.mjs');
+    cpSync(join(dist, 'tabring-signaling.js'), command);
+    const child = spawn(process.execPath, [command, '--port', '0'], { cwd: folder });
+    try {
+      const [line] = (await once(child.stdout, 'data')) as [Buffer];
+      const url = /http:\S+/.exec(line.toString())?.[0] ?? '';
+      const server = { url, port: Number(new URL(url).port), close: () => Promise.resolve() };
+      const page = await Page.open(server, 'newcomer');
+      expect(await page.introduce()).to.include({ protocol: 1, type: 'wait' });
+      page.socket.close();
+    } finally {
+      child.kill();
+    }
+  });
+
+  it('has a demo that needs no address of its own', () =>
+    withLab({ folder: clone }, async lab => {
+      const browser = await lab.launch();
+      const tab = await browser.openTab('/dist/demo/');
+      await tab.waitFor(() => customElements.get('tab-ring') !== undefined);
+      await tab.waitFor(() => [...document.styleSheets].some(sheet => sheet.cssRules.length > 0));
+    }));
+});

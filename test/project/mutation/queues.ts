@@ -1,0 +1,35 @@
+import type { Area } from './mutant.ts';
+
+/** What makes a message take effect exactly once. (src/services/queues) */
+export const queuesArea: Area = {
+  name: 'queues',
+  tests: ['test/services/queues/exactly-once.test.ts'],
+  mutants: [
+    {
+      name: 'queue-blind-send',
+      file: 'src/services/queues/sending/store-segments.ts',
+      source: `if (before.last >= segment.number) return`,
+      replacement: `if (false) return`,
+      why: 'A sender that repeats its segment brings back messages that have been consumed.',
+    },
+    {
+      name: 'queue-acknowledgement-in-own-commit',
+      file: 'src/services/queues/consuming/transact-runner.ts',
+      source: `return this.#runHandlers(tx, plan.write(tx), run);`,
+      replacement: `return Promise.resolve()
+        .then(() => lane.settings.ring.transaction(own => this.#runHandlers(own, plan, run)))
+        .then(() => plan.write(tx));`,
+      why: 'A consumer that dies between the two commits leaves a message whose effect is stored.',
+    },
+    {
+      name: 'queue-no-stamp-check',
+      file: 'src/services/queues/consuming/tenure.ts',
+      source: `await this.place.row.commit(this.#known, guarded, options);`,
+      replacement: `await this.#settings.ring.transaction(async tx => {
+      const { head, result } = await guarded(tx);
+      return { isCommitted: true, head: this.place.row.put(tx, head), version: undefined, result };
+    }, options);`,
+      why: 'A consumer that was replaced commits a message that its successor has handled.',
+    },
+  ],
+};

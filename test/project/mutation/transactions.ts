@@ -1,0 +1,311 @@
+import type { Area, Mutant } from './mutant.ts';
+
+const participants: readonly Mutant[] = [
+  {
+    name: 'votes-in-an-epoch-that-is-over',
+    file: 'src/core/transaction/participant.ts',
+    source: `if (!cells || !isSameEpoch(cells.slot.view, view) || cells.slot.view.isClosed) return [];`,
+    replacement: `if (!cells || cells.slot.view.isClosed) return [];`,
+    why: 'A majority is made of cells of two groups that need not meet.',
+  },
+  {
+    name: 'validates-the-new-version',
+    file: 'src/core/transaction/participant.ts',
+    source: `return counter <= base && !(wasAbsent === true && isThere);`,
+    replacement: `return counter <= base + 1 && !(wasAbsent === true && isThere);`,
+    why: 'Two that have read the same both write: the first is lost.',
+  },
+  {
+    name: 'takes-a-floor-for-a-version',
+    file: 'src/core/transaction/participant.ts',
+    source: `return counter <= base && !(wasAbsent === true && isThere);`,
+    replacement: `return counter <= base;`,
+    why: 'Who has read that there is nothing overwrites what has come since.',
+  },
+  {
+    name: 'agrees-without-a-lock',
+    file: 'src/core/transaction/participant.ts',
+    source: `    locks.lock(part, number);
+`,
+    replacement: ``,
+    why: 'The next one is agreed to as well.',
+  },
+  {
+    name: 'waits-for-those-before-it',
+    file: 'src/core/transaction/participant.ts',
+    source: `comparePriorities(prepare, rival) > 0`,
+    replacement: `comparePriorities(prepare, rival) !== 0`,
+    why: 'Two wait for each other.',
+  },
+  {
+    name: 'acknowledges-without-the-value',
+    file: 'src/core/transaction/participant.ts',
+    source: `    this.#fetch(key, version, isBatch, out);
+    return false;`,
+    replacement: `    return true;`,
+    why: 'Everything is forgotten, and one replica has never got it.',
+  },
+  {
+    name: 'withdraws-for-others',
+    file: 'src/core/transaction/participant.ts',
+    source: `if (cast.length === 0 || !cast.every(one => replicas.includes(one))) return;`,
+    replacement: `if (cast.length === 0) return;`,
+    why: 'New cells were made of those that had agreed: a majority may agree yet.',
+  },
+  {
+    name: 'damaged-vote-cast-again',
+    file: 'src/core/transaction/transaction-records.ts',
+    source: `areVotesLost: damagedParts.length > 0 || isAnyUnknown,`,
+    replacement: `areVotesLost: isAnyUnknown,`,
+    why: 'A cell votes for two transactions that have read the same.',
+  },
+];
+
+/** What belongs to the data of a slot, and goes with it. */
+const locks: readonly Mutant[] = [
+  {
+    name: 'read-locks-let-writers-in',
+    file: 'src/core/replication/locks/lock-table.ts',
+    source: `if (!isRead || isWrite(part, number)) rivals.add(part);`,
+    replacement: `if (isWrite(part, number)) rivals.add(part);`,
+    why: 'Two that each read what the other writes both commit: write skew.',
+  },
+  {
+    name: 'reads-do-not-wait-for-locks',
+    file: 'src/core/replication/content/content-server.ts',
+    source: `if (locks.isWriteLocked(read.key)) {`,
+    replacement: `if (locks.waitingCount < 0) {`,
+    why: 'What was committed is not seen by who reads next.',
+  },
+  {
+    name: 'new-owner-without-locks',
+    file: 'src/core/replication/content/learner.ts',
+    source: `const written = pending.flatMap(of => locks.adopt(slot, of, out.now));`,
+    replacement: `const written = pending.flatMap(() => []);`,
+    why: 'A vote is forgotten with its owner, and another one given.',
+  },
+  {
+    name: 'old-owner-keeps-locks-to-itself',
+    file: 'src/core/replication/content/content-server.ts',
+    source: `.pendingIn(slot)`,
+    replacement: `.pendingIn(-1 - slot)`,
+    why: 'A vote is forgotten with its owner, and another one given.',
+  },
+  {
+    name: 'new-owner-not-told-of-commits',
+    file: 'src/core/replication/locks/lock-table.ts',
+    source: `for (const { id, plan, outcome: end } of this.#ended.get(slot) ?? []) {`,
+    replacement: `for (const { id, plan, outcome: end } of this.#ended.get(-1 - slot) ?? []) {`,
+    why: 'Whoever leads hears of no end, and of votes that are forgotten: it aborts what was committed.',
+  },
+  {
+    name: 'large-locks-never-told',
+    file: 'src/core/replication/content/content-server.ts',
+    source: `if (index > 0) continue;`,
+    replacement: `continue;`,
+    why: 'Large values that are locked for long keep a slot from its new owner.',
+  },
+  {
+    name: 'new-cells-have-refused-everything',
+    file: 'src/core/replication/content/learner.ts',
+    source: `      inheritVotes(locks, placement, { slot: known, own, told });
+`,
+    replacement: ``,
+    why: 'What all have agreed to is aborted by whoever leads when two of them are replaced.',
+  },
+  {
+    name: 'new-cells-have-agreed-where-one-has',
+    file: 'src/core/replication/locks/cast-votes.ts',
+    source: `    if (counter === null) return null;
+`,
+    replacement: `    if (counter === null) continue;
+`,
+    why: 'What most have refused is committed by whoever leads later.',
+  },
+  {
+    name: 'promises-stay-behind',
+    file: 'src/core/replication/locks/lock-table.ts',
+    source: `        ...(led.has(part) && promised && { promised }),
+`,
+    replacement: ``,
+    why: 'A new owner accepts what a majority has promised to refuse.',
+  },
+  {
+    name: 'accepted-ends-stay-behind',
+    file: 'src/core/replication/locks/lock-table.ts',
+    source: `        ...(led.has(part) && accepted && { accepted }),
+`,
+    replacement: ``,
+    why: 'Whoever leads after two changes of the view decides anew.',
+  },
+  {
+    name: 'settled-transactions-stay-behind',
+    file: 'src/core/transaction/transactions.ts',
+    source: `        for (const of of answer.runs) this.#noteSettled(of);
+`,
+    replacement: ``,
+    why: 'A new owner locks, or refuses, what is long over.',
+  },
+];
+
+/** How transactions end. */
+const managers: readonly Mutant[] = [
+  {
+    name: 'commits-what-most-have-agreed-to',
+    file: 'src/core/transaction/tally.ts',
+    source: `if (yesCount === degree) return { counter };`,
+    replacement: `if (yesCount >= majority) return { counter };`,
+    why: 'Whoever leads hears of the refusal, and aborts it.',
+  },
+  {
+    name: 'aborts-what-half-have-refused',
+    file: 'src/core/transaction/tally.ts',
+    source: `return cast - yesCount >= majority ? { counter: null } : null;`,
+    replacement: `return 2 * (cast - yesCount) >= degree ? { counter: null } : null;`,
+    why: 'New cells are made of the others, and whoever leads commits it.',
+  },
+  {
+    name: 'agrees-on-different-versions',
+    file: 'src/core/replication/locks/cast-votes.ts',
+    source: `    if (agreed !== null && own !== agreed) return null;
+`,
+    replacement: ``,
+    why: 'Replicas that do not agree on what there is get one version twice.',
+  },
+  {
+    name: 'blind-write-after-the-highest',
+    file: 'src/core/transaction/tally.ts',
+    source: `for (const entry of counts) if (entry[1] > most[1]) most = entry;`,
+    replacement: `for (const [counter, n] of counts) most = [Math.max(most[0], counter), most[1] + n];`,
+    why: 'Replicas that do not agree on what there is get one version twice.',
+  },
+  {
+    name: 'abort-without-leading',
+    file: 'src/core/transaction/manager.ts',
+    source: `    if (!this.#leader.isFree(id, out.now)) return;
+    log.add('lead', null, out.now);`,
+    replacement: `    const items = plan.items.map(({ key }) => ({ key, version: null }));
+    if (id.counter > 0) return this.#decide(running, { isCommitted: false, items }, out);
+    log.add('lead', null, out.now);`,
+    why: 'The manager calls aborted what others find committed.',
+  },
+  {
+    name: 'leader-ignores-what-was-accepted',
+    file: 'src/core/transaction/leader.ts',
+    source: `this.propose(this.#accepted?.outcome ?? outcomeHeard(id, plan, votes));`,
+    replacement: `this.propose(outcomeHeard(id, plan, votes));`,
+    why: 'What the caller was told to be committed is aborted.',
+  },
+  {
+    name: 'leader-heeds-the-lowest-ballot',
+    file: 'src/core/transaction/leader.ts',
+    source: `compareBallots(accepted.ballot, this.#accepted.ballot) > 0);`,
+    replacement: `compareBallots(accepted.ballot, this.#accepted.ballot) < 0);`,
+    why: 'A leader undoes what the one before has decided.',
+  },
+  {
+    name: 'counts-cells-of-two-epochs',
+    file: 'src/core/transaction/owner-round.ts',
+    source: `        const ofEpoch = ofItem.get(epoch) ?? new Map<number, number | null>();
+        ofItem.set(epoch, ofEpoch);`,
+    replacement: `        const ofEpoch = ofItem.get(0) ?? new Map<number, number | null>();
+        ofItem.set(0, ofEpoch);`,
+    why: 'One of them is made of the other: together they are no majority of anything.',
+  },
+  {
+    name: 'lower-ballot-promised',
+    file: 'src/core/transaction/acceptor.ts',
+    source: `if (isHome && before && compareBallots(ballot, before.promised) < 0) {`,
+    replacement: `if (isHome && before && before.votes.size < 0) {`,
+    why: 'Two leaders hear of nothing that the other wants, and decide differently.',
+  },
+  {
+    name: 'lower-ballot-accepted',
+    file: 'src/core/transaction/acceptor.ts',
+    source: `if (compareBallots(end.ballot, part.promised) < 0) {`,
+    replacement: `if (part.votes.size < 0) {`,
+    why: 'Two leaders decide differently.',
+  },
+  {
+    name: 'answers-while-its-view-is-changed',
+    file: 'src/core/transaction/active-cells.ts',
+    source: `if (!isOfLineage(slot, view) || slot.accepted) return null;`,
+    replacement: `if (!isOfLineage(slot, view)) return null;`,
+    why: 'The owners to come have asked already, and never hear of what it votes, promises or accepts.',
+  },
+  {
+    name: 'forgets-without-a-floor',
+    file: 'src/core/transaction/ledger.ts',
+    source: `return run !== undefined && (counter < run.floor || run.settled.has(counter));`,
+    replacement: `return run !== undefined && run.settled.has(-counter);`,
+    why: 'A prepare that comes late locks for ever, or is decided anew.',
+  },
+  {
+    name: 'settled-in-different-epochs',
+    file: 'src/core/transaction/settler.ts',
+    source: `return first >= view.epoch && epochs.every(epoch => epoch === first);`,
+    replacement: `return first >= 0;`,
+    why: 'An owner to come still learns the lock from one that has not heard.',
+  },
+  {
+    name: 'snapshot-not-compared',
+    file: 'src/core/transaction/client.ts',
+    source: `isSame &&= found?.isAbsent === wasAbsent && found.base === base;`,
+    replacement: `isSame &&= found !== undefined;`,
+    why: 'What was read at different times is taken for one moment.',
+  },
+];
+
+export const transactionsArea: Area = {
+  name: 'transactions',
+  tests: [
+    'test/core/transaction/tally.test.ts',
+    'test/core/transaction/ledger.test.ts',
+    'test/core/replication/locks/lock-table.test.ts',
+    'test/core/replication/locks/inherited-votes.test.ts',
+    'test/core/transaction/acceptor.test.ts',
+    'test/core/transaction/participant.test.ts',
+    'test/core/transaction/leader.test.ts',
+    'test/core/transaction/leader-hears.test.ts',
+    'test/core/transaction/manager.test.ts',
+    'test/core/transaction/settler.test.ts',
+    'test/core/transaction/orphans.test.ts',
+    'test/core/transaction/client.test.ts',
+    'test/core/transaction/handover.test.ts',
+    'test/core/transaction/new-owners.test.ts',
+    'test/core/transaction/commit.sim.test.ts',
+    'test/simulation/transaction-storms.sim.test.ts',
+  ],
+  mutants: [...participants, ...locks, ...managers],
+};
+
+/** Seen to do harm in few of all orders only: whoever tries them must find it. */
+export const commitOrdersArea: Area = {
+  name: 'commit-orders',
+  tests: ['test/simulation/commit-orders.sim.test.ts'],
+  mutants: [
+    {
+      name: 'refusal-forgotten',
+      file: 'src/core/transaction/acceptor.ts',
+      source: `      for (const vote of allVotes(missed)) castVote(kept.votes, vote);
+`,
+      replacement: ``,
+      why: 'An owner that a leader has heard refuse agrees later: the manager commits what was aborted.',
+    },
+    {
+      name: 'answer-from-memory',
+      file: 'src/core/transaction/transactions.ts',
+      source: `    this.#flush();
+    const { trail, request } = from;`,
+      replacement: `    const { trail, request } = from;`,
+      why: 'After a crash it accepts what it has promised a leader to refuse.',
+    },
+    {
+      name: 'vote-before-it-is-durable',
+      file: 'src/core/transaction/transaction-message.ts',
+      source: `return isAnswer || type === 'transaction.vote' ? 'durable' : 'none';`,
+      replacement: `return isAnswer ? 'durable' : 'none';`,
+      why: 'A crash takes the lock, and the vote is counted.',
+    },
+  ],
+};

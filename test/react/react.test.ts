@@ -1,0 +1,229 @@
+import { expect } from 'chai';
+import { createElement, StrictMode, useState, type ReactNode } from 'react';
+import { createRoot, type Root } from 'react-dom/client';
+import { Presence, UndoManager } from '../../src/services/collections/index.ts';
+import { Tabring } from '../../src/index.ts';
+import {
+  usePresence,
+  useRing,
+  useRow,
+  useRows,
+  useSearch,
+  useUndo,
+} from '../../src/react/index.ts';
+import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.ts';
+import { MemoryStore } from '../services/collections/memory-store.ts';
+import { task, tasksOf, until } from '../services/collections/tasks.ts';
+
+describe('the hooks for React', () => {
+  let root: Root | undefined;
+  let page: HTMLElement;
+
+  function show(component: () => ReactNode): void {
+    page = document.body.appendChild(document.createElement('main'));
+    root = createRoot(page);
+    root.render(createElement(StrictMode, null, createElement(component)));
+  }
+
+  const isShown = (text: string): Promise<void> =>
+    until(
+      () => page.textContent === text,
+      () => `not “${text}” but “${page.textContent}”`,
+    );
+
+  afterEach(() => {
+    root?.unmount();
+    page.remove();
+  });
+
+  it('show the rows of a query that is made anew each time, and stop with their component', async () => {
+    const store = new MemoryStore();
+    const tasks = tasksOf(store);
+    await tasks.insert(task('a'));
+    await tasks.insert(task('b', { owner: 'bob' }));
+    let setOwner: (owner: string) => void = () => {};
+    let drawCount = 0;
+    show(() => {
+      const [owner, set] = useState('ann');
+      setOwner = set;
+      drawCount += 1;
+      const { rows, isLoading, error } = useRows(tasks.where({ owner }), { size: 2 });
+      const { row } = useRow(tasks, 'a');
+      if (error !== null) return String(error);
+      return `${isLoading ? 'loading' : rows.map(({ id }) => id).join()} ${row?.title ?? ''}`;
+    });
+    await isShown('a Task a');
+    await tasks.insert(task('c'));
+    await isShown('a,c Task a');
+    await tasks.update('a', { title: 'Other' });
+    await isShown('a,c Other');
+    setOwner('bob');
+    await isShown('b Other');
+    expect(drawCount).to.be.below(40);
+    root?.unmount();
+    expect(store.observerCount, 'the collection observes its schema and reunions').to.equal(2);
+  });
+
+  it('keep rows and their identity while a larger page loads', async () => {
+    const tasks = tasksOf(new MemoryStore());
+    await tasks.insertAll(['a', 'b', 'c'].map(id => task(id)));
+    let setSize: (size: number) => void = () => {};
+    const firsts: unknown[] = [];
+    show(() => {
+      const [size, set] = useState(2);
+      setSize = set;
+      const { rows, hasMore } = useRows(tasks.where({}), { size });
+      if (firsts.length + rows.length > 0) firsts.push(rows[0]);
+      return `${rows.map(({ done }) => done).join()} ${hasMore} ${useRow(tasks, undefined).isLoading}`;
+    });
+    await isShown('false,false true false');
+    setSize(3);
+    await isShown('false,false,false false false');
+    await tasks.update('b', { done: true });
+    await isShown('false,true,false false false');
+    expect(new Set(firsts).size).to.equal(1);
+  });
+
+  it('never show the ring or the hits of another secret', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    const accounts = { ann: tasksOf(new MemoryStore()), bob: tasksOf(new MemoryStore()) };
+    await accounts.ann.insert(task('a'));
+    const secrets = new Map<Tabring, string>();
+    const drawn = new Set<string>();
+    let signIn: (secret: 'bob') => void = () => {};
+    show(() => {
+      const [secret, set] = useState<'ann' | 'bob'>('ann');
+      signIn = set;
+      const { ring } = useRing({ network, secret, store: 'memory', onObstacle: () => {} });
+      if (ring && !secrets.has(ring)) secrets.set(ring, secret);
+      const { rows } = useSearch(accounts[secret], 'task');
+      drawn.add(`${secret} ${rows.length}`);
+      return `${ring && secrets.get(ring)} ${rows.length}`;
+    });
+    await isShown('ann 1');
+    signIn('bob');
+    await isShown('bob 0');
+    expect(drawn).not.to.include('bob 1');
+  });
+
+  it('show why there are no rows', async () => {
+    const tasks = tasksOf(new MemoryStore());
+    show(() => String(useRows(tasks.where({ title: 'x' })).error));
+    await until(
+      () => page.textContent.includes('no index of tasks serves this query'),
+      () => page.textContent,
+    );
+  });
+
+  it('show what a search finds, and what there is to undo', async () => {
+    const store = new MemoryStore();
+    const [tasks, undo] = [tasksOf(store), new UndoManager(store)];
+    let setText: (text: string) => void = () => {};
+    show(() => {
+      const [text, set] = useState('');
+      setText = set;
+      const { rows } = useSearch(tasks, text);
+      const { canUndo, canRedo } = useUndo(undo);
+      const isNothing = useUndo(null).canUndo || useSearch(null, 'x').rows.length > 0;
+      return `${rows.map(({ id }) => id).join()} ${canUndo} ${canRedo} ${isNothing}`;
+    });
+    await undo.transaction(tx => tasks.in(tx).insert(task('a', { title: 'Water the plants' })));
+    await isShown(' true false false');
+    setText('plants');
+    await isShown('a true false false');
+    await undo.undo();
+    await isShown(' false true false');
+    await undo.redo();
+    await isShown('a true false false');
+    setText(' ');
+    await isShown(' true false false');
+    tasks.close();
+  });
+
+  it('show who else is here while they are mounted', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    const [here, there] = [
+      await Tabring.join({ network, store: 'memory' }),
+      await Tabring.join({ network, store: 'memory' }),
+    ];
+    const mine = new Presence(here, 'room', { name: 'Ann' });
+    const yours = new Presence(there, 'room', { name: 'Bob' });
+    const stop = yours.listen(() => {});
+    show(() => {
+      const others = usePresence(mine);
+      return `${usePresence(null).length} ${others.map(({ state }) => state.name).join()}`;
+    });
+    await isShown('0 Bob');
+    const isSeen = (count: number): Promise<void> =>
+      until(
+        () => yours.others.length === count,
+        () => `${yours.others.length} others`,
+      );
+    await isSeen(1);
+    root?.unmount();
+    await isSeen(0);
+    stop();
+    await Promise.all([here.leave({ timeoutMs: 2_000 }), there.leave({ timeoutMs: 2_000 })]);
+  });
+
+  it('wait for a ring, and then show what it has', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    const tasks = tasksOf(new MemoryStore());
+    await tasks.insert(task('a'));
+    show(() => {
+      const { ring } = useRing({ network, store: 'memory' });
+      const { rows } = useRows(ring && tasks.where({}));
+      const { row } = useRow(ring && tasks, 'a');
+      return `${rows.length} ${row?.id}`;
+    });
+    await isShown('0 undefined');
+    await isShown('1 a');
+  });
+
+  it('join a ring once for all components, and leave it with the last', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    const rings = new Set<Tabring>();
+    const Part = (): ReactNode => {
+      const { ring, error } = useRing({ network, store: 'memory' });
+      if (ring) rings.add(ring);
+      return error === null ? (ring?.status ?? 'joining') : String(error);
+    };
+    show(() => [createElement(Part, { key: 1 }), createElement(Part, { key: 2 })]);
+    await isShown('alonealone');
+    expect(rings.size).to.equal(1);
+    const [ring] = rings;
+    root?.unmount();
+    expect(ring?.status).to.equal('alone');
+    await until(
+      () => ring?.status === 'left',
+      () => 'the ring is still there',
+    );
+  });
+
+  it('join once with a store that each render creates, and follow one that is replaced', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    const stores = [new PeerMemory(), new PeerMemory()];
+    const [inline, replaced] = [new Set<Tabring>(), new Set<Tabring>()];
+    let choose: (at: number) => void = () => {};
+    show(() => {
+      const [at, set] = useState(0);
+      choose = set;
+      const a = useRing({ network: `${network}-a`, store: new PeerMemory() }).ring;
+      const b = useRing({ network: `${network}-b`, store: stores[at] }).ring;
+      if (a) inline.add(a);
+      if (b) replaced.add(b);
+      return `${a && inline.size} ${b && replaced.size}`;
+    });
+    await isShown('1 1');
+    choose(1);
+    await isShown('1 2');
+  });
+
+  it('tell why a ring cannot be joined', async () => {
+    show(() => String(useRing({ network: '' }).error));
+    await until(
+      () => page.textContent.startsWith('TabringError'),
+      () => page.textContent,
+    );
+  });
+});

@@ -1,0 +1,64 @@
+import * as v from 'valibot';
+import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
+
+export const TASK = v.object({
+  id: v.string(),
+  owner: v.string(),
+  title: v.string(),
+  due: v.string(),
+  done: v.boolean(),
+  slug: v.optional(v.string()),
+});
+
+export type Task = v.InferOutput<typeof TASK>;
+
+export const TASK_OPTIONS = {
+  row: TASK,
+  indexes: { agenda: ['owner', 'done', 'due'] },
+  unique: { slug: ['slug'] },
+  search: ['title'],
+} as const;
+
+export const tasksOf = (ring: PartitionStore) => collection(ring, 'tasks', TASK_OPTIONS);
+
+export function task(id: string, fields: Partial<Task> = {}): Task {
+  return { id, owner: 'ann', title: `Task ${id}`, due: '2026-12-24', done: false, ...fields };
+}
+
+/** The code of the error that a call ends with. */
+export async function codeOf(call: Promise<unknown> | (() => unknown)): Promise<unknown> {
+  try {
+    await (typeof call === 'function' ? call() : call);
+  } catch (error) {
+    return error instanceof Error && 'code' in error ? error.code : error;
+  }
+  return 'it did not fail';
+}
+
+export async function messageOf(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    () => 'it did not fail',
+    (error: unknown) => (error instanceof Error ? error.message : String(error)),
+  );
+}
+
+/** Resolves when the condition holds; fails with what `describe` says when it does not in time. */
+export async function until(
+  condition: () => boolean | Promise<boolean>,
+  describe: () => string,
+): Promise<void> {
+  const deadline = Date.now() + 10_000;
+  while (!(await condition())) {
+    if (Date.now() > deadline) throw new Error(describe());
+    await new Promise(resolve => setTimeout(resolve, 5));
+  }
+}
+
+/** Resolves when nobody has read anything for a while: a collection looks after its runs in the background. */
+export async function untilQuiet(store: { readonly readCount: number }): Promise<void> {
+  const QUIET_MS = 1_600; // Longer than until the first look for rows of other networks.
+  for (let before = -1; before !== store.readCount;) {
+    before = store.readCount;
+    await new Promise(resolve => setTimeout(resolve, QUIET_MS));
+  }
+}

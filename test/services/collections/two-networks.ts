@@ -1,0 +1,63 @@
+import type { PartitionStore, StoreChange } from '../../../src/services/collections/store.ts';
+import type { Random } from '../../../src/simulation/world/random.ts';
+import type { MemoryStore } from './memory-store.ts';
+
+type Observation = { begin(): void };
+
+/** A tab of a network, which may become one of another. */
+export class MovingTab implements PartitionStore {
+  #store: MemoryStore;
+  readonly #observations = new Set<Observation>();
+
+  constructor(store: MemoryStore) {
+    this.#store = store;
+  }
+
+  /** Observers are told what is there, as on a ring. */
+  moveTo(store: MemoryStore): void {
+    this.#store = store;
+    for (const observation of this.#observations) observation.begin();
+  }
+
+  partition: PartitionStore['partition'] = name => ({
+    get: (sortKey, options) => this.#store.partition(name).get(sortKey, options),
+    range: range => this.#store.partition(name).range(range),
+    observe: (range, observer) => {
+      let stop = (): void => {};
+      const tell = (changes: readonly StoreChange[]): void => observer(changes);
+      const observation = {
+        begin: () => {
+          stop();
+          stop = this.#store.partition(name).observe(range, tell);
+        },
+      };
+      observation.begin();
+      this.#observations.add(observation);
+      return () => {
+        this.#observations.delete(observation);
+        stop();
+      };
+    },
+  });
+
+  transaction: PartitionStore['transaction'] = (work, options) =>
+    this.#store.transaction(work, options);
+}
+
+/** Puts back what one network has into the one that stays, item by item, in any order; there, what is there stays. */
+export async function putBack(from: MemoryStore, into: MemoryStore, random: Random): Promise<void> {
+  const items: { readonly name: string; readonly key: string }[] = [];
+  for (const name of from.partitionNames()) {
+    const { entries } = await from.partition(name).range({ limit: 1_000 });
+    items.push(...entries.map(([key]) => ({ name, key })));
+  }
+  const order = new Map(items.map(item => [item, random.next()]));
+  for (const { name, key } of items.toSorted((a, b) => order.get(a)! - order.get(b)!)) {
+    const value = await from.partition(name).get(key);
+    await into.transaction(async tx => {
+      const partition = tx.partition(name);
+      if (value === undefined || (await partition.get(key)) !== undefined) return;
+      partition.put(key, value);
+    });
+  }
+}

@@ -1,0 +1,84 @@
+import { expect } from 'chai';
+import { openDisk, PIECE_BYTES, type Disk } from '../../../../src/services/files/disk/index.ts';
+import { Tabring } from '../../../../src/index.ts';
+import { codeOf, describeDisk, expectPiece, fileOf, pieceOf } from './conformance.ts';
+
+describe("a browser's disk", () => {
+  let ring: Tabring;
+  let prefix: string;
+
+  function newProfile(cacheBytes?: number): () => Promise<Disk> {
+    const storagePrefix = (prefix = `${crypto.randomUUID()}-`);
+    return () => openDisk({ environment: ring.environment, storagePrefix }, { cacheBytes });
+  }
+
+  async function namesIn(folder: FileSystemDirectoryHandle): Promise<string[]> {
+    const names: string[] = [];
+    for await (const name of folder.keys()) names.push(name);
+    return names;
+  }
+
+  const blobs = async (): Promise<string[]> =>
+    namesIn(await (await navigator.storage.getDirectory()).getDirectoryHandle(`${prefix}files`));
+
+  before(async () => void (ring = await Tabring.join({ network: 'disk', store: 'memory' })));
+  after(() => ring.leave());
+
+  describeDisk(newProfile);
+
+  it('is in RAM for a ring that stores nothing', async () => {
+    expect((await openDisk(ring)).isDurable).to.equal(false);
+  });
+
+  it('evicts cache that no tab uses, the oldest first', async () => {
+    const open = newProfile(4 * PIECE_BYTES);
+    const [a, b] = [await open(), await open()];
+    b.use('in use');
+    await a.create(fileOf('kept', 2 * PIECE_BYTES));
+    for (const id of ['in use', 'old', 'new', 'last']) {
+      await a.create(fileOf(id, 2 * PIECE_BYTES, 'cache'));
+    }
+    expect(a.files().map(({ id }) => id)).to.have.members(['kept', 'in use', 'new', 'last']);
+    expect(await blobs()).to.have.length(4);
+    [a, b].forEach(disk => disk.close());
+  });
+
+  it("removes the draft of a dead tab, and not a living tab's", async () => {
+    const open = newProfile();
+    const [dead, living] = [await open(), await open()];
+    await dead.draft(2 * PIECE_BYTES);
+    const draft = await living.draft();
+    for (const i of [0, 1]) await draft.append(pieceOf(i));
+    expect(await blobs()).to.have.length(2);
+    dead.close();
+    const next = await open();
+    expect(await codeOf(next.draft(1e13))).to.equal('no-space');
+    await draft.commit(fileOf('f', 0));
+    await expectPiece(next, 'f', 1, pieceOf(1));
+    expect(await blobs()).to.have.length(1);
+    [living, next].forEach(disk => disk.close());
+  });
+
+  it('is closed and deleted by Tabring.forget, and only for that secret', async () => {
+    const rings = [];
+    const disks = [];
+    for (const secret of ['one', 'another']) {
+      rings.push(await Tabring.join({ network: 'forgotten', secret }));
+      disks.push(await openDisk(rings.at(-1)!));
+      await disks.at(-1)!.create(fileOf('f', 2 * PIECE_BYTES));
+      await disks.at(-1)!.write('f', 0, pieceOf(1));
+    }
+    await Tabring.forget({ network: 'forgotten', secret: 'one' });
+    expect(await codeOf(disks[0]!.read('f', 0))).to.equal('closed');
+    await expectPiece(disks[1]!, 'f', 0, pieceOf(1));
+    const names = [
+      ...(await namesIn(await navigator.storage.getDirectory())),
+      ...(await indexedDB.databases()).map(({ name = '' }) => name),
+    ];
+    const counts = rings.map(
+      each => names.filter(name => name.startsWith(each.storagePrefix!)).length,
+    );
+    expect(counts).to.deep.equal([0, 2]);
+    await Tabring.forget({ network: 'forgotten', secret: 'another' });
+  });
+});

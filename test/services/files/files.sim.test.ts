@@ -1,0 +1,217 @@
+import { createHash } from 'node:crypto';
+import { expect } from 'chai';
+import {
+  MemoryDisk,
+  MemoryVolume,
+  openFiles,
+  type AccessRequest,
+} from '../../../src/services/files/index.ts';
+import {
+  ALONE,
+  bytesOf,
+  codeOf,
+  isSame,
+  itLong,
+  PIECE_BYTES,
+  sample,
+  simulateFiles,
+} from './world.ts';
+
+const NO_FILE = '0'.repeat(64);
+
+const sha256 = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes).digest();
+
+describe('files', () => {
+  it('of every size are read whole and in ranges by another tab', async () => {
+    const sizes = [0, 1, 2_048, 2_049, 65_536, PIECE_BYTES, PIECE_BYTES + 1, 700_000];
+    await simulateFiles(
+      2,
+      async ({ simulation, files: [alice, bob] }) => {
+        for (const size of sizes) {
+          const content = sample(size, size);
+          const { id, size: added } = await alice!.add(content);
+          expect([added, await bob!.size(id)]).to.eql([size, size]);
+          const [from, to] = [Math.floor(size / 3), Math.ceil(size * 0.9)];
+          const part = await bytesOf(bob!.read(id, { from, to }));
+          expect(isSame(part, content.subarray(from, to)), `range of ${size}`).to.equal(true);
+          const blob = await bob!.blob(id, { type: 'text/plain', to: size + 5 });
+          const whole = new Uint8Array(await simulation.external(blob.arrayBuffer()));
+          expect([isSame(whole, content), blob.type]).to.eql([true, 'text/plain']);
+          expect(await bytesOf(bob!.read(id, { from: size }))).to.have.length(0);
+          await bob!.prefetch(id);
+          expect(await bob!.has(id)).to.equal(true);
+        }
+        const sentBytes = sizes.filter(size => size > 2_048).reduce((a, b) => a + b);
+        expect(bob!.metrics().bytesIn).to.equal(sentBytes);
+      },
+      ALONE,
+    );
+  });
+
+  it('have the hash of their size and pieces as id, whatever form the data has', async () => {
+    await simulateFiles(1, async ({ files: [files] }) => {
+      const text = 'x'.repeat(PIECE_BYTES + 3);
+      const bytes = new TextEncoder().encode(`--${text}`).subarray(2);
+      const hashes = [bytes.subarray(0, PIECE_BYTES), bytes.subarray(PIECE_BYTES)].map(sha256);
+      const id = sha256(Buffer.concat([Buffer.of(0, 0, 0, 0, 0, 4, 0, 3), ...hashes]));
+      const progress: number[] = [];
+      const first = await files!.add(text, { onProgress: done => progress.push(done) });
+      expect(first.id).to.equal(id.toString('hex'));
+      expect(progress).to.eql([PIECE_BYTES, PIECE_BYTES + 3]);
+      for (const data of [bytes, bytes.slice().buffer, new Blob([text]), files!.read(first.id)]) {
+        expect(await files!.add(data)).to.eql(first);
+      }
+    });
+  });
+
+  it('refuse wrong arguments, and store nothing', async () => {
+    await simulateFiles(1, async ({ files: [given], disks: [disk] }) => {
+      const files = given!;
+      const { id } = await files.add('abc');
+      const strings = new ReadableStream({ pull: controller => controller.enqueue('text') });
+      const calls = [
+        () => files.add(7 as never),
+        () => files.add(strings),
+        () => files.add('a', { copies: 0 }),
+        () => files.add('a', { signal: 1 as never }),
+        () => files.read('abc'),
+        () => files.read(id, { from: -1 }),
+        () => files.read(id, { from: 2, to: 1 }),
+        () => files.blob(id, { from: 4 }),
+        () => files.blob(id, { holders: 'peer' as never }),
+        () => files.status(id.toUpperCase()),
+        () => files.url('../x'),
+        () => files.in(null as never),
+        () => files.pin('abc', 'name'),
+        () => openFiles(files.ring),
+        () => openFiles(files.ring, { space: NaN }),
+        () => openFiles({} as never),
+      ];
+      for (const call of calls) {
+        expect(await codeOf(call), String(call)).to.equal('invalid-argument');
+      }
+      const huge = Object.defineProperty(new Blob([]), 'size', { value: 8 * 2 ** 30 + 1 });
+      expect(await codeOf(files.add(huge))).to.equal('too-large');
+      expect(await codeOf(files.add(sample(5_000), { signal: AbortSignal.abort() }))).to.equal(
+        'aborted',
+      );
+      expect(await codeOf(files.blob(NO_FILE))).to.equal('not-found');
+      expect((await disk!.usage()).keptBytes).to.equal(0);
+    });
+  });
+
+  it('end running calls at an abort and at close, and can be opened again', async () => {
+    await simulateFiles(
+      2,
+      async ({ simulation, files: [alice, bob], volumes, disks }) => {
+        simulation.setBandwidth(alice!.ring, { uplinkKbps: 2_000 });
+        const content = sample(4 * PIECE_BYTES);
+        const { id } = await alice!.add(content);
+        const stalled = (): ReadableStream<Uint8Array> =>
+          new ReadableStream({ start: controller => controller.enqueue(content) });
+        const signal = bob!.ring.environment.timeout(500);
+        const first = [bob!.blob(id, { signal }), bob!.add(stalled(), { signal })];
+        expect(await Promise.all(first.map(call => codeOf(call)))).to.eql(['aborted', 'aborted']);
+        expect((await disks[1]!.usage()).keptBytes).to.equal(0);
+
+        const second = [bytesOf(bob!.read(id)), bob!.add(stalled())].map(call => codeOf(call));
+        await simulation.sleep(500);
+        await bob!.close();
+        const codes = await Promise.all([...second, codeOf(bob!.has(id)), codeOf(bob!.blob(id))]);
+        expect(codes).to.eql(Array(4).fill('closed'));
+
+        const again = await openFiles(bob!.ring, { disk: new MemoryDisk(volumes[1]!) });
+        expect(isSame(await bytesOf(again.read(id)), content)).to.equal(true);
+      },
+      ALONE,
+    );
+  });
+
+  itLong(
+    'are fetched only a little ahead of a slow reader, and no further after a cancel',
+    async () => {
+      await simulateFiles(
+        2,
+        async ({ simulation, files: [alice, bob] }) => {
+          const { id } = await alice!.add(sample(32 * PIECE_BYTES));
+          const reader = bob!.read(id, { from: 8 * PIECE_BYTES }).getReader();
+          (await reader.read()).value!.fill(0);
+          await simulation.sleep(15_000);
+          expect(bob!.metrics()).to.include({ bytesIn: 4 * PIECE_BYTES, pipes: 0 });
+          for (let i = 0; i < 4; i++) await reader.read();
+          await reader.cancel();
+          await simulation.sleep(5_000);
+          expect(bob!.metrics().bytesIn).to.be.below(12 * PIECE_BYTES);
+          const again = await bytesOf(
+            bob!.read(id, { from: 8 * PIECE_BYTES, to: 9 * PIECE_BYTES }),
+          );
+          expect(isSame(again, sample(9 * PIECE_BYTES).subarray(8 * PIECE_BYTES))).to.equal(true);
+        },
+        ALONE,
+      );
+    },
+  );
+
+  itLong('share one pipe, also in their hundreds', async () => {
+    await simulateFiles(2, async ({ files: [alice, bob] }) => {
+      const contents = Array.from({ length: 200 }, (_, i) => sample(100, i));
+      const added = await Promise.all(contents.map(bytes => alice!.add(bytes, { cache: true })));
+      const holders = [alice!.ring.id];
+      const read = await Promise.all(added.map(({ id }) => bytesOf(bob!.read(id, { holders }))));
+      expect(read).to.eql(contents);
+      expect(bob!.metrics().pipes).to.equal(1);
+      expect(await codeOf(bob!.blob(NO_FILE, { holders }))).to.equal('away');
+    });
+  });
+
+  it('are read on a full disk, which refuses to store them', async () => {
+    await simulateFiles(
+      2,
+      async ({ files: [alice, bob], volumes }) => {
+        const content = sample(6 * PIECE_BYTES);
+        const { id } = await alice!.add(content);
+        volumes[1]!.capacityBytes = 5 * PIECE_BYTES;
+        expect(await codeOf(bob!.add(content))).to.equal('no-space');
+        expect(await codeOf(bob!.prefetch(id))).to.equal('no-space');
+        expect(isSame(await bytesOf(bob!.read(id)), content)).to.equal(true);
+      },
+      ALONE,
+    );
+  });
+
+  it('offer no space without a lasting disk', async () => {
+    await simulateFiles(1, async ({ open, rings: [ring] }) => {
+      const files = await open({}, new MemoryVolume({ environment: ring!.environment }));
+      expect(files.space).to.equal(0);
+    });
+  });
+
+  it('go only to readers that the holder authorizes, and only for as long', async () => {
+    const [requests, allowed] = [[] as AccessRequest[], new Set(['key-1'])];
+    const files = (index: number) => ({
+      ...ALONE.files,
+      prove: () => `key-${index}`,
+      authorize: (request: AccessRequest) =>
+        requests.push(request) > 0 && allowed.has(request.proof!),
+    });
+    await simulateFiles(
+      3,
+      async ({ simulation, files: [alice, bob, eve] }) => {
+        const { id } = await alice!.add(sample(8 * PIECE_BYTES));
+        expect(await codeOf(eve!.blob(id))).to.equal('denied');
+        expect(await codeOf(bob!.blob(id, { to: 1 }))).to.equal('ok');
+        const holder = alice!.ring.id;
+        expect(requests.at(-1)).to.include({ id, holder, reader: bob!.ring.id, proof: 'key-1' });
+        expect(new Set(requests.map(({ nonce }) => nonce)).size).to.equal(requests.length);
+
+        alice!.ring.configure({ uploadKbps: 200 });
+        const reading = codeOf(bob!.blob(id));
+        await simulation.sleep(10_000);
+        allowed.clear();
+        expect(await reading).to.equal('denied');
+        expect(eve!.metrics().bytesIn).to.equal(0);
+      },
+      { files },
+    );
+  });
+});

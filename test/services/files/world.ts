@@ -1,0 +1,117 @@
+import { PIECE_BYTES } from '../../../src/services/files/disk/index.ts';
+import {
+  FilesError,
+  MemoryDisk,
+  MemoryVolume,
+  openFiles,
+  type Files,
+  type FilesOptions,
+} from '../../../src/services/files/index.ts';
+import type { Tabring } from '../../../src/index.ts';
+import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import { isLong } from '../../support/scale.ts';
+
+export { sample } from '../../../bench/files/sample.ts';
+export { PIECE_BYTES };
+
+/** Options with which no tab keeps another's files, so that every transfer is one that the test has asked for. */
+export const ALONE = { files: { space: 0, copies: 1 } };
+
+/** Declares a test that runs only with `--long`. */
+export function itLong(title: string, test: Mocha.AsyncFunc): void {
+  if (isLong) it(title, test);
+}
+
+export const JOIN = { network: 'files', role: 'member' } as const;
+
+/** A round trip of 50 ms. */
+export const NETWORK = { latency: { type: 'uniform', minMs: 24, maxMs: 26 } } as const;
+
+/** The lists have one entry for each tab that has been opened. */
+export interface FilesWorld {
+  readonly simulation: Simulation;
+  readonly rings: readonly Tabring[];
+  readonly files: readonly Files[];
+  readonly volumes: readonly MemoryVolume[];
+  readonly disks: readonly MemoryDisk[];
+  /** Opens a further tab: in a new browser, or in the browser that has this volume. */
+  readonly open: (options?: FilesOptions, volume?: MemoryVolume) => Promise<Files>;
+  /** Kills the tab of these files. Its volume stays. */
+  readonly crash: (files: Files) => void;
+}
+
+export interface WorldOptions {
+  /** Options of `openFiles`, for all tabs or by the tab's number. */
+  readonly files?: FilesOptions | ((index: number) => FilesOptions);
+  readonly simulation?: Partial<SimulationOptions>;
+  /** Of each disk. Default 4 GB. */
+  readonly capacityBytes?: number;
+  /** The limit of virtual time. Default: an hour. */
+  readonly withinMs?: number;
+}
+
+/**
+ * Runs a scenario on a settled ring of simulated tabs, each in its own browser with a lasting disk in RAM. Resolves to
+ * the hash of its trace.
+ */
+export async function simulateFiles(
+  tabCount: number,
+  scenario: (world: FilesWorld) => Promise<void>,
+  options: WorldOptions = {},
+): Promise<string> {
+  const { files: given = {}, capacityBytes = 4e9, withinMs = 3_600_000 } = options;
+  const defaults = { seed: 1, slotCount: 16, network: NETWORK };
+  const simulation = new Simulation({ ...defaults, ...options.simulation });
+  const rings: Tabring[] = [];
+  const files: Files[] = [];
+  const volumes: MemoryVolume[] = [];
+  const disks: MemoryDisk[] = [];
+  const open: FilesWorld['open'] = async (own, shared) => {
+    const known = shared ? volumes.indexOf(shared) : -1;
+    const browser = `browser-${known < 0 ? volumes.length : known}`;
+    const ring = await simulation.join(JOIN, { browser });
+    const { environment } = ring;
+    const volume = shared ?? new MemoryVolume({ environment, capacityBytes, isDurable: true });
+    const disk = new MemoryDisk(volume);
+    const common = typeof given === 'function' ? given(files.length) : given;
+    const opened = await openFiles(ring, { ...common, disk, ...own });
+    rings.push(ring);
+    files.push(opened);
+    volumes.push(volume);
+    disks.push(disk);
+    return opened;
+  };
+  const crash: FilesWorld['crash'] = victim => {
+    simulation.crash(victim.ring);
+    disks[files.indexOf(victim)]!.close();
+  };
+  const run = async (): Promise<void> => {
+    while (files.length < tabCount) await open();
+    await simulation.sleep(3_000);
+    await scenario({ simulation, rings, files, volumes, disks, open, crash });
+  };
+  await simulation.drive(run, { withinMs });
+  return simulation.traceHash;
+}
+
+export async function bytesOf(stream: ReadableStream<Uint8Array>): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of stream) chunks.push(chunk);
+  return new Uint8Array(Buffer.concat(chunks));
+}
+
+/** Much faster than chai's deep comparison. */
+export function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  return Buffer.compare(a, b) === 0;
+}
+
+/** The code of the `FilesError` with which the work fails; `ok` if it does not. */
+export async function codeOf(work: Promise<unknown> | (() => unknown)): Promise<string> {
+  try {
+    await (typeof work === 'function' ? work() : work);
+    return 'ok';
+  } catch (error) {
+    if (error instanceof FilesError) return error.code;
+    throw error;
+  }
+}

@@ -1,0 +1,124 @@
+import { expect } from 'chai';
+import { spreadOf } from '../../../../bench/management/policy.ts';
+import { runStorm } from '../../../../bench/management/simulated/storm.ts';
+import { World, type TabOptions } from '../../../../bench/management/simulated/world.ts';
+import { SPACE } from '../../../../src/index.ts';
+import { isLong } from '../../../support/scale.ts';
+
+describe('the balance loop', () => {
+  it('evens out a crowded ring without a failed write', () => {
+    const world = new World({ seed: 1 }, { balance: { mode: 'off', bytesMin: 1_000, quietMs: 0 } });
+    return world.run(async () => {
+      const tabs = await world.openAll(6);
+      for (const [i, { ring }] of tabs.slice(1).entries()) {
+        await ring.relocate((tabs[0]!.ring.position + ((i + 1) * SPACE) / 64) % SPACE);
+      }
+      const write = (i: number) => tabs[i % 6]!.ring.put(`key ${i % 128}`, 'x'.repeat(100));
+      await Promise.all(Array.from({ length: 128 }, (_, i) => write(i)));
+      await world.sim.sleep(5_000);
+      const spread = () => spreadOf(tabs.map(({ ring }) => ring.snapshot().replicas.bytes));
+      expect(spread()).to.be.above(1.45);
+      await tabs[0]!.manager.policy.update({ balance: { mode: 'on' } });
+      world.hurry();
+      const { failedCount } = await world.timeCalls({ everyMs: 1_000, forMs: 50_000 }, write);
+      expect(failedCount).to.equal(0);
+      expect(spread()).to.be.at.most(1.4);
+      expect(world.actions('balance').length).to.be.within(1, 4);
+    });
+  });
+});
+
+describe('the reliability loop', () => {
+  it('makes a pausing tab a guest, and lets it return when it is calm', () => {
+    const world = new World({ seed: 1 }, { reliability: { returnMs: 10_000 } });
+    return world.run(async () => {
+      const tabs = await world.openAll(5);
+      world.hurry();
+      const { ring } = tabs[2]!;
+      const roles = () => tabs.map(tab => tab.ring.role);
+      for (let i = 0; i < 14 && ring.role !== 'guest'; i++) {
+        world.sim.pause(ring, 1_500);
+        await world.sim.sleep(5_000);
+      }
+      expect(roles()).to.eql(['member', 'member', 'guest', 'member', 'member']);
+      expect(await world.until(() => ring.snapshot().replicas.activeCells === 0, 8_000)).to.equal(
+        true,
+      );
+      expect(await world.until(() => ring.role === 'member', 60_000)).to.equal(true);
+    });
+  });
+
+  it('promotes only guests that ask for it, one at a time, to a place of its choice', () => {
+    const world = new World({ seed: 1 }, { reliability: { newcomerMs: 10_000 } });
+    return world.run(async () => {
+      await world.open();
+      const guests = await world.openAll(3, i => ({
+        join: { role: 'guest' },
+        manage: i > 0 ? { promoteTo: 'member' } : {},
+      }));
+      world.hurry();
+      const roles = () => guests.map(({ ring }) => ring.role).join();
+      expect(roles()).to.equal('guest,guest,guest');
+      expect(await world.until(() => roles() === 'guest,member,member', 70_000)).to.equal(true);
+      const [first, second] = world.actions('reliability');
+      expect(second!.simMs - first!.simMs).to.be.above(5_000);
+    });
+  });
+});
+
+describe('the rejuvenation loop', () => {
+  /** Three tabs of version 1 and one of version 2. A restart loads the version `served`. */
+  async function deploy(world: World, served: string | null): Promise<string[]> {
+    const restarted: string[] = [];
+    const optionsOf = (version: string, index: number): TabOptions => {
+      const restart = (): void => {
+        const tab = world.sim.livePeers.find(({ number }) => number === index + 1)!;
+        restarted.push(tab.id);
+        expect(tab.profile.role, 'a ring of three needs its replicas handed over').to.equal(
+          'guest',
+        );
+        world.sim.after(0, () => void world.open({ ...optionsOf(served!, index), peer: { tab } }));
+      };
+      return { manage: { version, restart: served === null ? undefined : restart } };
+    };
+    await world.openAll(3, i => optionsOf(i < 2 ? '1' : '2', i));
+    world.hurry();
+    await world.sim.sleep(40_000);
+    return restarted;
+  }
+
+  for (const [served, outcome] of [
+    ['2', 'rolls a version through the ring'],
+    ['1', 'restarts a tab only once if it gets the old version again'],
+  ] as const) {
+    (isLong || served === '2' ? it : it.skip)(outcome, () => {
+      const world = new World({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
+      return world.run(async () => {
+        expect(await deploy(world, served)).to.eql(['peer-0001', 'peer-0002']);
+        expect(world.tabs.map(({ ring }) => ring.role)).to.eql(['member', 'member', 'member']);
+      });
+    });
+  }
+
+  it('only advises without a restart function', () => {
+    const world = new World({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
+    return world.run(async () => {
+      await deploy(world, null);
+      expect(world.decisions.map(({ kind, text }) => `${kind}: ${text}`)).to.eql([
+        'advice: it runs version 1, and 2 is out: restart the tab',
+      ]);
+    });
+  });
+});
+
+describe('all built-in loops', () => {
+  for (const seed of isLong ? [1, 2, 3, 4, 5, 6] : []) {
+    it(`keep the data right in a storm, and come to rest (seed ${seed})`, async () => {
+      const { violations, counts } = await runStorm(seed);
+      expect(violations).to.eql([]);
+      for (const name of ['faults', 'writes', 'orders', 'cachedReads', 'upkeep']) {
+        expect(counts[name], name).to.be.above(0);
+      }
+    });
+  }
+});

@@ -1,0 +1,15 @@
+import { expect } from 'chai';
+import { isLong } from '../../../support/scale.ts';
+import { runStorm } from './storm.ts';
+
+/* More seeds: `node --import tsx test/services/objects/storm/run.ts --count 500`. */
+describe('objects under all faults', () => {
+  for (let seed = 2; seed <= (isLong ? 20 : 2); seed++) {
+    it(`run each call, post and alarm once, and keep the money (seed ${seed})`, async () => {
+      const { violations, counts } = await runStorm(seed);
+      expect(violations).to.deep.equal([]);
+      expect(counts['faults']).to.be.above(0);
+      expect(counts['applied']).to.be.above(0);
+    });
+  }
+});

@@ -1,0 +1,197 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Tabring } from '../../../../src/index.ts';
+import {
+  queue,
+  topic,
+  type MessageOptions,
+  type Queue,
+} from '../../../../src/services/queues/index.ts';
+import type { Random } from '../../../../src/simulation/index.ts';
+import { append, codeOf } from '../world.ts';
+
+const KEYS = ['a', 'b', 'c', 'd', 'e'];
+const RETRIES = { attempts: 4, retryDelayMs: 20 } as const;
+
+/** Errors after which a message must not be stored, and those after which it may be. */
+const REFUSED = new Set<unknown>(['busy', 'timeout', 'no-majority', 'conflict']);
+const UNSURE = new Set<unknown>([
+  'outcome-unknown',
+  'store-full',
+  'store-failed',
+  'store-lost',
+  'left',
+]);
+
+/** `flaky` fails its first attempt, and `bad` all of them. */
+type Body = { readonly number: number; readonly kind: 'good' | 'flaky' | 'bad' };
+
+type Sent = Body & {
+  readonly key: string;
+  /** Messages with the same sender and key must keep their order. Null if no order is promised. */
+  readonly sender: string | null;
+  outcome: 'stored' | 'refused' | 'unsure';
+};
+
+type Page = {
+  readonly name: number;
+  readonly stages: readonly Queue<Body>[];
+  isInTransaction: boolean;
+};
+
+const orders = (ring: Tabring): Queue<Body> => queue(ring, 'orders', { lanes: 2, ...RETRIES });
+const bills = (ring: Tabring): Queue<Body> => queue(ring, 'bills', RETRIES);
+
+/**
+ * Two queues in a row and a topic. The first stage logs each order and passes it on. The second one
+ * logs it again and publishes every third, which a subscription handles by `work`.
+ */
+export class Pipeline {
+  readonly counts = { stored: 0, unsure: 0, failedAttempts: 0, repeatedWork: 0, deadLetters: 0 };
+  readonly #random: Random;
+  readonly #sent: Sent[] = [];
+  readonly #paged = new Set<number>();
+  readonly #pages = new Map<Tabring, Page>();
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  /** What every page runs. */
+  async open(ring: Tabring): Promise<void> {
+    const alerts = topic<Body>(ring, 'alerts');
+    const pager = await subscribe(ring, 'pager');
+    const onFailure = (): number => (this.counts.failedAttempts += 1);
+    orders(ring).transact(
+      async ({ key, body, attempt }, tx) => {
+        await append(tx, `first ${key}`, body.number);
+        bills(ring).in(tx).send(body, { key });
+        if (body.kind === 'bad' || (body.kind === 'flaky' && attempt === 1)) throw new Error('bad');
+      },
+      { onFailure },
+    );
+    bills(ring).transact(async ({ key, body }, tx) => {
+      await append(tx, `second ${key}`, body.number);
+      if (isAlert(body.number)) await alerts.in(tx).publish('bill', body, { key });
+    });
+    const page = ({ body }: { body: Body }): Promise<void> => {
+      if (this.#paged.has(body.number)) this.counts.repeatedWork += 1;
+      this.#paged.add(body.number);
+      return new Promise(resolve => ring.after(150, resolve));
+    };
+    pager.work(page, { concurrency: 4 });
+    const stages = [orders(ring), bills(ring), pager];
+    this.#pages.set(ring, { name: this.#pages.size, stages, isInTransaction: false });
+  }
+
+  isOpen(ring: Tabring): boolean {
+    return this.#pages.has(ring);
+  }
+
+  /** Sends one message, in one of the ways that there are. */
+  async send(ring: Tabring): Promise<void> {
+    const [random, tab] = [this.#random, this.#pages.get(ring)!];
+    const kind = random.pick(['bad', 'flaky', 'flaky', ...Array(17).fill('good')]) as Body['kind'];
+    const [body, key] = [{ number: this.#sent.length, kind }, random.pick(KEYS)];
+    const way = random.pick(['plain', 'plain', 'plain', 'id', 'delayed', 'transaction']);
+    const isInTransaction = way === 'transaction' && !tab.isInTransaction;
+    const sender = way === 'delayed' ? null : `${tab.name} ${isInTransaction}`;
+    const sent: Sent = { ...body, key, sender, outcome: 'unsure' };
+    this.#sent.push(sent);
+    const options: MessageOptions = { key, ...(way === 'delayed' && { delayMs: 700 }) };
+    const send = () =>
+      orders(ring).send(body, { ...options, ...(way === 'id' && { id: `#${body.number}` }) });
+    tab.isInTransaction ||= isInTransaction;
+    const code = await codeOf(
+      isInTransaction ? ring.transaction(tx => orders(ring).in(tx).send(body, { key })) : send(),
+    );
+    if (isInTransaction) tab.isInTransaction = false;
+    if (code === 'no error') sent.outcome = 'stored';
+    else if (REFUSED.has(code)) sent.outcome = 'refused';
+    else if (!UNSURE.has(code)) {
+      throw new Error(`a send failed with ${String(code)}`, { cause: code });
+    }
+    if (way === 'id' && sent.outcome !== 'refused') await codeOf(send());
+  }
+
+  /** Compares the logs with what was sent. Null while messages wait, or the ring has not healed. */
+  async auditIfEmpty(ring: Tabring): Promise<string[] | null> {
+    try {
+      // Stages are counted in order, so no message slips through.
+      for (const stage of this.#pages.get(ring)!.stages) {
+        if ((await stage.stats()).waiting > 0) return null;
+      }
+      return await this.#audit(ring);
+    } catch (error) {
+      if (REFUSED.has((error as { code?: string }).code)) return null;
+      throw error;
+    }
+  }
+
+  async #audit(ring: Tabring): Promise<string[]> {
+    const faults: string[] = [];
+    const dead = (await orders(ring).dead.list({ limit: 1_000 })).map(
+      ({ message }) => message.body.number,
+    );
+    let [doneCount, alertCount] = [0, 0];
+    for (const key of KEYS) {
+      const read = async (stage: string) => (await ring.get<number[]>(`${stage} ${key}`)) ?? [];
+      const [first, second] = [await read('first'), await read('second')];
+      const paged = [...this.#paged].filter(number => this.#sent[number]!.key === key);
+      const compare = (what: string, found: number[], expected: number[]): unknown =>
+        isDeepStrictEqual(found, expected) ||
+        faults.push(`${what} of ${key} is ${found.join()}, not ${expected.join()}`);
+      compare('the second stage', second, first);
+      compare('the pager', paged, first.filter(isAlert));
+      faults.push(...this.#auditKey(key, first, dead));
+      doneCount += first.length;
+      alertCount += first.filter(isAlert).length;
+    }
+    const stats = await orders(ring).stats();
+    if (stats.done !== doneCount || stats.dead !== dead.length) {
+      faults.push(
+        `${stats.done} done and ${stats.dead} dead are counted, not ${doneCount} and ${dead.length}`,
+      );
+    }
+    const { done } = await this.#pages.get(ring)!.stages.at(-1)!.stats();
+    if (done !== alertCount) faults.push(`the pager has got ${done} alerts, not ${alertCount}`);
+    this.counts.deadLetters = dead.length;
+    for (const { outcome } of this.#sent) if (outcome !== 'refused') this.counts[outcome] += 1;
+    return faults;
+  }
+
+  #auditKey(key: string, log: readonly number[], dead: readonly number[]): string[] {
+    const faults: string[] = [];
+    const lastOf = new Map<string | null, number>();
+    for (const { number, kind, sender, outcome } of this.#sent.filter(one => one.key === key)) {
+      const [right, wrong] = kind === 'bad' ? [dead, log] : [log, dead];
+      const count = right.filter(one => one === number).length;
+      const allowed = { stored: [1], refused: [0], unsure: [0, 1] }[outcome];
+      if (!allowed.includes(count)) {
+        faults.push(`${outcome} message ${number} has ended ${count} times`);
+      }
+      if (wrong.includes(number)) faults.push(`${kind} message ${number} has ended the wrong way`);
+      if (sender === null || outcome !== 'stored' || kind === 'bad') continue;
+      if (log.indexOf(number) < (lastOf.get(sender) ?? -1)) {
+        faults.push(`message ${number} is out of order`);
+      }
+      lastOf.set(sender, log.indexOf(number));
+    }
+    return faults;
+  }
+}
+
+function isAlert(number: number): boolean {
+  return number % 3 === 0;
+}
+
+async function subscribe(ring: Tabring, name: string): Promise<Queue<Body>> {
+  for (;;) {
+    try {
+      return await topic<Body>(ring, 'alerts').subscribe(name, RETRIES);
+    } catch (error) {
+      const { code } = error as { code?: string };
+      if (code === 'left' || (!REFUSED.has(code) && !UNSURE.has(code))) throw error;
+      await new Promise<void>(resolve => ring.after(500, resolve));
+    }
+  }
+}

@@ -1,0 +1,239 @@
+import { expect } from 'chai';
+import { readPicture } from '../../../../bench/streams/page/probes.ts';
+import { isWrong, type Picture } from '../../../../bench/streams/records.ts';
+import { Tabring } from '../../../../src/index.ts';
+import { RingBroadcast, RingWatch } from '../../../../src/services/streams/elements/index.ts';
+import { openPictureTrack } from '../../../../src/services/streams/picture-track.ts';
+import {
+  publish,
+  testPicture,
+  watch,
+  type Player,
+} from '../../../../src/services/streams/index.ts';
+import { AudioPlayer } from '../../../../src/services/streams/playout/audio-player.ts';
+import { PlayoutBuffer } from '../../../../src/services/streams/playout/playout-buffer.ts';
+import { openSource } from '../../../../src/services/streams/tree/open-source.ts';
+
+const SMALL = { height: 180, frameRate: 15 };
+
+let ring: Tabring;
+let undo: (() => unknown)[] = [];
+
+async function until(isMet: () => unknown): Promise<void> {
+  const endMs = performance.now() + 20_000;
+  while (!isMet()) {
+    if (performance.now() > endMs) throw new Error(`timed out: ${isMet.toString()}`);
+    await new Promise(resolve => setTimeout(resolve, 25));
+  }
+}
+
+function media(): MediaStream {
+  const stream = testPicture(ring);
+  undo.push(() => stream.getTracks().forEach(track => track.stop()));
+  return stream;
+}
+
+/** Overrides a property for one test. */
+function override(target: object, name: string, value: unknown): void {
+  const old = Object.getOwnPropertyDescriptor(target, name);
+  Object.defineProperty(target, name, { value, configurable: true });
+  undo.push(() =>
+    old ? Object.defineProperty(target, name, old) : Reflect.deleteProperty(target, name),
+  );
+}
+
+function picturesOf(player: Player): Picture[] {
+  const pictures: Picture[] = [];
+  player.onPicture(picture => void readPicture(picture, true).then(read => pictures.push(read)));
+  return pictures;
+}
+
+function mount<T extends HTMLElement>(element: T, properties: Partial<T> = {}): T {
+  undo.push(() => element.remove());
+  return document.body.appendChild(Object.assign(element, { ring, name: 'talk' }, properties));
+}
+
+const textOf = (element: HTMLElement, part: string): string =>
+  element.shadowRoot!.querySelector(`[part=${part}]`)?.textContent.trim() ?? '';
+
+async function codeOf(work: () => unknown): Promise<unknown> {
+  try {
+    return await work();
+  } catch (error) {
+    return (error as { code: string }).code;
+  }
+}
+
+describe('streams in one page', () => {
+  beforeEach(async () => {
+    ring = await Tabring.join({ network: crypto.randomUUID(), store: 'memory' });
+  });
+  afterEach(async () => {
+    for (const step of undo.reverse()) await step();
+    undo = [];
+    await ring.leave();
+  });
+
+  it('plays for a viewer that came first, through a change of codec, and in the next broadcast', async () => {
+    const player = watch(ring, 'talk');
+    const pictures = picturesOf(player);
+    expect([player.state, player.waitingFor]).to.deep.equal(['waiting', 'source']);
+    const source = media();
+    const live = await publish(ring, 'talk', source, SMALL);
+    await until(() => pictures.length >= 5);
+    live.configure({ codec: 'vp9', height: 144 });
+    await until(() => pictures.filter(({ width }) => width === 256).length >= 5);
+    await live.stop();
+    await until(() => player.state === 'ended');
+    await publish(ring, 'talk', source, { ...SMALL, height: 216 });
+    await until(() => pictures.filter(({ width }) => width === 384).length >= 5);
+    expect(pictures.filter(isWrong)).to.deep.equal([]);
+  });
+
+  it('decodes nothing in a hidden page, and resumes with correct pictures', async () => {
+    await publish(ring, 'talk', media(), SMALL);
+    override(document, 'hidden', true);
+    const player = watch(ring, 'talk');
+    const pictures = picturesOf(player);
+    await until(() => player.stats.downloadKbps > 100);
+    expect(player.stats.pictures).to.equal(0);
+    override(document, 'hidden', false);
+    await until(() => pictures.length >= 5);
+    expect(pictures.filter(isWrong)).to.deep.equal([]);
+  });
+
+  it('keeps sending a still picture, and turns a rotated one upright', async () => {
+    const { track, write } = openPictureTrack();
+    await publish(ring, 'talk', new MediaStream([track]));
+    const canvas = new OffscreenCanvas(320, 180);
+    canvas.getContext('2d')!.fillRect(0, 0, 1, 1);
+    write(new VideoFrame(canvas, { timestamp: 0, rotation: 90 } as VideoFrameInit));
+    const sizes: string[] = [];
+    watch(ring, 'talk').onPicture(picture =>
+      sizes.push(`${picture.displayWidth} × ${picture.displayHeight}`),
+    );
+    await until(() => sizes.length >= 3);
+    expect(new Set(sizes)).to.deep.equal(new Set(['180 × 320']));
+  });
+
+  it('decodes the whole burst of sound after a stall, although its first packet becomes late', async () => {
+    let nowMs = 0;
+    let decodedCount = 0;
+    override(AudioDecoder.prototype, 'decode', () => decodedCount++);
+    override(BaseAudioContext.prototype, 'state', 'running'); // No click has allowed sound.
+    const buffer = new PlayoutBuffer();
+    const environment = { now: () => nowMs } as Tabring['environment'];
+    const audio = new AudioPlayer({ environment, buffer, onChange: () => {}, onError: () => {} });
+    undo.push(() => audio.stop());
+    const push = (captureMs: number): void => {
+      buffer.add(captureMs, nowMs, true);
+      const data = new Uint8Array(1);
+      audio.push({ kind: 'audio', epoch: 0, number: 0, captureMs, channels: 1, data });
+    };
+    await until(() => {
+      push(0);
+      return decodedCount > 0;
+    });
+    audio.reset();
+    decodedCount = 0;
+    // The packets of 800 ms arrive together, and the page takes 5 ms for each.
+    for (let i = 1; i <= 20; i++) {
+      nowMs = 800 + 5 * i;
+      push(40 * i);
+    }
+    expect(decodedCount).to.equal(20);
+  });
+
+  it('refuses wrong arguments, and keeps its settings', async () => {
+    const source = media();
+    const live = await publish(ring, 'talk', source, SMALL);
+    const player = watch(ring, 'talk');
+    for (const call of [
+      () => publish(ring, 'other', new MediaStream()),
+      () => publish(ring, 'other', null as never),
+      () => publish(ring, '', source),
+      () => publish(ring, 'other', source, { kbps: 4_001 }),
+      () => publish(ring, 'other', source, { codec: 'h264' as never }),
+      () => live.configure({ height: 90, uploadKbps: -1 }),
+      () => live.replaceTrack(source as never),
+      () => watch(ring, 'talk', { latencyMs: NaN }),
+      () => player.configure({ latencyMs: 5_000, uploadKbps: -1 }),
+      () => player.attach(document.body as never),
+      () => (player.volume = 2),
+    ]) {
+      expect(await codeOf(call), call.toString()).to.equal('invalid-argument');
+    }
+    await until(() => live.stats.height > 0);
+    expect(live.stats.height).to.equal(180);
+    expect(player.stats.bufferMs).to.be.at.most(1_000);
+    await live.stop();
+    expect(await codeOf(() => live.configure({}))).to.equal('ended');
+  });
+
+  describe('the elements display', () => {
+    it('a taken name, and release the camera', async () => {
+      await publish(ring, 'talk', media(), SMALL);
+      const camera = media();
+      override(navigator.mediaDevices, 'getUserMedia', () => Promise.resolve(camera));
+      const element = mount(new RingBroadcast());
+      await element.start('camera');
+      await until(() => textOf(element, 'error').startsWith('This name is taken'));
+      expect(camera.active).to.equal(false);
+    });
+
+    it('a missing encoder', async () => {
+      override(VideoEncoder, 'isConfigSupported', () => Promise.resolve({ supported: false }));
+      const element = mount(new RingBroadcast());
+      await element.start('test');
+      await until(() => textOf(element, 'error').includes('this browser cannot encode vp8'));
+    });
+
+    it('a codec that this browser cannot decode', async () => {
+      const source = await openSource(ring, 'talk');
+      const config = { codec: 'future', width: 64, height: 64 };
+      const element = mount(new RingWatch());
+      await until(() => {
+        source.pushVideo({
+          captureMs: ring.environment.now(),
+          layer: 0,
+          config,
+          data: new Uint8Array(9),
+        });
+        return textOf(element, 'error').includes('this browser cannot decode future video');
+      });
+      expect(element.player!.error!.code).to.equal('unsupported');
+    });
+
+    it('an unreachable source', async () => {
+      await openSource(ring, 'talk');
+      const { connect } = ring;
+      override(ring, 'connect', (_: unknown, name: string) =>
+        connect.call(ring, ring.id, `no ${name}`),
+      );
+      const element = mount(new RingWatch());
+      await until(() => textOf(element, 'error').startsWith('The broadcast cannot be reached'));
+    });
+
+    it('an invalid attribute, until it is corrected', async () => {
+      const element = mount(new RingWatch(), { latencyMs: 1 });
+      await until(() => textOf(element, 'error').includes('latencyMs must be a number from 50'));
+      element.setAttribute('latency-ms', 'auto');
+      await until(() => textOf(element, 'status').startsWith('Waiting for the broadcast'));
+      expect(textOf(element, 'error')).to.equal('');
+    });
+  });
+
+  it('keeps a broadcast when its element moves, and ends it when the element is removed', async () => {
+    const camera = media();
+    override(navigator.mediaDevices, 'getUserMedia', () => Promise.resolve(camera));
+    const element = mount(new RingBroadcast(), { height: 90 });
+    await element.start('camera');
+    const broadcast = element.broadcast!;
+    document.body.prepend(element);
+    await element.updateComplete;
+    expect(broadcast.state).to.equal('live');
+    element.remove();
+    await element.updateComplete;
+    expect([broadcast.state, camera.active]).to.deep.equal(['ended', false]);
+  });
+});

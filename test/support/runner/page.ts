@@ -1,0 +1,33 @@
+import { resolve } from 'node:path';
+import { startTestRunner } from '@web/test-runner';
+import { findChromium } from '../../../scripts/chromium.ts';
+import { servedTests } from './built.ts';
+import { longestFirst, ROOT } from './files.ts';
+import { pageTests } from './page-config.ts';
+import { PageErrors, pageReporter } from './page-reporter.ts';
+import { writeSummary } from './summary.ts';
+
+/** `page.ts SUMMARY FILE …`: runs the test files inside pages and writes what it counted to SUMMARY. */
+const [summaryPath, ...files] = process.argv.slice(2);
+if (summaryPath === undefined || files.length === 0) {
+  throw new Error('usage: page.ts SUMMARY FILE …');
+}
+
+const pageErrors = new PageErrors();
+const executablePath = await findChromium({ report: () => {} });
+const runner = await startTestRunner({
+  config: {
+    ...(await pageTests({ executablePath, onPageError: pageErrors.add })),
+    files: longestFirst(files).map(file => resolve(ROOT, file)),
+    middleware: [await servedTests(files)],
+    reporters: [pageReporter(pageErrors, summary => writeSummary(summaryPath, summary))],
+  },
+  readCliArgs: false,
+  readFileConfig: false,
+  autoExitProcess: false,
+});
+// Otherwise it has said why, and is about to end this process.
+if (runner) {
+  runner.on('finished', () => void runner.stop());
+  await new Promise(stopped => runner.on('stopped', stopped));
+}

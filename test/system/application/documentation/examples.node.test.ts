@@ -1,0 +1,182 @@
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { build, createServer } from 'vite';
+import { DIST } from '../../../support/runner/package.ts';
+import { Lab, withLab, type Tab } from '../../tabs/harness.ts';
+import { BLOCKS, isModule, type Block } from '../../../project/documentation/pages.ts';
+import { createProject } from './project.ts';
+
+/*
+ * Goal: the code in the documentation works as printed. Method: its blocks become the files of an application that
+ * has installed the built package, and run in Chromium. A line `console.log(…); // text` must print that text.
+ * `example-page.js` provides the names that an example may leave undeclared.
+ */
+
+declare const runExample: (name: string) => Promise<void>;
+declare const printed: [line: number, text: string][];
+
+const PRINTS = /console\.log(\(.*; )\/\/ (.*)$/;
+
+/** Code around the examples that contain some text, and what the page must show afterwards. */
+const SETTINGS: readonly { with: string; before?: string; after?: string; shows?: string }[] = [
+  { with: "role: 'guest'", before: "await Tabring.join({ network: 'my-app' });" },
+  {
+    with: 'mayFound: false',
+    before: "await Tabring.join({ network: 'my-app', signaling: '/signaling' });",
+  },
+  { with: 'new SimulatedRing', shows: '24 peers' },
+  { with: 'ring.persist()', shows: 'Keep my data' },
+  {
+    with: 'function LikeButton',
+    after: `render(LikeButton, { article: 'a' });
+      await space.get(Likes, 'a').add();
+      await space.get(Likes, 'a').add();`,
+    shows: '2 likes',
+  },
+  {
+    with: 'function Agenda',
+    after: `render(Agenda, { owner: 'ann' });
+      const other = await Tabring.join({ network: 'my-tasks' });
+      const row = { id: '1', title: 'Pay the rent', owner: 'ann', done: false, due: '' };
+      await collection(other, 'tasks', options).insert(row);`,
+    shows: 'Pay the rent',
+  },
+];
+
+/** The page prints arrays as JSON; a comment may write them as JavaScript. */
+const asJson = (text: string): string =>
+  text.startsWith("['") ? text.replaceAll("', '", '","').replaceAll("'", '"') : text;
+
+function toExample({ place, language, code }: Block, index: number) {
+  const setting = SETTINGS.find(each => code.includes(each.with));
+  const expected: [line: number, text: string][] = [];
+  const lines = code.split('\n').map((text, line) =>
+    text.replace(PRINTS, (_, call: string, output: string) => {
+      expected.push([line, asJson(output)]);
+      return `printAt.bind(null, ${line})${call}`;
+    }),
+  );
+  const source = [setting?.before, ...lines, setting?.after]
+    .join('\n')
+    .replaceAll(/network: '([^']+)'/g, `network: '$1-${index}'`)
+    .replaceAll(/signaling: '[^']+'/g, 'signaling: window.signalingUrl');
+  return { place, name: `${index}.${language}`, source, expected, shows: setting?.shows };
+}
+
+let project: string;
+before(() => void (project = createProject()));
+after(() => rmSync(project, { recursive: true, force: true }));
+
+describe('the example at', () => {
+  const examples = BLOCKS.filter(isModule).map(toExample);
+  let lab: Lab;
+  let tab: Tab;
+
+  before(async () => {
+    const root = join(project, 'modules');
+    mkdirSync(join(root, 'examples'), { recursive: true });
+    for (const { name, source } of examples) writeFileSync(join(root, 'examples', name), source);
+    cpSync(new URL('example-page.js', import.meta.url), join(root, 'page.js'));
+    writeFileSync(join(root, 'index.html'), '<script type="module" src="/page.js"></script>');
+    await build({ root, configFile: false, logLevel: 'error', build: { minify: false } });
+    lab = await Lab.start({
+      folder: join(root, 'dist'),
+      pages: { '/api/ice-servers': '[]' },
+      signaling: ['--grace-ms', '0'],
+    });
+    tab = await (await lab.launch()).openTab('/');
+    await tab.waitFor(() => 'runExample' in window);
+    await tab.evaluate(url => void Object.assign(window, { signalingUrl: url }), lab.signaling.url);
+  });
+  after(() => lab.close());
+
+  for (const { place, name, expected, shows } of examples) {
+    it(`${place} runs, and prints what its comments say`, { timeout: 60_000 }, async () => {
+      await tab.evaluate(file => runExample(file), name);
+      await tab.waitFor(
+        lines => lines.every(([at, text]) => printed.some(([i, is]) => i === at && is === text)),
+        { arg: expected, what: `it prints ${JSON.stringify(expected)}`, state: () => printed },
+      );
+      if (shows !== undefined) await tab.page.getByText(shows).first().waitFor();
+      assert.deepEqual(tab.errors.splice(0), []);
+    });
+  }
+});
+
+/** The blocks of a page that name this file as their test. */
+const blocksOf = (page: string): string[] =>
+  BLOCKS.filter(block => block.page === page && block.testedBy).map(block => block.code);
+
+describe('the page without a build step', () => {
+  it('draws its ring', () => {
+    const [page = ''] = blocksOf('docs/elements.md');
+    return withLab({ folder: DIST, pages: { '/page.html': page } }, async lab => {
+      const tab = await (await lab.launch()).openTab('/page.html');
+      await tab.page.getByRole('option').waitFor();
+    });
+  });
+});
+
+describe('the tutorial', () => {
+  async function add({ page }: Tab, item: string): Promise<void> {
+    await page.getByRole('button', { name: 'Add' }).and(page.locator(':enabled')).waitFor();
+    await page.getByLabel('Item').fill(item);
+    await page.getByRole('button', { name: 'Add' }).click();
+  }
+
+  const shows = (tab: Tab, items: string): Promise<unknown> =>
+    tab.waitFor(
+      text => Array.from(document.querySelectorAll('li'), li => li.textContent).join() === text,
+      { arg: items, what: `${tab.name} lists ${items}`, state: () => document.body.innerText },
+    );
+
+  /** Runs a step while Vite serves the project, with the project's own configuration. */
+  async function withVite(step: (url: string) => Promise<void>): Promise<void> {
+    const server = { host: '127.0.0.1', port: 0, watch: null };
+    const vite = await createServer({ root: project, logLevel: 'silent', server });
+    try {
+      await vite.listen();
+      await step(vite.resolvedUrls!.local[0]!);
+    } finally {
+      await vite.close();
+    }
+  }
+
+  it('shares a list between tabs, between browsers, and over https', () =>
+    withLab({ folder: DIST, signaling: ['--grace-ms', '0'] }, async lab => {
+      const blocks = blocksOf('docs/tutorial.md');
+      assert.equal(blocks.length, 5);
+      const [html = '', main = '', proxy = '', options = '', https = ''] = blocks;
+      const { origin } = new URL(lab.signaling.url);
+      const write = (name: string, text: string): void =>
+        writeFileSync(join(project, name), text.replace('http://127.0.0.1:9000', origin));
+      const browser = await lab.launch({ args: ['--ignore-certificate-errors'] });
+
+      write('index.html', html);
+      write('main.js', main);
+      await withVite(async url => {
+        const [first, second] = [await browser.openTab(url), await browser.openTab(url)];
+        await add(first, 'milk');
+        await shows(second, 'milk');
+        await add(second, 'milk');
+        await second.page.getByText('milk is already on the list').waitFor();
+        await Promise.all([first.close(), second.close()]);
+      });
+
+      write('main.js', main.replace(/^const options = .*\n/m, options));
+      for (const config of [proxy, https]) {
+        write('vite.config.mjs', config);
+        await withVite(async url => {
+          const first = await browser.openTab(url, await browser.newContext());
+          await add(first, 'tea');
+          const second = await browser.openTab(url, await browser.newContext());
+          await shows(second, 'tea');
+          await add(second, 'jam');
+          await shows(first, 'tea,jam');
+          await Promise.all([first.close(), second.close()]);
+        });
+      }
+    }));
+});

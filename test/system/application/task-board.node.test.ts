@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import type { Locator, Page } from 'playwright-core';
+import { ROOT } from '../../support/runner/files.ts';
+import { Lab, type TabBrowser } from '../tabs/harness.ts';
+import { InstalledTaskBoard } from './installed-task-board.ts';
+
+/** The machine may be busy. */
+const PATIENCE = { timeout: 20_000 };
+const PICTURE = join(ROOT, 'demo/ring-of-nine-tabs.png');
+
+/** The board in one tab, as its user sees it. */
+class BoardTab {
+  readonly page: Page;
+
+  constructor(page: Page) {
+    this.page = page;
+  }
+
+  card(title: string): Locator {
+    return this.page.getByRole('listitem', { name: title, exact: true });
+  }
+
+  async add(list: string, title: string): Promise<void> {
+    const field = this.page.getByRole('region', { name: list }).getByLabel('New card');
+    await field.fill(title);
+    await field.press('Enter');
+    await this.card(title).waitFor(PATIENCE);
+  }
+
+  async click(name: string): Promise<void> {
+    await this.page.getByRole('button', { name, exact: true }).click(PATIENCE);
+  }
+
+  /** Waits until the lists have these cards, and no others have any. */
+  async untilShown(lists: Readonly<Record<string, readonly string[]>>): Promise<void> {
+    const expected = JSON.stringify(lists);
+    const read = (): Promise<string> =>
+      this.page.evaluate(() => {
+        const sections = [...document.querySelectorAll('section')].map(section => [
+          section.ariaLabel,
+          Array.from(section.querySelectorAll('li'), item => item.ariaLabel),
+        ]);
+        return JSON.stringify(Object.fromEntries(sections.filter(([, cards]) => cards?.length)));
+      });
+    const untilMs = performance.now() + PATIENCE.timeout;
+    while ((await read()) !== expected) {
+      if (performance.now() > untilMs) assert.equal(await read(), expected, await this.text());
+      await this.page.waitForTimeout(50);
+    }
+  }
+
+  text(): Promise<string> {
+    return this.page.locator('main').innerText();
+  }
+}
+
+/** The tests follow each other on one board: to meet takes two browsers longer than all that they do then. */
+describe('a task board on collections with React, StrictMode and Vite', () => {
+  let installed: InstalledTaskBoard;
+  let lab: Lab;
+  let browser: TabBrowser;
+  /** Two people, each with a browser. */
+  let ann: BoardTab;
+  let bob: BoardTab;
+
+  before(async () => {
+    installed = await InstalledTaskBoard.start();
+    lab = await Lab.start();
+    const open = async (name: string): Promise<BoardTab> => {
+      browser = await lab.launch({ profile: true });
+      const { page } = await browser.openTab(`${installed.url}?name=${name}`);
+      await page.getByRole('heading', { name: 'Tasks' }).waitFor(PATIENCE);
+      return new BoardTab(page);
+    };
+    // Else both would found the board, each for itself, before they met.
+    ann = await open('Ann');
+    bob = await open('Bob');
+  });
+
+  after(async () => {
+    await lab.close();
+    await installed.close();
+  });
+
+  it('compiles with the declarations of the package', () => {
+    assert.equal(installed.compile(), '');
+  });
+
+  it('has cards that two people drag, move by keys, and put back', async () => {
+    for (const title of ['Water', 'Feed', 'Bake']) await ann.add('To do', title);
+    await bob.untilShown({ 'To do': ['Water', 'Feed', 'Bake'] });
+    await bob.card('Bake').dragTo(bob.card('Water'));
+    await ann.untilShown({ 'To do': ['Bake', 'Water', 'Feed'] });
+    await ann.card('Feed').dragTo(ann.page.getByRole('heading', { name: 'Done' }));
+    await bob.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed'] });
+
+    await ann.card('Bake').focus();
+    await ann.page.keyboard.press('Shift+ArrowDown');
+    await ann.untilShown({ 'To do': ['Water', 'Bake'], Done: ['Feed'] });
+    await ann.page.keyboard.press('Shift+ArrowRight');
+    await ann.untilShown({ 'To do': ['Water'], Doing: ['Bake'], Done: ['Feed'] });
+    await ann.page.keyboard.press('Shift+ArrowRight'); // It has kept the focus.
+    await bob.untilShown({ 'To do': ['Water'], Done: ['Bake', 'Feed'] });
+
+    await ann.click('Undo');
+    await ann.click('Undo');
+    await bob.untilShown({ 'To do': ['Water', 'Bake'], Done: ['Feed'] });
+    await ann.click('Redo');
+    await bob.untilShown({ 'To do': ['Water'], Doing: ['Bake'], Done: ['Feed'] });
+    await bob.card('Bake').dragTo(bob.card('Water'));
+    await ann.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed'] });
+    await ann.click('Undo');
+    await ann.page.getByRole('alert').getByText('has been changed since').waitFor(PATIENCE);
+    await ann.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed'] });
+  });
+
+  it('has comments and pictures, which come back with their card', async () => {
+    await bob.card('Feed').getByLabel('Comment').fill('It likes fish');
+    await bob.card('Feed').getByLabel('Comment').press('Enter');
+    await ann.card('Feed').getByText('It likes fish').waitFor(PATIENCE);
+    await ann.card('Feed').getByLabel('Picture').setInputFiles(PICTURE);
+    const picture = bob.card('Feed').locator('img');
+    await picture.waitFor(PATIENCE);
+    const width = await picture.evaluate(async (image: HTMLImageElement) => {
+      await image.decode();
+      return image.naturalWidth;
+    });
+    assert.ok(width > 100 && width <= 1_000, `the picture is ${width} pixels wide`);
+
+    await bob.card('Feed').getByRole('button', { name: 'Delete' }).click();
+    await ann.untilShown({ 'To do': ['Bake', 'Water'] });
+    await bob.click('Undo');
+    await ann.card('Feed').getByText('It likes fish').waitFor(PATIENCE);
+    await ann.card('Feed').locator('img').waitFor(PATIENCE);
+  });
+
+  it('finds cards, those that others add, too', async () => {
+    await bob.page.getByLabel('Search').fill('watter');
+    await bob.untilShown({ 'To do': ['Water'] });
+    await ann.add('Done', 'Buy water');
+    await bob.untilShown({ 'To do': ['Water'], Done: ['Buy water'] });
+    await bob.page.getByLabel('Search').fill('');
+    await bob.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed', 'Buy water'] });
+  });
+
+  it('shows who is there, and their pointers, until they are gone', async () => {
+    const here = ann.page.getByRole('list', { name: 'Here' });
+    await here.getByText('Bob').first().waitFor(PATIENCE);
+    await bob.page.getByRole('list', { name: 'Here' }).getByText('Ann').first().waitFor(PATIENCE);
+    await bob.page.mouse.move(50, 60);
+    await bob.page.mouse.move(300, 200, { steps: 20 });
+    await here.locator('i[style="left: 300px; top: 200px;"]').waitFor(PATIENCE);
+    await browser.kill();
+    await here.getByText('Bob').first().waitFor({ state: 'detached', timeout: 15_000 });
+  });
+});

@@ -1,0 +1,294 @@
+import { inspect } from 'node:util';
+import type { Role } from '../../../src/index.ts';
+import { Simulation, type Random } from '../../../src/simulation/index.ts';
+import type { StormReport } from '../../services/objects/storm/storm.ts';
+import { Application, type Page } from './application.ts';
+import { Calendar } from './calendar.ts';
+import { Device, NETWORK, type World } from './device.ts';
+import { History } from './history.ts';
+import { watchMajority } from './majority.ts';
+
+/** The days of the month on which the team works. */
+const WORKING_DAYS = [1, 4, 7, 10, 13, 16, 19, 22, 25, 28];
+const LAST_DAY = 30;
+const TEAM_SIZE = 5;
+/** The people of a day arrive within this time. */
+const MORNING_MS = 2_000;
+const STAY_MS_MAX = 4_000;
+/** The mean time between two acts of a page. */
+const ACT_MS = 1_000;
+/** Longer than the five seconds after which an absent peer's cells count as vacant. */
+const OUTAGE_MS_MAX = 8_000;
+/** Longer than the ten minutes after which a larger, younger network could win a merge. */
+const LONG_OUTAGE_MS = 660_000;
+
+/** A visit ends at most this long after its last act, so often in the middle of a commit. */
+const CALL_MS = 200;
+/** How a visit ends. With `stay` the tab stays open over night. */
+const DEPARTURES = ['close', 'close', 'close', 'crash', 'crash', 'wipe', 'stay', 'stay'] as const;
+/** The share of the team's departures after which a new person takes the place. */
+const FOR_GOOD_SHARE = 0.15;
+
+/** Every month has these days, in a random order. All other days are `ordinary`. */
+const EVENTFUL_DAYS = [
+  'jointArrival',
+  'jointArrivalAndRestart',
+  'peerRestart',
+  'peerRestart',
+  'serverRestart',
+  'bothRestart',
+  'bothRestart',
+  'longOutage',
+] as const;
+
+type DayKind = (typeof EVENTFUL_DAYS)[number] | 'ordinary';
+
+/** An interval, counted from the start of the day. */
+type Span = { readonly fromMs: number; readonly forMs: number };
+
+export type MonthOptions = {
+  /** Whether the signaling server knows that the network has an always-on peer. Default: true. */
+  readonly hasMark?: boolean;
+  /** Gets a line for each arrival, departure, restart and failed call. */
+  readonly log?: (line: string) => void;
+};
+
+/** A team uses one application for a month, beside an always-on peer. Stops after the day of the first violation. */
+export function runMonth(seed: number, options: MonthOptions = {}): Promise<StormReport> {
+  return new Month(seed, options).run();
+}
+
+class Month {
+  readonly #sim: Simulation;
+  readonly #random: Random;
+  readonly #history: History;
+  readonly #world: World;
+  readonly #alwaysOn: Device;
+  readonly #team: Device[];
+
+  constructor(seed: number, { hasMark = true, log }: MonthOptions) {
+    const alwaysOn = hasMark ? [NETWORK] : [];
+    const sim = new Simulation({ seed, slotCount: 4, hasCodec: false, alwaysOn });
+    const history = new History(sim, log);
+    this.#sim = sim;
+    this.#random = sim.random.fork();
+    this.#history = history;
+    this.#world = {
+      sim,
+      history,
+      application: new Application(sim, history),
+      calendar: new Calendar(sim),
+    };
+    this.#alwaysOn = new Device(this.#world, 'always-on');
+    this.#team = Array.from({ length: TEAM_SIZE }, () => this.#newDevice(['auto', 'member']));
+  }
+
+  async run(): Promise<StormReport> {
+    const { violations, counts } = this.#history;
+    const kinds = WORKING_DAYS.map((_, index): DayKind => EVENTFUL_DAYS[index] ?? 'ordinary');
+    const drive = async (work: () => Promise<void>): Promise<void> => {
+      if (violations.length === 0) await this.#sim.drive(work, { withinMs: 2 * LONG_OUTAGE_MS });
+    };
+    try {
+      await drive(() => this.#begin());
+      for (const [index, kind] of this.#random.sample(kinds, kinds.length).entries()) {
+        await drive(() => this.#day(WORKING_DAYS[index]!, kind));
+      }
+      await drive(() => this.#checkEnd());
+    } catch (error) {
+      this.#history.report(inspect(error));
+    }
+    const all = { ...counts, ...this.#world.application.counts };
+    return { violations, counts: all, traceHash: this.#sim.traceHash };
+  }
+
+  async #begin(): Promise<void> {
+    const { ring } = await this.#alwaysOn.open();
+    watchMajority(this.#sim, ring.id, this.#history);
+    const [first, second] = await Promise.all(this.#team.slice(0, 2).map(device => device.open()));
+    await this.#world.application.begin(first!, second!);
+  }
+
+  async #day(day: number, kind: DayKind): Promise<void> {
+    this.#dawn(day);
+    this.#history.log(`a day of the kind ${kind}`);
+    await this.#play(kind);
+    if (kind !== 'ordinary') await this.#world.application.checkAvailable(this.#alwaysOn.page!);
+  }
+
+  #dawn(day: number): void {
+    this.#history.day = day;
+    this.#world.application.endDay();
+    this.#world.calendar.skipTo(day);
+  }
+
+  #play(kind: DayKind): Promise<unknown> {
+    const random = this.#random;
+    switch (kind) {
+      case 'ordinary':
+        return this.#comeAndGo();
+      case 'jointArrival':
+        return this.#arriveTogether();
+      case 'jointArrivalAndRestart':
+        return Promise.all([this.#arriveTogether(), this.#restartPeer(this.#outage())]);
+      case 'peerRestart':
+        return this.#workThrough({ peer: this.#outage() });
+      case 'serverRestart':
+        return this.#workThrough({ server: this.#outage() });
+      case 'bothRestart': {
+        // With `--serve-signaling` both are one process.
+        const peer = this.#outage();
+        return this.#workThrough({ peer, server: random.next() < 0.3 ? peer : this.#outage() });
+      }
+      case 'longOutage':
+        return this.#longOutage();
+    }
+  }
+
+  #outage(): Span {
+    const random = this.#random;
+    return { fromMs: random.between(0, 2 * MORNING_MS), forMs: random.between(0, OUTAGE_MS_MAX) };
+  }
+
+  /** One to three people come, and those whose tabs are still open work too. `leaveMs` draws when one of them leaves. */
+  #comeAndGo(
+    leaveMs = (): number => this.#random.between(0, MORNING_MS + STAY_MS_MAX),
+  ): Promise<unknown> {
+    const random = this.#random;
+    const coming = random.sample(this.#team, 1 + random.below(3));
+    const people = this.#team.filter(device => device.page || coming.includes(device));
+    return Promise.all(
+      people.map(device => {
+        const endMs = leaveMs();
+        const fromMs = random.between(0, Math.min(MORNING_MS, endMs));
+        return this.#visit(device, { fromMs, forMs: endMs - fromMs });
+      }),
+    );
+  }
+
+  #arriveTogether(): Promise<unknown> {
+    this.#history.counts.jointArrivals += 1;
+    const people = [...this.#team, this.#newDevice(['auto']), this.#newDevice(['member'])];
+    return Promise.all(
+      people.map(device =>
+        this.#visit(device, { fromMs: 0, forMs: this.#random.between(2_000, STAY_MS_MAX) }),
+      ),
+    );
+  }
+
+  /** People leave before, during or after the outages, and a new device visits in each. */
+  #workThrough({
+    peer,
+    server,
+  }: {
+    readonly peer?: Span;
+    readonly server?: Span;
+  }): Promise<unknown> {
+    const random = this.#random;
+    const outages = [peer, server].filter(span => span !== undefined);
+    const visitors = outages.map(({ fromMs, forMs }) =>
+      this.#visit(this.#newDevice(['auto', 'member', 'guest']), {
+        fromMs: fromMs + random.between(0, forMs),
+        forMs: random.between(0, OUTAGE_MS_MAX),
+      }),
+    );
+    // A departure just after the outage finds replicas that are on the move.
+    const leaveMs = (): number => {
+      const { fromMs, forMs } = random.pick(outages);
+      const endMs = fromMs + forMs;
+      return random.next() < 0.6 ? random.between(0, endMs) : endMs + random.between(0, 1_500);
+    };
+    return Promise.all([
+      ...visitors,
+      this.#comeAndGo(leaveMs),
+      peer && this.#restartPeer(peer),
+      server && this.#restartServer(server),
+    ]);
+  }
+
+  /** The team is away, and two new devices stay until the always-on peer is back. */
+  #longOutage(): Promise<unknown> {
+    for (const device of this.#team) device.end('close');
+    const stay = { fromMs: 1_000, forMs: LONG_OUTAGE_MS + STAY_MS_MAX };
+    return Promise.all([
+      this.#restartPeer({ fromMs: 0, forMs: LONG_OUTAGE_MS }),
+      this.#visit(this.#newDevice(['auto']), stay),
+      this.#visit(this.#newDevice(['member']), stay),
+    ]);
+  }
+
+  /** Stops and crashes take turns. `tabring-member` stops by closing its tab. */
+  async #restartPeer({ fromMs, forMs }: Span): Promise<void> {
+    await this.#sim.sleep(fromMs);
+    const { counts } = this.#history;
+    const how = counts.peerStops > counts.peerCrashes ? 'crash' : 'close';
+    counts[how === 'close' ? 'peerStops' : 'peerCrashes'] += 1;
+    this.#alwaysOn.end(how);
+    await this.#sim.sleep(forMs);
+    await this.#alwaysOn.open();
+  }
+
+  async #restartServer({ fromMs, forMs }: Span): Promise<void> {
+    await this.#sim.sleep(fromMs);
+    this.#history.log('the signaling server stops');
+    this.#history.counts.serverRestarts += 1;
+    this.#sim.stopSignaling();
+    await this.#sim.sleep(forMs);
+    this.#history.log('the signaling server starts');
+    this.#sim.startSignaling();
+  }
+
+  /** The page checks in, and then acts without waiting for its earlier calls. */
+  async #visit(device: Device, { fromMs, forMs }: Span): Promise<void> {
+    const { sim, application, history } = this.#world;
+    await sim.sleep(fromMs);
+    history.counts.visits += 1;
+    const endMs = sim.nowMs + forMs;
+    const calls: Promise<unknown>[] = [];
+    const work = (page: Page, call: Promise<void>): void => {
+      const { ring } = page;
+      const checked = call.catch((error: unknown) => history.report(inspect(error)));
+      calls.push(sim.whileOpen(ring, checked));
+    };
+    device.open().then(
+      page => work(page, application.checkIn(page)),
+      (error: unknown) => history.onFailure('a join', error, ['nobody-there']),
+    );
+    while (sim.nowMs < endMs && history.violations.length === 0) {
+      await sim.sleep(Math.min(this.#random.exponential(ACT_MS), endMs - sim.nowMs + 1));
+      if (device.page) work(device.page, application.act(device.page));
+    }
+    await sim.sleep(this.#random.between(0, CALL_MS));
+    this.#depart(device);
+    await Promise.all(calls);
+  }
+
+  #depart(device: Device): void {
+    const { counts } = this.#history;
+    const index = this.#team.indexOf(device);
+    const way = this.#random.pick(DEPARTURES);
+    if (way === 'stay' && index >= 0 && device.page) return void (counts.tabsOpenOverNight += 1);
+    if (way === 'wipe') {
+      counts.lostStores += 1;
+      return device.wipe();
+    }
+    if (way === 'crash') counts.crashes += 1;
+    device.end(way === 'crash' ? 'crash' : 'close');
+    if (index < 0 || this.#random.next() >= FOR_GOOD_SHARE) return;
+    counts.departuresForGood += 1;
+    this.#team[index] = this.#newDevice(['auto', 'member']);
+  }
+
+  /** The team never returns: a new device must find everything at the always-on peer. */
+  async #checkEnd(): Promise<void> {
+    for (const device of this.#team) device.end('crash');
+    this.#dawn(LAST_DAY);
+    const { application } = this.#world;
+    await application.checkAvailable(this.#alwaysOn.page!);
+    await application.checkEnd(await this.#newDevice(['auto']).open());
+  }
+
+  #newDevice(roles: readonly Role[]): Device {
+    return new Device(this.#world, this.#random.pick(roles));
+  }
+}

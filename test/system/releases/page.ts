@@ -1,0 +1,21 @@
+import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+
+/** The earlier releases that are kept; `README.md` says how they were built. */
+export type Released = 'protocol-1' | 'protocol-2' | '9cdab27' | '849a641';
+
+/** A page like `test/system/tabs/pages/ring.html`, whose tabs run that release. */
+export function releasedPage(name: Released): string {
+  const packed = readFileSync(new URL(`${name}.js.gz`, import.meta.url));
+  return `<!doctype html>
+<title>${name}</title>
+<script>${gunzipSync(packed).toString()}</script>
+<script>
+  const query = new URLSearchParams(location.search);
+  Object.assign(window, released, { problems: [], lines: [] });
+  if (!query.has('wait')) released.Tabring.join({ network: 'test', signaling: query.get('signaling') ?? undefined }).then(
+    ring => (window.ring = ring),
+    error => (window.joinError = error.code),
+  );
+</script>`;
+}

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { KEY_COUNT, ONLY_LONG } from '../../support/scale.ts';
+import { withLab, type Tab } from './harness.ts';
+import { putAll, readAll } from './many-keys.ts';
+import { openRing, untilPerfect } from './rings.ts';
+
+/** Waits until a tab runs no peers but its own any more. */
+function untilAloneInTab(tab: Tab): Promise<unknown> {
+  return tab.waitFor(() => window.ring?.snapshot().hosted.length === 0, {
+    timeoutMs: 120_000,
+    what: `${tab.name} has handed over all that it adopted`,
+    state: () => window.ring?.snapshot().hosted,
+  });
+}
+
+/** A number in `[0, 1)` from a seed, so that a failure can be repeated. (Mulberry32.) */
+function dice(seed: number): () => number {
+  let state = seed;
+  return () => {
+    state = (state + 0x6d2b79f5) | 0;
+    let t = Math.imul(state ^ (state >>> 15), 1 | state);
+    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
+    return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32;
+  };
+}
+
+describe('tabs of one profile', () => {
+  it('lose nothing when eight of nine are closed or killed at random moments', ONLY_LONG, () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const tabs = await openRing(browser, 9);
+      await untilPerfect(tabs, 60_000);
+      await putAll(tabs[0]!);
+      const random = dice(1);
+      const last = tabs.splice(Math.floor(random() * tabs.length), 1)[0]!;
+      let killedCount = 0;
+      await Promise.all(
+        tabs.map(async tab => {
+          const isKilled = random() < 0.5;
+          killedCount += Number(isKilled);
+          // The moments are the point of it: together or apart, in the middle of an adoption or not.
+          await new Promise(resolve => setTimeout(resolve, random() * 3_000));
+          await (isKilled ? tab.kill() : tab.close());
+        }),
+      );
+      assert.ok(killedCount > 0 && killedCount < 8, 'both kinds of ends');
+      const { wrong, ms } = await readAll(last);
+      console.log(`${KEY_COUNT} keys were read ${ms} ms after the last of eight tabs had gone`);
+      assert.deepEqual(wrong, []);
+      await untilAloneInTab(last);
+      assert.deepEqual((await readAll(last)).wrong, []);
+    }),
+  );
+
+  it('bring everything back when all of them were closed, and one is opened', () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const tabs = await openRing(browser, 6);
+      await untilPerfect(tabs, 60_000);
+      await putAll(tabs[0]!);
+      const ids = await Promise.all(tabs.map(tab => tab.evaluate(() => window.ring?.id)));
+      // At once: tabs that are closed one after the other end up in the last one.
+      await Promise.all(tabs.map(tab => tab.kill()));
+      const [tab] = await openRing(browser, 1);
+      assert.ok(ids.includes(await tab!.evaluate(() => window.ring?.id)), 'one of the old peers');
+      const { wrong, ms } = await readAll(tab!);
+      console.log(
+        `${KEY_COUNT} keys were read within ${ms} ms by the first tab of a closed network`,
+      );
+      assert.deepEqual(wrong, []);
+      await untilAloneInTab(tab!);
+      assert.deepEqual((await readAll(tab!)).wrong, []);
+    }));
+});

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { before, describe, it } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import type * as Elements from '../../../src/elements/index.ts';
+import { buildPackage, DIST } from '../../support/runner/package.ts';
+import { withLab, type Tab } from './harness.ts';
+
+/** The page of the README, to the letter: nothing but the one file and two elements. */
+const PAGE = `<script type="module" src="/tabring-elements.js"></script>
+<tab-ring network="demo"><ring-view></ring-view></tab-ring>`;
+
+/** Two scripts that each bring a copy of the file, as two plugins of one page may. */
+const TWICE = `<tab-ring network="twice" store="memory"><ring-status></ring-status></tab-ring>
+<script type="module">
+  import * as first from '/tabring-elements.js';
+  window.first = first;
+</script>
+<script type="module">
+  import * as second from '/tabring-elements.js?second';
+  window.second = second;
+</script>`;
+
+const FRAME = `<iframe sandbox="allow-scripts" srcdoc='<tab-ring network="frame"></tab-ring>'></iframe>`;
+
+const STATUS = `<script type="module" src="/tabring-elements.js"></script>
+<tab-ring network="status"><ring-status></ring-status></tab-ring>`;
+
+type Copies = { readonly [name in 'first' | 'second']: typeof Elements };
+
+const FILE = join(DIST, 'tabring-elements.js');
+
+/** What the view in the page shows: the words in its middle, and the peers on the circle. */
+function shown(tab: Tab): Promise<{ words: string; peers: string[]; count: number }> {
+  return tab.evaluate(() => {
+    const root = document.querySelector('ring-view')?.shadowRoot;
+    const options = [...(root?.querySelectorAll('[role=option]') ?? [])];
+    return {
+      words: root?.querySelector('[part=centre]')?.textContent?.replace(/\s+/g, ' ').trim() ?? '',
+      peers: options.map(option => option.getAttribute('aria-label') ?? ''),
+      count: options.filter(option => !option.classList.contains('unconfirmed')).length,
+    };
+  });
+}
+
+async function untilShown(tab: Tab, peerCount: number): Promise<void> {
+  await tab.waitFor(
+    count => {
+      const root = document.querySelector('ring-view')?.shadowRoot;
+      const options = [...(root?.querySelectorAll('[role=option]:not(.unconfirmed)') ?? [])];
+      const succ = root?.querySelectorAll('[part=successor]').length ?? 0;
+      return options.length === count && (count === 1 || succ > 0);
+    },
+    {
+      arg: peerCount,
+      timeoutMs: 30_000,
+      what: `${tab.name} shows ${peerCount} peers`,
+      state: () => document.querySelector('ring-view')?.shadowRoot?.textContent,
+    },
+  );
+}
+
+describe('the built elements', () => {
+  before(buildPackage);
+
+  it('make a ring out of one script and two elements, on a static host', () =>
+    withLab({ folder: DIST, pages: { '/page.html': PAGE } }, async lab => {
+      const browser = await lab.launch();
+      const first = await browser.openTab('/page.html');
+      await untilShown(first, 1);
+      const second = await browser.openTab('/page.html');
+      for (const tab of [first, second]) {
+        await untilShown(tab, 2);
+        const { words, peers, count } = await shown(tab);
+        assert.equal(words, '2 peers');
+        assert.equal(count, 2);
+        assert.equal(peers.filter(label => label.startsWith('You, peer')).length, 1);
+        assert.equal(peers.filter(label => label.includes('your successor')).length, 1);
+      }
+      // The element hands out the peer: the page's own scripts need nothing else.
+      const value = await second.evaluate(async () => {
+        await customElements.whenDefined('tab-ring');
+        const element = document.querySelector('tab-ring') as Element & {
+          ready: Promise<{
+            put(key: string, value: string): Promise<void>;
+            get(key: string): Promise<unknown>;
+          }>;
+        };
+        const ring = await element.ready;
+        await ring.put('greeting', 'hello');
+        return ring.get('greeting');
+      });
+      assert.equal(value, 'hello');
+      await second.close();
+      await untilShown(first, 1);
+    }));
+
+  it('may come twice in one page: both copies work, with one set of elements', () =>
+    withLab({ folder: DIST, pages: { '/twice.html': TWICE } }, async lab => {
+      const tab = await (await lab.launch()).openTab('/twice.html');
+      await tab.waitFor(() => 'first' in window && 'second' in window, { what: 'both are loaded' });
+      const found = await tab.evaluate(async () => {
+        const { first, second } = window as unknown as Copies;
+        const element = document.querySelector('tab-ring')!;
+        const ring = await element.ready;
+        const other = await second.Tabring.join({ network: 'twice', store: 'memory' });
+        await ring.put('from', 'the first');
+        return {
+          areTwo: first.Tabring !== second.Tabring,
+          isInstance: [first, second].map(copy => element instanceof copy.TabRing),
+          isMade: new second.RingStatusElement() instanceof first.RingStatusElement,
+          read: await other.get('from'),
+        };
+      });
+      assert.deepEqual(found, {
+        areTwo: true,
+        isInstance: [true, true],
+        isMade: true,
+        read: 'the first',
+      });
+    }));
+
+  it('work on a page opened from disk that has them inside itself', () =>
+    withLab({ folder: DIST }, async lab => {
+      const browser = await lab.launch();
+      const folder = mkdtempSync(join(tmpdir(), 'tabring-disk-'));
+      try {
+        writeFileSync(join(folder, 'page.html'), '<tab-ring network="disk"></tab-ring>');
+        const tabs = await browser.openTabs(2, pathToFileURL(join(folder, 'page.html')).href);
+        for (const tab of tabs) await tab.page.addScriptTag({ path: FILE, type: 'module' });
+        for (const tab of tabs) {
+          await tab.waitFor(() => document.querySelector('tab-ring')?.ring?.status === 'joined');
+        }
+      } finally {
+        rmSync(folder, { recursive: true });
+      }
+    }));
+
+  it('say why they keep nothing in a sandboxed frame', () =>
+    withLab({ folder: DIST, pages: { '/frame.html': FRAME } }, async lab => {
+      const tab = await (await lab.launch()).openTab('/frame.html');
+      const frame = tab.page.frames()[1]!;
+      await frame.addScriptTag({ path: FILE, type: 'module' });
+      const alert = frame.getByRole('alert');
+      await alert.waitFor();
+      assert.match(await alert.innerText(), /sandboxed frame.*allow-same-origin.*store: 'memory'/);
+    }));
+
+  it('say that a page on plain http keeps its data in memory only', () =>
+    withLab({ folder: DIST, pages: { '/status.html': STATUS } }, async lab => {
+      // Not a name that browsers trust, as they do localhost.
+      const browser = await lab.launch({
+        args: ['--host-resolver-rules=MAP plain.test 127.0.0.1, MAP * ~NOTFOUND'],
+      });
+      const tab = await browser.openTab(lab.url.replace('127.0.0.1', 'plain.test') + 'status.html');
+      const caveat = tab.page.getByText(
+        'not loaded over https, so this tab keeps data in memory only',
+      );
+      await caveat.waitFor();
+    }));
+});

@@ -1,0 +1,146 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { on, once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { WebSocket } from 'ws';
+import { newProfile, removeProfile } from '../../../scripts/lab/browser.ts';
+import { within } from '../../../scripts/lab/processes.ts';
+
+const TIMEOUT_MS = 60_000;
+
+const OFF = [
+  'remote.prefs.recommended', // With these, tabs would not behave as a user's do.
+  'media.peerconnection.ice.obfuscate_host_addresses', // Network namespaces have no mDNS.
+  // Background traffic.
+  'app.normandy.enabled',
+  'browser.newtabpage.enabled',
+  'browser.newtab.preload',
+  'browser.region.update.enabled',
+  'browser.safebrowsing.malware.enabled',
+  'browser.safebrowsing.phishing.enabled',
+  'datareporting.healthreport.uploadEnabled',
+  'datareporting.policy.dataSubmissionEnabled',
+  'dom.push.connection.enabled',
+  'extensions.update.enabled',
+  'media.gmp-manager.updateEnabled',
+  'network.captive-portal-service.enabled',
+  'network.connectivity-service.enabled',
+  // Dialogs of a new profile.
+  'browser.aboutwelcome.enabled',
+  'browser.preonboarding.enabled',
+  'browser.shell.checkDefaultBrowser',
+];
+
+const PREFERENCES = {
+  'media.autoplay.default': 0, // Sound may start without a click.
+  ...Object.fromEntries(OFF.map(name => [name, false])),
+  // Whatever else Firefox looks for, it finds only this machine.
+  'network.dns.forceResolve': '127.0.0.1',
+  'network.trr.mode': 5,
+  'network.proxy.type': 0,
+};
+
+type Answer = { id?: number; error?: string; message?: string; result?: unknown };
+type Evaluated = { result?: { value: string }; exceptionDetails?: { text: string } };
+
+/** What the tests need of a tab, in either browser. */
+export interface AnyTab {
+  /** Evaluates an expression, and awaits its result. */
+  evaluate(expression: string): Promise<unknown>;
+  /** Closes the tab as a user does. */
+  close(): Promise<void>;
+}
+
+/** An installed Firefox, driven over WebDriver BiDi; Playwright needs a patched build. */
+export class Firefox {
+  readonly #child: ChildProcess;
+  readonly #ended: Promise<unknown>;
+  readonly #profile = newProfile();
+  readonly #waiting = new Map<number | undefined, (answer: Answer) => void>();
+  #socket: WebSocket | undefined;
+  #lastId = 0;
+
+  private constructor(executable: string) {
+    const profile = this.#profile;
+    const lines = Object.entries(PREFERENCES).map(
+      ([name, value]) => `user_pref("${name}", ${JSON.stringify(value)});\n`,
+    );
+    writeFileSync(join(profile, 'user.js'), lines.join(''));
+    const flags = ['--headless', '--no-remote', '--remote-debugging-port=0', '--profile', profile];
+    this.#child = spawn(executable, [...flags, 'about:blank'], {
+      env: { ...process.env, HOME: profile, MOZ_CRASHREPORTER_DISABLE: '1' },
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    this.#ended = once(this.#child, 'close');
+    process.once('exit', () => this.#child.kill('SIGKILL'));
+  }
+
+  static async launch(executable: string): Promise<Firefox> {
+    const firefox = new Firefox(executable);
+    try {
+      await within('the start of Firefox', TIMEOUT_MS, firefox.#connect());
+      return firefox;
+    } catch (error) {
+      await firefox.close();
+      throw error;
+    }
+  }
+
+  async openTab(url: string): Promise<AnyTab> {
+    const { context } = await this.#send<{ context: string }>('browsingContext.create', {
+      type: 'tab',
+    });
+    await this.#send('browsingContext.navigate', { context, url, wait: 'complete' });
+    return {
+      evaluate: async code => {
+        const expression = `Promise.resolve(${code}).then(value => JSON.stringify({ value }))`;
+        const params = { expression, target: { context }, awaitPromise: true };
+        const { result, exceptionDetails } = await this.#send<Evaluated>('script.evaluate', params);
+        if (!result) throw new Error(`in Firefox: ${exceptionDetails?.text}`);
+        return (JSON.parse(result.value) as { value?: unknown }).value;
+      },
+      close: () => this.#send('browsingContext.close', { context, promptUnload: true }),
+    };
+  }
+
+  /** Kills the browser, whose other processes follow, and removes its profile. */
+  async close(): Promise<void> {
+    this.#socket?.terminate();
+    this.#child.kill('SIGKILL');
+    await within('the end of Firefox', TIMEOUT_MS, this.#ended);
+    removeProfile(this.#profile);
+  }
+
+  async #connect(): Promise<void> {
+    const socket = new WebSocket(`${await this.#address()}/session`);
+    this.#socket = socket;
+    socket.on('message', (data: Buffer) => {
+      const answer = JSON.parse(data.toString()) as Answer;
+      this.#waiting.get(answer.id)?.(answer);
+      this.#waiting.delete(answer.id);
+    });
+    await once(socket, 'open');
+    await this.#send('session.new', { capabilities: {} });
+  }
+
+  async #address(): Promise<string> {
+    const lines = on(createInterface({ input: this.#child.stderr! }), 'line', { close: ['close'] });
+    let said = '';
+    for await (const [line] of lines as AsyncIterable<[string]>) {
+      const address = /ws:\/\/\S+/.exec(line)?.[0];
+      if (address !== undefined) return address;
+      said += `\n${line}`;
+    }
+    throw new Error(`Firefox does not start:${said}`);
+  }
+
+  async #send<Result>(method: string, params: object): Promise<Result> {
+    const id = ++this.#lastId;
+    const answer = new Promise<Answer>(resolve => this.#waiting.set(id, resolve));
+    this.#socket!.send(JSON.stringify({ id, method, params }));
+    const { error, message, result } = await within(method, TIMEOUT_MS, answer);
+    if (error !== undefined) throw new Error(`${method}: ${error}: ${message}`);
+    return result as Result;
+  }
+}

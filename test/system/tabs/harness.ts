@@ -1,0 +1,39 @@
+import * as lab from '../../../scripts/lab/lab.ts';
+import { builtPages } from '../../support/runner/built.ts';
+
+export {
+  Tab,
+  TabBrowser,
+  waitFor,
+  type BrowserOptions,
+  type WaitOptions,
+} from '../../../scripts/lab/lab.ts';
+
+/**
+ * Without `folder`, tabs are served the project's built pages: `/index.html` is the demo, and
+ * `/test/system/tabs/pages/x.html` is a page of the tests.
+ */
+export type LabOptions = Partial<lab.LabOptions>;
+
+async function withPages(options: LabOptions): Promise<lab.LabOptions> {
+  return { ...options, folder: options.folder ?? (await builtPages()) };
+}
+
+export type Lab = lab.Lab;
+
+export const Lab = {
+  /** Starts a lab that several tests share. The caller must close it. */
+  start: async (options: LabOptions = {}): Promise<Lab> => lab.Lab.start(await withPages(options)),
+};
+
+/**
+ * Runs a test in a lab of its own:
+ *
+ *     it('…', () => withLab({ signaling: true }, async lab => {
+ *       const browser = await lab.launch();
+ *       const [a, b] = await browser.openTabs(2, '/test/system/tabs/pages/ring.html');
+ *     }));
+ */
+export async function withLab<T>(options: LabOptions, test: (lab: Lab) => Promise<T>): Promise<T> {
+  return lab.withLab(await withPages(options), test);
+}

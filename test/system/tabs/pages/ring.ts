@@ -1,0 +1,66 @@
+import { Tabring, TabringError, type JoinOptions } from '../../../../src/index.ts';
+
+/**
+ * A page that joins the network of its address and holds on to the ring:
+ * `?network=…&signaling=…&store=…&localLinks=…`, `&merge=by-hand` to look for no other ring by itself,
+ * `&continueAfterMs=…` to go on without the others, `&version=…` of the page, `&secret=…`, `&label=…`, `&role=…`, and `&wait` to leave joining to the
+ * test.
+ */
+declare global {
+  interface Window {
+    Tabring: typeof Tabring;
+    TabringError: typeof TabringError;
+    ring: Tabring | undefined;
+    /** The code of the error that joining ended with. */
+    joinError: string | undefined;
+    /** Milliseconds from the beginning of the navigation until the page was on the ring. */
+    joinedMs: number | undefined;
+    /** Codes of problems and lines of the log. */
+    problems: string[];
+    lines: string[];
+    /** Adds a `<ring-status>` for the ring. */
+    showStatus(): Promise<void>;
+  }
+}
+
+const query = new URLSearchParams(location.search);
+
+window.Tabring = Tabring;
+window.TabringError = TabringError;
+window.problems = [];
+window.lines = [];
+window.showStatus = async () => {
+  const { RingStatusElement } = await import('../../../../src/elements/ring-status/ring-status.ts');
+  document.body.append(Object.assign(new RingStatusElement(), { ring: window.ring }));
+};
+
+async function join(): Promise<void> {
+  try {
+    const ring = await Tabring.join({
+      network: query.get('network') ?? 'test',
+      signaling: query.get('signaling') ?? undefined,
+      localLinks: (query.get('localLinks') ?? undefined) as JoinOptions['localLinks'],
+      store: query.get('store') === 'memory' ? 'memory' : 'indexeddb',
+      ...(query.has('continueAfterMs') && {
+        onMajorityLoss: 'continue',
+        continueAfterMs: Number(query.get('continueAfterMs')),
+      }),
+      ...(query.has('label') && { label: query.get('label') ?? '' }),
+      role: (query.get('role') ?? undefined) as JoinOptions['role'],
+      version: query.get('version') ?? undefined,
+      secret: query.get('secret') ?? undefined,
+      config: query.get('merge') === 'by-hand' ? { merge: { isAutomatic: false } } : undefined,
+    });
+    window.joinedMs = performance.now();
+    ring.on('problem', ({ error }) => window.problems.push(error.code));
+    ring.on('outdated', ({ version }) => window.problems.push(`outdated: ${version}`));
+    ring.on('trace', ({ entry }) => console.log(`${Math.round(performance.now())} ${entry.text}`));
+    ring.on('statuschange', ({ status }) => console.log(`status: ${status}`));
+    window.ring = ring;
+  } catch (error) {
+    window.joinError = error instanceof TabringError ? error.code : String(error);
+    console.log(`joining failed: ${String(error)}`);
+  }
+}
+
+if (!query.has('wait')) await join();

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { ONLY_LONG } from '../../support/scale.ts';
+import type { BrowserContext, Route } from 'playwright-core';
+import { withLab } from './harness.ts';
+import { get, openRing, put, ringPath, untilPerfect, withServer } from './rings.ts';
+
+/** Files that a page loads only when it joins, by how their names begin. */
+const PARTS = ['simple-peer-link', 'keeping', 'server-bootstrap'];
+
+/** Longer than a driver may stand still without asking whose its store is. */
+const LATE_MS = 2_500;
+
+/** Has the requests for a part handled so; resolves to how many there have been. */
+async function onPart(context: BrowserContext, part: string, handle: (route: Route) => unknown) {
+  let count = 0;
+  await context.route(`**/assets/${part}-*.js`, async route => {
+    count += 1;
+    await handle(route);
+  });
+  return () => count;
+}
+
+describe('parts of the library that are loaded while a page joins', () => {
+  for (const part of PARTS) {
+    it(`are missed with a clear error: ${part}`, () =>
+      withLab({ signaling: true }, async lab => {
+        const browser = await lab.launch();
+        const asked = await onPart(browser.context, part, route => route.fulfill({ status: 404 }));
+        const tab = await browser.openTab(ringPath({ ...withServer(lab), wait: '' }));
+        assert.equal(asked(), 0, 'nothing is loaded before the page joins');
+        const [code, message] = await tab.evaluate(async signaling => {
+          const join = window.Tabring.join({ network: 'test', signaling });
+          const error = await join.catch((thrown: unknown) => thrown);
+          return error instanceof window.TabringError ? [error.code, error.message] : [];
+        }, lab.signaling.url);
+        assert.ok(asked() > 0);
+        assert.equal(code, 'unreachable');
+        assert.match(String(message), /a file of tabring cannot be loaded: load the page again/);
+      }));
+  }
+
+  it('may come late, one after the other', ONLY_LONG, () =>
+    withLab({ signaling: true }, async lab => {
+      const browser = await lab.launch();
+      const counts = await Promise.all(
+        PARTS.map((part, i) =>
+          onPart(browser.context, part, async route => {
+            await new Promise(resolve => setTimeout(resolve, LATE_MS + i * 500));
+            await route.continue();
+          }),
+        ),
+      );
+      const [first] = await openRing(browser, 1, withServer(lab));
+      const [second] = await openRing(browser, 1, withServer(lab));
+      for (const asked of counts) assert.ok(asked() >= 2, 'each tab has waited for it');
+      await untilPerfect([first!, second!]);
+      await put(first!, 'greeting', 'hello');
+      assert.equal(await get(second!, 'greeting'), 'hello');
+    }),
+  );
+});

@@ -1,0 +1,76 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { ONLY_LONG } from '../../support/scale.ts';
+import { withLab, type Lab, type Tab } from './harness.ts';
+import type {} from './pages/ring.ts';
+import { openRing, untilJoined, untilPerfect, withServer } from './rings.ts';
+
+const VALUE_BYTES = 300_000;
+
+function putCode(tab: Tab, key: string): Promise<string> {
+  return tab.evaluate(
+    ([name, length]) => {
+      const value = Uint8Array.from({ length }, () => Math.random() * 256);
+      return window.ring!.put(name, value, { timeoutMs: 4_000 }).then(
+        () => 'done',
+        (error: { code: string }) => error.code,
+      );
+    },
+    [key, VALUE_BYTES] as const,
+  );
+}
+
+async function openWithQuota(lab: Lab, options: Record<string, string> = {}): Promise<Tab> {
+  const browser = await lab.launch({ profile: true });
+  const blank = await browser.openTab('/test/system/tabs/pages/plain.html');
+  const session = await browser.context.newCDPSession(blank.page);
+  const { origin } = new URL(lab.url);
+  await session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 3_000_000 });
+  return (await openRing(browser, 1, options))[0]!;
+}
+
+/** Stores values until several in a row are refused; returns the keys of those that were stored. */
+async function fill(tab: Tab, refusedCountMax: number): Promise<string[]> {
+  const keys: string[] = [];
+  for (let i = 0, refusedCount = 0; refusedCount < refusedCountMax; i++) {
+    assert.ok(i < 40, 'the disk becomes full');
+    if ((await putCode(tab, `value ${i}`)) !== 'done') refusedCount += 1;
+    else [refusedCount] = [0, keys.push(`value ${i}`)];
+  }
+  return keys;
+}
+
+async function deleteAndWrite(tab: Tab, full: Tab, keys: readonly string[]): Promise<void> {
+  await tab.evaluate(all => Promise.all(all.map(key => window.ring!.delete(key))), keys);
+  await full.waitFor(() => window.ring?.snapshot().store.isFull === false);
+  assert.equal(await putCode(tab, 'afterwards'), 'done');
+  assert.equal(await tab.evaluate(key => window.ring!.get(key), keys[0]!), undefined);
+}
+
+describe('deleting on a full disk', () => {
+  it('works at the first attempt behind refused writes, and makes room', () =>
+    withLab({}, async lab => {
+      const tab = await openWithQuota(lab);
+      await deleteAndWrite(tab, tab, await fill(tab, 3));
+    }));
+
+  it('works after a reload', ONLY_LONG, () =>
+    withLab({}, async lab => {
+      const tab = await openWithQuota(lab);
+      const keys = await fill(tab, 3);
+      await tab.page.reload();
+      await untilJoined(tab);
+      await deleteAndWrite(tab, tab, keys);
+    }),
+  );
+
+  it('works when the disk of the other of two people is full', ONLY_LONG, () =>
+    withLab({ signaling: true }, async lab => {
+      const [tab] = await openRing(await lab.launch(), 1, withServer(lab));
+      const full = await openWithQuota(lab, withServer(lab));
+      await full.waitFor(() => (window.ring?.snapshot().replicas.activeCells ?? 0) >= 1_024);
+      await untilPerfect([tab!, full]);
+      await deleteAndWrite(tab!, full, await fill(tab!, 2));
+    }),
+  );
+});

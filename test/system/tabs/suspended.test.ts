@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { ONLY_LONG } from '../../support/scale.ts';
+import { withLab, type Tab } from './harness.ts';
+import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
+
+/**
+ * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. It stops between
+ * two transactions: an open one would block its store. Resolves to a function that wakes it up.
+ */
+async function suspend(tab: Tab): Promise<() => Promise<void>> {
+  // The debugger stops the page alone, so its workers are silenced.
+  for (const worker of tab.page.workers()) {
+    await worker.evaluate(() => void (BroadcastChannel.prototype.postMessage = () => {}));
+  }
+  return block(tab);
+}
+
+/** Stops the page's own thread between two transactions, as a long task does. Resolves to a function that ends it. */
+async function block(tab: Tab): Promise<() => Promise<void>> {
+  const session = await tab.page.context().newCDPSession(tab.page);
+  await session.send('Debugger.enable');
+  const paused = new Promise(resolve => session.once('Debugger.paused', resolve));
+  await tab.evaluate(() => {
+    let openCount = 0;
+    let quietCount = 0;
+    const { transaction } = IDBDatabase.prototype;
+    IDBDatabase.prototype.transaction = function (...args) {
+      const begun = transaction.apply(this, args);
+      openCount += 1;
+      for (const end of ['complete', 'abort']) begun.addEventListener(end, () => (openCount -= 1));
+      return begun;
+    };
+    const timer = setInterval(() => {
+      quietCount = openCount === 0 ? quietCount + 1 : 0;
+      if (quietCount < 10) return;
+      clearInterval(timer);
+      // oxlint-disable-next-line no-debugger -- This is what suspends the page.
+      debugger;
+    }, 20);
+  });
+  await paused;
+  return async () => void (await session.send('Debugger.resume'));
+}
+
+function runOf(tab: Tab) {
+  return tab.evaluate(() => {
+    const { peer, incarnation } = window.ring!.snapshot().self!;
+    return { peer: String(peer), incarnation };
+  });
+}
+
+function untilServing(tab: Tab, peer: string): Promise<unknown> {
+  return tab.waitFor(
+    id => window.ring?.snapshot().hosted.some(one => one.id === id && one.status === 'serving'),
+    { arg: peer, timeoutMs: 60_000, what: `${tab.name} has adopted the suspended tab's peer` },
+  );
+}
+
+describe('a tab in a long task', () => {
+  it('keeps its peer, although a sibling needs it', ONLY_LONG, () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const [front, busy] = (await openRing(browser, 2)) as [Tab, Tab];
+      await untilPerfect([front, busy]);
+      await put(busy, 'greeting', 'old');
+      const before = await runOf(busy);
+
+      const end = await block(busy);
+      const written = front.evaluate(() =>
+        window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
+      );
+      await new Promise(resolve => setTimeout(resolve, 8_000)); // A suspended tab is adopted by then.
+      await end();
+      await written;
+      assert.equal(await get(busy, 'greeting'), 'new');
+      assert.deepEqual(await runOf(busy), before);
+    }),
+  );
+});
+
+describe('a suspended tab that keeps its locks', () => {
+  it('is adopted by its sibling, and gets its peer back when it wakes up', () =>
+    withLab({ signaling: true }, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const [front, back] = (await openRing(browser, 2, withServer(lab))) as [Tab, Tab];
+      await untilPerfect([front, back]);
+      await put(back, 'greeting', 'old');
+      const before = await runOf(back);
+
+      const wake = await suspend(back);
+      const written = front.evaluate(() =>
+        window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
+      );
+      await untilServing(front, before.peer);
+      await written;
+
+      await wake();
+      assert.equal(await get(back, 'greeting'), 'new');
+      const after = await runOf(back);
+      assert.equal(after.peer, before.peer);
+      assert.ok(after.incarnation > before.incarnation, 'the former run has ended');
+      await untilPerfect([front, back]);
+      assert.deepEqual(await front.evaluate(() => window.ring!.snapshot().hosted), []);
+      assert.deepEqual(await back.evaluate(() => window.problems), []);
+    }));
+
+  it('does not keep a new tab from its data', ONLY_LONG, () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch({ profile: true });
+      const [first] = (await openRing(browser, 1)) as [Tab];
+      await put(first, 'greeting', 'old');
+      const wake = await suspend(first);
+
+      const [second] = (await openRing(browser, 1)) as [Tab];
+      assert.equal(await get(second, 'greeting'), 'old');
+      await put(second, 'greeting', 'new');
+      await wake();
+      assert.equal(await get(first, 'greeting'), 'new');
+    }),
+  );
+
+  it('keeps its run and its links if no sibling has adopted it', ONLY_LONG, () =>
+    withLab({ signaling: true }, async lab => {
+      const browser = await lab.launch();
+      const [one] = (await openRing(browser, 1, withServer(lab))) as [Tab];
+      const [two] = (await openRing(browser, 1, withServer(lab), await browser.newContext())) as [
+        Tab,
+      ];
+      await untilPerfect([one, two]);
+      const before = await runOf(two);
+      await lab.stopSignaling();
+
+      const wake = await suspend(two);
+      await new Promise(resolve => setTimeout(resolve, 6_000)); // The length of the suspension.
+      await wake();
+      await untilPerfect([one, two]);
+      await put(two, 'greeting', 'awake');
+      assert.equal(await get(one, 'greeting'), 'awake');
+      assert.deepEqual(await runOf(two), before);
+    }),
+  );
+});
