@@ -1,6 +1,6 @@
 export { Tabring } from './api/tabring.ts';
 export type { TabringEventMap } from './api/tabring.ts';
-export { Group, type GroupEventMap } from './api/group.ts';
+export { Group, type GroupEventMap } from './api/messages/group.ts';
 export {
   BroadcastEvent,
   PeerMessageEvent,
@@ -10,15 +10,25 @@ export {
   type HandlerContext,
   type PublishResult,
   type RequestHandler,
-} from './api/messages.ts';
-export { MembersChangeEvent } from './api/member-watch.ts';
-export { LineageChangeEvent, type Lineage } from './api/lineage.ts';
-export type { LinkMetrics, Metrics, SlotMetrics, TrafficMetrics } from './api/metrics.ts';
+} from './api/messages/messages.ts';
+export { MembersChangeEvent } from './api/monitoring/member-watch.ts';
+export { LineageChangeEvent, type Lineage } from './api/lifecycle/lineage.ts';
+export type {
+  LinkMetrics,
+  Metrics,
+  SlotMetrics,
+  TrafficMetrics,
+} from './api/monitoring/metrics.ts';
 export type { Budget, SenderMetrics } from './core/messaging/budgets.ts';
-export type { PeerChange, PeerListener, PeerState, WatchPeerOptions } from './api/peer-watch.ts';
-export type { ForgetOptions } from './api/forget.ts';
-export type { MissingTabs } from './api/continuer.ts';
-export type { LineageConflictHandler } from './api/lineage-conflicts.ts';
+export type {
+  PeerChange,
+  PeerListener,
+  PeerState,
+  WatchPeerOptions,
+} from './api/monitoring/peer-watch.ts';
+export type { ForgetOptions } from './api/lifecycle/forget.ts';
+export type { MissingTabs } from './api/lifecycle/continuer.ts';
+export type { LineageConflictHandler } from './api/lifecycle/lineage-conflicts.ts';
 export type {
   CommitObserver,
   ObservedChange,
@@ -26,14 +36,14 @@ export type {
   ObservedRowChange,
   ObserveOptions,
   Observer,
-} from './api/observation.ts';
+} from './api/data/observation.ts';
 export type {
   InterceptedMessage,
   InterceptedRequest,
   Interceptor,
   Next,
-} from './api/interceptors.ts';
-export type { IceServersOption } from './api/ice-servers.ts';
+} from './api/messages/interceptors.ts';
+export type { IceServersOption } from './api/platform/ice-servers.ts';
 export type {
   AskOptions,
   CallOptions,
@@ -55,8 +65,8 @@ export {
   type TraceData,
   type TraceEntry,
 } from './api/events.ts';
-export type { KeyVersion, Versioned } from './api/key-version.ts';
-export type { Partition, PartitionSize } from './api/partition.ts';
+export type { KeyVersion, Versioned } from './api/data/key-version.ts';
+export type { Partition, PartitionSize } from './api/data/partition.ts';
 export type {
   ConnectOptions,
   Pipe,
@@ -64,17 +74,17 @@ export type {
   PipeHandler,
   PipePriority,
   PipeSnapshot,
-} from './api/pipe.ts';
-export type { RangePage } from './api/range-page.ts';
+} from './api/pipes/pipe.ts';
+export type { RangePage } from './api/data/range-page.ts';
 export type { Priority, QueueLoad } from './core/peer/call-lanes.ts';
 export type { RangeOptions } from './core/replication/content/partition-page.ts';
-export { RingSet, type TransactionSet } from './api/sets.ts';
+export { RingSet, type TransactionSet } from './api/data/sets.ts';
 export type {
   Commit,
   Transaction,
   TransactionOptions,
   TransactionPartition,
-} from './api/transaction-types.ts';
+} from './api/data/transaction-types.ts';
 export type { CommitStep, CommitTrace } from './core/transaction/transaction-contract.ts';
 export type { TransactionId } from './core/replication/locks/plan.ts';
 export type { PeerConfig } from './core/peer/contract.ts';
@@ -90,8 +100,8 @@ export type {
   RingSnapshot,
   RingStatus,
   StoreSnapshot,
-} from './api/snapshot.ts';
-export type { Environment } from './api/environment.ts';
+} from './api/monitoring/snapshot.ts';
+export type { Environment } from './api/platform/environment.ts';
 export { TabringError, type TabringErrorCode } from './core/kernel/errors.ts';
 export { SPACE, idOf, type Id } from './core/kernel/identifier.ts';
 export type { Change, Durability, PeerId, PeerRef, StoreTable } from './core/kernel/machine.ts';

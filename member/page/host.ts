@@ -1,4 +1,4 @@
-import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/member-host.ts';
+import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/lifecycle/member-host.ts';
 import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { CONTROL_NAME, REPORT_NAME, type Control, type Report, type Settings } from './report.ts';
 

@@ -1,4 +1,4 @@
-import type { RingStatus } from '../../src/api/snapshot.ts';
+import type { RingStatus } from '../../src/api/monitoring/snapshot.ts';
 
 /** What a tab tells the command that has opened it. */
 export type Report =

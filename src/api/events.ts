@@ -3,7 +3,7 @@ import type { PeerId, PeerRef } from '../core/kernel/machine.ts';
 import type { Value } from '../core/kernel/value.ts';
 import type { AdoptionPhase } from '../runtime/adoption/adoption.ts';
 import type { CommitTrace } from '../core/transaction/transaction-contract.ts';
-import type { RingStatus } from './snapshot.ts';
+import type { RingStatus } from './monitoring/snapshot.ts';
 
 /** The peer's status on its ring has changed. */
 export class StatusChangeEvent extends Event {

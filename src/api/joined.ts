@@ -1,10 +1,10 @@
 /** What `Tabring` needs only after it has joined. A page loads it while it joins. */
-export { askResult, refuseQuestion } from './ask.ts';
+export { askResult, refuseQuestion } from './messages/ask.ts';
 export { checkTuning } from './check-tuning.ts';
-export { describeEvent } from './describe-event.ts';
-export { withBudget } from './limits.ts';
-export { Meter } from './meter.ts';
-export { PeerWatches } from './peer-watch.ts';
-export { PipeGate } from './pipe-gate.ts';
-export { relocate } from './relocation.ts';
-export { takeSnapshot } from './take-snapshot.ts';
+export { describeEvent } from './monitoring/describe-event.ts';
+export { withBudget } from './messages/limits.ts';
+export { Meter } from './monitoring/meter.ts';
+export { PeerWatches } from './monitoring/peer-watch.ts';
+export { PipeGate } from './pipes/pipe-gate.ts';
+export { relocate } from './lifecycle/relocation.ts';
+export { takeSnapshot } from './monitoring/take-snapshot.ts';

@@ -5,7 +5,7 @@ import type { Role } from '../core/ring/traits.ts';
 import type { LocalLinksChoice, LocalLinksMode } from '../runtime/link/local-links.ts';
 import { checkPlatform } from '../runtime/platform.ts';
 import type { PeerStore } from '../runtime/store/peer-store.ts';
-import type { LineageConflictHandler } from './lineage-conflicts.ts';
+import type { LineageConflictHandler } from './lifecycle/lineage-conflicts.ts';
 import {
   checkDegree,
   checkFunction,
@@ -15,9 +15,9 @@ import {
   checkSignalingToken,
   checkVersion,
 } from './arguments.ts';
-import { checkLabel, checkRole } from './roles.ts';
-import { checkIceServers, type IceServersOption } from './ice-servers.ts';
-import { checkPageStorage } from './page-storage.ts';
+import { checkLabel, checkRole } from './lifecycle/roles.ts';
+import { checkIceServers, type IceServersOption } from './platform/ice-servers.ts';
+import { checkPageStorage } from './platform/page-storage.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 /** A user who reloads a page or wakes a computer is back by then. */

@@ -35,10 +35,10 @@ import type {
   RequestOptions,
   SendOptions,
 } from './options.ts';
-import type { Calls } from './calls.ts';
-import type { MissingTabs } from './continuer.ts';
-import type { Environment } from './environment.ts';
-import { aborted, giveUpAfter } from './give-up.ts';
+import type { Calls } from './calls/calls.ts';
+import type { MissingTabs } from './lifecycle/continuer.ts';
+import type { Environment } from './platform/environment.ts';
+import { aborted, giveUpAfter } from './calls/give-up.ts';
 import {
   type AdoptionEvent,
   type LineageConflictEvent,
@@ -50,17 +50,17 @@ import {
   type TraceEvent,
   TransactionEvent,
 } from './events.ts';
-import { checkForget, type ForgetOptions } from './forget.ts';
-import type { Group } from './group.ts';
+import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
+import type { Group } from './messages/group.ts';
 import { joinedPart } from './joined-part.ts';
-import type { Versioned } from './key-version.ts';
-import { LineageWatch, type Lineage, type LineageChangeEvent } from './lineage.ts';
-import type { Meter } from './meter.ts';
-import type { Metrics } from './metrics.ts';
-import type { PeerListener, PeerWatches, WatchPeerOptions } from './peer-watch.ts';
-import { hasOtherMembers, memberHost } from './member-hook.ts';
-import { tellMemoryOnly } from './memory-only.ts';
-import type { Interceptor } from './interceptors.ts';
+import type { Versioned } from './data/key-version.ts';
+import { LineageWatch, type Lineage, type LineageChangeEvent } from './lifecycle/lineage.ts';
+import type { Meter } from './monitoring/meter.ts';
+import type { Metrics } from './monitoring/metrics.ts';
+import type { PeerListener, PeerWatches, WatchPeerOptions } from './monitoring/peer-watch.ts';
+import { hasOtherMembers, memberHost } from './lifecycle/member-hook.ts';
+import { tellMemoryOnly } from './lifecycle/memory-only.ts';
+import type { Interceptor } from './messages/interceptors.ts';
 import type {
   AskResult,
   BroadcastEvent,
@@ -68,26 +68,31 @@ import type {
   HandleOptions,
   PeerMessageEvent,
   RequestHandler,
-} from './messages.ts';
+} from './messages/messages.ts';
 import {
   Observations,
   type CommitObserver,
   type Observer,
   type ObserveOptions,
-} from './observation.ts';
-import { closedNetworkOf, PAGE_PLATFORM } from './page-platform.ts';
-import type { ConnectOptions, Pipe, PipeHandler } from './pipe.ts';
-import type { PipeGate } from './pipe-gate.ts';
-import type { Platform, Tab } from './platform.ts';
-import { checkRole } from './roles.ts';
-import { Services } from './services.ts';
-import { RingPartition, type Partition } from './partition.ts';
-import { RingSet } from './sets.ts';
-import { Supervisor } from './supervisor.ts';
-import { commitTransaction, isInTransaction, runTransaction } from './transaction.ts';
-import type { Commit, Transaction, TransactionOptions } from './transaction-types.ts';
-import { parseTransactionName } from './transaction-name.ts';
-import type { ReplicaSnapshot, RingMember, RingSnapshot, RingStatus } from './snapshot.ts';
+} from './data/observation.ts';
+import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
+import type { ConnectOptions, Pipe, PipeHandler } from './pipes/pipe.ts';
+import type { PipeGate } from './pipes/pipe-gate.ts';
+import type { Platform, Tab } from './platform/platform.ts';
+import { checkRole } from './lifecycle/roles.ts';
+import { Services } from './messages/services.ts';
+import { RingPartition, type Partition } from './data/partition.ts';
+import { RingSet } from './data/sets.ts';
+import { Supervisor } from './lifecycle/supervisor.ts';
+import { commitTransaction, isInTransaction, runTransaction } from './data/transaction.ts';
+import type { Commit, Transaction, TransactionOptions } from './data/transaction-types.ts';
+import { parseTransactionName } from './data/transaction-name.ts';
+import type {
+  ReplicaSnapshot,
+  RingMember,
+  RingSnapshot,
+  RingStatus,
+} from './monitoring/snapshot.ts';
 
 /** Default timeout of `merge`. */
 const MERGE_TIMEOUT_MS = 20_000;
@@ -100,7 +105,7 @@ const MERGE_LOOKUP_MS = 2_000;
 const SUSPECT_COUNT_MAX = 1_024;
 
 /** Export and import of peers: rarely needed. */
-const portablePart = new Part(() => import('./portable.ts'));
+const portablePart = new Part(() => import('./lifecycle/portable.ts'));
 
 let joinWith: (platform: Platform, options: JoinOptions) => Promise<Tabring>;
 

@@ -10,7 +10,7 @@ import {
   encodePayload,
   encodeValue,
 } from '../../src/api/arguments.ts';
-import { encodeElement } from '../../src/api/sets.ts';
+import { encodeElement } from '../../src/api/data/sets.ts';
 import { TabringError, type PeerId, type Value } from '../../src/index.ts';
 import { overKey } from '../../src/core/replication/lineage/lineage-tag.ts';
 

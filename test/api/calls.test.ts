@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { Calls, type CallKind } from '../../src/api/calls.ts';
-import { PAGE_ENVIRONMENT } from '../../src/api/page-platform.ts';
+import { Calls, type CallKind } from '../../src/api/calls/calls.ts';
+import { PAGE_ENVIRONMENT } from '../../src/api/platform/page-platform.ts';
 import type { TabringError } from '../../src/core/kernel/errors.ts';
 import type { CallResult } from '../../src/runtime/open-calls.ts';
 import type { Session } from '../../src/runtime/session-contract.ts';

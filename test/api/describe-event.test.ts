@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { describeEvent } from '../../src/api/describe-event.ts';
+import { describeEvent } from '../../src/api/monitoring/describe-event.ts';
 import { ref } from '../elements/fixtures.ts';
 
 describe('the log of a peer', () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { type Tabring, TabringError, type Value } from '../../src/index.ts';
-import { Observations } from '../../src/api/observation.ts';
+import { Observations } from '../../src/api/data/observation.ts';
 import { encode } from '../../src/core/kernel/codec.ts';
 import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { join, leaveAll } from './rings.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { type Tabring, TabringError, type Transaction, type Value } from '../../src/index.ts';
-import { nameOfTransaction } from '../../src/api/transaction-name.ts';
+import { nameOfTransaction } from '../../src/api/data/transaction-name.ts';
 import { codeOf, join, leaveAll } from './rings.ts';
 
 function aMoment(forMs: number): Promise<void> {

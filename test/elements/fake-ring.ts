@@ -6,7 +6,11 @@ import {
   TransactionEvent,
   type TraceEntry,
 } from '../../src/api/events.ts';
-import type { ReplicaSnapshot, RingMember, RingSnapshot } from '../../src/api/snapshot.ts';
+import type {
+  ReplicaSnapshot,
+  RingMember,
+  RingSnapshot,
+} from '../../src/api/monitoring/snapshot.ts';
 import type { CallOptions } from '../../src/api/options.ts';
 import type { Tabring, TabringEventMap } from '../../src/api/tabring.ts';
 import type { TabringError } from '../../src/core/kernel/errors.ts';

@@ -1,6 +1,10 @@
 import { distance, idOf, SPACE, toId, type Id } from '../../src/core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../src/core/kernel/machine.ts';
-import type { LinkSnapshot, ReplicaSnapshot, RingSnapshot } from '../../src/api/snapshot.ts';
+import type {
+  LinkSnapshot,
+  ReplicaSnapshot,
+  RingSnapshot,
+} from '../../src/api/monitoring/snapshot.ts';
 
 /** Mulberry32: numbers in `[0, 1)` that repeat from a seed. */
 export function seeded(seed: number): () => number {

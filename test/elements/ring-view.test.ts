@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { RingSnapshot } from '../../src/api/snapshot.ts';
+import type { RingSnapshot } from '../../src/api/monitoring/snapshot.ts';
 import { peerColour, peerName, RingView } from '../../src/elements/index.ts';
 import { randomRefs, randomRing, ref, replicasOf, ringOf } from './fixtures.ts';
 import { all, one, Playground, press, textOf, until } from './helpers.ts';

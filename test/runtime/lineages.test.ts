@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { settleConflicts } from '../../src/api/lineage-conflicts.ts';
+import { settleConflicts } from '../../src/api/lifecycle/lineage-conflicts.ts';
 import type { LineageConflictEvent } from '../../src/api/events.ts';
 import { decodeValue, encodeValue } from '../../src/api/arguments.ts';
 import type { PeerOp, PeerResult } from '../../src/core/peer/contract.ts';

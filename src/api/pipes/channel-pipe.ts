@@ -2,7 +2,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { Deferred } from '../../runtime/wait.ts';
-import type { Pipe, PipeEnd, PipePriority, PipeSnapshot } from '../pipe.ts';
+import type { Pipe, PipeEnd, PipePriority, PipeSnapshot } from './pipe.ts';
 import type { Channel } from './channel.ts';
 import { MESSAGE_BYTES_MAX, type EndReason, type Frame, type Refusal } from './frames.ts';
 import { Receiver } from './receiver.ts';

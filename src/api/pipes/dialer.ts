@@ -3,7 +3,7 @@ import { remember, type PeerId } from '../../core/kernel/machine.ts';
 import type { PeerEvent } from '../../core/peer/contract.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import { Deferred, pause } from '../../runtime/wait.ts';
-import type { GivingUp } from '../give-up.ts';
+import type { GivingUp } from '../calls/give-up.ts';
 import type { PipePorts } from './ports.ts';
 
 /** A peer that has just joined or moved may not be found at the first attempt. */

@@ -1,5 +1,5 @@
 import { NO_HANDLER_CODE, OPEN_CODE } from '../../runtime/link/pipe-link.ts';
-import type { PipePriority } from '../pipe.ts';
+import type { PipePriority } from './pipe.ts';
 
 export const MESSAGE_BYTES_MAX = 256 * 1024;
 

@@ -1,8 +1,8 @@
 import type { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
-import type { Environment } from '../environment.ts';
-import type { GivingUp } from '../give-up.ts';
+import type { Environment } from '../platform/environment.ts';
+import type { GivingUp } from '../calls/give-up.ts';
 
 /** What pipes need of their `Tabring`. */
 export interface PipePorts {

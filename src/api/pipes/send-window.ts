@@ -1,4 +1,4 @@
-import type { PipePriority } from '../pipe.ts';
+import type { PipePriority } from './pipe.ts';
 import { CREDIT_BYTES } from './frames.ts';
 
 type WindowConfig = {

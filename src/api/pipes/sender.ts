@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { Deferred } from '../../runtime/wait.ts';
-import type { PipePriority } from '../pipe.ts';
+import type { PipePriority } from './pipe.ts';
 import { CREDIT_BYTES, FRAME_COST_BYTES, type Frame } from './frames.ts';
 import { SendWindow } from './send-window.ts';
 import type { UploadBudget, Uploader } from './upload-budget.ts';

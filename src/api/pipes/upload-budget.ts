@@ -1,5 +1,5 @@
 import type { Clock } from '../../runtime/clock.ts';
-import type { PipePriority } from '../pipe.ts';
+import type { PipePriority } from './pipe.ts';
 import { FRAME_BYTES_MIN } from './send-window.ts';
 
 /** The sending side of a pipe. */

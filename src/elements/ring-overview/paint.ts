@@ -1,4 +1,4 @@
-import type { RingSnapshot } from '../../api/snapshot.ts';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import { angleOf, normalise, pointAt, TURN, type Point } from '../ring-view/circle.ts';
 import type { CrowdGhost, Drawn } from './crowd-motion.ts';

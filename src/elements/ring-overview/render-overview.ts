@@ -1,5 +1,5 @@
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from 'lit';
-import type { RingSnapshot } from '../../api/snapshot.ts';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import { SPACE } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { count } from '../ring-view/announcer.ts';

@@ -1,4 +1,4 @@
-import type { RingSnapshot } from '../../api/snapshot.ts';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 
 /** One peer of a ring as seen from outside. */

@@ -1,5 +1,5 @@
-import type { RingSnapshot, RingStatus } from '../../api/snapshot.ts';
-import { peerSnapshot } from '../../api/take-snapshot.ts';
+import type { RingSnapshot, RingStatus } from '../../api/monitoring/snapshot.ts';
+import { peerSnapshot } from '../../api/monitoring/take-snapshot.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
 import type { TransactionSource } from '../ring-transaction/transaction-source.ts';

@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit';
-import type { MissingTabs } from '../../api/continuer.ts';
+import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
 import { peerName } from '../shared/names.ts';
 
 /** Further peers are only counted. */

@@ -1,8 +1,8 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
-import type { MissingTabs } from '../../api/continuer.ts';
-import { describeMemoryOnly } from '../../api/memory-only.ts';
-import type { RingSnapshot, RingStatus } from '../../api/snapshot.ts';
+import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
+import { describeMemoryOnly } from '../../api/lifecycle/memory-only.ts';
+import type { RingSnapshot, RingStatus } from '../../api/monitoring/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import { TabringError, type TabringErrorCode } from '../../core/kernel/errors.ts';
 import type { JoinState } from '../shared/context.ts';

@@ -1,4 +1,4 @@
-import type { RingSnapshot } from '../../api/snapshot.ts';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
 import type { RingOverview } from '../ring-overview/ring-source.ts';

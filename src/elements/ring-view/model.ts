@@ -3,7 +3,7 @@ import type {
   ReplicaSnapshot,
   RingMember,
   RingSnapshot,
-} from '../../api/snapshot.ts';
+} from '../../api/monitoring/snapshot.ts';
 import { isSamePeer, type PeerId, type PeerRef } from '../../core/kernel/machine.ts';
 import { peerNames } from '../shared/names.ts';
 

@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit';
-import type { RingSnapshot, RingStatus } from '../../api/snapshot.ts';
+import type { RingSnapshot, RingStatus } from '../../api/monitoring/snapshot.ts';
 import type { JoinState } from '../shared/context.ts';
 import type { RingModel } from './model.ts';
 import type { Stage } from './stage.ts';

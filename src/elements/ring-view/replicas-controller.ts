@@ -1,5 +1,5 @@
 import type { LitElement } from 'lit';
-import type { ReplicaSnapshot } from '../../api/snapshot.ts';
+import type { ReplicaSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import { PollController } from '../shared/poll-controller.ts';
 

@@ -1,6 +1,6 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
-import type { ReplicaSnapshot, RingSnapshot } from '../../api/snapshot.ts';
+import type { ReplicaSnapshot, RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { RingSource } from '../ring-overview/ring-source.ts';

@@ -1,6 +1,6 @@
 import type { LitElement, ReactiveController } from 'lit';
 import type { Tabring } from '../../api/tabring.ts';
-import type { RingSnapshot } from '../../api/snapshot.ts';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { JoinState } from '../shared/context.ts';
 import { Frame } from '../shared/frame.ts';
 import { RingController } from '../shared/ring-controller.ts';

@@ -1,5 +1,5 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
-import type { RingSnapshot } from '../../api/snapshot.ts';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import { isOverview, type RingSource } from '../ring-overview/ring-source.ts';
 import { Frame } from '../shared/frame.ts';
 

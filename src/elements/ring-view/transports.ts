@@ -1,4 +1,4 @@
-import type { LinkSnapshot } from '../../api/snapshot.ts';
+import type { LinkSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Point } from './circle.ts';
 import { boxAround, overlaps, touches, type Box, type Disc } from './labels.ts';

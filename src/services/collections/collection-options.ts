@@ -1,9 +1,9 @@
 import { CollectionError, invalid, kindOf } from './errors.ts';
-import type { Folded } from './folded.ts';
+import type { Folded } from './indexes/folded.ts';
 import type { IndexDeclaration } from './layout.ts';
-import type { ValueRange } from './query-plan.ts';
-import type { Versioning } from './row-validator.ts';
-import type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
+import type { ValueRange } from './queries/query-plan.ts';
+import type { Versioning } from './schema/row-validator.ts';
+import type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
 
 type FieldOf<Row> = keyof Row & string;
 export type IndexField<Row> = FieldOf<Row> | Folded<FieldOf<Row>>;

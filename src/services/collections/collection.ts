@@ -12,25 +12,25 @@ import {
 } from './collection-options.ts';
 import { sleep } from './environment.ts';
 import { CollectionError, invalid, kindOf } from './errors.ts';
-import { contexts } from './files/contexts.ts';
-import { rowKey, type RowId, type StoredRow } from './index-entry.ts';
-import { IndexUpkeep } from './index-upkeep.ts';
+import { contexts } from './import-export/contexts.ts';
+import { rowKey, type RowId, type StoredRow } from './indexes/index-entry.ts';
+import { IndexUpkeep } from './indexes/index-upkeep.ts';
 import { Layout, type IndexDeclaration } from './layout.ts';
-import { insertInBatches, type InsertAllOptions } from './insert-all.ts';
-import { LiveSearch } from './live-search.ts';
-import { LocalCopy, type RowCopy } from './local-copy.ts';
-import { MergeBarrier } from './merge-barrier.ts';
-import { observePart } from './observed-runs.ts';
+import { insertInBatches, type InsertAllOptions } from './writes/insert-all.ts';
+import { LiveSearch } from './search/live-search.ts';
+import { LocalCopy, type RowCopy } from './search/local-copy.ts';
+import { MergeBarrier } from './merges/merge-barrier.ts';
+import { observePart } from './runs/observed-runs.ts';
 import type { RowCall } from './offline/contract.ts';
 import { isInDraft } from './offline/drafting.ts';
 import { OfflineLink } from './offline/on-demand.ts';
-import { PendingWrites } from './pending-writes.ts';
-import { Query, type QueryContext } from './query.ts';
-import { readConditions } from './query-plan.ts';
-import type { ReadOptions } from './query-types.ts';
+import { PendingWrites } from './writes/pending-writes.ts';
+import { Query, type QueryContext } from './queries/query.ts';
+import { readConditions } from './queries/query-plan.ts';
+import type { ReadOptions } from './queries/query-types.ts';
 import type { OperationContext } from './operation-context.ts';
-import { Reunion } from './reunion.ts';
-import { RowConflicts, type RowConflict } from './row-conflicts.ts';
+import { Reunion } from './merges/reunion.ts';
+import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
 import {
   applySteps,
   deleteStep,
@@ -40,20 +40,20 @@ import {
   updateStep,
   type RowStep,
   type RowUpdate,
-} from './row-operations.ts';
-import { checkId, RowValidator } from './row-validator.ts';
-import type { SearchIndex } from './search-index.ts';
-import { KEY_END, KEY_START } from './sort-key.ts';
-import type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
+} from './writes/row-operations.ts';
+import { checkId, RowValidator } from './schema/row-validator.ts';
+import type { SearchIndex } from './search/search-index.ts';
+import { KEY_END, KEY_START } from './runs/sort-key.ts';
+import type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
 import {
   callOptions,
   type PartitionStore,
   type StoreCallOptions,
   type StoreTransaction,
 } from './store.ts';
-import { TakeOver, type OnRowConflict } from './take-over.ts';
+import { TakeOver, type OnRowConflict } from './schema/take-over.ts';
 import { unlessAborted, within } from './within.ts';
-import { WriteQueue, type RowWrite } from './write-queue.ts';
+import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
 
 const HITS_MAX = 20;
 /** How long a search waits for what it has not read yet, before it answers with what is here. */
@@ -484,7 +484,7 @@ export class Collection<Row, Input = Row> {
 
 /** Loads MiniSearch with the first search. */
 async function loadSearch(copy: RowCopy, fields: readonly string[]): Promise<SearchIndex> {
-  const { SearchIndex } = await import('./search-index.ts');
+  const { SearchIndex } = await import('./search/search-index.ts');
   const index = new SearchIndex(fields);
   copy.listen(changes => index.apply(changes));
   return index;

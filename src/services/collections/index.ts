@@ -8,9 +8,9 @@ export type {
   WhereOptions,
 } from './collection-options.ts';
 export { CollectionError, type CollectionErrorCode } from './errors.ts';
-export type { Folded } from './folded.ts';
-export { keepIdentity } from './keep-identity.ts';
-export type { RowId } from './index-entry.ts';
+export type { Folded } from './indexes/folded.ts';
+export { keepIdentity } from './queries/keep-identity.ts';
+export type { RowId } from './indexes/index-entry.ts';
 export { actions, type ActionCall, type Actions, type ActionsOptions } from './offline/actions.ts';
 export type {
   ActionFunction,
@@ -21,33 +21,33 @@ export type {
 } from './offline/contract.ts';
 export { OutboxError, type OutboxErrorCode } from './offline/errors.ts';
 export { outbox, Outbox } from './offline/outbox.ts';
-export type { Query } from './query.ts';
+export type { Query } from './queries/query.ts';
 export type {
   ObserveRowsOptions,
   Page,
   PageOptions,
   ReadOptions,
   RowsDetails,
-} from './query-types.ts';
-export type { ValueRange } from './query-plan.ts';
-export type { RowConflict } from './row-conflicts.ts';
-export type { RowOperations, RowUpdate } from './row-operations.ts';
-export { decodeKey, encodeKey, type KeyPart } from './sort-key.ts';
-export type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
+} from './queries/query-types.ts';
+export type { ValueRange } from './queries/query-plan.ts';
+export type { RowConflict } from './merges/row-conflicts.ts';
+export type { RowOperations, RowUpdate } from './writes/row-operations.ts';
+export { decodeKey, encodeKey, type KeyPart } from './runs/sort-key.ts';
+export type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
 export type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
 export { sql } from './sql/sql.ts';
-export { exportFile, importFile } from './files/on-demand.ts';
-export type { FileError } from './files/file-error.ts';
+export { exportFile, importFile } from './import-export/on-demand.ts';
+export type { FileError } from './import-export/file-error.ts';
 export type {
   ColumnOptions,
   ColumnType,
   ExportFileOptions,
   FileContent,
   ImportFileOptions,
-} from './files/options.ts';
-export type { InsertAllOptions } from './insert-all.ts';
-export { RowsController } from './rows-controller.ts';
-export { RowsSource, type RowsState } from './rows-source.ts';
+} from './import-export/options.ts';
+export type { InsertAllOptions } from './writes/insert-all.ts';
+export { RowsController } from './queries/rows-controller.ts';
+export { RowsSource, type RowsState } from './queries/rows-source.ts';
 export type { Member, Point } from './presence/members.ts';
 export { Presence } from './presence/presence.ts';
 export { UndoManager, type UndoOptions, type UndoState } from './undo/undo-manager.ts';

@@ -1,12 +1,12 @@
 import type { Environment, Value } from '../../index.ts';
 import { environmentOf, randomHex } from './environment.ts';
 import { invalid } from './errors.ts';
-import { isFolded } from './folded.ts';
-import type { StoredRow } from './stored-row.ts';
-import { isSameValue } from './same-value.ts';
-import { decodeKey } from './sort-key.ts';
-import { SortedMap, WHOLE } from './sorted-map.ts';
-import { utf8Length } from './value-size.ts';
+import { isFolded } from './indexes/folded.ts';
+import type { StoredRow } from './values/stored-row.ts';
+import { isSameValue } from './values/same-value.ts';
+import { decodeKey } from './runs/sort-key.ts';
+import { SortedMap, WHOLE } from './runs/sorted-map.ts';
+import { utf8Length } from './values/value-size.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
 
 /** An index as all tabs know it, whether their code declares it or not: so each can write to it. */

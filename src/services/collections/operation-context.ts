@@ -1,5 +1,5 @@
 import type { Layout } from './layout.ts';
-import type { RowValidator } from './row-validator.ts';
+import type { RowValidator } from './schema/row-validator.ts';
 import type { StoreCallOptions, StoreTransaction } from './store.ts';
 
 /** What changes of rows need of their collection. */

@@ -1,4 +1,4 @@
-import type { Environment } from '../../api/environment.ts';
+import type { Environment } from '../../api/platform/environment.ts';
 import type { PageLifecycleListener } from '../../runtime/lifecycle/page-lifecycle.ts';
 import type { EventLoop } from './event-loop.ts';
 import type { SimulatedPeer } from './peer-run.ts';

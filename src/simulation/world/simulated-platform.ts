@@ -1,7 +1,7 @@
 import { joinedPart } from '../../api/joined-part.ts';
 import { checkOptions, type CheckedOptions, type JoinOptions } from '../../api/options.ts';
-import { pipesPart } from '../../api/pipe-gate.ts';
-import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform.ts';
+import { pipesPart } from '../../api/pipes/pipe-gate.ts';
+import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform/platform.ts';
 import { joinOn, type Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Role } from '../../core/ring/traits.ts';

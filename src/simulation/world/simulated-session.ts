@@ -1,4 +1,4 @@
-import type { SessionRequest } from '../../api/platform.ts';
+import type { SessionRequest } from '../../api/platform/platform.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerEvent, PeerInput } from '../../core/peer/contract.ts';
 import { isSameNetwork } from '../../core/ring/ring-message.ts';

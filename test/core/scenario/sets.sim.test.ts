@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { encodeElement } from '../../../src/api/sets.ts';
+import { encodeElement } from '../../../src/api/data/sets.ts';
 import { decode } from '../../../src/core/kernel/codec.ts';
 import type { PeerOp } from '../../../src/core/peer/contract.ts';
 import { contentOf, elementKey, setKey } from '../../../src/core/replication/content/set-key.ts';

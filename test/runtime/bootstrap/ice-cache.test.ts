@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { iceServersOf } from '../../../src/api/ice-servers.ts';
+import { iceServersOf } from '../../../src/api/platform/ice-servers.ts';
 import { IceCache, type IceLease } from '../../../src/runtime/bootstrap/ice-cache.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
 import { StillClock } from '../still-clock.ts';

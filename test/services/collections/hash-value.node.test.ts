@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { hashOf } from '../../../src/services/collections/hash-value.ts';
+import { hashOf } from '../../../src/services/collections/values/hash-value.ts';
 
 describe('the hash of a row', () => {
   it('ignores the order of fields, and tells bytes from numbers', () => {

@@ -8,7 +8,7 @@ import type {
   StoreTransaction,
   StoreTransactionPartition,
 } from '../../../src/services/collections/store.ts';
-import { compareKeys } from '../../../src/services/collections/sort-key.ts';
+import { compareKeys } from '../../../src/services/collections/runs/sort-key.ts';
 import { checkKey, decodeValue, encodeValue } from '../../../src/api/arguments.ts';
 import { TabringError, type Value } from '../../../src/index.ts';
 

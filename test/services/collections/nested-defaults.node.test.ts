@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import * as v from 'valibot';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
-import { RowValidator } from '../../../src/services/collections/row-validator.ts';
+import { RowValidator } from '../../../src/services/collections/schema/row-validator.ts';
 
 let count = 0;
 const nextId = (): number => ++count;

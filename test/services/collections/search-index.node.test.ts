@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { SearchIndex } from '../../../src/services/collections/search-index.ts';
+import { SearchIndex } from '../../../src/services/collections/search/search-index.ts';
 
 function search(query: string, titles: readonly string[]): string[] {
   const index = new SearchIndex(['title']);

@@ -11,7 +11,7 @@ import {
   KEY_END,
   KEY_START,
   type KeyPart,
-} from '../../../src/services/collections/sort-key.ts';
+} from '../../../src/services/collections/runs/sort-key.ts';
 
 const encoder = new TextEncoder();
 

@@ -1,6 +1,10 @@
 import { expect } from 'chai';
-import { SortedMap, WHOLE, type MapEntry } from '../../../src/services/collections/sorted-map.ts';
-import { compareKeys, encodeKey } from '../../../src/services/collections/sort-key.ts';
+import {
+  SortedMap,
+  WHOLE,
+  type MapEntry,
+} from '../../../src/services/collections/runs/sorted-map.ts';
+import { compareKeys, encodeKey } from '../../../src/services/collections/runs/sort-key.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { MemoryStore } from './memory-store.ts';
 

@@ -1,6 +1,6 @@
 import type { Transaction } from '../../../index.ts';
 import { CollectionError } from '../errors.ts';
-import { VERSION, type RowId, type StoredRow } from '../index-entry.ts';
+import { VERSION, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
 import {
   applyStep,
@@ -9,11 +9,11 @@ import {
   putValidStep,
   updateStep,
   type RowStep,
-} from '../row-operations.ts';
-import { visible } from '../row-validator.ts';
+} from '../writes/row-operations.ts';
+import { visible } from '../schema/row-validator.ts';
 import { changedRow } from '../undo/apply-changes.ts';
 import type { RowChange } from '../undo/row-changes.ts';
-import type { Fields } from '../update-fields.ts';
+import type { Fields } from '../schema/update-fields.ts';
 import type { ActionFunction, RowCall } from './contract.ts';
 import type { Intent } from './records.ts';
 import type { Table } from './table.ts';

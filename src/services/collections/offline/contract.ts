@@ -1,14 +1,14 @@
 import type { Transaction } from '../../../index.ts';
-import type { RowId } from '../index-entry.ts';
+import type { RowId } from '../indexes/index-entry.ts';
 import type { IndexDeclaration } from '../layout.ts';
-import type { RowCopy } from '../local-copy.ts';
+import type { RowCopy } from '../search/local-copy.ts';
 import type { OperationContext } from '../operation-context.ts';
-import type { ReadOptions } from '../query-types.ts';
-import type { RowStep } from '../row-operations.ts';
-import type { RowOrder, RowPage, RowWindow } from '../row-order.ts';
-import type { StandardSchema } from '../standard-schema.ts';
+import type { ReadOptions } from '../queries/query-types.ts';
+import type { RowStep } from '../writes/row-operations.ts';
+import type { RowOrder, RowPage, RowWindow } from '../queries/row-order.ts';
+import type { StandardSchema } from '../schema/standard-schema.ts';
 import type { StoreCallOptions } from '../store.ts';
-import type { Fields } from '../update-fields.ts';
+import type { Fields } from '../schema/update-fields.ts';
 
 /* The types between collections and the offline engine, which is loaded on demand. */
 

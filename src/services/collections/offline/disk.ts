@@ -1,5 +1,5 @@
 import { CollectionError } from '../errors.ts';
-import type { StoredRow } from '../stored-row.ts';
+import type { StoredRow } from '../values/stored-row.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { OutboxError } from './errors.ts';
 import {

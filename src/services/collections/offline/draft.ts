@@ -1,11 +1,11 @@
 import type { Transaction } from '../../../index.ts';
 import { CollectionError } from '../errors.ts';
-import { rowKey, type RowId, type StoredRow } from '../index-entry.ts';
+import { rowKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { drafts, type Draft, type RowStep } from '../row-operations.ts';
-import { visible } from '../row-validator.ts';
-import { duplicateValue } from '../row-writer.ts';
-import { isSameValue } from '../same-value.ts';
+import { drafts, type Draft, type RowStep } from '../writes/row-operations.ts';
+import { visible } from '../schema/row-validator.ts';
+import { duplicateValue } from '../writes/row-writer.ts';
+import { isSameValue } from '../values/same-value.ts';
 import type { RowChange } from '../undo/row-changes.ts';
 import { runAsDraft } from './drafting.ts';
 import type { SlotValue, Table } from './table.ts';

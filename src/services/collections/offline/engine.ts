@@ -1,7 +1,7 @@
 import type { Environment, Tabring } from '../../../index.ts';
 import { environmentOf } from '../environment.ts';
 import { CollectionError } from '../errors.ts';
-import { isSameValue } from '../same-value.ts';
+import { isSameValue } from '../values/same-value.ts';
 import type { PartitionStore } from '../store.ts';
 import type { RowChange } from '../undo/row-changes.ts';
 import { unlessAborted, within } from '../within.ts';

@@ -1,7 +1,7 @@
 import { CollectionError } from '../errors.ts';
-import { rowKey, type RowId, type StoredRow } from '../index-entry.ts';
-import type { CopiedRow, CopyChanges, RowCopy } from '../local-copy.ts';
-import type { RowOrder, RowPage, RowWindow } from '../row-order.ts';
+import { rowKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
+import type { CopiedRow, CopyChanges, RowCopy } from '../search/local-copy.ts';
+import type { RowOrder, RowPage, RowWindow } from '../queries/row-order.ts';
 import type { Table } from './table.ts';
 
 /** A page of a table's rows. The application gets copies, because the rows are the base of later actions. */

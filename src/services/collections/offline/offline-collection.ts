@@ -1,7 +1,7 @@
 import type { Environment } from '../../../index.ts';
 import { CollectionError } from '../errors.ts';
-import type { ReadOptions } from '../query-types.ts';
-import type { RowPage } from '../row-order.ts';
+import type { ReadOptions } from '../queries/query-types.ts';
+import type { RowPage } from '../queries/row-order.ts';
 import type { StoreCallOptions } from '../store.ts';
 import { unlessAborted, within } from '../within.ts';
 import { rowIntent } from './catalog.ts';

@@ -1,6 +1,6 @@
 import { invalid } from '../errors.ts';
-import { isRecord } from '../update-fields.ts';
-import { sizeOf } from '../value-size.ts';
+import { isRecord } from '../schema/update-fields.ts';
+import { sizeOf } from '../values/value-size.ts';
 
 /** The limit of a transaction's writes. */
 const BYTES_MAX = 1.5 * 2 ** 20;

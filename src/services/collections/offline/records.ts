@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { StoredRow } from '../stored-row.ts';
+import type { StoredRow } from '../values/stored-row.ts';
 import { OutboxError } from './errors.ts';
 
 /* The records of the offline database. */

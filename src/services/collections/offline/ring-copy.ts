@@ -1,7 +1,7 @@
-import type { StoredRow } from '../index-entry.ts';
-import { LocalCopy } from '../local-copy.ts';
+import type { StoredRow } from '../indexes/index-entry.ts';
+import { LocalCopy } from '../search/local-copy.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { isSameValue } from '../same-value.ts';
+import { isSameValue } from '../values/same-value.ts';
 
 /** With more changed rows, all runs are read again. */
 const SUSPECT_COUNT_MAX = 200;

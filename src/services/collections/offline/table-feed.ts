@@ -1,5 +1,5 @@
-import { rowKey } from '../index-entry.ts';
-import type { RowPage } from '../row-order.ts';
+import { rowKey } from '../indexes/index-entry.ts';
+import type { RowPage } from '../queries/row-order.ts';
 import type { ObserveRequest, RowFeed, RowSink } from './contract.ts';
 import { selectRows } from './local-rows.ts';
 import type { Mirror } from './mirror.ts';

@@ -1,7 +1,7 @@
-import { withFolded } from '../folded.ts';
-import { indexKey, type RowId, type StoredRow } from '../index-entry.ts';
+import { withFolded } from '../indexes/folded.ts';
+import { indexKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { IndexDeclaration } from '../layout.ts';
-import { visible } from '../row-validator.ts';
+import { visible } from '../schema/row-validator.ts';
 import type { CollectionPort } from './contract.ts';
 import type { RowChanges, TableNews } from './disk.ts';
 import { RingCopy } from './ring-copy.ts';

@@ -1,5 +1,5 @@
 import type { Value } from '../../../index.ts';
-import type { StoredRow } from '../index-entry.ts';
+import type { StoredRow } from '../indexes/index-entry.ts';
 import { distinct, type Term, type Tuple } from './compile.ts';
 import { groupsOf, joinTables } from './join.ts';
 import { parse } from './parse.ts';

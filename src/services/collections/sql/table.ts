@@ -1,6 +1,6 @@
-import type { StoredRow } from '../index-entry.ts';
-import { describeSchema, type FieldType } from '../schema-fields.ts';
-import type { StandardSchema } from '../standard-schema.ts';
+import type { StoredRow } from '../indexes/index-entry.ts';
+import { describeSchema, type FieldType } from '../schema/schema-fields.ts';
+import type { StandardSchema } from '../schema/standard-schema.ts';
 import {
   BOOLEAN,
   compare,

@@ -1,10 +1,10 @@
 import { CollectionError } from '../errors.ts';
-import { rowKey, versionOf, type StoredRow } from '../index-entry.ts';
-import { visible } from '../row-validator.ts';
-import { makeRoomFor, writeRow } from '../row-writer.ts';
-import { isSameValue } from '../same-value.ts';
+import { rowKey, versionOf, type StoredRow } from '../indexes/index-entry.ts';
+import { visible } from '../schema/row-validator.ts';
+import { makeRoomFor, writeRow } from '../writes/row-writer.ts';
+import { isSameValue } from '../values/same-value.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from '../store.ts';
-import { changedFields } from '../update-fields.ts';
+import { changedFields } from '../schema/update-fields.ts';
 import type { RowChange } from './row-changes.ts';
 
 /**

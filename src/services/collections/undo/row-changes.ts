@@ -1,4 +1,4 @@
-import type { RowId, StoredRow } from '../index-entry.ts';
+import type { RowId, StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { StoreTransaction } from '../store.ts';
 

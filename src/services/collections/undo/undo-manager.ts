@@ -1,7 +1,7 @@
 import { codeOf, invalid, kindOf } from '../errors.ts';
 import { changesOfCall, type ActionCall } from '../offline/actions.ts';
 import { withEngine } from '../offline/on-demand.ts';
-import { isSameValue } from '../same-value.ts';
+import { isSameValue } from '../values/same-value.ts';
 import {
   callOptions,
   type PartitionStore,

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { encodeElement } from '../../../../src/api/sets.ts';
+import { encodeElement } from '../../../../src/api/data/sets.ts';
 import { KEY_BYTES_MAX, utf8Length } from '../../../../src/core/kernel/schema.ts';
 import { Placement } from '../../../../src/core/replication/views/placement.ts';
 import { isItemOf, partitionOf } from '../../../../src/core/replication/content/partition-key.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Observations } from '../../../../src/api/observation.ts';
+import { Observations } from '../../../../src/api/data/observation.ts';
 import { keepingPart } from '../../../../src/runtime/driver.ts';
 import {
   ObservedCommits,

@@ -1,6 +1,6 @@
 import { outbox } from '../../../../../src/services/collections/index.ts';
 import type { Meta, SavedAction } from '../../../../../src/services/collections/offline/records.ts';
-import { drafts } from '../../../../../src/services/collections/row-operations.ts';
+import { drafts } from '../../../../../src/services/collections/writes/row-operations.ts';
 import type { Tabring, Transaction } from '../../../../../src/index.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';
 import { type SimulatedBrowser } from '../simulated-browser.ts';

@@ -1,0 +1,260 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import { assert } from '../../core/kernel/machine.ts';
+import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
+import { isDeletion } from '../../core/peer/deletion-lane.ts';
+import type { RankedOp } from '../../core/peer/peer-calls.ts';
+import type { Deferred } from '../../runtime/wait.ts';
+import type { Session } from '../../runtime/session-contract.ts';
+import { checkPriority, decodeValue } from '../arguments.ts';
+import type { Environment } from '../platform/environment.ts';
+import { checkCall, giveUpAfter, type GivingUp } from './give-up.ts';
+import { versionOf, type Versioned } from '../data/key-version.ts';
+import { lineageIdOf } from '../lifecycle/lineage.ts';
+import { WaitingLine } from './waiting-line.ts';
+import type { CallOptions } from '../options.ts';
+import { nameOfTransaction } from '../data/transaction-name.ts';
+
+/**
+ * What a restart of the peer means to an operation under way: a `repeatable` one, such as a read, is repeated; the
+ * outcome of a `write` or a `message` is then unknown.
+ */
+export type CallKind = 'repeatable' | 'write' | 'message';
+
+/** The default timeout of a write grows by a second for each so many bytes of its value. */
+const SLOW_BYTES_PER_SECOND = 32 * 1024;
+
+function transferMs(op: PeerOp): number {
+  const bytes = op.type === 'put' ? (op.value?.length ?? 0) : 0;
+  return Math.floor(bytes / SLOW_BYTES_PER_SECOND) * 1_000;
+}
+
+/**
+ * Called with the id of the lineage in which an operation is about to run. If it returns false, the operation ends as
+ * a conflict instead.
+ */
+export type LineageGuard = (lineage: string) => boolean;
+
+export interface CallPorts {
+  readonly environment: Environment;
+  /** Resolves to the session that carries out operations; a restart of the peer replaces it. */
+  ready(): Deferred<Session>;
+  /** The error that calls reject with once the peer has left for good; null before. */
+  end(): TabringError | null;
+}
+
+/** Carries out the peer's operations, each before its deadline, across restarts of the peer. */
+export class Calls {
+  readonly environment: Environment;
+  readonly #ports: CallPorts;
+  /** Reject the writes under way, for when only this peer could have confirmed them. */
+  readonly #failWrites = new Map<(error: TabringError) => void, PeerOp>();
+  readonly #line: WaitingLine;
+  /** The writes and messages that the peer has been given, and has not answered. */
+  readonly #unrepeatable = new Set<RankedOp>();
+  #storeProblem: { readonly error: TabringError; readonly atMs: number } | null = null;
+
+  constructor(ports: CallPorts) {
+    this.environment = ports.environment;
+    this.#ports = ports;
+    this.#line = new WaitingLine(ports.environment);
+  }
+
+  /** The number of operations whose outcome a restart of the peer could leave unknown. */
+  get unrepeatableCount(): number {
+    return this.#unrepeatable.size;
+  }
+
+  /** Resolves to the peer's result, which may be a refusal. */
+  async call(
+    op: PeerOp,
+    options: CallOptions,
+    kind: CallKind,
+    guard?: LineageGuard,
+  ): Promise<PeerResult> {
+    const timeoutMs = checkCall(options) + (options.timeoutMs === undefined ? transferMs(op) : 0);
+    const priority = checkPriority(options);
+    const patience = giveUpAfter(timeoutMs, options.signal, this.environment);
+    try {
+      return await this.callWithin(
+        priority === 'normal' ? op : { ...op, priority },
+        patience,
+        kind,
+        guard,
+      );
+    } finally {
+      patience.dispose();
+    }
+  }
+
+  /** Like `call`, for one of several operations that share a timeout. */
+  async callWithin(
+    op: RankedOp,
+    patience: GivingUp,
+    kind: CallKind,
+    guard?: LineageGuard,
+  ): Promise<PeerResult> {
+    const { givenUp, reject } = patience;
+    if (kind === 'write') this.#failWrites.set(reject, op);
+    const beganMs = this.environment.now();
+    let hasBegun = false;
+    let withdraw = (): void => undefined;
+    try {
+      for (;;) {
+        const end = this.#ports.end();
+        if (end) throw end;
+        const ready = this.#ports.ready();
+        const session = await Promise.race([ready.reached, givenUp]);
+        const terms = guard && session.driver?.peer.ring.state.terms;
+        if (terms && !guard(lineageIdOf(terms))) {
+          return { type: 'conflict', id: null, isMixed: false };
+        }
+        let leave = (): void => undefined;
+        if (kind !== 'repeatable') this.#unrepeatable.add(op);
+        hasBegun = true; // Until the peer reports that the call waits in line.
+        const asked = session.driver?.call(op, Math.max(1, patience.leftMs), {
+          onPlaced: takeBack => (withdraw = takeBack),
+          onWaiting: () => {
+            hasBegun = false;
+            leave = this.#line.enter(patience);
+          },
+          onBegun: () => {
+            hasBegun = true;
+            leave();
+          },
+        });
+        const result = asked ? await Promise.race([asked, givenUp]).finally(() => leave()) : null;
+        if (!asked || result === 'notBegun') hasBegun = false;
+        else if (result) return result;
+        else if (kind !== 'repeatable') {
+          const problem = kind === 'write' ? this.#storeProblemSince(beganMs) : null;
+          const text = `this peer restarted during the ${kind}, which may or may not have taken effect`;
+          throw problem ?? new TabringError('outcome-unknown', text);
+        }
+        assert(
+          this.#ports.ready() !== ready || this.#ports.end() !== null,
+          'a stopped peer restarts, waits or has left',
+        );
+      }
+    } catch (error) {
+      withdraw(); // A call that still waits in line must not be carried out after its caller has given up.
+      const isLate = error instanceof TabringError && error.code === 'timeout';
+      if (!isLate || !hasBegun || kind === 'repeatable') throw error;
+      // The peer is too busy to report the outcome, and may be carrying out the operation.
+      const text = `the ${kind} timed out, and may still take effect`;
+      throw new TabringError('outcome-unknown', text, { cause: error });
+    } finally {
+      this.#failWrites.delete(reject);
+      this.#unrepeatable.delete(op);
+    }
+  }
+
+  /** The peer is responsive and reports that calls wait in line. */
+  onWaiting(): void {
+    this.#line.onSign();
+  }
+
+  /** Carries out a read. Rejects when too few replicas have answered. */
+  async read(op: PeerOp, options: CallOptions, guard?: LineageGuard): Promise<PeerResult> {
+    const result = await this.call(op, options, 'repeatable', guard);
+    const { type } = result;
+    const isRefused = type === 'noMajority' || type === 'waited' || type === 'nothing';
+    if (isRefused) throw this.refusal(result);
+    return result;
+  }
+
+  /** Reads a key with its version. */
+  async readVersioned(key: string, isLocal: boolean, options: CallOptions): Promise<Versioned> {
+    let lineage = '';
+    const result = await this.read({ type: 'get', key, isLocal }, options, id => {
+      lineage = id;
+      return true;
+    });
+    assert(result.type === 'value', 'a read is answered with a value');
+    const { value, base } = result;
+    const version = versionOf(key, { base, wasAbsent: value === null }, lineage);
+    return { value: value === null ? undefined : decodeValue(value), version };
+  }
+
+  /** Carries out a write. Resolves when it is committed. */
+  async write(op: PeerOp, options: CallOptions): Promise<void> {
+    const beganMs = this.environment.now();
+    const result = await this.call(op, options, 'write');
+    if (result.type === 'written') return;
+    // A refusal by this peer's own disk is more precise than "too few replicas confirmed".
+    throw this.#storeProblemSince(beganMs) ?? this.refusal(result);
+  }
+
+  /** Maps a failed result to an error. */
+  refusal(result: PeerResult): TabringError {
+    if (result.type === 'noMajority') {
+      const { answerCount, neededCount } = result;
+      const text =
+        'unknown' in result
+          ? 'the network continues without the tabs that have a copy of this key, so the key can only be written or deleted'
+          : `too few replicas answered in time: got ${answerCount}, need ${neededCount}`;
+      return new TabringError('no-majority', text);
+    }
+    if (result.type === 'waited') {
+      const { forMs, aheadCount, isMajorityMissing } = result;
+      const seconds = (forMs / 1_000).toFixed(1);
+      const text = `the call never started: it waited ${seconds} s behind ${aheadCount} calls that made no progress`;
+      return new TabringError(isMajorityMissing ? 'no-majority' : 'timeout', text);
+    }
+    if (result.type === 'busy') {
+      return new TabringError('busy', 'this peer has too many transactions in progress');
+    }
+    if (result.type === 'full') {
+      const text =
+        'the partition is full (10,000 values or 16 MiB), or the tabs that keep the key are full (500,000 values or 512 MiB in memory): delete data first';
+      return new TabringError('busy', text);
+    }
+    if (result.type === 'conflict') {
+      return new TabringError(
+        'conflict',
+        'the write conflicted on every attempt until the timeout',
+      );
+    }
+    if (result.type === 'unknown') {
+      const transaction = nameOfTransaction(result.id, result.managers);
+      const text = 'the commit was not decided before the timeout, and may still take effect';
+      return new TabringError('outcome-unknown', text, { transaction });
+    }
+    return new TabringError('timeout', 'no peer answered before the timeout');
+  }
+
+  /**
+   * Records that the peer's own disk refuses writes. `isAlone`: no other peer's disk can take them. Returns true if
+   * this is a new problem.
+   */
+  onStoreProblem(error: TabringError, isAlone: boolean): boolean {
+    const isKnown = this.#storeProblem?.error.code === error.code;
+    this.#storeProblem = { error, atMs: this.environment.now() };
+    for (const [fail, op] of isAlone ? this.#failWrites : []) {
+      if (error.code !== 'store-full' || !makesRoom(op)) fail(error);
+    }
+    return !isKnown;
+  }
+
+  /** Records that the peer's own disk accepts writes again. */
+  onStoreRoom(): void {
+    this.#storeProblem = null;
+  }
+
+  get isStoreFull(): boolean {
+    return this.#storeProblem?.error.code === 'store-full';
+  }
+
+  #storeProblemSince(sinceMs: number): TabringError | null {
+    const problem = this.#storeProblem;
+    return problem && problem.atMs >= sinceMs ? problem.error : null;
+  }
+}
+
+/** Whether the operation is a deletion, which a full store accepts. */
+function makesRoom(op: PeerOp): boolean {
+  if (op.type === 'put') return op.value === null;
+  return (
+    op.type === 'commit' &&
+    isDeletion(op.items.flatMap(({ value, batch }) => batch?.values ?? [value]))
+  );
+}

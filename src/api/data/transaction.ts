@@ -1,0 +1,481 @@
+import { conflictPauseMs } from '../../core/kernel/conflict-pause.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Value } from '../../core/kernel/value.ts';
+import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
+import type { Priority } from '../../core/peer/call-lanes.ts';
+import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
+import { PLAN_ITEMS_MAX } from '../../core/replication/locks/plan.ts';
+import { isItemOf } from '../../core/replication/content/partition-key.ts';
+import type { RangeOptions, ReadRanges } from '../../core/replication/content/partition-page.ts';
+import { contentOf, elementKey, setKey } from '../../core/replication/content/set-key.ts';
+import { keepingPart } from '../../runtime/driver.ts';
+import { pause } from '../../runtime/wait.ts';
+import {
+  CALL_TIMEOUT_MS,
+  checkFunction,
+  checkKey,
+  checkPartitionName,
+  checkPriority,
+  checkTimeout,
+  decodeValue,
+  describe,
+  encodeValue,
+  invalid,
+} from '../arguments.ts';
+import type { Calls } from '../calls/calls.ts';
+import { aborted, giveUpAfter, type GivingUp } from '../calls/give-up.ts';
+import { checkKeyVersion, versionOf, type Base, type KeyVersion } from './key-version.ts';
+import type { RangePage } from './range-page.ts';
+import { encodeElement, type TransactionSet } from './sets.ts';
+import { TransactionBatches } from './transaction-batches.ts';
+import type {
+  Commit,
+  Transaction,
+  TransactionOptions,
+  TransactionPartition,
+} from './transaction-types.ts';
+
+export type { Transaction, TransactionOptions };
+
+/** Maximum size of all writes of a transaction, which must fit into one message. */
+const WRITTEN_BYTES_MAX = 1.5 * 2 ** 20;
+
+const ATTEMPTS_MAX = 100;
+
+/** The encoded value of a key; null if it has none. */
+type Read = Uint8Array | null;
+
+export type TransactionPorts = Pick<Calls, 'environment' | 'callWithin' | 'refusal'>;
+
+/** True while a transaction's function is running synchronously: a transaction begun then is nested in it. */
+let isInside = false;
+
+/** Functions of transactions that have not returned yet. */
+let runningCount = 0;
+
+/** The name of the stack frame that awaits a transaction's function; a property name, so that minifiers keep it. */
+const FRAME = 'tabring transaction function';
+const frames = {
+  async 'tabring transaction function'<T>(running: Promise<T> | T): Promise<T> {
+    runningCount += 1;
+    try {
+      return await running;
+    } finally {
+      runningCount -= 1;
+    }
+  },
+};
+
+/** Whether the caller is part of a transaction's function. After an `await`, only asynchronous stack traces tell. */
+export function isInTransaction(): boolean {
+  return isInside || (runningCount > 0 && (new Error().stack?.includes(FRAME) ?? false));
+}
+
+/**
+ * Runs the function, and commits what it has written if what it has read is still unchanged; otherwise runs it again.
+ */
+export async function runTransaction<T>(
+  ports: TransactionPorts,
+  work: (transaction: Transaction) => Promise<T> | T,
+  options: TransactionOptions,
+): Promise<T> {
+  return (await commitTransaction(ports, work, options)).result;
+}
+
+/** Like `runTransaction`, but also returns the versions of the keys. */
+export async function commitTransaction<T>(
+  ports: TransactionPorts,
+  work: (transaction: Transaction) => Promise<T> | T,
+  options: TransactionOptions,
+): Promise<Commit<T>> {
+  checkFunction('work', work);
+  if (isInside) throw invalid('transactions cannot be nested');
+  const priority = checkPriority(options);
+  const { signal, attempts = ATTEMPTS_MAX } = options;
+  if (!Number.isInteger(attempts) || attempts < 1) {
+    throw invalid(`attempts must be a positive integer, got ${describe(attempts)}`);
+  }
+  const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
+  if (signal?.aborted) throw aborted(signal);
+  const patience = giveUpAfter(timeoutMs, signal, ports.environment);
+  try {
+    for (let attempt = 0; ; attempt++) {
+      if (attempt >= attempts || (attempt > 0 && patience.leftMs <= 0)) {
+        throw new TabringError(
+          'conflict',
+          `the transaction conflicted on every attempt (${attempt} in all)`,
+        );
+      }
+      const { leftMs } = patience;
+      const run = new TransactionRun(ports, patience, priority);
+      const outcome = await run.run(work, attempt);
+      if (outcome.isDone) return { result: outcome.value, versionOf: run.versions() };
+      await run.checkAssumptions();
+      const pauseMs = conflictPauseMs({ attempt, tookMs: leftMs - patience.leftMs });
+      await pause(ports.environment, ports.environment.random() * pauseMs, signal);
+    }
+  } finally {
+    patience.dispose();
+  }
+}
+
+/** The outcome of the function. */
+type Result<T> = { readonly value: T } | { readonly error: unknown };
+
+class TransactionRun implements Transaction {
+  readonly #ports: TransactionPorts;
+  /** The timeout of all runs together, including the time that the function takes. */
+  readonly #patience: GivingUp;
+  readonly #reads = new Map<string, Promise<Read>>();
+  readonly #seen = new Map<string, Base>();
+  readonly #assumed = new Map<string, Base>();
+  /** The new versions of the written keys, once they are committed. */
+  readonly #committed = new Map<string, Base>();
+  /** The lineages of all reads, assumed versions and commits. Counters of different ones cannot be compared. */
+  readonly #lineages = new Set<string>();
+  readonly #priority: Priority;
+  readonly #writes = new Map<string, Uint8Array | null>();
+  /** Sets that are read as a whole, by their keys. */
+  readonly #sets = new Map<string, Promise<ReadonlyMap<string, Uint8Array>>>();
+  /** The contents of those sets whose reads have completed. */
+  readonly #contents = new Map<string, string>();
+  #ranges: ReadRanges | null = null;
+  readonly #batches = new TransactionBatches();
+  /** All that is read or written, without ranges. */
+  readonly #keys = new Set<string>();
+  #writtenBytes = 0;
+  #openCount = 0;
+  #isOver = false;
+  #aborted: { readonly error: unknown } | null = null;
+
+  constructor(ports: TransactionPorts, patience: GivingUp, priority: Priority) {
+    this.#ports = ports;
+    this.#priority = priority;
+    this.#patience = patience;
+  }
+
+  async run<T>(
+    work: (transaction: Transaction) => Promise<T> | T,
+    attempt: number,
+  ): Promise<{ readonly isDone: true; readonly value: T } | { readonly isDone: false }> {
+    let result: Result<T>;
+    try {
+      result = await Promise.race([this.#resultOf(work), this.#patience.givenUp]);
+    } finally {
+      this.#isOver = true;
+    }
+    if ('error' in result) {
+      // The function may have failed only because its reads do not belong to one moment.
+      if (!this.#isOneMoment && !(await this.#commit(this.#items(false), attempt))) {
+        return { isDone: false };
+      }
+      throw result.error;
+    }
+    const { value } = result;
+    const items = this.#items(true);
+    const batches = this.#batches.items(items);
+    const isDone = this.#writes.size + batches.length === 0 && this.#isOneMoment;
+    if (isDone || (await this.#commit([...items, ...batches], attempt))) {
+      return { isDone: true, value };
+    }
+    if (batches.length === 0) return { isDone: false };
+    const text = 'the transaction could not insert its rows as a batch; nothing was written';
+    throw new TabringError('conflict', text);
+  }
+
+  /** After a failed attempt: throws `conflict` if an assumed version is outdated, as no retry could succeed. */
+  async checkAssumptions(): Promise<void> {
+    if (this.#assumed.size === 0 || this.#patience.leftMs <= 0) return;
+    const checks = [...this.#assumed].map(async ([key, { base, wasAbsent }]) => {
+      const found = await this.#call({ type: 'get', key, isLocal: false }, 'repeatable');
+      if (found.type !== 'value') throw this.#ports.refusal(found);
+      const isSame = found.base <= base && (found.value === null) === wasAbsent;
+      if (isSame && this.#lineages.size === 1) return;
+      const text =
+        'a key has changed since the version that was given to assume; nothing was written';
+      throw new TabringError('conflict', text);
+    });
+    await Promise.all(checks);
+  }
+
+  /** Returns `Commit.versionOf`, which does not keep the values of this run in memory. */
+  versions(): Commit<unknown>['versionOf'] {
+    const [lineage = ''] = this.#lineages;
+    return versionsOf([this.#committed, this.#assumed, this.#seen], lineage);
+  }
+
+  /** Whether all reads belong to one moment, so that nothing has to be compared at the commit. */
+  get #isOneMoment(): boolean {
+    const { count, areSnapshots } = this.#ranges ?? { count: 0, areSnapshots: true };
+    const isRead = this.#assumed.size === 0;
+    return isRead && this.#seen.size + count <= 1 && this.#contents.size === 0 && areSnapshots;
+  }
+
+  async #resultOf<T>(work: (transaction: Transaction) => Promise<T> | T): Promise<Result<T>> {
+    try {
+      isInside = true;
+      let running: Promise<T> | T;
+      try {
+        running = work(this);
+      } finally {
+        isInside = false;
+      }
+      const value = await frames[FRAME](running);
+      if (this.#aborted) return this.#aborted;
+      if (this.#openCount > 0) {
+        throw invalid('a transaction must await all its reads before it returns');
+      }
+      return { value };
+    } catch (error) {
+      return { error };
+    }
+  }
+
+  async get(key: string): Promise<Value | undefined> {
+    return this.#get(checkKey(key));
+  }
+
+  async #get(key: string): Promise<Value | undefined> {
+    this.#check();
+    const written = this.#writes.get(key);
+    if (written !== undefined) return written === null ? undefined : decodeValue(written);
+    const known = this.#reads.get(key) ?? this.#read(key);
+    this.#reads.set(key, known);
+    this.#openCount += 1;
+    try {
+      const value = await known;
+      return value === null ? undefined : decodeValue(value);
+    } finally {
+      this.#openCount -= 1;
+    }
+  }
+
+  async getAll(keys: readonly string[]): Promise<(Value | undefined)[]> {
+    return Promise.all(keys.map(key => this.get(key)));
+  }
+
+  put(key: string, value: Value): void {
+    this.#write(checkKey(key), encodeValue(value));
+  }
+
+  delete(key: string): void {
+    this.#write(checkKey(key), null);
+  }
+
+  assume(key: string, version: KeyVersion): void {
+    this.#assume(checkKey(key), version);
+  }
+
+  #assume(key: string, version: KeyVersion): void {
+    this.#check();
+    const { lineage, ...assumed } = checkKeyVersion(key, version);
+    const { base, wasAbsent } = this.#assumed.get(key) ?? assumed;
+    if (base !== assumed.base || wasAbsent !== assumed.wasAbsent) {
+      throw invalid('a transaction cannot assume two different versions of one key');
+    }
+    if (!this.#keys.has(key)) this.#checkCount();
+    this.#keys.add(key);
+    this.#assumed.set(key, assumed);
+    this.#lineages.add(lineage);
+  }
+
+  set(key: string): TransactionSet {
+    this.#check();
+    const set = setKey(checkKey(key));
+    return {
+      add: value => {
+        const bytes = encodeElement(value);
+        this.#write(elementKey(set, bytes), bytes);
+      },
+      remove: value => this.#write(elementKey(set, encodeElement(value)), null),
+      values: () => this.#values(set),
+    };
+  }
+
+  partition(name: string): TransactionPartition {
+    this.#check();
+    const { partitionKey, checkSortKey } = keepingPart.use().partitions;
+    const partition = partitionKey(checkPartitionName(name));
+    const keyOf = (sortKey: string): string => partition + checkSortKey(sortKey);
+    return {
+      get: async sortKey => this.#get(keyOf(sortKey)),
+      range: async (range = {}) => this.#range(partition, range),
+      put: (sortKey, value) => this.#write(keyOf(sortKey), encodeValue(value)),
+      delete: sortKey => this.#write(keyOf(sortKey), null),
+      insertAll: rows => {
+        const encoded = Array.from(
+          rows,
+          ([sortKey, value]) => [checkSortKey(sortKey), encodeValue(value)] as const,
+        );
+        this.#insertAll(partition, encoded);
+      },
+      assume: (sortKey, version) => this.#assume(keyOf(sortKey), version),
+    };
+  }
+
+  abort(reason: unknown): never {
+    this.#aborted ??= { error: reason };
+    throw reason;
+  }
+
+  async #range(partition: string, options: RangeOptions): Promise<RangePage> {
+    this.#check();
+    this.#openCount += 1;
+    try {
+      this.#ranges ??= new (keepingPart.use().partitions.ReadRanges)(async query => {
+        this.#checkCount();
+        const result = await this.#call({ type: 'getRange', ...query }, 'repeatable');
+        if (result.type !== 'rows') throw this.#ports.refusal(result);
+        return result;
+      });
+      const page = await this.#ranges.read(partition, options, this.#writes);
+      const entries = page.entries.map(([key, value]) => [key, decodeValue(value)] as const);
+      return { ...page, entries };
+    } finally {
+      this.#openCount -= 1;
+    }
+  }
+
+  async #values(set: string): Promise<Value[]> {
+    this.#check();
+    const known = this.#sets.get(set) ?? this.#readSet(set);
+    this.#sets.set(set, known);
+    this.#openCount += 1;
+    try {
+      const elements = new Map(await known);
+      for (const [key, value] of this.#writes) {
+        if (!isItemOf(set, key)) continue;
+        if (value === null) elements.delete(key);
+        else elements.set(key, value);
+      }
+      return [...elements.values()].map(decodeValue);
+    } finally {
+      this.#openCount -= 1;
+    }
+  }
+
+  #write(key: string, value: Uint8Array | null): void {
+    this.#check();
+    // All checks come before the write is recorded: a refused write must not be committed with the rest.
+    if (!this.#keys.has(key)) this.#checkCount();
+    const replaced = this.#writes.get(key)?.length ?? 0;
+    this.#writtenBytes = checkBytes(this.#writtenBytes - replaced + (value?.length ?? 0));
+    this.#writes.set(key, value);
+    this.#keys.add(key);
+  }
+
+  #insertAll(partition: string, rows: readonly (readonly [string, Uint8Array])[]): void {
+    this.#check();
+    if (rows.length === 0) return;
+    this.#checkCount();
+    const bytes = checkBytes(this.#writtenBytes + TransactionBatches.bytesOf(rows));
+    this.#batches.add(partition, rows);
+    this.#writtenBytes = bytes;
+  }
+
+  async #read(key: string): Promise<Read> {
+    if (!this.#keys.has(key)) this.#checkCount();
+    this.#keys.add(key);
+    const op: PeerOp = { type: 'get', key, isLocal: false };
+    const result = await this.#call(op, 'repeatable');
+    if (result.type !== 'value') throw this.#ports.refusal(result);
+    this.#seen.set(key, { base: result.base, wasAbsent: result.value === null });
+    return result.value;
+  }
+
+  async #readSet(set: string): Promise<ReadonlyMap<string, Uint8Array>> {
+    this.#checkCount();
+    this.#keys.add(set);
+    const result = await this.#call({ type: 'getSet', set }, 'repeatable');
+    if (result.type !== 'elements') throw this.#ports.refusal(result);
+    this.#contents.set(set, contentOf(result.elements.keys()));
+    return result.elements;
+  }
+
+  /**
+   * Throws if the transaction cannot hold one key more. A set or range that is read counts as one key, as does
+   * each element that is written.
+   */
+  #checkCount(): void {
+    if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < PLAN_ITEMS_MAX) return;
+    throw invalid(`a transaction can use at most ${PLAN_ITEMS_MAX} keys, set elements and ranges`);
+  }
+
+  #items(hasWrites: boolean): CommitItem[] {
+    const keys = new Set([
+      ...this.#seen.keys(),
+      ...this.#assumed.keys(),
+      ...(hasWrites ? this.#writes.keys() : []),
+    ]);
+    const sets = [...this.#contents].map(([key, content]) => {
+      return { key, base: 0, content, value: undefined };
+    });
+    const items = [...keys].map(key => {
+      const read = olderOf(this.#assumed.get(key), this.#seen.get(key));
+      return {
+        key,
+        base: read?.base ?? null,
+        wasAbsent: read?.wasAbsent ?? false,
+        value: hasWrites ? this.#writes.get(key) : undefined,
+      };
+    });
+    return [...items, ...sets, ...(this.#ranges?.items() ?? [])];
+  }
+
+  /** Returns false when the function has to be run again. */
+  async #commit(items: readonly CommitItem[], attempt: number): Promise<boolean> {
+    if (this.#patience.leftMs <= 0) {
+      throw new TabringError(
+        'timeout',
+        'the transaction timed out before its commit; nothing was written',
+      );
+    }
+    const result = await this.#call({ type: 'commit', items, attempt }, 'write');
+    if (result.type === 'conflict') return false;
+    if (result.type !== 'committed') throw this.#ports.refusal(result);
+    items.forEach(({ key, value, batch }, i) => {
+      const version = result.versions[i];
+      if (version && !batch) {
+        this.#committed.set(key, { base: version.counter, wasAbsent: value === null });
+      }
+    });
+    return true;
+  }
+
+  #call(op: PeerOp, kind: 'repeatable' | 'write'): Promise<PeerResult> {
+    const ranked = { ...op, priority: this.#priority };
+    return this.#ports.callWithin(ranked, this.#patience, kind, lineage => {
+      this.#lineages.add(lineage);
+      return op.type !== 'commit' || this.#lineages.size === 1;
+    });
+  }
+
+  #check(): void {
+    if (this.#isOver) throw invalid('the transaction has already finished or timed out');
+  }
+}
+
+function checkBytes(bytes: number): number {
+  if (bytes <= WRITTEN_BYTES_MAX) return bytes;
+  throw invalid(`a transaction can write at most 1.5 MiB; this one would write ${bytes} bytes`);
+}
+
+function olderOf(a: Base | undefined, b: Base | undefined): Base | undefined {
+  return a && b && b.base < a.base ? b : (a ?? b);
+}
+
+/** Looks a key up in each map in turn. */
+function versionsOf(
+  bases: readonly ReadonlyMap<string, Base>[],
+  lineage: string,
+): Commit<unknown>['versionOf'] {
+  return (name: string, sortKey?: string) => {
+    const { partitionKey, checkSortKey } = keepingPart.use().partitions;
+    const key =
+      sortKey === undefined
+        ? checkKey(name)
+        : partitionKey(checkPartitionName(name)) + checkSortKey(sortKey);
+    const base = bases.find(map => map.has(key))?.get(key);
+    return base && versionOf(key, base, lineage);
+  };
+}

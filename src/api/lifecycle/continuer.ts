@@ -1,0 +1,123 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Gathered } from '../../core/replication/lineage/gatherer.ts';
+import type { MissingPeer } from '../../core/replication/lineage/unknown-slots.ts';
+import type { AbsenceReason } from '../../core/replication/replica-contract.ts';
+import { keepingPart } from '../../runtime/driver.ts';
+import type { Session } from '../../runtime/session-contract.ts';
+import { pause } from '../../runtime/wait.ts';
+import { checkTimeout } from '../arguments.ts';
+import type { Environment } from '../platform/environment.ts';
+import { aborted, giveUpAfter } from '../calls/give-up.ts';
+import type { CallOptions } from '../options.ts';
+import type { TabStore } from '../platform/platform.ts';
+
+/** Default timeout of `continueWithout`, which copies all reachable data. */
+const CONTINUE_TIMEOUT_MS = 60_000;
+
+/** Pause before an interrupted attempt is repeated. */
+const RETRY_MS = 100;
+
+/** The offline peers that some keys are waiting for. */
+export type MissingTabs = {
+  /**
+   * `'majority'`: too few tabs with replicas are online. `'merge'`: the data was being moved to another network of this
+   * name, whose tabs are gone. `'no-copy'`: the network continues without these peers, and only they have some keys.
+   */
+  readonly reason: AbsenceReason;
+  /** Each with its `label`, and the time at which it was first missed, in milliseconds since the epoch. */
+  readonly peers: readonly MissingPeer[];
+  /** Whether `continueWithout` would end the wait. */
+  readonly canContinue: boolean;
+};
+
+export interface ContinuerPorts {
+  readonly environment: Environment;
+  /** Resolves to the session once it is on a ring; rejects when the peer has left. */
+  ready(): Promise<Session>;
+  /** Whether the session still runs. */
+  isCurrent(session: Session): boolean;
+  isGuest(): boolean;
+  readonly store: TabStore;
+  /** Ends the session, runs `prepare` unless the page is paused meanwhile, and begins another session. */
+  restart(why: string, prepare: () => Promise<void>): void;
+  onProblem(error: TabringError): void;
+}
+
+/** Moves a tab from a blocked network to a new one that continues it. */
+export class Continuer {
+  readonly #ports: ContinuerPorts;
+  #running: Promise<void> | null = null;
+  /** Callers that still wait. Without any, the tab stays where it is if it has not left yet. */
+  #callerCount = 0;
+
+  constructor(ports: ContinuerPorts) {
+    this.#ports = ports;
+  }
+
+  async start({ signal, timeoutMs }: CallOptions): Promise<void> {
+    const limitMs = checkTimeout(timeoutMs, CONTINUE_TIMEOUT_MS);
+    if (signal?.aborted) throw aborted(signal);
+    if (this.#ports.isGuest()) {
+      const text = "a guest stores no data and cannot continue: call setRole('member') first";
+      throw new TabringError('invalid-argument', text);
+    }
+    const { givenUp, dispose } = giveUpAfter(limitMs, signal, this.#ports.environment);
+    try {
+      await this.#join(givenUp);
+    } finally {
+      dispose();
+    }
+  }
+
+  /** Continues for `onMajorityLoss`: without a deadline, and with a `problem` event for a failure. */
+  startUnasked(): void {
+    if (this.#running || this.#ports.isGuest()) return;
+    this.#join().catch((error: unknown) => {
+      if (!(error instanceof TabringError)) return this.#ports.environment.reportError(error);
+      if (error.code !== 'left') this.#ports.onProblem(error);
+    });
+  }
+
+  async #join(givenUp?: Promise<never>): Promise<void> {
+    this.#callerCount += 1;
+    this.#running ??= this.#run().finally(() => (this.#running = null));
+    try {
+      await (givenUp ? Promise.race([this.#running, givenUp]) : this.#running);
+    } finally {
+      this.#callerCount -= 1;
+    }
+  }
+
+  /** Repeats an attempt during which the peer was paused or restarted. */
+  async #run(): Promise<void> {
+    while (this.#callerCount > 0) {
+      const session = await this.#ports.ready();
+      const result = await session.driver?.call({ type: 'gather' }, CONTINUE_TIMEOUT_MS);
+      if (result === 'notBegun' || !result || !this.#ports.isCurrent(session)) {
+        await pause(this.#ports.environment, RETRY_MS);
+        continue;
+      }
+      if (result.type !== 'gathered' || this.#callerCount === 0) return;
+      if (await this.#move(result)) return;
+    }
+  }
+
+  /** Returns false if the page was paused before it could change its store. */
+  async #move(gathered: Gathered): Promise<boolean> {
+    const { continuationOf } = keepingPart.use();
+    const names = gathered.missing.map(({ id, label }) => label ?? id.slice(0, 6)).join(', ');
+    let moving: Promise<boolean> = Promise.resolve(false);
+    this.#ports.restart(`continues without ${names}`, async () => {
+      const foundedAtMs = this.#ports.environment.wallMs();
+      moving = this.#ports.store.goOnAs((records, peer) =>
+        continuationOf(records, { peer, foundedAtMs, gathered }),
+      );
+      // A failure rejects the calls, once the tab is back in its former network.
+      if (!(await moving.catch(() => false))) return;
+      const text = `this tab continues without ${names}; its changes are merged when they return`;
+      this.#ports.onProblem(new TabringError('no-majority', text));
+    });
+    await this.#ports.ready();
+    return moving;
+  }
+}

@@ -1,0 +1,87 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import { assert, type PeerId } from '../../core/kernel/machine.ts';
+import { overKey } from '../../core/replication/lineage/lineage-tag.ts';
+import type { RingTerms } from '../../core/ring/ring-message.ts';
+import { describe } from '../arguments.ts';
+import type { CallOptions } from '../options.ts';
+import type { SetPorts } from '../data/sets.ts';
+
+/**
+ * One history of a network. Networks of the same name that were founded apart, or that continue without a majority,
+ * have different lineages until they are merged.
+ */
+export interface Lineage {
+  /** The same in all tabs of this lineage. An opaque string that can be stored. */
+  readonly id: string;
+  /** Whether it continues another lineage that lost its majority, so that its data may be outdated. */
+  readonly isContinuation: boolean;
+  /**
+   * Whether all data of the lineage with this id has been merged into this tab's current lineage. True for the current
+   * lineage itself. Rejects as `Tabring.get` does.
+   */
+  hasMerged(id: string, options?: CallOptions): Promise<boolean>;
+}
+
+/** This tab has moved to another lineage. Versions from the previous one are no longer valid. */
+export class LineageChangeEvent extends Event {
+  /** The new value of `Tabring.lineage`. */
+  readonly lineage: Lineage;
+  /** The id of the lineage that the tab has left. */
+  readonly previousId: string;
+  constructor(lineage: Lineage, previousId: string) {
+    super('lineagechange');
+    this.lineage = lineage;
+    this.previousId = previousId;
+  }
+}
+
+const LINEAGE_ID = /^(\d[\d.e+-]{0,24})\/(.{1,128})$/s;
+
+export function lineageIdOf({ foundedAtMs, founder }: RingTerms): string {
+  return `${foundedAtMs}/${founder}`;
+}
+
+/** Follows the lineage of a peer across its restarts. */
+export class LineageWatch {
+  readonly #calls: Pick<SetPorts, 'read'>;
+  #current: Lineage | null = null;
+
+  constructor(calls: Pick<SetPorts, 'read'>) {
+    this.#calls = calls;
+  }
+
+  get current(): Lineage {
+    assert(this.#current !== null, 'a peer that has joined has a lineage');
+    return this.#current;
+  }
+
+  /** The peer is on a ring with these terms. Returns the event to fire if that is a change. */
+  onReady(terms: RingTerms): LineageChangeEvent | null {
+    return this.set({ id: lineageIdOf(terms), isContinuation: terms.continues !== undefined });
+  }
+
+  /** Sets the current lineage. Returns the event to fire if that is a change. */
+  set({ id, isContinuation }: Omit<Lineage, 'hasMerged'>): LineageChangeEvent | null {
+    const previous = this.#current;
+    if (id === previous?.id) return null;
+    this.#current = {
+      id,
+      isContinuation,
+      hasMerged: (other, options = {}) => this.#hasMerged(other, options),
+    };
+    return previous && new LineageChangeEvent(this.#current, previous.id);
+  }
+
+  async #hasMerged(id: string, options: CallOptions): Promise<boolean> {
+    const [, foundedAtMs, founder] = (typeof id === 'string' && LINEAGE_ID.exec(id)) || [];
+    if (founder === undefined) {
+      const text = `id must be the id of a lineage, got ${describe(id)}`;
+      throw new TabringError('invalid-argument', text);
+    }
+    if (id === this.current.id) return true;
+    const key = overKey({ foundedAtMs: Number(foundedAtMs), id: founder as PeerId });
+    const result = await this.#calls.read({ type: 'get', key, isLocal: false }, options);
+    assert(result.type === 'value', 'a read is answered with a value');
+    return result.value !== null;
+  }
+}

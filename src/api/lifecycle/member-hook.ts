@@ -1,0 +1,38 @@
+import type { Peer } from '../../core/peer/peer.ts';
+import type { JoinOptions } from '../options.ts';
+
+/**
+ * Where `tabring-member` puts its `HostedJoin` on the page's global object. An application's page bundles its own copy
+ * of the library, possibly of another release, so the name and the types below must stay compatible.
+ */
+export const MEMBER_HOST = Symbol.for('tabring/member');
+
+export interface JoinedRing<Ring> {
+  readonly ring: Ring;
+  /** Whether another browser is present that keeps replicas and is past its probation. */
+  hasOtherMembers(): boolean;
+}
+
+/** Runs in place of `Tabring.join`; `join` is the real one. */
+export type HostedJoin<Ring> = (
+  options: JoinOptions,
+  join: (options: JoinOptions) => Promise<JoinedRing<Ring>>,
+) => Promise<Ring>;
+
+/** Undefined in every page that `tabring-member` has not opened. */
+export function memberHost<Ring>(): HostedJoin<Ring> | undefined {
+  return Reflect.get(globalThis, MEMBER_HOST) as HostedJoin<Ring> | undefined;
+}
+
+/** Peers of releases without roles count as members. */
+export function hasOtherMembers(peer: Peer | undefined): boolean {
+  if (!peer) return false;
+  const { roster, links, detector } = peer;
+  const isMember = (other: (typeof roster.candidates)[number]): boolean =>
+    other.traits.browser !== roster.own.traits.browser &&
+    other.traits.role !== 'probation' &&
+    !detector.isSuspected(other.ref.peer);
+  return (
+    roster.candidates.some(isMember) || [...links.openLinks.keys()].some(id => roster.isOlder(id))
+  );
+}

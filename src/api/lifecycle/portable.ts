@@ -1,0 +1,72 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import { closedNetwork } from '../../runtime/closed-network.ts';
+import { announceStore } from '../../runtime/lifecycle/siblings.ts';
+import { checkBrowser } from '../../runtime/platform.ts';
+import type { PeerStore } from '../../runtime/store/peer-store.ts';
+import { makeStoreOf } from '../../runtime/store/store-claims.ts';
+import { STORE_FILE_TYPE } from '../../runtime/store/store-file.ts';
+import { isPeerIdOfStore } from '../../runtime/store/store-name.ts';
+import {
+  exportStore,
+  importStore,
+  isPortable,
+  openFile,
+  type ImportOptions,
+} from '../../runtime/store/transfer.ts';
+import { checkNetwork, checkSecret } from '../arguments.ts';
+
+/** See `Tabring.export`. */
+export async function exportPeer(store: PeerStore | null, network: string): Promise<Blob> {
+  if (!store) throw new TabringError('store-failed', 'the store is not open');
+  if (!isPortable(store)) {
+    throw new TabringError(
+      'invalid-argument',
+      'a custom store must have a read method to be exported',
+    );
+  }
+  const bytes = await exportStore(store, { network });
+  return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
+}
+
+/** See `Tabring.import`. */
+export async function importPeer(file: Blob | Uint8Array, options: ImportOptions): Promise<PeerId> {
+  checkBrowser();
+  const checked = await checkImport(options);
+  const bytes = await bytesOf(file);
+  const { network } = checked;
+  const { peer } = openFile(bytes, checked);
+  if (!isPeerIdOfStore(peer)) {
+    const text = 'the file has a custom peer id, which cannot be imported into IndexedDB';
+    throw new TabringError('invalid-argument', text);
+  }
+  await makeStoreOf({ network, peer, make: store => importStore(bytes, store, checked) });
+  announceStore(network, peer);
+  return peer;
+}
+
+async function checkImport({
+  network: given,
+  secret,
+  replicas = 'keep',
+}: ImportOptions): Promise<Omit<ImportOptions, 'secret'>> {
+  if (replicas !== 'keep' && replicas !== 'relearn') {
+    throw new TabringError('invalid-argument', "replicas must be 'keep' or 'relearn'");
+  }
+  const name = checkNetwork(given);
+  const known = checkSecret(secret);
+  const network = known === null ? name : (await closedNetwork(name, known)).network;
+  return { network, replicas };
+}
+
+async function bytesOf(file: unknown): Promise<Uint8Array> {
+  if (file instanceof Uint8Array) return file;
+  if (!(file instanceof Blob)) {
+    throw new TabringError('invalid-argument', 'file must be a Blob or a Uint8Array');
+  }
+  try {
+    return new Uint8Array(await file.arrayBuffer());
+  } catch (cause) {
+    throw new TabringError('invalid-argument', 'the file cannot be read', { cause });
+  }
+}

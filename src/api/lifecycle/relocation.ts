@@ -1,0 +1,68 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import { SPACE, type Id } from '../../core/kernel/identifier.ts';
+import { assert } from '../../core/kernel/machine.ts';
+import { pause } from '../../runtime/wait.ts';
+import { checkTimeout, JOIN_TIMEOUT_MS } from '../arguments.ts';
+import { checkCall, giveUpAfter } from '../calls/give-up.ts';
+import type { CallOptions } from '../options.ts';
+import type { Supervisor } from './supervisor.ts';
+
+/** How long new calls are held back while earlier ones end. It is short, because their timeouts run meanwhile. */
+const QUIET_MS_MAX = 2_000;
+
+/** How long decided commits get to reach all their replicas. Other peers finish what is left, but more slowly. */
+const SETTLE_MS_MAX = 500;
+
+const POLL_MS = 10;
+
+/**
+ * Implements `Tabring.relocate`. The peer restarts with its store, as after a reload, and asks for another position.
+ * It keeps its replicas until the usual placement rules move them, so only the difference is copied.
+ */
+export async function relocate(
+  supervisor: Supervisor,
+  position: Id,
+  options: CallOptions,
+): Promise<void> {
+  if (!Number.isInteger(position) || position < 0 || position >= SPACE) {
+    const given = typeof position === 'number' ? position : typeof position;
+    const text = `position must be an integer from 0 to ${SPACE - 1}, got ${given}`;
+    throw new TabringError('invalid-argument', text);
+  }
+  const timeoutMs = checkCall({
+    ...options,
+    timeoutMs: checkTimeout(options.timeoutMs, JOIN_TIMEOUT_MS),
+  });
+  const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, supervisor.calls.environment);
+  try {
+    const lookup = supervisor.calls.read({ type: 'lookup', key: position }, options);
+    const found = await Promise.race([lookup, givenUp]);
+    assert(found.type === 'found', 'a lookup is answered with an owner');
+    if (found.owner.position !== position) {
+      const moved = supervisor.restartAt(position, () =>
+        Promise.race([quiet(supervisor), givenUp]),
+      );
+      await Promise.race([moved, givenUp]);
+    }
+  } finally {
+    dispose();
+  }
+  if (supervisor.self.position !== position) {
+    throw new TabringError('conflict', `position ${position} is taken, or its owner refused it`);
+  }
+}
+
+/** Resolves when a restart would leave no write or message of this tab with an unknown outcome. */
+async function quiet({ calls, session }: Supervisor): Promise<void> {
+  const { environment } = calls;
+  const sinceMs = environment.now();
+  for (;;) {
+    await pause(environment, POLL_MS);
+    const waitedMs = environment.now() - sinceMs;
+    const isSettled = !session?.driver?.peer.transactions?.manager.owedCount(environment.now());
+    if (calls.unrepeatableCount === 0 && (isSettled || waitedMs >= SETTLE_MS_MAX)) return;
+    if (waitedMs >= QUIET_MS_MAX) {
+      throw new TabringError('busy', 'the tab cannot move while its writes or requests continue');
+    }
+  }
+}

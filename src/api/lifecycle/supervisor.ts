@@ -1,0 +1,497 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
+import type { MergeAnswers } from '../../core/messaging/answer-sum.ts';
+import type { Budget } from '../../core/messaging/budgets.ts';
+import type { PeerConfig, PeerEvent } from '../../core/peer/contract.ts';
+import { Tunable, type Tuning } from '../../core/peer/tuning.ts';
+import type { Absence } from '../../core/replication/replica-contract.ts';
+import type { PipeLink } from '../../runtime/link/pipe-link.ts';
+import type { Session } from '../../runtime/session-contract.ts';
+import { Deferred, pause, unlessAborted } from '../../runtime/wait.ts';
+import { checkTimeout, JOIN_TIMEOUT_MS } from '../arguments.ts';
+import { Calls } from '../calls/calls.ts';
+import { Continuer } from './continuer.ts';
+import type { Environment } from '../platform/environment.ts';
+import {
+  AdoptionEvent,
+  ProblemEvent,
+  RingChangeEvent,
+  StatusChangeEvent,
+  TraceEvent,
+  type TraceData,
+  type TraceEntry,
+} from '../events.ts';
+import { joinedPart } from '../joined-part.ts';
+import { settleConflicts } from './lineage-conflicts.ts';
+import { MajorityWatch } from './majority-watch.ts';
+import type { CallOptions, CheckedOptions } from '../options.ts';
+import type { PipePorts } from '../pipes/ports.ts';
+import type { Tab } from '../platform/platform.ts';
+import type { RingStatus } from '../monitoring/snapshot.ts';
+
+/** Default timeout of `leave`, within which the peer hands its data over. */
+const LEAVE_TIMEOUT_MS = 10_000;
+
+/** How long a tab hands its data over to other peers when its network is forgotten. */
+const FORGET_LEAVE_MS = 4_000;
+
+export interface SupervisorPorts {
+  readonly environment: Environment;
+  readonly tab: Tab;
+  readonly mergeAnswers: MergeAnswers;
+  /** Fires an event at the `Tabring`. */
+  dispatch(event: Event): void;
+  /** An event of the current session's peer. Returns true if it changes neither the status nor the snapshot. */
+  onEvent(event: PeerEvent): boolean;
+  onMedia(from: PeerId, bytes: Uint8Array): void;
+  onPipeFrame(link: PipeLink, frame: Uint8Array): void;
+  /** A session is on the ring: the first one, or one after a restart. */
+  onReady(): void;
+  /** The session ends, and another will follow: after a pause, or at once. */
+  onInterrupted(): void;
+  /** The peer has left for good. */
+  onLeft(): void;
+}
+
+export type FirstJoin = {
+  /** Resolves when the peer's code is loaded. */
+  readonly loaded: Promise<unknown>;
+  /** Fires at the deadline, or when the caller aborts. */
+  readonly signal: AbortSignal;
+  readonly deadline: AbortSignal;
+  readonly timeoutMs: number;
+  /** The join resolves as soon as the peer has its id, and continues in the background. */
+  readonly isEarly: boolean;
+};
+
+/**
+ * Keeps one tab's peer on the ring: starts its sessions, restarts it after a pause or a failure, and ends it. At most
+ * one session runs at a time, and events of earlier sessions are ignored.
+ */
+export class Supervisor {
+  /** Carries out operations in whichever session is current. */
+  readonly calls: Calls;
+  readonly continuer: Continuer;
+  readonly #options: CheckedOptions;
+  readonly #ports: SupervisorPorts;
+  readonly #stopWatching: () => void;
+  readonly #majority: MajorityWatch | null;
+  #status: RingStatus = 'joining';
+  #session: Session | null = null;
+  /** The peer's identity in the last session, used until the next session has opened its store. */
+  #formerSelf: PeerRef | null = null;
+  /** The peer whose store the tab has claimed, which is known before the peer runs. */
+  #claimedId: PeerId | null = null;
+  readonly #claimed = new Deferred<void>();
+  /** Resolves to the session once it is on a ring; replaced when the peer restarts. */
+  #ready = new Deferred<Session>();
+  #isReadyAwaited = true;
+  /** Whether the peer was ever on a ring. */
+  #hasJoined = false;
+  /** Generation counter: callbacks of an older generation are ignored. */
+  #turn = 0;
+  #failure: TabringError | null = null;
+  #isChangeDue = false;
+  #tuning: Required<Tuning>;
+  #budgets: ReadonlyMap<PeerId, Budget> = new Map();
+  /** The place that the peer asks for during `restartAt`. */
+  #relocation: PeerConfig['relocation'] | null = null;
+  #ending: Promise<void> = Promise.resolve();
+
+  constructor(options: CheckedOptions, ports: SupervisorPorts) {
+    const { environment, tab } = ports;
+    this.#options = options;
+    this.#ports = ports;
+    this.#tuning = new Tunable(options.config ?? {}).tuning;
+    this.calls = new Calls({ environment, ready: () => this.#ready, end: () => this.#endError() });
+    this.continuer = new Continuer({
+      environment,
+      store: tab.store,
+      ready: () => this.ready,
+      isCurrent: session =>
+        session === this.#session && this.#status !== 'joining' && !this.#isOver(),
+      isGuest: () => tab.role === 'guest',
+      restart: (why, prepare) => void this.#restart(why, prepare),
+      onProblem: error => this.#report(error),
+    });
+    this.#stopWatching = tab.watch({
+      onPause: why => this.#pause(why),
+      onResume: () => this.#resume(),
+      // A store that cannot be closed is deleted all the same, by the page that forgets the network.
+      onForgotten: () => this.leave({ timeoutMs: FORGET_LEAVE_MS }).catch(() => {}),
+      onStorageChanged: () => this.changed(),
+      onProblem: error => this.#reportOnceJoined(error),
+    });
+    const { continueAfterMs: afterMs } = options;
+    this.#majority =
+      afterMs === null
+        ? null
+        : new MajorityWatch({
+            clock: environment,
+            afterMs,
+            awaited: () => this.awaited,
+            onLost: () => this.continuer.startUnasked(),
+          });
+  }
+
+  get status(): RingStatus {
+    return this.#status;
+  }
+
+  /** The latest session, which may be starting or over. */
+  get session(): Session | null {
+    return this.#session;
+  }
+
+  /** Resolves to the session once it is on a ring; rejects when the peer has left, or cannot rejoin. */
+  get ready(): Promise<Session> {
+    return this.#ready.reached;
+  }
+
+  /** The peer's identity. Throws `left` before it has one. */
+  get self(): PeerRef {
+    const self = this.#session?.driver?.peer.ring.state.self ?? this.#formerSelf;
+    if (!self) throw new TabringError('left', 'the peer has no identity before it has joined');
+    return self;
+  }
+
+  /** The peer's id. Throws `left` before it has one. */
+  get id(): PeerId {
+    const hasRun = this.#formerSelf !== null || this.#session?.driver;
+    return (hasRun ? null : this.#claimedId) ?? this.self.peer;
+  }
+
+  /** The absent peers that keys wait for. */
+  get awaited(): Absence | null {
+    return this.#session?.driver?.peer.keeper?.awaited() ?? null;
+  }
+
+  get tuning(): Required<Tuning> {
+    return this.#tuning;
+  }
+
+  /** Changes settings for this session and all later ones. */
+  tune(changes: Partial<Tuning> = {}): void {
+    this.#tuning = { ...this.#tuning, ...changes };
+    const command = { type: 'tune', tuning: this.#tuning } as const;
+    this.#session?.driver?.step({ type: 'command', command });
+  }
+
+  get budgets(): ReadonlyMap<PeerId, Budget> {
+    return this.#budgets;
+  }
+
+  /** Sets the budgets of other peers for this session and all later ones. */
+  limit(budgets: ReadonlyMap<PeerId, Budget>): void {
+    this.#budgets = budgets;
+    this.#session?.driver?.step({ type: 'command', command: { type: 'limit', budgets } });
+  }
+
+  /** Holds new calls back until `quiet` resolves, and then restarts the peer, which asks for this position. */
+  async restartAt(position: Id, quiet: () => Promise<void>): Promise<void> {
+    const [session, turn] = [this.#session, this.#turn];
+    const restarting = (): TabringError =>
+      this.#endError() ?? new TabringError('busy', 'the tab is already moving or rejoining');
+    if (!session || this.#isReadyAwaited || this.#isOver()) throw restarting();
+    this.#awaitReady();
+    try {
+      await quiet();
+    } catch (error) {
+      if (turn === this.#turn) this.#admitCalls(session);
+      throw error;
+    }
+    if (turn !== this.#turn) throw restarting();
+    this.#relocation = { peer: this.self.peer, position };
+    await this.#restart('it moves to another position').finally(() => (this.#relocation = null));
+    await this.ready;
+  }
+
+  /** Throws `left`, or the error that ended the peer, once it has left. */
+  checkNotLeft(): void {
+    const error = this.#endError();
+    if (error) throw error;
+  }
+
+  /** What pipes need of the current session, whichever it is. */
+  pipePorts(): PipePorts {
+    return {
+      environment: this.#ports.environment,
+      driver: () => this.#session?.driver ?? null,
+      ready: () => {
+        this.checkNotLeft();
+        return this.ready;
+      },
+      call: (op, patience) => this.calls.callWithin(op, patience, 'repeatable'),
+      uploadKbps: () => this.#tuning.uploadKbps,
+      onProblem: error => this.#report(error),
+    };
+  }
+
+  /** Starts the first session. Rejects as `Tabring.join` does; the peer has left then. */
+  async join({ loaded, signal, deadline, timeoutMs, isEarly }: FirstJoin): Promise<void> {
+    try {
+      const begun = isEarly ? this.#beginEarly(signal) : this.#beginFirst(signal);
+      // Other peers would wait in vain for a peer that cannot make links.
+      await Promise.all([begun, unlessAborted(loaded, signal)]);
+    } catch (error) {
+      this.#finish(null);
+      const refusal = this.#session?.refusal;
+      await this.#session?.end(); // A page that was frozen meanwhile has begun another session.
+      if (!deadline.aborted) throw error;
+      throw new TabringError(
+        refusal?.code === 'other-release' ? 'other-release' : 'timeout',
+        `could not join the ring within ${timeoutMs} ms${refusal ? `: ${refusal.message}` : ''}`,
+        { cause: error },
+      );
+    }
+  }
+
+  /** See `Tabring.leave`. */
+  async leave(options: CallOptions): Promise<void> {
+    const { environment, tab } = this.#ports;
+    const deadline = environment.timeout(checkTimeout(options.timeoutMs, LEAVE_TIMEOUT_MS));
+    const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
+    const session = this.#session;
+    if (this.#status === 'left') return this.#ending;
+    this.#finish(null);
+    this.#ending = (session?.leave(signal) ?? Promise.resolve()).then(() => tab.store.close());
+    await this.#ending;
+  }
+
+  /** Fires one `ringchange` event for all changes in one task. */
+  changed(): void {
+    if (this.#isChangeDue) return;
+    this.#isChangeDue = true;
+    queueMicrotask(() => {
+      this.#isChangeDue = false;
+      this.#ports.dispatch(new RingChangeEvent());
+    });
+  }
+
+  /** Fires a `trace` event. */
+  trace(topic: TraceEntry['topic'], text: string, data?: TraceData): void {
+    const atMs = this.#ports.environment.wallMs();
+    this.#ports.dispatch(new TraceEvent({ atMs, topic, text, ...(data && { data }) }));
+  }
+
+  /** Begins the first session. A page that is frozen while it joins continues when it is resumed. */
+  async #beginFirst(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#begin(signal);
+    } catch (error) {
+      if (this.#turn === 0) throw error;
+      await unlessAborted(this.ready, signal);
+    }
+  }
+
+  /** Joins as a returning peer does: it keeps its id, needs no signaling server, and never gives up. */
+  async #beginEarly(signal: AbortSignal): Promise<void> {
+    this.#hasJoined = true;
+    void this.#keepJoining(this.#turn);
+    await unlessAborted(Promise.race([this.#claimed.reached, this.ready]), signal);
+  }
+
+  async #begin(signal: AbortSignal): Promise<void> {
+    const session = this.#openSession();
+    this.#formerSelf = this.#session?.driver?.peer.ring.state.self ?? this.#formerSelf;
+    this.#session = session;
+    if (this.calls.isStoreFull) this.calls.onStoreRoom(); // Reopened; it reports again if still full.
+    this.#setStatus('joining');
+    await session.start(signal);
+    this.tune();
+    if (this.#budgets.size > 0) this.limit(this.#budgets);
+    this.#hasJoined = true;
+    this.#admitCalls(session);
+    this.#ports.onReady();
+    this.#updateStatus();
+    this.changed();
+  }
+
+  #openSession(): Session {
+    const { tab, dispatch, onMedia, onPipeFrame } = this.#ports;
+    const isCurrent = (): boolean => this.#session === session;
+    // Before `join` resolves there are no listeners.
+    const onObstacle = (error: TabringError): void =>
+      this.#hasJoined ? this.#report(error) : this.#options.onObstacle?.(error);
+    // An always-on peer that has lost its store must not replace its network by an empty one.
+    const hasNetwork = tab.role === 'always-on' && this.#hasJoined;
+    const session: Session = tab.openSession({
+      config: this.#config(),
+      mayFound: this.#options.mayFound && tab.role !== 'guest' && !hasNetwork,
+      isReturning: this.#hasJoined,
+      onEvent: event => isCurrent() && this.#onEvent(event),
+      onMedia: (from, bytes) => isCurrent() && onMedia(from, bytes),
+      onPipeFrame: (link, frame) => isCurrent() && onPipeFrame(link, frame),
+      onAdoption: (peer, phase) => dispatch(new AdoptionEvent(peer, phase)),
+      onClaimed: peer => {
+        this.#claimedId = peer;
+        this.#claimed.reach();
+      },
+      onHostedChanged: () => this.changed(),
+      onStoreProblem: error => isCurrent() && this.#onStoreProblem(error),
+      onStoreRoom: () => isCurrent() && this.#onStoreRoom(),
+      onFatal: error => isCurrent() && !this.#isOver() && this.#finish(error),
+      onRestart: why => isCurrent() && !this.#isOver() && void this.#restart(why),
+      onOtherRelease: onObstacle,
+      onAlwaysOnAway: onObstacle,
+      onNoRoute: error => this.#hasJoined || this.#options.onObstacle?.(error),
+      onTrace: (topic, text) => this.trace(topic, text),
+    });
+    return session;
+  }
+
+  #config(): PeerConfig {
+    const { config, onLineageConflict } = this.#options;
+    const { dispatch, mergeAnswers: merge } = this.#ports;
+    return {
+      onLineageConflict: settleConflicts(onLineageConflict, dispatch),
+      ...config,
+      ...(this.#relocation && { relocation: this.#relocation }),
+      messaging: { ...config?.messaging, broadcast: { merge, ...config?.messaging?.broadcast } },
+    };
+  }
+
+  /** Ends the session and starts the same peer again, as after a crash. `prepare` runs in between. */
+  async #restart(why: string, prepare?: () => Promise<void>): Promise<void> {
+    const turn = ++this.#turn;
+    this.trace('lifecycle', `restarts: ${why}`, { type: 'page.restarted', why });
+    this.#awaitReady();
+    this.#ports.onInterrupted();
+    this.#setStatus('joining');
+    // The peer's lock is kept: otherwise another tab would adopt the peer.
+    this.#ending = this.#session?.endKeepingStore() ?? Promise.resolve();
+    await this.#ending;
+    if (prepare && turn === this.#turn) {
+      await prepare().catch((thrown: unknown) => this.#report(asTabringError(thrown)));
+    }
+    await this.#keepJoining(turn);
+  }
+
+  /** Begins sessions until one is on a ring, or this generation is over. */
+  async #keepJoining(turn: number): Promise<void> {
+    const { environment } = this.#ports;
+    for (let attempt = 0; turn === this.#turn; attempt++) {
+      const deadline = environment.timeout(JOIN_TIMEOUT_MS);
+      try {
+        return await this.#begin(deadline);
+      } catch (thrown) {
+        if (turn !== this.#turn) return;
+        // The wait for the always-on peer has been reported, and is not a failure.
+        if (deadline.aborted && this.#session?.refusal?.code === 'always-on-away') continue;
+        const error = asTabringError(thrown);
+        this.#isReadyAwaited = false;
+        this.#ready.fail(error);
+        this.#setStatus('isolated');
+        this.#report(error);
+        await pause(environment, Math.min(500 * 2 ** attempt, 10_000));
+        if (turn === this.#turn) this.#awaitReady();
+      }
+    }
+  }
+
+  /** Makes new calls wait for the next session; calls that wait already continue to do so. */
+  #awaitReady(): void {
+    if (!this.#isReadyAwaited) this.#ready = new Deferred();
+    this.#isReadyAwaited = true;
+  }
+
+  #admitCalls(session: Session): void {
+    this.#isReadyAwaited = false;
+    this.#ready.reach(session);
+  }
+
+  #endError(): TabringError | null {
+    return this.#status === 'left' ? (this.#failure ?? hasLeft()) : null;
+  }
+
+  #isOver(): boolean {
+    return this.#status === 'left' || this.#status === 'paused';
+  }
+
+  #pause(why: string): void {
+    if (this.#isOver()) return;
+    this.#turn += 1;
+    this.trace('lifecycle', why, { type: 'page.paused', why });
+    this.#awaitReady();
+    const ended = this.#session?.endWithGoodbye() ?? Promise.resolve();
+    // A store that cannot be closed is left as it is: all confirmed writes are on disk.
+    this.#ending = ended.catch(() => undefined);
+    this.#ports.onInterrupted();
+    this.#setStatus('paused');
+  }
+
+  #resume(): void {
+    if (this.#status === 'paused') void this.#restart('the page is back');
+  }
+
+  #finish(error: TabringError | null): void {
+    this.#turn += 1;
+    this.#failure = error;
+    this.#stopWatching();
+    this.#majority?.stop();
+    this.#ready.fail(error ?? hasLeft());
+    this.#ports.onLeft();
+    if (error) this.#report(error);
+    this.#setStatus('left');
+  }
+
+  #onEvent(event: PeerEvent): void {
+    if (event.type === 'calls.waiting') return this.calls.onWaiting();
+    if (this.#ports.onEvent(event)) return;
+    const line = joinedPart.loaded?.describeEvent(event); // Before that part is loaded there are no listeners.
+    if (line) this.trace(line.topic, line.text, line.data);
+    this.#updateStatus();
+    this.changed();
+  }
+
+  #report(error: TabringError): void {
+    this.#ports.dispatch(new ProblemEvent(error));
+  }
+
+  /** Reports a problem after `join` has resolved: before that there are no listeners. */
+  #reportOnceJoined(error: TabringError): void {
+    this.ready.then(
+      () => this.#ports.environment.after(0, () => this.#report(error)),
+      () => undefined,
+    );
+  }
+
+  #onStoreProblem(error: TabringError): void {
+    if (!this.calls.onStoreProblem(error, this.#status === 'alone')) return;
+    this.changed();
+    this.#report(error);
+    this.trace('store', error.message, { type: 'store.refused', code: error.code });
+  }
+
+  #onStoreRoom(): void {
+    this.calls.onStoreRoom();
+    this.changed();
+    const text = 'the store accepts writes again, and has saved all that it refused';
+    this.trace('store', text, { type: 'store.accepted' });
+  }
+
+  /** The status follows the ring's standing, except while the peer begins, pauses or ends. */
+  #updateStatus(): void {
+    if (this.#isOver()) return;
+    const state = this.#session?.driver?.peer.ring.state;
+    if (state?.standing === 'member') this.#setStatus(state.isAlone ? 'alone' : 'joined');
+    else if (state?.standing === 'isolated') this.#setStatus('isolated');
+  }
+
+  #setStatus(status: RingStatus): void {
+    if (this.#status === status) return;
+    this.#status = status;
+    this.#ports.dispatch(new StatusChangeEvent(status));
+    this.changed();
+  }
+}
+
+function asTabringError(thrown: unknown): TabringError {
+  if (thrown instanceof TabringError) return thrown;
+  return new TabringError('unreachable', 'could not rejoin the ring', { cause: thrown });
+}
+
+function hasLeft(): TabringError {
+  return new TabringError('left', 'the peer has left the ring');
+}

@@ -1,0 +1,138 @@
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
+import type { PipeSnapshot } from '../pipes/pipe.ts';
+
+/**
+ * `joining`: the peer is joining or restarting. `joined`: on a ring with other peers. `alone`: on a ring of one, which reads and
+ * writes as usual. `isolated`: knows of other peers but cannot reach any. `paused`: the page is frozen. `left`: has left
+ * permanently.
+ */
+export type RingStatus = 'joining' | 'joined' | 'alone' | 'isolated' | 'paused' | 'left';
+
+/** One peer of the ring, as described by its own answer to a survey. */
+export interface RingMember {
+  /** The peer's id, run and position. */
+  readonly ref: PeerRef;
+  /** Its predecessor. */
+  readonly pred: PeerRef;
+  /** Its successor. */
+  readonly succ: PeerRef;
+  /** Number of items of which this peer has a copy. */
+  readonly items: number;
+  /** The application's version of its page, if it was given to `join`. */
+  readonly version?: string;
+  /** The release of tabring that it runs. */
+  readonly release?: string;
+}
+
+/** The state of a link to another peer. */
+export interface LinkSnapshot {
+  readonly peer: PeerId;
+  readonly state: 'opening' | 'open';
+  /**
+   * The transport: WebRTC (`peerjs` for a first contact through the signaling server, else `simple-peer`), the
+   * browser itself between two of its tabs (`local`), or this page (`memory`).
+   */
+  readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated';
+  /** Smoothed heartbeat round trip in milliseconds; null before the first one. */
+  readonly roundTripMs: number | null;
+  readonly isSuspected: boolean;
+}
+
+/** The peer of a closed tab of this browser, which this tab runs until its data has been handed over to other peers. */
+export interface HostedSnapshot {
+  readonly id: PeerId;
+  /** Its position; null until it has joined the ring. */
+  readonly position: Id | null;
+  readonly status: 'starting' | 'serving' | 'leaving';
+}
+
+/** Where a peer's records are stored, and how much space the browser has. Null means unknown. */
+export interface StoreSnapshot {
+  readonly kind: 'indexeddb' | 'memory' | 'custom';
+  /** Whether the storage is persistent, so that the browser does not evict it. */
+  readonly isPersistent: boolean | null;
+  /** Bytes stored by all pages of this origin together. */
+  readonly usageBytes: number | null;
+  /** Bytes that all pages of this origin may store. */
+  readonly quotaBytes: number | null;
+  /** The browser refuses to store more: new records wait in memory until there is space. */
+  readonly isFull: boolean;
+}
+
+/** A merge of two rings, as seen by one of the peers that take part in it. */
+export interface MergeSnapshot {
+  /** The peer of the other ring through which the merge began. */
+  readonly with: PeerRef;
+  /** When the merge began, in milliseconds of this peer's own clock. */
+  readonly sinceMs: number;
+}
+
+/** The state of one peer, as plain data: everything the ring view draws. Taken by `snapshot()`. */
+export interface RingSnapshot {
+  readonly network: string;
+  readonly status: RingStatus;
+  /** The role in effect: the role `'auto'` is `'probation'` or `'member'`. Missing before the store is open. */
+  readonly role?: 'guest' | 'probation' | 'member' | 'always-on';
+  /** This peer; null until it has joined the ring. */
+  readonly self: PeerRef | null;
+  /** The predecessor; null while it is not known. This peer is responsible for the range `(pred, self]`. */
+  readonly pred: PeerRef | null;
+  /** The predecessor is suspected, and no other peer has replaced it. */
+  readonly isPredSuspected: boolean;
+  readonly succ: PeerRef | null;
+  /** The next peers clockwise, nearest first; `succ` is the first. */
+  readonly successors: readonly PeerRef[];
+  /** Peers that use this one as their successor without being its predecessor, farthest first. */
+  readonly branches: readonly PeerRef[];
+  /** Linked peers that have been silent for too long. Any message from a peer ends the suspicion. */
+  readonly suspected: readonly PeerId[];
+  /**
+   * Lost peers that this one still probes periodically. If one answers from another ring, the rings are merged.
+   */
+  readonly passive: readonly PeerRef[];
+  /** The merge with another ring that this peer is taking part in; null when there is none. */
+  readonly merging: MergeSnapshot | null;
+  /** Routing shortcuts: for each ideal identifier the peer responsible for it. */
+  readonly fingers: readonly { readonly ideal: Id; readonly ref: PeerRef }[];
+  readonly links: readonly LinkSnapshot[];
+  /** The pipes that have not ended. Missing for a bare simulated peer. */
+  readonly pipes?: readonly PipeSnapshot[];
+  /** Peers of other tabs that this one has adopted. Always empty where there are no Web Locks. */
+  readonly hosted: readonly HostedSnapshot[];
+  /** All peers of the ring in clockwise order, as the last survey found them; empty before one. */
+  readonly members: readonly RingMember[];
+  readonly replicas: {
+    readonly degree: number;
+    /** Active cells that this peer is responsible for. One cell is one replica of one slot of keys. */
+    readonly activeCells: number;
+    /** Cells whose owners are being changed, and which answer no requests meanwhile. */
+    readonly frozenCells: number;
+    readonly learningCells: number;
+    readonly items: number;
+    readonly bytes: number;
+  };
+  /**
+   * What this page supports. A page on plain http has no Web Locks, stores nothing on disk, and adopts no peers of
+   * other tabs.
+   */
+  readonly platform: {
+    readonly storage: 'indexeddb' | 'memory' | 'custom';
+    readonly hasWebLocks: boolean;
+  };
+  /** Where this peer's records are stored. */
+  readonly store: StoreSnapshot;
+  /** Diagnostic counters of this run, by name. The names may change between releases; `metrics()` is typed. */
+  readonly counters: Readonly<Record<string, number>>;
+}
+
+/** One replica of a key: its position, the peer that owns it, and its version. */
+export interface ReplicaSnapshot {
+  /** The replica's position on the circle: base + j · SPACE / degree. */
+  readonly position: Id;
+  /** The peer that owns it; null when none answered. */
+  readonly owner: PeerRef | null;
+  readonly state: 'active' | 'frozen' | 'learning' | 'unreachable';
+  /** Version counter of the copy: 0 when the owner has none. */
+  readonly version: number;
+}

@@ -1,0 +1,153 @@
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { Role } from '../../core/ring/traits.ts';
+import { openBootstrap } from '../../runtime/bootstrap/open-bootstrap.ts';
+import { pageClock } from '../../runtime/clock.ts';
+import type { ClosedNetwork } from '../../runtime/closed-network.ts';
+import { keepProcessForGoodbye } from '../../runtime/keep-process.ts';
+import { watchPageLifecycle, whenOpened } from '../../runtime/lifecycle/page-lifecycle.ts';
+import { loadToJoin } from '../../runtime/load-to-join.ts';
+import { pageLocks } from '../../runtime/page-locks.ts';
+import { PageProfile } from '../../runtime/page-profile.ts';
+import { Part } from '../../runtime/part.ts';
+import { checkBrowser } from '../../runtime/platform.ts';
+import type { Session } from '../../runtime/session-contract.ts';
+import { PageSession } from '../../runtime/session.ts';
+import { afterForget, watchForget } from '../../runtime/store/forget-notice.ts';
+import { storagePrefixOf } from '../../runtime/store/layer-storage.ts';
+import { clearFormer, OwnStore } from '../../runtime/store/own-store.ts';
+import { askToPersist } from '../../runtime/store/persistence.ts';
+import { StorageMeter, type StorageState } from '../../runtime/store/storage-meter.ts';
+import type { Environment } from './environment.ts';
+import { aborted } from '../calls/give-up.ts';
+import { iceServersOf } from './ice-servers.ts';
+import { checkOptions, type CheckedOptions } from '../options.ts';
+import type { Platform, SessionRequest, Tab, TabListener } from './platform.ts';
+
+/** Number of slots of a new network: with four replicas, enough cells to balance up to some hundred peers. */
+const SLOT_COUNT = 1_024;
+
+/** Networks with a secret: most have none. */
+const closedPart = new Part(() => import('../../runtime/closed-network.ts'));
+
+/** Null for a network without a secret. */
+export async function closedNetworkOf(
+  network: string,
+  secret: CheckedOptions['secret'],
+): Promise<ClosedNetwork | null> {
+  return secret === null ? null : (await closedPart.load()).closedNetwork(network, secret);
+}
+
+export const PAGE_ENVIRONMENT: Environment = {
+  now: () => performance.now(),
+  wallMs: () => Date.now(),
+  after: (delayMs, callback) => pageClock().after(delayMs, callback),
+  timeout: delayMs => AbortSignal.timeout(delayMs),
+  random: () => Math.random(),
+  randomBytes: bytes => crypto.getRandomValues(bytes),
+  reportError: error => reportError(error),
+  external: work => work,
+};
+
+/** The browser: WebRTC and local links, IndexedDB, real time. */
+export const PAGE_PLATFORM: Platform = {
+  environment: PAGE_ENVIRONMENT,
+  check(options) {
+    checkBrowser();
+    return checkOptions(options);
+  },
+  load: ({ signaling }) => loadToJoin({ hasSignaling: signaling !== null }),
+  async prepare(options, signal) {
+    await whenOpened(signal);
+    if (signal?.aborted) throw aborted(signal);
+    const closed = await closedNetworkOf(options.network, options.secret);
+    return async deadline => {
+      await afterForget(closed?.network ?? options.network, deadline);
+      return new PageTab(options, closed);
+    };
+  },
+};
+
+class PageTab implements Tab {
+  readonly network: string;
+  readonly store: OwnStore;
+  readonly #options: CheckedOptions;
+  readonly storagePrefix: string | null;
+  readonly #closed: ClosedNetwork | null;
+  readonly #iceServers: ReturnType<typeof iceServersOf>;
+  readonly #profile: PageProfile;
+  readonly #meter = new StorageMeter(() => this.#listener?.onStorageChanged());
+  #listener: TabListener | null = null;
+
+  constructor(options: CheckedOptions, closed: ClosedNetwork | null) {
+    const network = closed?.network ?? options.network;
+    const onProblem = (error: TabringError): void => this.#listener?.onProblem(error);
+    this.network = network;
+    this.#options = options;
+    this.#closed = closed;
+    this.#iceServers = iceServersOf(options.iceServers, onProblem);
+    this.store = new OwnStore({ network, kind: options.store, onPassedOver: onProblem });
+    const { role, label } = options;
+    const hasDisk = this.store.isOnDisk || typeof options.store === 'object';
+    this.storagePrefix = hasDisk && this.hasWebLocks ? storagePrefixOf(network) : null;
+    this.#profile = new PageProfile({ network, role, label, hasDisk });
+    keepProcessForGoodbye();
+  }
+
+  get storage(): StorageState {
+    return this.#meter.state;
+  }
+
+  get hasWebLocks(): boolean {
+    return pageLocks() !== null;
+  }
+
+  get role(): Role {
+    return this.#profile.role;
+  }
+
+  set role(role: Role) {
+    this.#profile.role = role;
+  }
+
+  openSession(request: SessionRequest): Session {
+    const { degree, localLinks, signaling, signalingToken: token, version } = this.#options;
+    const { network, store } = this;
+    const iceServers = this.#iceServers;
+    const onTrace = (text: string): void => request.onTrace('bootstrap', text);
+    const onTokenRefused = (error: TabringError): void => this.#listener?.onProblem(error);
+    const alwaysOn = this.role === 'always-on' ? { token, onTokenRefused } : null;
+    return new PageSession({
+      ...request,
+      network,
+      degree,
+      slotCount: SLOT_COUNT,
+      clock: pageClock(),
+      iceServers,
+      localLinks,
+      ...(version !== null && { version }),
+      ...(this.#closed && { secret: this.#closed.secret }),
+      profile: this.#profile,
+      bootstrap: openBootstrap({ network, signaling, iceServers, localLinks, alwaysOn, onTrace }),
+      store,
+    });
+  }
+
+  async persist(): Promise<boolean> {
+    const isPersistent = await askToPersist();
+    await this.#meter.refresh();
+    return isPersistent;
+  }
+
+  watch(listener: TabListener): () => void {
+    this.#listener = listener;
+    const stopLifecycle = watchPageLifecycle(listener);
+    const stopForget = watchForget(this.network, async () => {
+      await listener.onForgotten();
+      clearFormer(this.network);
+    });
+    return () => {
+      stopLifecycle();
+      stopForget();
+    };
+  }
+}

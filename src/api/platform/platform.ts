@@ -1,0 +1,62 @@
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerConfig } from '../../core/peer/contract.ts';
+import type { Role } from '../../core/ring/traits.ts';
+import type { PageLifecycleListener } from '../../runtime/lifecycle/page-lifecycle.ts';
+import type { Session, SessionListener } from '../../runtime/session-contract.ts';
+import type { OwnStore } from '../../runtime/store/own-store.ts';
+import type { StorageState } from '../../runtime/store/storage-meter.ts';
+import type { Environment } from './environment.ts';
+import type { CheckedOptions, JoinOptions } from '../options.ts';
+
+/** Everything that a `Tabring` needs from outside: clock, randomness, store and links. A page or a simulation. */
+export interface Platform {
+  readonly environment: Environment;
+  /** Checks the options and fills in defaults. Throws `invalid-argument` or `unsupported`. */
+  check(options: JoinOptions): CheckedOptions;
+  /** Loads the code that the peer needs. The peer starts meanwhile. */
+  load(options: CheckedOptions): Promise<void>;
+  /** Does the work that the timeout of `join` does not count, and resolves to the function that opens the tab. */
+  prepare(options: CheckedOptions, signal: AbortSignal | undefined): Promise<OpenTab>;
+}
+
+/** `signal` fires when `join` is aborted or times out. */
+export type OpenTab = (signal: AbortSignal) => Promise<Tab>;
+
+/** The store of a tab's own peer, across its sessions. */
+export type TabStore = Pick<OwnStore, 'store' | 'goOnAs' | 'close'>;
+
+/** The resources of one `Tabring` that outlive its sessions. */
+export interface Tab {
+  /** The network's name for the browser and other peers, which never learn the real name of a closed one. */
+  readonly network: string;
+  /** See `Tabring.storagePrefix`. Absent in a simulation. */
+  readonly storagePrefix?: string | null;
+  readonly store: TabStore;
+  /** The last known state of the browser's storage. */
+  readonly storage: StorageState;
+  readonly hasWebLocks: boolean;
+  role: Role;
+  /** Creates a session with this tab's store and links. */
+  openSession(request: SessionRequest): Session;
+  /** See `Tabring.persist`. */
+  persist(): Promise<boolean>;
+  /** Sets the listener. Returns a function that stops the notices of pause, resume and logout. */
+  watch(listener: TabListener): () => void;
+}
+
+export type SessionRequest = SessionListener & {
+  readonly config: PeerConfig;
+  /** Whether the peer may found the network if no member is found, and this browser has no store of it. */
+  readonly mayFound: boolean;
+  /** Whether the peer was on the ring until just now. */
+  readonly isReturning: boolean;
+};
+
+export interface TabListener extends PageLifecycleListener {
+  /** A page of this browser forgets the network: the peer must leave. Never rejects. */
+  onForgotten(): Promise<void>;
+  /** `storage` has changed. */
+  onStorageChanged(): void;
+  /** A fault that does not stop the peer: a store was skipped, or the ICE servers are unknown. */
+  onProblem(error: TabringError): void;
+}

@@ -1,0 +1,103 @@
+import type { Value } from '../../../index.ts';
+import type { Collection } from '../collection.ts';
+import { invalid } from '../errors.ts';
+import type { StoredRow } from '../indexes/index-entry.ts';
+import { callOptions } from '../store.ts';
+import { environmentOfCollection } from './contexts.ts';
+import { writeCell } from './csv.ts';
+import { findMarks } from './export-marks.ts';
+import { jsonRecord } from './json-rows.ts';
+import type { ExportFileOptions } from './options.ts';
+import { Pacer } from './pacer.ts';
+import { toPlain } from './plain-value.ts';
+import { MARKS, NO_MARKS, type Marks } from './stored-marks.ts';
+import { TableRecords } from './table-rows.ts';
+
+type Job = Omit<Parameters<typeof findMarks>[1], 'rehearsal'>;
+
+/** Implements `exportFile`. */
+export async function exportRows<Row, Input>(
+  collection: Collection<Row, Input>,
+  options: ExportFileOptions,
+): Promise<Blob> {
+  if (options?.format !== 'csv' && options?.format !== 'jsonl') {
+    throw invalid("format must be 'csv' or 'jsonl'");
+  }
+  const { format, separator = ',', signal } = options;
+  if (![',', ';', '\t'].includes(separator)) {
+    throw invalid('separator must be a comma, a semicolon or a tab');
+  }
+  const rows = (await collection.where({}).all(callOptions(options))) as readonly StoredRow[];
+  if (rows.some(row => MARKS in row)) throw invalid(`the field name ${MARKS} is reserved in files`);
+  const pacer = new Pacer(environmentOfCollection(collection), signal);
+  const job = { schema: collection.row, key: collection.key, pacer };
+  return format === 'csv' ? writeTable(rows, separator, job) : writeLines(rows, job);
+}
+
+async function writeLines(rows: readonly StoredRow[], job: Job): Promise<Blob> {
+  const marked = (row: StoredRow, marks: Marks): StoredRow =>
+    marks.size === 0 ? row : { ...row, [MARKS]: Object.fromEntries(marks) };
+  const all = await findMarks(rows, {
+    ...job,
+    // A copy, because a transform may change its argument.
+    rehearsal: () => (row, marks) =>
+      jsonRecord({ line: 1, fields: structuredClone(marked(row, marks)) }, {}),
+  });
+  const lines: string[] = [];
+  for (const [at, row] of rows.entries()) {
+    lines.push(`${JSON.stringify(toPlain(marked(row, all[at] ?? NO_MARKS)))}\n`);
+    await job.pacer.pause();
+  }
+  return new Blob([lines.join('')], { type: 'application/jsonl' });
+}
+
+async function writeTable(rows: readonly StoredRow[], separator: string, job: Job): Promise<Blob> {
+  const names = new Set([job.key]);
+  for (const row of rows) for (const name of Object.keys(row)) names.add(name);
+  const fields = [...names];
+  const valuesOf = (row: StoredRow): Value[] =>
+    fields.map(field => (Object.hasOwn(row, field) ? (row[field] ?? null) : null));
+  const textOfMarks = (marks: Marks): string =>
+    marks.size === 0 ? '' : JSON.stringify(Object.fromEntries(marks));
+  const all = await findMarks(rows, {
+    ...job,
+    rehearsal: () => {
+      const records = new TableRecords({ columns: [...fields, MARKS], separator }, [], {});
+      return (row, marks) =>
+        records.recordOf(1, [
+          ...valuesOf(row).map(value => textOf(value, separator)),
+          textOfMarks(marks),
+        ]);
+    },
+  });
+  // The extra column also shows the separator of a single column, and tells a row from a repeated header.
+  const hasMarks =
+    all.some(marks => marks.size > 0) ||
+    (fields.length === 1 && separator !== ',') ||
+    rows.some(row => fields.every(field => row[field] === field));
+  // Only texts can be taken for formulas: a negative number stays a number.
+  const lineOf = (values: readonly Value[], last: string): string =>
+    (hasMarks ? [...values, last] : values)
+      .map(value =>
+        typeof value === 'number'
+          ? textOf(value, separator)
+          : writeCell(textOf(value, separator), separator),
+      )
+      .join(separator);
+  const lines = [lineOf(fields, MARKS)];
+  for (const [at, row] of rows.entries()) {
+    lines.push(lineOf(valuesOf(row), textOfMarks(all[at] ?? NO_MARKS)));
+    await job.pacer.pause();
+  }
+  // Without the byte order mark, spreadsheets assume the legacy encoding of their country.
+  return new Blob(['\uFEFF', lines.join('\r\n'), '\r\n'], { type: 'text/csv;charset=utf-8' });
+}
+
+function textOf(value: Value, separator: string): string {
+  if (value === null) return '';
+  if (typeof value === 'object') return JSON.stringify(toPlain(value));
+  if (typeof value !== 'number') return String(value);
+  // 1.234 might be read as thousands; 1.2340 cannot.
+  const text = String(value).replace(/^-?[1-9]\d{0,2}\.\d{3}$/, '$&0');
+  return separator === ';' ? text.replace('.', ',') : text;
+}

@@ -1,0 +1,193 @@
+import { countLeading } from '../runs/count-leading.ts';
+import { CollectionError } from '../errors.ts';
+import { sourceOf, withFolded } from '../indexes/folded.ts';
+import {
+  indexKey,
+  rowKey,
+  type IndexEntry,
+  type RowId,
+  type StoredRow,
+} from '../indexes/index-entry.ts';
+import type { IndexRecord } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { checkId } from '../schema/row-validator.ts';
+import { behind, compareKeys, KEY_END, KEY_START } from '../runs/sort-key.ts';
+import type { SortedMap } from '../runs/sorted-map.ts';
+import type { StoreCallOptions } from '../store.ts';
+import { FileError, quote } from './file-error.ts';
+import type { Pacer } from './pacer.ts';
+import type { Fields } from './row-reader.ts';
+import { checkStorable } from './row-size.ts';
+
+const ROW_COUNT_MAX = 1_000_000;
+
+/** `insertAll` plans all rows of a call without yielding, so a call gets only as many as take a few milliseconds. */
+const PART_KEYS_MAX = 4_000;
+const PART_BYTES_MAX = 2 ** 22;
+
+const RUNS_AT_ONCE = 8;
+
+export interface PlannedRow {
+  readonly line: number;
+  readonly id: RowId;
+  readonly row: StoredRow;
+  readonly byteCount: number;
+  /** It takes over a unique value from an earlier row of the file, which must be written first. */
+  mustWait: boolean;
+}
+
+type RowsByKey = Map<string, PlannedRow>;
+
+/** The rows of a file. Refuses, before anything is written, each row that the collection would refuse. */
+export class ImportPlan {
+  readonly #context: OperationContext;
+  readonly #rows: RowsByKey = new Map();
+  readonly #indexes: readonly { readonly index: IndexRecord; readonly rows: RowsByKey }[];
+
+  /** `indexes` are the stored ones: writes obey those that only other tabs declare, too. */
+  constructor(context: OperationContext, indexes: readonly IndexRecord[]) {
+    this.#context = context;
+    const real = indexes.filter(index => !index.wants);
+    this.#indexes = real.map(index => ({ index, rows: new Map() }));
+  }
+
+  get count(): number {
+    return this.#rows.size;
+  }
+
+  add(line: number, fields: Fields): void {
+    if (this.count === ROW_COUNT_MAX) {
+      throw new FileError(line, 'a file may have at most 1,000,000 rows');
+    }
+    const indexes = this.#indexes.map(({ index }) => index);
+    const row = fields as StoredRow;
+    const byteCount = checkStorable(withFolded(indexes, row), line);
+    try {
+      const id = checkId(row[this.#context.key], this.#context.key);
+      this.#add({ line, id, row, byteCount, mustWait: false });
+    } catch (cause) {
+      if (cause instanceof FileError || !(cause instanceof CollectionError)) throw cause;
+      throw new FileError(line, cause.message, { cause });
+    }
+  }
+
+  #add(planned: PlannedRow): void {
+    const { line, id, row } = planned;
+    const key = rowKey(id);
+    const same = this.#rows.get(key);
+    if (same) {
+      const what = valuesOf(row, [this.#context.key]);
+      throw new FileError(line, `the ${what} is in line ${same.line}, too`);
+    }
+    this.#rows.set(key, planned);
+    for (const { index, rows } of this.#indexes) {
+      const entryKey = indexKey(index, withFolded([index], row), id); // Throws if it cannot be indexed.
+      if (!index.isUnique) continue;
+      const other = rows.get(entryKey);
+      if (other) {
+        const problem = `the ${valuesOf(row, index.fields)} must be unique, and is in line ${other.line}, too`;
+        throw new FileError(line, problem, { code: 'duplicate' });
+      }
+      rows.set(entryKey, planned);
+    }
+  }
+
+  /** Throws `duplicate` for the first line whose key or unique value is taken in the collection. */
+  async checkAgainstStored(replace: boolean, reading: Reading): Promise<void> {
+    const { layout, key } = this.#context;
+    let first: { readonly line: number; readonly error: () => FileError } | undefined;
+    const refuse = (line: number, error: () => FileError): void => {
+      if (line < (first?.line ?? Infinity)) first = { line, error };
+    };
+    if (!replace) {
+      const advice = ['replace', 'set { replace: true } to replace it'] as const;
+      await findStored(layout.rows, this.#rows, reading, ({ line, row }) => {
+        const problem = `a row with the ${valuesOf(row, [key])} exists already`;
+        refuse(line, () => new FileError(line, problem, { code: 'duplicate', advice }));
+      });
+    }
+    for (const { index, rows } of this.#indexes) {
+      await findStored(layout.entries(index), rows, reading, (planned, entry) => {
+        const { line, id, row } = planned;
+        const holder = (entry as IndexEntry).id;
+        if (holder === id) return;
+        if (replace && (this.#rows.get(rowKey(holder))?.line ?? Infinity) < line) {
+          planned.mustWait = true;
+          return;
+        }
+        const problem = `the ${valuesOf(row, index.fields)} must be unique, and the existing row ${JSON.stringify(holder)} has it`;
+        refuse(line, () => new FileError(line, problem, { code: 'duplicate' }));
+      });
+    }
+    if (first) throw first.error();
+  }
+
+  /** The rows in file order, in parts that are written one after the other. */
+  *parts(): Generator<readonly PlannedRow[]> {
+    const countMax = PART_KEYS_MAX / (1 + this.#indexes.length);
+    let [part, bytes]: [PlannedRow[], number] = [[], 0];
+    for (const planned of this.#rows.values()) {
+      if (planned.mustWait || part.length >= countMax || bytes >= PART_BYTES_MAX) {
+        yield part;
+        [part, bytes] = [[], 0];
+      }
+      part.push(planned);
+      bytes += planned.byteCount;
+    }
+    if (part.length > 0) yield part;
+  }
+}
+
+function valuesOf(row: StoredRow, fields: readonly string[]): string {
+  const show = (value: unknown): string =>
+    typeof value === 'string' ? quote(value) : JSON.stringify(value);
+  return fields
+    .map(sourceOf)
+    .map(field => `${field} ${show(row[field])}`)
+    .join(', ');
+}
+
+interface Reading {
+  readonly call: StoreCallOptions;
+  readonly pacer: Pacer;
+}
+
+/** Calls back for each of these keys that the map has. Reads only runs that the keys fall into, each once. */
+async function findStored(
+  map: SortedMap,
+  wanted: RowsByKey,
+  { call, pacer }: Reading,
+  onFound: (planned: PlannedRow, value: unknown) => void,
+): Promise<void> {
+  if (wanted.size === 0) return;
+  const lows = (await map.runs(KEY_START, KEY_END, call)).map(({ low }) => low);
+  const spans = new Map<number, { from: string; last: string }>();
+  for (const key of wanted.keys()) {
+    const at = countUpTo(lows, key);
+    const span = spans.get(at) ?? { from: key, last: key };
+    if (compareKeys(key, span.from) < 0) span.from = key;
+    if (compareKeys(key, span.last) > 0) span.last = key;
+    spans.set(at, span);
+    await pacer.pause();
+  }
+  const ranges = Array.from(spans.values(), ({ from, last }) => ({
+    from,
+    to: behind(last),
+    limit: Infinity,
+  }));
+  for (let at = 0; at < ranges.length; at += RUNS_AT_ONCE) {
+    const pages = await Promise.all(
+      ranges.slice(at, at + RUNS_AT_ONCE).map(range => map.page(range, call)),
+    );
+    for (const [key, value] of pages.flatMap(({ entries }) => entries)) {
+      const planned = wanted.get(key);
+      if (planned) onFound(planned, value);
+    }
+    await pacer.pause();
+  }
+}
+
+/** How many of the sorted keys are not above this one. */
+function countUpTo(sorted: readonly string[], key: string): number {
+  return countLeading(sorted, other => compareKeys(other, key) <= 0);
+}

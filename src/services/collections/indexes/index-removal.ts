@@ -1,0 +1,47 @@
+import { asSchema, asValue, SCHEMA, type Layout } from '../layout.ts';
+import { BOUNDS } from '../runs/run-upkeep.ts';
+import { KEY_END, KEY_START } from '../runs/sort-key.ts';
+import { readDirectoryEntry } from '../runs/run-directory.ts';
+import { BACKGROUND, type StoreTransaction } from '../store.ts';
+
+const DELETED_MAX = 200;
+
+/** Deletes the entries of dropped indexes. Any tab goes on with it if this one is closed. */
+export async function clearDropped(layout: Layout): Promise<void> {
+  const { dropped = [], number } = await layout.readSchema();
+  const ids = dropped.filter(({ isCleared }) => !isCleared).map(({ id }) => id);
+  if (ids.length === 0) return;
+  // With this number in the bounds of all rows, no tab can write entries by an older schema.
+  for (let from = KEY_START; from !== KEY_END;) {
+    const key = from;
+    from = await layout.store.transaction(async tx => {
+      const { run, bounds } = await layout.rows.runOf(tx, key);
+      if (bounds.schema < number) run.put(BOUNDS, { ...bounds, schema: number });
+      return bounds.high;
+    }, BACKGROUND);
+  }
+  for (const id of ids) {
+    const { name } = layout.entries({ id });
+    while (await layout.store.transaction(tx => clearSome(tx, name), BACKGROUND));
+  }
+  await layout.store.transaction(async tx => {
+    const own = tx.partition(layout.name);
+    const schema = asSchema(await own.get(SCHEMA));
+    const marked = (schema.dropped ?? []).map(each => ({
+      ...each,
+      isCleared: each.isCleared || ids.includes(each.id),
+    }));
+    own.put(SCHEMA, asValue({ ...schema, dropped: marked }));
+  });
+}
+
+/** Deletes a part of the last run of a map. Returns false when no run is left. */
+async function clearSome(tx: StoreTransaction, directory: string): Promise<boolean> {
+  const [last] = (await tx.partition(directory).range({ reverse: true, limit: 1 })).entries;
+  if (!last) return false;
+  const { name, low } = readDirectoryEntry(...last);
+  const { entries, next } = await tx.partition(name).range({ limit: DELETED_MAX });
+  for (const [key] of entries) tx.partition(name).delete(key);
+  if (next === null) tx.partition(directory).delete(low);
+  return true;
+}

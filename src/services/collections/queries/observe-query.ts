@@ -1,0 +1,113 @@
+import type { RowId, StoredRow } from '../indexes/index-entry.ts';
+import { LiveRows } from './live-rows.ts';
+import type { ObserveRequest, RowFeed, RowSink, UseOffline } from '../offline/contract.ts';
+import type { OperationContext } from '../operation-context.ts';
+import type { PendingWrites } from '../writes/pending-writes.ts';
+import type { ObserveRowsOptions, RowsDetails } from './query-types.ts';
+import type { RowOrder, RowPage } from './row-order.ts';
+import { isSameValue } from '../values/same-value.ts';
+import type { MapRange, OnRun } from '../runs/sorted-map.ts';
+
+const NONE: ReadonlySet<RowId> = new Set();
+
+export interface ObservedContext extends OperationContext {
+  readonly pending: PendingWrites;
+  /** Undefined unless the collection is an offline one. */
+  readonly offline: UseOffline | undefined;
+}
+
+export interface QueryObserverPorts {
+  readonly context: ObservedContext;
+  readonly order: RowOrder;
+  readonly size: number;
+  readonly range: Pick<MapRange, 'from' | 'to'>;
+  /** Reads the rows from the ring. */
+  read(onRun: OnRun, onBacklog: OnRun): Promise<RowPage>;
+}
+
+export type QueryObserver = (rows: readonly StoredRow[], details: RowsDetails) => void;
+
+/** Implements `Query.observe`: feeds the observer from the ring or the local copy, with pending writes if it asks. */
+export function observeQuery(
+  ports: QueryObserverPorts,
+  observer: QueryObserver,
+  { optimistic = false, watchHasMore = false, signal, onError }: ObserveRowsOptions,
+): () => void {
+  if (signal?.aborted) return () => {};
+  const { context, order, size } = ports;
+  const { environment } = context.layout;
+  let [read, told]: [RowPage?, unknown?] = [];
+  let isOver = false;
+  const guarded = (call: () => void): void => {
+    try {
+      if (!isOver) call();
+    } catch (error) {
+      environment.reportError(error); // Neither a writer nor another view must see it.
+    }
+  };
+  const redraw = (): void => {
+    if (!read) return;
+    const { rows, end, pending = NONE, isLocal = false } = view?.draw(read) ?? read;
+    const news = [rows, watchHasMore && end !== null, [...pending], isLocal];
+    if (isSameValue(news, told)) return;
+    told = news;
+    guarded(() => observer(rows, { hasMore: end !== null, pending, isLocal }));
+  };
+  const reread = (): void => feed.refresh();
+  const view = optimistic ? context.pending.open(order, { size }, { redraw, reread }) : null;
+  const sink: RowSink = {
+    beginReading() {
+      const dropIncluded = view?.beginReading();
+      return page => {
+        dropIncluded?.();
+        read = page;
+        redraw();
+      };
+    },
+    onError(error) {
+      if (optimistic) told = undefined; // A view shows the error until it is told rows again.
+      guarded(() => (onError ? onError(error) : environment.reportError(error)));
+    },
+  };
+  const feed = context.offline
+    ? feedFromCopy(context.offline, { order, size, isOptimistic: optimistic }, sink)
+    : feedFromRing(ports, sink);
+  const stop = (): void => {
+    isOver = true;
+    signal?.removeEventListener('abort', stop);
+    view?.close();
+    feed.stop();
+  };
+  signal?.addEventListener('abort', stop, { once: true });
+  return stop;
+}
+
+function feedFromRing({ context, range, read }: QueryObserverPorts, sink: RowSink): RowFeed {
+  let tell: (page: RowPage) => void = () => {};
+  const live = new LiveRows<RowPage>(context.layout.store, {
+    schema: context.layout.name,
+    range,
+    read: (onRun, onBacklog) => {
+      tell = sink.beginReading();
+      return read(onRun, onBacklog);
+    },
+    tell: page => tell(page),
+    onError: error => sink.onError(error),
+  });
+  return { refresh: () => live.refresh(), stop: live.start() };
+}
+
+function feedFromCopy(offline: UseOffline, query: ObserveRequest, sink: RowSink): RowFeed {
+  let feed: RowFeed | undefined;
+  let isOver = false;
+  offline(rows => {
+    if (!isOver) feed = rows.observe(query, sink);
+  }).catch((error: unknown) => sink.onError(error));
+  return {
+    refresh: () => feed?.refresh(),
+    stop() {
+      isOver = true;
+      feed?.stop();
+    },
+  };
+}

@@ -1,0 +1,57 @@
+import { Batches } from './batches.ts';
+import { rowKey, type StoredRow } from '../indexes/index-entry.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { prepareRows, writeRow, type NewRow } from './row-writer.ts';
+import type { StoreCallOptions, StoreTransaction } from '../store.ts';
+
+/** Of the 256 keys of a transaction; the rest is for rows that change or move meanwhile. */
+const KEYS_MAX = 240;
+
+export interface Deletion {
+  /** The stored rows that the query finds. */
+  readonly found: AsyncIterable<readonly NewRow[]>;
+  /** Whether a row still meets the conditions; checked in the transaction that deletes it. */
+  matches(stored: StoredRow): Promise<boolean>;
+}
+
+/** Deletes rows, some in each transaction. Returns how many. */
+export async function deleteInBatches(
+  { layout, onWrite }: OperationContext,
+  deletion: Deletion,
+  options: StoreCallOptions,
+): Promise<number> {
+  const batches = new Batches(() => {});
+  let count = 0;
+  const remove = async (tx: StoreTransaction, rows: readonly NewRow[]): Promise<number> => {
+    await prepareRows(layout, tx, rows);
+    let removed = 0;
+    for (const { id } of rows) {
+      const { value } = await layout.rows.locate(tx, rowKey(id));
+      if (value === undefined || !(await deletion.matches(value as StoredRow))) continue;
+      await writeRow(layout, tx, id, () => undefined);
+      removed += 1;
+    }
+    return removed;
+  };
+  try {
+    // All are read first: reading drops runs that have become empty, which would conflict with the deletions.
+    const rows: NewRow[] = [];
+    for await (const some of deletion.found) rows.push(...some);
+    const { indexes } = await layout.schema(1);
+    // The row and each entry may be in a run of its own, whose bounds count as well.
+    const keysPerRow = (layout.rows.journal?.isActive ? 3 : 2) + 2 * indexes.length;
+    const size = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
+    for (let at = 0; at < rows.length; at += size) {
+      const batch = rows.slice(at, at + size);
+      const keys = batch.map(({ id }) => rowKey(id));
+      await batches.add(keys, async () => {
+        for (const key of keys) onWrite(key);
+        const removed = await layout.store.transaction(tx => remove(tx, batch), options);
+        count += removed;
+      });
+    }
+  } finally {
+    await batches.end();
+  }
+  return count;
+}
