@@ -102,7 +102,9 @@ export type {
   StoreSnapshot,
 } from './api/monitoring/snapshot.ts';
 export type { Environment } from './api/platform/environment.ts';
-export { TabringError, type TabringErrorCode } from './core/kernel/errors.ts';
+export { CodedError, TabringError, type TabringErrorCode } from './core/kernel/errors.ts';
+export { isRetryable } from './core/kernel/retry.ts';
+export type { Closable, Closing } from './api/lifecycle/closing.ts';
 export { SPACE, idOf, type Id } from './core/kernel/identifier.ts';
 export type { Change, Durability, PeerId, PeerRef, StoreTable } from './core/kernel/machine.ts';
 export type { Storable, Value } from './core/kernel/value.ts';

@@ -1,3 +1,4 @@
+import { utf8Length } from '../core/kernel/bytes.ts';
 import * as v from 'valibot';
 import { DEPTH_MAX, decode, encode } from '../core/kernel/codec.ts';
 import { TabringError } from '../core/kernel/errors.ts';
@@ -7,7 +8,6 @@ import {
   KEY_BYTES_MAX,
   peerId,
   peerRef,
-  utf8Length,
   VALUE_BYTES_MAX,
   versionName,
 } from '../core/kernel/schema.ts';

@@ -79,6 +79,8 @@ import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
 import type { ConnectOptions, Pipe, PipeHandler } from './pipes/pipe.ts';
 import type { PipeGate } from './pipes/pipe-gate.ts';
 import type { Platform, Tab } from './platform/platform.ts';
+import { asyncDispose, closedAtLeave } from './lifecycle/closing.ts';
+import { withProblems } from './platform/reporting.ts';
 import { checkRole } from './lifecycle/roles.ts';
 import { Services } from './messages/services.ts';
 import { RingPartition, type Partition } from './data/partition.ts';
@@ -250,10 +252,10 @@ export class Tabring extends EventTarget {
 
   private constructor(options: CheckedOptions, environment: Environment, tab: Tab) {
     super();
-    this.environment = environment;
+    const dispatch = (event: Event): void => void this.dispatchEvent(event);
+    this.environment = withProblems(environment, error => dispatch(new ProblemEvent(error)));
     this.#network = options.network;
     this.#tab = tab;
-    const dispatch = (event: Event): void => void this.dispatchEvent(event);
     this.#services = new Services({
       environment,
       call: (op, callOptions, isRepeatable) =>
@@ -268,7 +270,7 @@ export class Tabring extends EventTarget {
       onProblem: error => dispatch(new ProblemEvent(error)),
     });
     this.#observations = new Observations({
-      reportError: error => environment.reportError(error),
+      reportError: error => this.environment.reportError(error),
       call: (op, callOptions) => this.#calls.call(op, callOptions, 'repeatable'),
       after: (delayMs, callback) => void environment.after(delayMs, callback),
       onMalformed: () => supervisor.trace('store', 'dropped an observed value that is not valid'),
@@ -295,6 +297,7 @@ export class Tabring extends EventTarget {
         this.#pipes?.hub?.interrupt();
         this.#wrongSuspicions.clear();
       },
+      servicesClosed: () => closedAtLeave(this),
       onLeft: () => {
         this.#services.onLeft();
         this.#observations.onLeft();
@@ -949,11 +952,16 @@ export class Tabring extends EventTarget {
 
   /**
    * Leaves the ring gracefully: when it resolves, other peers have this peer's data, and its store has been removed.
-   * If that exceeds the timeout, or no other peer is online, the store stays in this browser for the next tab. Calling
-   * it again does nothing.
+   * If that exceeds the timeout, or no other peer is online, the store stays in this browser for the next tab. It
+   * closes all services that were opened on this ring. Calling it again does nothing.
    */
   leave(options: CallOptions = {}): Promise<void> {
     return this.#supervisor.leave(options);
+  }
+
+  /** Calls `leave`, for `await using`. */
+  [asyncDispose](): Promise<void> {
+    return this.leave();
   }
 
   #pipeGate(): PipeGate {

@@ -1,4 +1,5 @@
 import { TabringError } from '../core/kernel/errors.ts';
+import { onAbort } from './abort.ts';
 import type { Clock } from './clock.ts';
 
 export function aborted(cause?: unknown): TabringError {
@@ -14,28 +15,28 @@ export function throwIfAborted(signal: AbortSignal): void {
 export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) return reject(aborted(signal.reason));
-    const onAbort = (): void => {
-      cancel();
-      reject(aborted(signal?.reason));
-    };
     const cancel = clock.after(delayMs, () => {
-      signal?.removeEventListener('abort', onAbort);
+      stop();
       resolve();
     });
-    signal?.addEventListener('abort', onAbort, { once: true });
+    const stop = onAbort(signal, () => {
+      cancel();
+      reject(aborted(signal?.reason));
+    });
   });
 }
 
-/** Settles like `promise`, but rejects with `aborted` as soon as the signal fires. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+/** Settles like `promise`, but rejects as soon as the signal fires: with `toError(signal.reason)`, by default `aborted`. */
+export function unlessAborted<T>(
+  promise: Promise<T>,
+  signal: AbortSignal | undefined,
+  toError: (reason: unknown) => unknown = aborted,
+): Promise<T> {
+  if (!signal) return promise;
   return new Promise((resolve, reject) => {
-    if (signal.aborted) reject(aborted(signal.reason));
-    const onAbort = (): void => reject(aborted(signal.reason));
-    signal.addEventListener('abort', onAbort, { once: true });
-    promise
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener('abort', onAbort))
-      .catch(() => {}); // Reported by the returned promise.
+    const stop = onAbort(signal, () => reject(toError(signal.reason)));
+    promise.then(stop, stop);
+    promise.then(resolve, reject);
   });
 }
 

@@ -1,21 +1,27 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join, posix } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { describe, it } from 'node:test';
+import { checkImports, readSources } from '../../scripts/import-order.ts';
 import { ROOT } from '../../scripts/root.ts';
 
+const inSource = (folder: string, names: string): string[] =>
+  names.split(' ').map(name => posix.join('src', folder, name));
+
 /** Each of these may import any file of those before it. */
-const LAYERS =
-  'kernel ring routing messaging replication transaction peer runtime api simulation elements'
-    .split(' ')
-    .map(name => `src/${name}`);
+const INNER = [
+  ...inSource('core', 'kernel ring routing messaging replication transaction peer'),
+  ...inSource('', 'runtime api simulation kit elements'),
+];
 
-/** These may import only public entries. `src/future` stands for a folder that has no rule of its own. */
-const ON_PUBLIC_API = ['src/services/collections', 'src/react', 'src/future'];
+/** These may import only the kit, and the public entries of those before them. */
+const OUTER = [
+  ...inSource('services', 'collections objects queues streams files management'),
+  ...inSource('apps', 'drive backup sites cache grants'),
+  'src/react',
+];
 
-const SOURCES = [...LAYERS, 'src/services/collections', 'src/react'];
+const SOURCES = [...INNER, ...OUTER];
 
 /** The other folders, and what each may import. */
 const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
@@ -26,55 +32,63 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   bench: [...SOURCES, 'signaling', 'member', 'scripts'],
 };
 
-/** Lints these files with the project's configuration. Returns the files that break the rule. */
-function offenders(rule: string, files: Readonly<Record<string, string>>): string[] {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-layers-'));
-  try {
-    cpSync(join(ROOT, '.oxlintrc.json'), join(folder, '.oxlintrc.json'));
-    for (const [name, text] of Object.entries(files)) {
-      mkdirSync(dirname(join(folder, name)), { recursive: true });
-      writeFileSync(join(folder, name), text);
+const FORMS = [
+  (path: string) => `import type { A } from '${path}';`,
+  (path: string) => `import '${path}';`,
+  (path: string) => `export * from '${path}';`,
+  (path: string) => `const a = await import(\n  '${path}'\n);`,
+];
+
+function expectRule(from: string, target: string, isAllowed: boolean): void {
+  for (const folder of [from, `${from}/nested`]) {
+    for (const form of FORMS) {
+      const text = form(posix.relative(folder, target));
+      const faults = checkImports(new Map([[`${folder}/probe.ts`, text]]));
+      assert.equal(faults.length, isAllowed ? 0 : 1, `${folder}: ${text}`);
     }
-    const command = [join(ROOT, 'node_modules/oxlint/bin/oxlint'), '--format', 'json'];
-    const { stdout } = spawnSync(process.execPath, command, { cwd: folder, encoding: 'utf8' });
-    const { diagnostics } = JSON.parse(stdout) as {
-      diagnostics: { code: string; filename: string }[];
-    };
-    const found = diagnostics.filter(({ code }) => code.includes(rule));
-    return [...new Set(found.map(({ filename }) => filename.replaceAll('\\', '/')))].sort();
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
   }
 }
 
-describe('the lint rules', () => {
-  it('refuse every import against the layers, and no other', () => {
-    const files: Record<string, string> = {};
-    const refused: string[] = [];
-    const probe = (from: string, target: string, isAllowed: boolean): void => {
-      for (const folder of [from, `${from}/nested`]) {
-        const file = `${folder}/to-${target.replaceAll('/', '-')}`;
-        files[file] =
-          `import type { A } from '${posix.relative(folder, target)}';\nexport type B = A;\n`;
-        if (!isAllowed) refused.push(file);
-      }
-    };
-    for (const from of [...LAYERS, ...ON_PUBLIC_API, ...Object.keys(OUTSIDE)]) {
-      const allowed = OUTSIDE[from] ?? LAYERS.slice(0, Math.max(0, LAYERS.indexOf(from)));
+describe('the import order', () => {
+  it('refuses every import against the layers, and no other', () => {
+    for (const from of [...SOURCES, ...Object.keys(OUTSIDE)]) {
+      const inner = INNER.includes(from) ? INNER.slice(0, INNER.indexOf(from)) : ['src/kit'];
       for (const to of [...SOURCES, ...Object.keys(OUTSIDE), 'test']) {
-        if (to !== from) probe(from, `${to}/internal.ts`, allowed.includes(to));
+        if (to !== from)
+          expectRule(from, `${to}/internal.ts`, (OUTSIDE[from] ?? inner).includes(to));
       }
     }
-    for (const from of ON_PUBLIC_API) probe(from, 'src/index.ts', true);
-    probe('src/react', 'src/services/collections/index.ts', true);
-    assert.deepEqual(offenders('no-restricted-imports', files), refused.sort());
   });
 
-  it('refuse a cycle of imports, even of types', () => {
-    const files = {
-      'src/api/a.ts': `import type { B } from './b.ts';\nexport type A = { b: B };\n`,
-      'src/api/b.ts': `import type { A } from './a.ts';\nexport type B = { a: A };\n`,
-    };
-    assert.deepEqual(offenders('no-cycle', files), Object.keys(files));
+  it('lets services and apps use the public entries before them, and no later one', () => {
+    for (const [rank, from] of OUTER.entries()) {
+      expectRule(from, 'src/index.ts', true);
+      for (const [other, to] of OUTER.entries()) {
+        if (to !== from) expectRule(from, `${to}/index.ts`, other < rank);
+      }
+    }
+  });
+
+  it('refuses a folder that has no place in the order', () => {
+    assert.match(checkImports(new Map([['src/future/a.ts', '']])).join(), /add its folder/);
+  });
+
+  it('refuses a cycle, even of types or of dynamic imports', () => {
+    for (const form of FORMS) {
+      const sources = { 'src/api/a.ts': form('./b.ts'), 'src/api/b.ts': form('./a.ts') };
+      assert.deepEqual(checkImports(new Map(Object.entries(sources))), [
+        'import cycle: src/api/a.ts -> src/api/b.ts -> src/api/a.ts',
+      ]);
+    }
+  });
+
+  it('holds in this project', () => {
+    assert.deepEqual(checkImports(readSources()), []);
+  });
+
+  it('is that of docs/architecture.md', () => {
+    const page = readFileSync(join(ROOT, 'docs/architecture.md'), 'utf8');
+    const listed = Array.from(page.matchAll(/^\| `(src\/[^`]+)`/gm), ([, folder]) => folder);
+    assert.deepEqual(listed, SOURCES);
   });
 });

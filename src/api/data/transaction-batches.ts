@@ -1,4 +1,4 @@
-import { utf8Length } from '../../core/kernel/schema.ts';
+import { utf8Length } from '../../core/kernel/bytes.ts';
 import { partitionOf } from '../../core/replication/content/partition-key.ts';
 import { BATCH_ROWS_MAX } from '../../core/replication/locks/written.ts';
 import type { CommitItem } from '../../core/transaction/transaction-contract.ts';

@@ -1,11 +1,20 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { SPACE, type Id } from '../../core/kernel/identifier.ts';
-import { assert } from '../../core/kernel/machine.ts';
+import { assert, type PeerRef } from '../../core/kernel/machine.ts';
 import { pause } from '../../runtime/wait.ts';
 import { checkTimeout, JOIN_TIMEOUT_MS } from '../arguments.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
-import type { Supervisor } from './supervisor.ts';
+import type { Calls } from '../calls/calls.ts';
+import type { Session } from '../../runtime/session-contract.ts';
+
+/** What a relocation needs of the `Supervisor`. */
+interface Relocatable {
+  readonly calls: Calls;
+  readonly session: Session | null;
+  readonly self: PeerRef;
+  restartAt(position: Id, prepare: () => Promise<void>): Promise<void>;
+}
 
 /** How long new calls are held back while earlier ones end. It is short, because their timeouts run meanwhile. */
 const QUIET_MS_MAX = 2_000;
@@ -20,7 +29,7 @@ const POLL_MS = 10;
  * It keeps its replicas until the usual placement rules move them, so only the difference is copied.
  */
 export async function relocate(
-  supervisor: Supervisor,
+  supervisor: Relocatable,
   position: Id,
   options: CallOptions,
 ): Promise<void> {
@@ -53,7 +62,7 @@ export async function relocate(
 }
 
 /** Resolves when a restart would leave no write or message of this tab with an unknown outcome. */
-async function quiet({ calls, session }: Supervisor): Promise<void> {
+async function quiet({ calls, session }: Relocatable): Promise<void> {
   const { environment } = calls;
   const sinceMs = environment.now();
   for (;;) {

@@ -52,6 +52,8 @@ export interface SupervisorPorts {
   onInterrupted(): void;
   /** The peer has left for good. */
   onLeft(): void;
+  /** Resolves when the services, which close at `left`, have released their resources. */
+  servicesClosed(): Promise<void>;
 }
 
 export type FirstJoin = {
@@ -255,7 +257,12 @@ export class Supervisor {
     const session = this.#session;
     if (this.#status === 'left') return this.#ending;
     this.#finish(null);
-    this.#ending = (session?.leave(signal) ?? Promise.resolve()).then(() => tab.store.close());
+    const ended = (session?.leave(signal) ?? Promise.resolve()).then(() => tab.store.close());
+    const closed = unlessAborted(this.#ports.servicesClosed(), signal).catch((error: unknown) => {
+      // A service that is late keeps closing in the background.
+      if (!signal.aborted) environment.reportError(error);
+    });
+    this.#ending = ended.then(() => closed);
     await this.#ending;
   }
 

@@ -15,7 +15,7 @@ export interface Environment {
   random(): number;
   /** Fills the array with random bytes and returns it, like `crypto.getRandomValues`. */
   randomBytes(bytes: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer>;
-  /** Reports an error that no caller can catch, like the global `reportError`. A simulation fails with it. */
+  /** Reports an error that no caller can catch, like the global `reportError`, and as a `problem` event. A simulation fails with it. */
   reportError(error: unknown): void;
   /**
    * Marks work that takes real time, such as `import()` or reading a file, and settles like it. A simulation stops its

@@ -1,3 +1,13 @@
+/** The base of all error classes of tabring and its services. `code` is stable; `message` is for people. */
+export class CodedError<Code extends string = string> extends Error {
+  readonly code: Code;
+
+  constructor(code: Code, message: string, options?: { readonly cause?: unknown }) {
+    super(message, options && 'cause' in options ? { cause: options.cause } : {});
+    this.code = code;
+  }
+}
+
 /**
  * Why a call was rejected.
  * - `aborted`: thrown when the caller's `AbortSignal` fired. A write or a transaction that had been
@@ -25,6 +35,8 @@
  *   be founded.
  * - `always-on-away`: reported to `onObstacle`, or as a `problem`, while a browser without data of the network
  *   waits for the network's always-on peer. No call rejects with it.
+ * - `background-failed`: reported as a `problem` when a listener throws, or when background work of a service fails
+ *   and has no `onError`. `cause` is the original error. No call rejects with it.
  * - `handler-failed`: thrown when the other peer's handler threw, or returned something that is not a valid
  *   value, or one that is too large: the message is that of its error. The handler is not run again.
  * - `no-handler`: thrown when the other peer handles no requests.
@@ -55,6 +67,7 @@ export type TabringErrorCode =
   | 'other-release'
   | 'nobody-there'
   | 'always-on-away'
+  | 'background-failed'
   | 'handler-failed'
   | 'no-handler'
   | 'busy'
@@ -66,9 +79,8 @@ export type TabringErrorCode =
   | 'superseded'
   | 'left';
 
-/** The one error class of tabring: `code` says why, `message` says what to do about it. */
-export class TabringError extends Error {
-  readonly code: TabringErrorCode;
+/** An error of the ring. The errors of services do not extend it: retry logic tells the two apart. */
+export class TabringError extends CodedError<TabringErrorCode> {
   /** With `outcome-unknown`: the transaction whose outcome is not known, for `Tabring.outcome`, if it has an id. */
   readonly transaction: string | null;
 
@@ -77,10 +89,8 @@ export class TabringError extends Error {
     message: string,
     options: { cause?: unknown; transaction?: string } = {},
   ) {
-    const { transaction = null, ...rest } = options;
-    super(message, rest);
+    super(code, message, options);
     this.name = 'TabringError';
-    this.code = code;
-    this.transaction = transaction;
+    this.transaction = options.transaction ?? null;
   }
 }

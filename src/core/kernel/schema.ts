@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { utf8Length } from './bytes.ts';
 import { isId, type Id } from './identifier.ts';
 import type { PeerId, SessionId } from './machine.ts';
 
@@ -59,13 +60,3 @@ export const versionName = v.pipe(v.string(), v.minLength(1), v.maxLength(64));
 export const valueBytes = v.custom<Uint8Array>(
   bytes => bytes instanceof Uint8Array && bytes.length <= VALUE_BYTES_MAX,
 );
-
-/** The number of bytes that `text` takes in UTF-8. */
-export function utf8Length(text: string): number {
-  let bytes = 0;
-  for (const character of text) {
-    const code = character.codePointAt(0) ?? 0;
-    bytes += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
-  }
-  return bytes;
-}

@@ -45,6 +45,10 @@ const TEXTS: Readonly<Record<TabringErrorCode, ErrorText>> = {
     advice:
       'This device has no data yet. It joins as soon as that peer or another member is online.',
   },
+  'background-failed': {
+    title: 'Background work failed',
+    advice: 'The browser’s console has the details.',
+  },
   'handler-failed': {
     title: 'The request failed',
     advice: 'The other tab received the request and answered with an error.',

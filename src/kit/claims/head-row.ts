@@ -9,7 +9,8 @@ import {
   type Value,
 } from '../../index.ts';
 import { randomName, takenBy, type Claim } from './claim.ts';
-import { backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from './failures.ts';
+import { hasLeft, isTransient, mayTakeEffect } from '../errors.ts';
+import { backoffMs, sleep } from '../waiting.ts';
 
 /** A head as it was read or committed. With `version`, the next commit need not read it. */
 export interface Known<Head> {

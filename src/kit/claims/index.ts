@@ -13,6 +13,5 @@ export {
   UNCLAIMED,
   type Claim,
 } from './claim.ts';
-export { backoffMs, hasLeft, isTransient, mayTakeEffect, sleep } from './failures.ts';
 export { HeadRow, type Draft, type HeadPlace, type Known, type Stamped } from './head-row.ts';
 export { watchHolder, type Loss, type WatchHolderOptions } from './watch-holder.ts';

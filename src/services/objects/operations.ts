@@ -1,4 +1,4 @@
-import { sleep } from '../../kit/claims/index.ts';
+import { sleep } from '../../kit/waiting.ts';
 import type { Transaction } from '../../index.ts';
 import { checkPage, checkWait, packArguments } from './arguments.ts';
 import { describe, hasCode, invalid } from './errors.ts';

@@ -1,4 +1,4 @@
-import { hasLeft, isTransient } from '../../kit/claims/index.ts';
+import { hasLeft, isTransient } from '../../kit/errors.ts';
 import type { Environment, PeerId, Tabring } from '../../index.ts';
 import type { Classes } from './classes.ts';
 import { hasCode, ObjectsError } from './errors.ts';

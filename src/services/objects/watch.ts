@@ -1,4 +1,4 @@
-import { sleep } from '../../kit/claims/index.ts';
+import { sleep } from '../../kit/waiting.ts';
 import type { ObservedRowChange, Value } from '../../index.ts';
 import { hasCode } from './errors.ts';
 import { KEYS, parseRow, PLACES, type Head } from './rows.ts';

@@ -1,4 +1,5 @@
-import { backoffMs, isTransient, mayTakeEffect, sleep } from '../../kit/claims/index.ts';
+import { isTransient, mayTakeEffect } from '../../kit/errors.ts';
+import { backoffMs, sleep } from '../../kit/waiting.ts';
 import { TabringError } from '../../index.ts';
 import type { Outgoing } from './arguments.ts';
 import { codeOf, QueueError } from './errors.ts';

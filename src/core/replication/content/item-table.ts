@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { utf8Length } from '../../kernel/schema.ts';
+import { utf8Length } from '../../kernel/bytes.ts';
 import { hash } from './hash.ts';
 import { isOnDisk, type HeldItem } from './large-values.ts';
 import { Placement } from '../views/placement.ts';

@@ -1,7 +1,8 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
 import * as v from 'valibot';
-import { KEY_BYTES_MAX, utf8Length } from '../../kernel/schema.ts';
+import { utf8Length } from '../../kernel/bytes.ts';
+import { KEY_BYTES_MAX } from '../../kernel/schema.ts';
 import { RESERVED_KEY_PREFIX } from '../lineage/lineage-tag.ts';
 
 /**

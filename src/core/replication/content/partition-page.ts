@@ -1,5 +1,5 @@
 import { TabringError } from '../../kernel/errors.ts';
-import { utf8Length } from '../../kernel/schema.ts';
+import { utf8Length } from '../../kernel/bytes.ts';
 import { RANGES_MAX, type ReadRange } from '../locks/plan.ts';
 import { digestOfItems } from './partition-index.ts';
 import type { ElementRange } from './partition-key.ts';

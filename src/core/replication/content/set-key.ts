@@ -1,5 +1,5 @@
 import { utf8ToBytes } from '@noble/hashes/utils.js';
-import { utf8Length } from '../../kernel/schema.ts';
+import { utf8Length } from '../../kernel/bytes.ts';
 import { DIGEST_CHARS, digestOf, PARTITION_PREFIX } from './partition-key.ts';
 
 /** A set of values is a partition whose elements are the digests of the values. */

@@ -1,5 +1,5 @@
 import { utf8ToBytes } from '@noble/hashes/utils.js';
-import { utf8Length } from '../../kernel/schema.ts';
+import { utf8Length } from '../../kernel/bytes.ts';
 import { RESERVED_KEY_PREFIX } from '../lineage/lineage-tag.ts';
 import { digestOf, PARTITION_PREFIX, partitionOf, type ElementRange } from './partition-key.ts';
 

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { utf8Length, valueBytes } from '../../kernel/schema.ts';
+import { utf8Length } from '../../kernel/bytes.ts';
+import { valueBytes } from '../../kernel/schema.ts';
 import { partitionOf } from '../content/partition-key.ts';
 import { SORT_KEY_BYTES_MAX } from '../content/sort-key.ts';
 

@@ -1,4 +1,5 @@
-import { isTransient, sleep } from '../../../kit/claims/index.ts';
+import { isTransient } from '../../../kit/errors.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import type { FileId, FileStatus } from '../types.ts';
 import type { Context } from './port.ts';

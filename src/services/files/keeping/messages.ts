@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { hasLeft } from '../../../kit/claims/index.ts';
+import { hasLeft } from '../../../kit/errors.ts';
 import { TabringError, type PeerId } from '../../../index.ts';
 import type { RingPort } from './port.ts';
 import { diskIdSchema, fileIdSchema } from './record.ts';

@@ -1,4 +1,4 @@
-import { hasLeft, isTransient } from '../../../kit/claims/index.ts';
+import { hasLeft, isTransient } from '../../../kit/errors.ts';
 import type { Environment } from '../../../index.ts';
 import { FilesError } from '../errors.ts';
 import { MINUTE_MS } from './timing.ts';

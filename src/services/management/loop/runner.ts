@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { randomName, sleep } from '../../../kit/claims/index.ts';
+import { randomName } from '../../../kit/claims/index.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import type { Environment, PeerId } from '../../../index.ts';
 import { messageOf } from '../errors.ts';
 import { checkArgument, finiteSchema } from '../schemas.ts';

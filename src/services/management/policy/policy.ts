@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { hasLeft, isTransient, peerSchema } from '../../../kit/claims/index.ts';
+import { peerSchema } from '../../../kit/claims/index.ts';
+import { hasLeft, isTransient } from '../../../kit/errors.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
 import type { CallOptions, PeerId, Tabring, Value } from '../../../index.ts';
 import { ManagementError } from '../errors.ts';

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { sleep } from '../../../kit/claims/index.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
 import { TabringError, type Tabring } from '../../../index.ts';
 import { BYTES_MAX, countsThatFit, NO_GROUPS } from '../aggregation/groups.ts';

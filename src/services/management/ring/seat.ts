@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { backoffMs, randomName, sleep } from '../../../kit/claims/index.ts';
+import { randomName } from '../../../kit/claims/index.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import { TabringError, type PeerId, type Tabring, type Value } from '../../../index.ts';
 import {
   ObjectsError,

@@ -1,4 +1,4 @@
-import { backoffMs, sleep } from '../../../kit/claims/index.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { aborted, checkObject, checkWait } from '../arguments.ts';
 import { describe, hasCode, invalid, ObjectsError } from '../errors.ts';

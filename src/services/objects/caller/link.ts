@@ -1,4 +1,6 @@
-import { backoffMs, hasLeft, randomName, sleep } from '../../../kit/claims/index.ts';
+import { randomName } from '../../../kit/claims/index.ts';
+import { hasLeft } from '../../../kit/errors.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { aborted } from '../arguments.ts';
 import { fromErrorData, hasCode, ObjectsError, toErrorData } from '../errors.ts';

@@ -1,4 +1,5 @@
-import { backoffMs, patienceMs, sleep } from '../../../kit/claims/index.ts';
+import { patienceMs } from '../../../kit/claims/index.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import type { ClassInfo } from '../classes.ts';
 import { fromErrorData, hasCode, ObjectsError } from '../errors.ts';

@@ -1,12 +1,11 @@
 import {
-  backoffMs,
   handedTo,
   HeadRow,
-  sleep,
   UNCLAIMED,
   watchHolder,
   type Claim,
 } from '../../../kit/claims/index.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import type { Network } from '../caller/route.ts';
 import { KEYS, parseRow, PLACES } from '../rows.ts';

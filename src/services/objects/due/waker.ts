@@ -1,4 +1,4 @@
-import { backoffMs } from '../../../kit/claims/index.ts';
+import { backoffMs } from '../../../kit/waiting.ts';
 import type { ObservedRowChange } from '../../../index.ts';
 import { Route, type Network } from '../caller/route.ts';
 import { fromErrorData } from '../errors.ts';

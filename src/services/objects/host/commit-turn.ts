@@ -1,10 +1,5 @@
-import {
-  backoffMs,
-  hasLeft,
-  isTransient,
-  mayTakeEffect,
-  sleep,
-} from '../../../kit/claims/index.ts';
+import { hasLeft, isTransient, mayTakeEffect } from '../../../kit/errors.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import { TabringError } from '../../../index.ts';
 import { hasCode, ObjectsError, toErrorData } from '../errors.ts';
 import type { Head } from '../rows.ts';

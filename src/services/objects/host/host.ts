@@ -1,4 +1,5 @@
-import { hasLeft, isTransient, sleep } from '../../../kit/claims/index.ts';
+import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { toErrorData } from '../errors.ts';
 import { LIMITS } from '../limits.ts';

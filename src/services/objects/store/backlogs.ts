@@ -1,4 +1,4 @@
-import { isTransient } from '../../../kit/claims/index.ts';
+import { isTransient } from '../../../kit/errors.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
 import { ObjectsError } from '../errors.ts';
 import { LIMITS } from '../limits.ts';

@@ -1,4 +1,4 @@
-import { isTransient } from '../../../kit/claims/index.ts';
+import { isTransient } from '../../../kit/errors.ts';
 import { TabringError, type Transaction } from '../../../index.ts';
 import { packArguments } from '../arguments.ts';
 import type { ClassInfo } from '../classes.ts';

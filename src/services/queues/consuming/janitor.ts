@@ -1,4 +1,4 @@
-import { isTransient } from '../../../kit/claims/index.ts';
+import { isTransient } from '../../../kit/errors.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
 import { ID_COUNT_MAX, ID_LIFETIME_MS, SESSION_COUNT_MAX, SESSION_IDLE_MS } from '../limits.ts';
 import { timeOf, type Mirror } from '../mirror.ts';

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { backoffMs, hasLeft, isTransient, sleep } from '../../../kit/claims/index.ts';
+import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { HandlerContext, ObservedRowChange, PeerId } from '../../../index.ts';
 import { SHAPE_KEY, shapeSchema, usedLaneCount } from '../definition.ts';
 import { invalid } from '../errors.ts';

@@ -1,13 +1,12 @@
 import {
-  backoffMs,
   handedTo,
-  isTransient,
   patienceMs,
   randomName,
-  sleep,
   watchHolder,
   type Known,
 } from '../../../kit/claims/index.ts';
+import { isTransient } from '../../../kit/errors.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import type { Reply } from '../protocol.ts';
 import { headRowOf, partitionOf, type Head } from '../rows.ts';

@@ -1,12 +1,7 @@
 import * as v from 'valibot';
-import {
-  backoffMs,
-  isTransient,
-  sleep,
-  type Draft,
-  type HeadRow,
-  type Known,
-} from '../../../kit/claims/index.ts';
+import { type Draft, type HeadRow, type Known } from '../../../kit/claims/index.ts';
+import { isTransient } from '../../../kit/errors.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, RangeOptions, RangePage, Transaction, Value } from '../../../index.ts';
 import { addCounts, headSchema, type Head } from '../rows.ts';
 import type { Settings } from './settings.ts';

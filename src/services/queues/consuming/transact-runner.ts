@@ -1,4 +1,5 @@
-import { hasLeft, isTransient, sleep } from '../../../kit/claims/index.ts';
+import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import type { Transaction } from '../../../index.ts';
 import { codeOf, QueueError } from '../errors.ts';
 import { FULL_WAIT_MS } from '../limits.ts';

@@ -1,4 +1,4 @@
-import { sleep } from '../../../kit/claims/index.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { QueueError } from '../errors.ts';
 import { toMessage } from '../rows.ts';
 import type { Semaphore } from '../support/semaphore.ts';

@@ -1,4 +1,4 @@
-import { sleep } from '../../../kit/claims/index.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, PeerId } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
 import { DROP_FILL } from '../limits.ts';

@@ -1,10 +1,6 @@
-import {
-  backoffMs,
-  isTransient,
-  mayTakeEffect,
-  randomName,
-  sleep,
-} from '../../../kit/claims/index.ts';
+import { randomName } from '../../../kit/claims/index.ts';
+import { isTransient, mayTakeEffect } from '../../../kit/errors.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
 import {

@@ -1,4 +1,5 @@
-import { backoffMs, isTransient, sleep } from '../../../kit/claims/index.ts';
+import { isTransient } from '../../../kit/errors.ts';
+import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { Tabring } from '../../../index.ts';
 import type { Outgoing } from '../arguments.ts';
 import { Definition } from '../definition.ts';

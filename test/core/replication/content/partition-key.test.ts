@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { KEY_BYTES_MAX, utf8Length } from '../../../../src/core/kernel/schema.ts';
+import { utf8Length } from '../../../../src/core/kernel/bytes.ts';
+import { KEY_BYTES_MAX } from '../../../../src/core/kernel/schema.ts';
 import { isItemOf, partitionOf } from '../../../../src/core/replication/content/partition-key.ts';
 import {
   behindPrefix,

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { encodeElement } from '../../../../src/api/data/sets.ts';
-import { KEY_BYTES_MAX, utf8Length } from '../../../../src/core/kernel/schema.ts';
+import { utf8Length } from '../../../../src/core/kernel/bytes.ts';
+import { KEY_BYTES_MAX } from '../../../../src/core/kernel/schema.ts';
 import { Placement } from '../../../../src/core/replication/views/placement.ts';
 import { isItemOf, partitionOf } from '../../../../src/core/replication/content/partition-key.ts';
 import { contentOf, elementKey, setKey } from '../../../../src/core/replication/content/set-key.ts';

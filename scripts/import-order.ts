@@ -1,0 +1,109 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, posix, sep } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import tsconfig from '../tsconfig.json' with { type: 'json' };
+import { ROOT } from './root.ts';
+
+/** The folders of `src`. Each imports only from those before it; docs/architecture.md has the same list. */
+export const ORDER: readonly string[] = [
+  ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
+  ...inFolder('', 'runtime api index.ts simulation kit elements'),
+  ...inFolder('services', 'collections objects queues streams files management'),
+  ...inFolder('apps', 'drive backup sites cache grants'),
+  'src/react',
+];
+
+/** From here on, a folder uses only the kit and the public entries of other folders. */
+const FIRST_ON_PUBLIC_API = ORDER.indexOf('src/services/collections');
+
+const PUBLIC = new Set([
+  ...Object.values(tsconfig.compilerOptions.paths).flatMap(paths => paths.map(posix.normalize)),
+  // The SQL engine without the rest of collections, for the queries of management.
+  'src/services/collections/sql/index.ts',
+]);
+
+/** The other folders, and what each may import by path. The demo imports the package by name. */
+const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
+  signaling: [],
+  member: ['src', 'signaling'],
+  demo: [],
+  scripts: ['src', 'signaling', 'member'],
+  bench: ['src', 'signaling', 'member', 'scripts'],
+};
+
+/** A relative path after `from`, `import` or `import(`: values, types and dynamic imports alike. */
+const IMPORT = /\b(?:from|import)\s*\(?\s*'(\.\.?\/[^'?]+)/g;
+const COMMENT = /^\s*(?:\/\/.*|\/\*[^]*?\*\/)/gm;
+
+function inFolder(folder: string, names: string): string[] {
+  return names.split(' ').map(name => posix.join('src', folder, name));
+}
+
+function rankOf(file: string): number {
+  return ORDER.findIndex(folder => `${file}/`.startsWith(`${folder}/`));
+}
+
+/** Why the import is not allowed; null if it is. */
+function objection(file: string, target: string): string | null {
+  const [[from = ''], [to = '']] = [file.split('/'), target.split('/')];
+  if (from !== 'src') {
+    const isAllowed = to === from || to === target || OUTSIDE[from]?.includes(to);
+    return isAllowed ? null : `${from} must not import from ${to}`;
+  }
+  const [rank, targetRank] = [rankOf(file), rankOf(target)];
+  if (rank === targetRank) return null;
+  if (targetRank < 0 || targetRank > rank) return 'a folder imports only from those before it';
+  const isPublic = PUBLIC.has(target) || target.startsWith('src/kit/');
+  return rank < FIRST_ON_PUBLIC_API || isPublic ? null : 'use a public entry, or the kit';
+}
+
+function cyclesIn(imports: ReadonlyMap<string, readonly string[]>): string[] {
+  const cycles: string[] = [];
+  const seen = new Set<string>();
+  const visit = (file: string, path: readonly string[]): void => {
+    const start = path.indexOf(file);
+    if (start >= 0) cycles.push(`import cycle: ${[...path.slice(start), file].join(' -> ')}`);
+    if (seen.has(file)) return;
+    seen.add(file);
+    for (const target of imports.get(file) ?? []) visit(target, [...path, file]);
+  };
+  for (const file of imports.keys()) visit(file, []);
+  return cycles;
+}
+
+/** The faults of these sources, which are given by their paths from the root. */
+export function checkImports(sources: ReadonlyMap<string, string>): string[] {
+  const faults: string[] = [];
+  const imports = new Map<string, string[]>();
+  for (const [file, text] of sources) {
+    if (file.startsWith('src/') && rankOf(file) < 0) {
+      faults.push(`${file}: add its folder to ORDER in scripts/import-order.ts`);
+    }
+    const matches = text.replaceAll(COMMENT, '').matchAll(IMPORT);
+    const targets = [
+      ...new Set(Array.from(matches, ([, path = '']) => posix.join(file, '..', path))),
+    ];
+    imports.set(file, targets);
+    for (const target of file.startsWith('test/') ? [] : targets) {
+      const why = objection(file, target);
+      if (why !== null) faults.push(`${file} imports ${target}: ${why}`);
+    }
+  }
+  return [...faults, ...cyclesIn(imports)];
+}
+
+export function readSources(): Map<string, string> {
+  const files = ['src', 'test', ...Object.keys(OUTSIDE)].flatMap(folder =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map(name =>
+      posix.join(folder, ...name.split(sep)),
+    ),
+  );
+  const sources = files.filter(file => /\.tsx?$/.test(file) && !file.includes('/node_modules/'));
+  return new Map(sources.map(file => [file, readFileSync(join(ROOT, file), 'utf8')]));
+}
+
+if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
+  const faults = checkImports(readSources());
+  for (const fault of faults) console.error(fault);
+  process.exitCode = faults.length > 0 ? 1 : 0;
+}

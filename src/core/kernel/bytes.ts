@@ -1,0 +1,23 @@
+/** The number of bytes that a text takes in UTF-8. */
+export function utf8Length(text: string): number {
+  let bytes = text.length;
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit < 0x80) continue;
+    // Half of a surrogate pair is replaced by U+FFFD, which takes three bytes; a whole pair takes four.
+    if ((text.codePointAt(at) ?? 0) > 0xffff) at++;
+    bytes += unit < 0x800 ? 1 : 2;
+  }
+  return bytes;
+}
+
+export function toHex(bytes: Uint8Array): string {
+  return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
+}
+
+/** FNV-1a over UTF-16 code units, as a signed 32-bit integer. Its low bits are weak. Stored data depends on it. */
+export function fnv(text: string, seed = 0x811c9dc5): number {
+  let hash = seed;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return hash;
+}

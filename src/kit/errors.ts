@@ -1,0 +1,34 @@
+import { TabringError } from '../core/kernel/errors.ts';
+import { retryReasonOf } from '../core/kernel/retry.ts';
+
+export { CodedError } from '../core/kernel/errors.ts';
+export { isRetryable, retryReasonOf } from '../core/kernel/retry.ts';
+
+/** After these errors of the ring, a transaction has written nothing. */
+const UNWRITTEN = new Set(['busy', 'conflict', 'invalid-argument', 'no-majority', 'timeout']);
+
+/** The code of any error that has one. */
+export function codeOf(error: unknown): unknown {
+  return error instanceof Error && 'code' in error ? error.code : undefined;
+}
+
+/** Whether the ring did not decide a call in time. */
+export function isContended(error: unknown): boolean {
+  return retryReasonOf(codeOf(error)) === 'contended';
+}
+
+/** Whether the error comes from the ring, and the same call may succeed later. */
+export function isTransient(error: unknown): error is TabringError {
+  const reason = error instanceof TabringError && retryReasonOf(error.code);
+  return reason === 'contended' || reason === 'unavailable';
+}
+
+/** Whether the error says that this tab has left the ring for good. */
+export function hasLeft(error: unknown): error is TabringError {
+  return error instanceof TabringError && (error.code === 'left' || error.code === 'superseded');
+}
+
+/** Whether a transaction that was rejected with this error may still take effect. */
+export function mayTakeEffect(error: unknown): error is TabringError {
+  return error instanceof TabringError && !UNWRITTEN.has(error.code);
+}

@@ -1,0 +1,85 @@
+import type { Environment } from '../index.ts';
+import { onAbort } from '../runtime/abort.ts';
+import { unlessAborted } from '../runtime/wait.ts';
+
+export { onAbort } from '../runtime/abort.ts';
+export { Deferred, unlessAborted } from '../runtime/wait.ts';
+
+type Timers = Pick<Environment, 'after'>;
+
+/** Cancellation and deadline: every call of a service that can wait takes them. */
+export interface WaitOptions {
+  /** Cancels the call, which then rejects with `aborted`. */
+  readonly signal?: AbortSignal | undefined;
+  /** The deadline in ms, after which the call rejects with `timeout`. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** An error class that has the codes of `WaitOptions`. */
+export type WaitErrorClass = new (
+  code: 'aborted' | 'timeout',
+  message: string,
+  options?: { cause?: unknown },
+) => Error;
+
+/** Resolves after the delay, or as soon as the signal fires. Never rejects. */
+export function sleep(timers: Timers, delayMs: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return Promise.resolve();
+  return new Promise(resolve => {
+    const end = (): void => {
+      cancel();
+      stop();
+      resolve();
+    };
+    const cancel = timers.after(delayMs, end);
+    const stop = onAbort(signal, end);
+  });
+}
+
+/** The pause after so many failures in a row: from 50 ms, doubling up to 2 s, with jitter. */
+export function backoffMs(environment: Pick<Environment, 'random'>, failureCount: number): number {
+  return Math.min(50 * 2 ** failureCount, 2_000) * (0.5 + environment.random() / 2);
+}
+
+/**
+ * Runs `work` with a signal that fires when one of these does. Unlike `AbortSignal.any`, it lets go of them when the
+ * work ends: Node 20 keeps a combined signal, and all that its listeners reach, for good.
+ */
+export async function withSignals<T>(
+  signals: readonly (AbortSignal | undefined)[],
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const controller = new AbortController();
+  const stops = signals.map(signal => onAbort(signal, () => controller.abort(signal?.reason)));
+  try {
+    return await work(controller.signal);
+  } finally {
+    for (const stop of stops) stop();
+  }
+}
+
+/**
+ * Runs `work`, and rejects with `aborted` or `timeout` of the error class as soon as the caller gives up. The signal
+ * of the work fires then, with that error as its reason. Without `timeoutMs` there is no deadline.
+ */
+export async function withTimeout<T>(
+  timers: Timers,
+  { signal, timeoutMs }: WaitOptions,
+  WaitError: WaitErrorClass,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const controller = new AbortController();
+  const stop = onAbort(signal, () =>
+    controller.abort(new WaitError('aborted', 'the call was aborted', { cause: signal?.reason })),
+  );
+  controller.signal.throwIfAborted();
+  const expire = (): void =>
+    controller.abort(new WaitError('timeout', `the call timed out after ${timeoutMs} ms`));
+  const cancel = timeoutMs === undefined ? undefined : timers.after(timeoutMs, expire);
+  try {
+    return await unlessAborted(work(controller.signal), controller.signal, reason => reason);
+  } finally {
+    cancel?.();
+    stop();
+  }
+}
