@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'react';
+import { useEffect, useState } from 'react';
 import type {
   AnyObject,
   FollowedObject,
@@ -6,6 +6,7 @@ import type {
   Space,
   Target,
 } from '../services/objects/index.ts';
+import { useLatest } from './use-latest.ts';
 
 /**
  * The proxy and the state of an object; renders again when its state, host or fault changes. The ref may be created
@@ -24,10 +25,7 @@ export function useObject<T extends AnyObject>(
   const object = space && target ? space.get(target) : null;
   const loading = { object, state: undefined, view: undefined, fault: undefined };
   const [known, setKnown] = useState<FollowedObject<T>>(loading);
-  const latestOnEvent = useRef(onEvent);
-  useEffect(() => {
-    latestOnEvent.current = onEvent;
-  });
+  const latestOnEvent = useLatest(onEvent);
   useEffect(() => {
     if (!space || !object) return undefined;
     const update = (change: Partial<FollowedObject<T>>): void =>

@@ -1,0 +1,52 @@
+import { useEffect, useMemo, useState, type DependencyList } from 'react';
+
+/** The result of a hook that opens a service. */
+export interface ResourceState<T> {
+  /** The open service; null while it opens, and after a failure. */
+  readonly value: T | null;
+  /** Why it could not be opened; null otherwise. */
+  readonly error: unknown;
+}
+
+const OPENING: ResourceState<never> = { value: null, error: null };
+
+/**
+ * Opens a resource in an effect. Closes it when the component is unmounted or a dependency changes; the signal fires
+ * then. Pass null as `open` while there is nothing to open. Each call of `open` must return a handle of its own.
+ */
+export function useResource<T extends { close(): unknown }>(
+  open: ((signal: AbortSignal) => T | Promise<T>) | null,
+  dependencies: DependencyList,
+): ResourceState<T> {
+  const request = useMemo(() => open && { open }, [open === null, ...dependencies]);
+  const [known, setKnown] = useState<{ of: unknown; state: ResourceState<T> } | null>(null);
+  useEffect(() => {
+    if (!request) return undefined;
+    const controller = new AbortController();
+    const { signal } = controller;
+    let opened: T | undefined;
+    const succeed = (value: T): void => {
+      if (signal.aborted) return void value.close();
+      opened = value;
+      setKnown({ of: request, state: { value, error: null } });
+    };
+    const fail = (error: unknown): void => {
+      // After the clean-up, no component waits for this attempt.
+      if (!signal.aborted) setKnown({ of: request, state: { value: null, error } });
+    };
+    try {
+      const result = request.open(signal);
+      if (result instanceof Promise) result.then(succeed, fail);
+      else succeed(result);
+    } catch (error) {
+      fail(error);
+    }
+    return () => {
+      controller.abort();
+      opened?.close();
+      setKnown(null);
+    };
+  }, [request]);
+  // Decided while rendering: an effect would come after the former resource was drawn.
+  return known && known.of === request ? known.state : OPENING;
+}
