@@ -17,6 +17,8 @@ export type SimulatedPeer = {
   /** Number of the peer, counted from 1; the same in every repetition of a run. */
   readonly number: number;
   readonly store: SimulatedStore;
+  /** What services such as the outbox store beside it. A later peer of the same tab inherits it. */
+  serviceData: Map<string, unknown>;
   /** Its role, and its browser's id and tenure. */
   profile: Profile;
   /** Null while the peer is down. */

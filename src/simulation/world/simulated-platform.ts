@@ -2,6 +2,7 @@ import { joinedPart } from '../../api/joined-part.ts';
 import { checkOptions, type CheckedOptions, type JoinOptions } from '../../api/options.ts';
 import { pipesPart } from '../../api/pipes/pipe-gate.ts';
 import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform/platform.ts';
+import { simulatedStorages } from '../../api/platform/simulated-storage.ts';
 import { joinOn, type Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Role } from '../../core/ring/traits.ts';
@@ -31,7 +32,7 @@ export function check(options: JoinOptions): CheckedOptions {
 }
 
 /** Joins with the clock and randomness of the page, and the links and disk of its tab. */
-export function joinIn(
+export async function joinIn(
   world: SessionWorld,
   page: Page,
   { options, checked }: { readonly options: JoinOptions; readonly checked: CheckedOptions },
@@ -44,7 +45,9 @@ export function joinIn(
     load: () => Promise.resolve(),
     prepare: () => Promise.resolve(() => Promise.resolve(tab)),
   };
-  return joinOn(platform, options);
+  const ring = await joinOn(platform, options);
+  if (checked.store !== 'memory') simulatedStorages.set(ring, page.host.serviceData);
+  return ring;
 }
 
 type TabOptions = Omit<CheckedOptions, 'degree'> & { readonly degree: number | null };

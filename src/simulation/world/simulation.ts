@@ -394,7 +394,8 @@ export class Simulation {
     const fresh = { ...memberProfile(browser), sinceMs: this.#nowMs };
     const known = tabs[0]?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
     const profile = { ...known, ...given, role };
-    const host: SimulatedPeer = { id, number, store, profile, peer: null, incarnation: 0 };
+    const disk = { store, serviceData: beside?.serviceData ?? new Map<string, unknown>() };
+    const host: SimulatedPeer = { id, number, ...disk, profile, peer: null, incarnation: 0 };
     this.hosts.set(id, host);
     this.#browsers.set(browser, [...tabs, host]);
     if (beside) this.#network.placeBeside(id, beside.id);
@@ -526,6 +527,7 @@ export class Simulation {
     const host = this.tabOf(tab);
     this.crash(host);
     host.store.wipe();
+    host.serviceData = new Map();
   }
 
   /** Whether the peer's store is writing. */

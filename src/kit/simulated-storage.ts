@@ -1,0 +1,1 @@
+export { simulatedStorage } from '../api/platform/simulated-storage.ts';
