@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../support/scale.ts';
+import { long } from '../support/scale.ts';
 import { builtCommand } from '../support/runner/built.ts';
 import { ROOT } from '../support/runner/files.ts';
 
@@ -94,7 +94,7 @@ describe('the simulator’s command', () => {
     for (const option of options.split(' ')) assert.ok(stdout.includes(`--${option}`), option);
   });
 
-  it('runs lookups in a storm, and reports what they came to', ONLY_LONG, () => {
+  long(it)('runs lookups in a storm, and reports what they came to', () => {
     const args = ['--nodes', '12', '--duration', '10', '--faults', 'all', '--workload', 'lookup'];
     const { memoryMiB, heapKiBPerPeer, ...one } = report(...args, '--seed', '4');
     assert.ok(Number(memoryMiB) > 0 && Number(heapKiBPerPeer) > 0);
@@ -106,7 +106,7 @@ describe('the simulator’s command', () => {
     assert.deepEqual(again, one);
   });
 
-  it('reads and writes registers in a storm, at any degree', ONLY_LONG, () => {
+  long(it)('reads and writes registers in a storm, at any degree', () => {
     const args = ['--nodes', '6', '--duration', '8', '--faults', 'all', '--workload', 'register'];
     const { memoryMiB: _, heapKiBPerPeer: __, ...one } = report(...args, '--degree', '3');
     assert.equal(one['violations'], 0);
@@ -122,7 +122,7 @@ describe('the simulator’s command', () => {
     assert.deepEqual([batch['runs'], batch['violations']], [2, 0]);
   });
 
-  it('commits transactions in a storm', ONLY_LONG, () => {
+  long(it)('commits transactions in a storm', () => {
     for (const workload of ['append', 'bank', 'set']) {
       const args = ['--nodes', '5', '--duration', '2', '--faults', 'crash', '--slots', '8'];
       const one = report('--workload', workload, ...args);

@@ -4,8 +4,13 @@
  */
 export const isLong = process.env['TABRING_LONG'] === '1';
 
-/** For what takes long and seldom breaks by itself: other tests come near it. Options of a test in Node. */
-export const ONLY_LONG = { skip: isLong ? false : 'takes long: npm test -- --long' } as const;
+/**
+ * Marks a test or a suite as long, in any runner: `long(it)('…', …)`. It runs with `--long`, and is reported as
+ * skipped otherwise.
+ */
+export function long<Declare, Skip>(declare: Declare & { readonly skip: Skip }): Declare | Skip {
+  return isLong ? declare : declare.skip;
+}
 
 /**
  * The seeds of a scenario: with `--long` all of them, else the first third, at most two. More of

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { zip } from '../../../src/apps/drive/index.ts';
+import { long } from '../../support/scale.ts';
 import { bytesOf, isSame, sample } from '../../services/files/world.ts';
-import { codeOf, itLong, range, until } from '../../services/queues/world.ts';
+import { codeOf, range, until } from '../../services/queues/world.ts';
 import {
   dataOf,
   ODD_NAMES,
@@ -66,7 +67,7 @@ describe('a drive', () => {
       expect(await team.list()).to.have.length(ODD_NAMES.length);
     }));
 
-  itLong('moves between two paths of the greatest depth', async () => {
+  long(it)('moves between two paths of the greatest depth', async () => {
     await withDrives(1, async ([team]) => {
       const [from, to] = ['a/'.repeat(48), 'b/'.repeat(47)];
       await team.write(from, 'deepest');

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { drive, type Drive } from '../../../src/apps/drive/index.ts';
 import { Tree } from '../../../src/apps/drive/tree.ts';
 import { codeOf, range, until } from '../../services/queues/world.ts';
-import { isLong, seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import { collect, expectTree, pathsOf, rowsOf, textOf, withDrives, withPins } from './world.ts';
 
 /*
@@ -57,8 +57,8 @@ describe('crossing moves', () => {
       ));
   }
 
-  for (const seed of isLong ? range(10) : []) {
-    it(`of a network that continued apart end in found/ (seed ${seed})`, () =>
+  for (const seed of range(10)) {
+    long(it)(`of a network that continued apart end in found/ (seed ${seed})`, () =>
       withDrives(
         4,
         async (_, { simulation, files }) => {
@@ -104,7 +104,8 @@ describe('crossing moves', () => {
           expect(await pinned()).to.have.members(needed);
         },
         { simulation: { seed } },
-      ));
+      ),
+    );
   }
 });
 

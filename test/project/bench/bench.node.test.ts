@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import type { Id } from '../../../src/core/kernel/identifier.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { ChordWorld } from '../../../bench/chord-world.ts';
@@ -37,7 +37,7 @@ function bench(...args: readonly string[]) {
 const id = (value: number): Id => value as Id;
 
 describe('npm run bench', () => {
-  it('measures a ring of 16, and prints the row', ONLY_LONG, () => {
+  long(it)('measures a ring of 16, and prints the row', () => {
     const { status, stdout, stderr } = bench('--only', 'overlay', '--nodes', '16', '--json');
     assert.equal(status, 0, stderr);
     const { overlay, claims } = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '') as Figures;
@@ -60,9 +60,8 @@ describe('npm run bench', () => {
     assert.equal(stdout.match(/^\| 16 /gm)?.length, 3, 'a row in each of the three tables');
   });
 
-  it(
+  long(it)(
     'measures merges that take hardly longer in a larger ring by gossip, and else do',
-    ONLY_LONG,
     () => {
       const delaysOf = (nodes: number, fanOut: number): number =>
         measureMerge({ nodes, seed: 1, fanOut, onProgress: () => undefined }).delays;
@@ -121,7 +120,7 @@ describe('what commits cost', () => {
     assert.ok(one && five && one.messages < 17 && five.messages < 17);
   });
 
-  it('is one strict write, and no more messages under load than alone', ONLY_LONG, () => {
+  long(it)('is one strict write, and no more messages under load than alone', () => {
     const [alone, few, many] = measurePaths({ nodes: 8, seed: 1 });
     for (const { messages, strictWrites } of [alone!, few!, many!]) {
       assert.deepEqual([Math.round(messages), strictWrites], [16, 1]);

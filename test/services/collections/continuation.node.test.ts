@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { JOIN, untilWhole } from './simulated/world.ts';
 
 const ROW = v.object({ id: v.number(), state: v.string(), text: v.optional(v.string()) });
@@ -125,7 +125,7 @@ describe('a collection whose network has continued without its majority', () => 
       },
     }));
 
-  it('keeps rows that one side has put into a run that the other has emptied', ONLY_LONG, () =>
+  long(it)('keeps rows that one side has put into a run that the other has emptied', () =>
     diverge(260, {
       continuing: side => side.insert(260),
       async former(side) {

@@ -1,16 +1,8 @@
 import { expect } from 'chai';
 import { FilesError } from '../../../src/services/files/index.ts';
+import { long } from '../../support/scale.ts';
 import { LIAR, mockHolder, type Tamper } from './mock-holder.ts';
-import {
-  ALONE,
-  bytesOf,
-  codeOf,
-  isSame,
-  itLong,
-  PIECE_BYTES,
-  sample,
-  simulateFiles,
-} from './world.ts';
+import { ALONE, bytesOf, codeOf, isSame, PIECE_BYTES, sample, simulateFiles } from './world.ts';
 
 const CONTENT = sample(8 * PIECE_BYTES - 5);
 
@@ -42,7 +34,7 @@ const MISDEEDS: Record<string, readonly [Tamper, alone: string]> = {
 
 describe('a reader of a file', () => {
   for (const [misdeed, [tamper, alone]] of Object.entries(MISDEEDS)) {
-    const declare = tamper === LIAR ? it : itLong;
+    const declare = tamper === LIAR ? it : long(it);
     declare(
       `gets only right bytes from a holder that ${misdeed}, and all from a second`,
       async () => {
@@ -69,7 +61,7 @@ describe('a reader of a file', () => {
     });
   });
 
-  itLong('cancels a late block when a second holder has delivered it', async () => {
+  long(it)('cancels a late block when a second holder has delivered it', async () => {
     await simulateFiles(1, async ({ simulation, files: [reader] }) => {
       const mute = await mockHolder(simulation, CONTENT, m => (m.type === 'block' ? null : m));
       const { id, peer } = await mockHolder(simulation, CONTENT, m => m);
@@ -130,7 +122,7 @@ describe('a reader of a file', () => {
     );
   });
 
-  itLong('resumes after its tab was killed', async () => {
+  long(it)('resumes after its tab was killed', async () => {
     await simulateFiles(
       4,
       async ({ simulation, files: [alice, bob], volumes, open, crash }) => {
@@ -149,7 +141,7 @@ describe('a reader of a file', () => {
     );
   });
 
-  itLong('goes on with another reader when the keeper dies', async () => {
+  long(it)('goes on with another reader when the keeper dies', async () => {
     await simulateFiles(
       4,
       async ({ simulation, files: [alice, bob, carol], crash }) => {
@@ -185,7 +177,7 @@ describe('a reader of a file', () => {
     );
   });
 
-  itLong('shares its work with another tab of its browser', async () => {
+  long(it)('shares its work with another tab of its browser', async () => {
     await simulateFiles(
       2,
       async ({ files: [alice, bob], volumes, open }) => {

@@ -6,16 +6,8 @@ import {
   openFiles,
   type AccessRequest,
 } from '../../../src/services/files/index.ts';
-import {
-  ALONE,
-  bytesOf,
-  codeOf,
-  isSame,
-  itLong,
-  PIECE_BYTES,
-  sample,
-  simulateFiles,
-} from './world.ts';
+import { long } from '../../support/scale.ts';
+import { ALONE, bytesOf, codeOf, isSame, PIECE_BYTES, sample, simulateFiles } from './world.ts';
 
 const NO_FILE = '0'.repeat(64);
 
@@ -127,7 +119,7 @@ describe('files', () => {
     );
   });
 
-  itLong(
+  long(it)(
     'are fetched only a little ahead of a slow reader, and no further after a cancel',
     async () => {
       await simulateFiles(
@@ -152,7 +144,7 @@ describe('files', () => {
     },
   );
 
-  itLong('share one pipe, also in their hundreds', async () => {
+  long(it)('share one pipe, also in their hundreds', async () => {
     await simulateFiles(2, async ({ files: [alice, bob] }) => {
       const contents = Array.from({ length: 200 }, (_, i) => sample(100, i));
       const added = await Promise.all(contents.map(bytes => alice!.add(bytes, { cache: true })));

@@ -9,18 +9,12 @@ import {
 } from '../../../src/services/files/index.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
-import { isLong } from '../../support/scale.ts';
 
 export { sample } from '../../../bench/files/sample.ts';
 export { PIECE_BYTES };
 
 /** Options with which no tab keeps another's files, so that every transfer is one that the test has asked for. */
 export const ALONE = { files: { space: 0, copies: 1 } };
-
-/** Declares a test that runs only with `--long`. */
-export function itLong(title: string, test: Mocha.AsyncFunc): void {
-  if (isLong) it(title, test);
-}
 
 export const JOIN = { network: 'files', role: 'member' } as const;
 

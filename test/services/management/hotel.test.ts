@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { measureHotel } from '../../../bench/management/framework/hotel.ts';
 import { measureWorkers } from '../../../bench/management/framework/workers.ts';
-import { isLong } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 
 describe('two loops that work against each other', () => {
   it('run to both limits in the hotel, unless the rules stop one or it sets the other’s goal', async () => {
@@ -13,7 +13,7 @@ describe('two loops that work against each other', () => {
     expect(byGoal.atGuest).to.be.within(22, 24);
   });
 
-  (isLong ? it : it.skip)('do the same as the loops workers and overload', async () => {
+  long(it)('do the same as the loops workers and overload', async () => {
     const { withoutRules, withRules, byGoal } = await measureWorkers();
     expect(withoutRules).to.include({ workersMax: 8, shareMin: 0.125 });
     expect(withRules.stepsToSuspension).to.be.within(1, 5);

@@ -5,7 +5,7 @@ import type { Manager } from '../../../src/services/management/index.ts';
 import { Ledger } from '../../../src/services/management/ring/ledger.ts';
 import { HANDLERS } from '../../../src/services/management/ring/messages.ts';
 import { objects } from '../../../src/services/objects/index.ts';
-import { isLong } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { decisionsOf, Knob, statusOf } from './knob.ts';
 
 function onRing(
@@ -77,7 +77,7 @@ describe('a ring loop', () => {
     }),
   );
 
-  (isLong ? it : it.skip)(
+  long(it)(
     'stays suspended when its host closes its manager',
     onRing(3, async ({ simulation, managers, host, others }) => {
       const knob = new Knob(({ setting }) => 20 + setting);
@@ -258,7 +258,7 @@ describe('rule 5, poor data', () => {
     );
   }
 
-  (isLong ? it : it.skip)(
+  long(it)(
     'lets a tab loop act in a tab that is cut off, and no ring loop',
     onRing(5, async ({ simulation, host }) => {
       const [local, global] = [new Knob(), new Knob()];

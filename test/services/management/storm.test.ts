@@ -9,7 +9,7 @@ import {
   ReplicaWatch,
   Simulation,
 } from '../../../src/simulation/index.ts';
-import { isLong, seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 
 const TAB_COUNT = 5;
 const STORM_MS = 10_000;
@@ -57,7 +57,7 @@ function count(
  * Goal: hosts that overlap never decide twice on the same state, and management recovers by itself. Method: five tabs
  * run a counting loop and a query under all faults; each number must belong to one action.
  */
-(isLong ? describe : describe.skip)('management in a storm', () => {
+long(describe)('management in a storm', () => {
   let replacedCount = 0;
   after(() => void expect(replacedCount, 'runs in which the host was replaced').to.be.above(0));
 

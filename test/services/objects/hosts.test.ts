@@ -7,7 +7,7 @@ import {
   type Space,
 } from '../../../src/services/objects/index.ts';
 import { PLACES } from '../../../src/services/objects/rows.ts';
-import { isLong } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { CALLING, Counter, HOSTING, Log } from './classes.ts';
 import { codeOf, countCommits, failureOf, inWorld, REPLICATED } from './world.ts';
 
@@ -148,7 +148,7 @@ describe('hosts', () => {
     }),
   );
 
-  (isLong ? it : it.skip)(
+  long(it)(
     'keep the replies of the last 2,000 ids',
     inWorld([HOSTING], async ([space], world) => {
       const add = (i: number): Promise<number> => space.with(A, { id: `id ${i}` }).add(1);

@@ -3,17 +3,8 @@ import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { queue, type Message, type Queue } from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
-import {
-  append,
-  codeOf,
-  consuming,
-  drained,
-  forever,
-  itLong,
-  range,
-  until,
-  withTabs,
-} from './world.ts';
+import { long } from '../../support/scale.ts';
+import { append, codeOf, consuming, drained, forever, range, until, withTabs } from './world.ts';
 
 /** What both kinds of consumer must do alike. */
 for (const kind of ['work', 'transact'] as const) {
@@ -100,7 +91,7 @@ for (const kind of ['work', 'transact'] as const) {
         ]);
       }));
 
-    itLong(
+    long(it)(
       'parks thousands of messages behind a failing one in few rows, and keeps their order',
       () =>
         withTabs(1, async ([ring], sim) => {

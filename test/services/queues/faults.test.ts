@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { queue, type Message } from '../../../src/services/queues/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
+import { long } from '../../support/scale.ts';
 import { untilWhole } from '../collections/simulated/world.ts';
 import {
   append,
@@ -9,7 +10,6 @@ import {
   consuming,
   drained,
   forever,
-  itLong,
   JOIN,
   range,
   until,
@@ -88,7 +88,7 @@ describe('queues among several tabs', () => {
       }));
   }
 
-  itLong('send messages without a key past a lane that has no majority', () =>
+  long(it)('send messages without a key past a lane that has no majority', () =>
     withTabs(
       6,
       async ([a, ...others], sim) => {

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import { queue, topic, type Message } from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
-import { codeOf, consuming, drained, itLong, range, until, withTabs } from './world.ts';
+import { long } from '../../support/scale.ts';
+import { codeOf, consuming, drained, range, until, withTabs } from './world.ts';
 
 const SMALL = { capacity: 65_536 } as const;
 const KIB = 'x'.repeat(1_000);
@@ -115,7 +116,7 @@ describe('sending to a queue', () => {
       expect(await drained(sim, jobs)).to.include({ done: 2 });
     }));
 
-  itLong('remembers the last 2,000 ids for ten minutes, and they take no capacity', () =>
+  long(it)('remembers the last 2,000 ids for ten minutes, and they take no capacity', () =>
     withTabs(1, async ([ring], sim) => {
       const jobs = queue(ring, 'jobs', SMALL);
       const rowCount = async () => (await ring.partition(partitionOf('jobs', 0)).size()).rows;
@@ -227,7 +228,7 @@ describe('sending to a queue', () => {
       }));
   }
 
-  itLong('counts a lane of 5,000 segments as full', () =>
+  long(it)('counts a lane of 5,000 segments as full', () =>
     withTabs(1, async ([ring]) => {
       const jobs = queue(ring, 'jobs');
       const row = { lineage: ring.lineage.id, messages: [{ body: 0, atMs: 0 }] };

@@ -2,14 +2,8 @@ import { expect } from 'chai';
 import type { Tabring, Transaction, Value } from '../../../src/index.ts';
 import type { Consumer, Queue, QueueStats } from '../../../src/services/queues/index.ts';
 import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
-import { isLong } from '../../support/scale.ts';
 
 export const JOIN = { network: 'queues', role: 'member' } as const;
-
-/** For a test of a large limit, which runs only with `--long`. */
-export function itLong(title: string, test: () => Promise<void>): void {
-  (isLong ? it : it.skip)(title, test);
-}
 
 export type Rings = readonly [Tabring, Tabring, Tabring, Tabring, ...Tabring[]];
 

@@ -63,8 +63,10 @@ export async function servedTests(files: readonly string[]): Promise<Middleware>
   const input = Object.fromEntries([...files, ...SOURCES].map(file => [file, resolve(ROOT, file)]));
   const folder = await buildForTests({
     plugins: [RUNNER_IMPORTS],
-    // In React's production build, StrictMode does nothing.
-    define: { 'process.env.NODE_ENV': '"development"' },
+    define: {
+      'process.env.NODE_ENV': '"development"', // In React's production build, StrictMode does nothing.
+      'process.env.TABRING_LONG': JSON.stringify(process.env['TABRING_LONG'] ?? ''),
+    },
     build: {
       sourcemap: true, // The runner finds the lines of a failure by it.
       rolldownOptions: {

@@ -6,10 +6,6 @@ export { ROOT };
 
 export type RunnerName = 'core' | 'page' | 'node';
 
-/** What is tested without any browser: protocols, and the simulator that runs them. */
-const CORE =
-  /^test\/(api\/pipes|apps|core|kit|services\/(collections\/offline|(?!collections)\w+)|simulation|system\/month)\//;
-
 /** Files that drive whole browsers, servers, commands or packages. `.ci/run` runs them after the others. */
 const SYSTEM = [
   /^test\/(system\/(tabs|application)|project\/(bench|build|mutation)|services\/collections\/simulated)\//,
@@ -22,11 +18,10 @@ export function isSystemTest(file: string): boolean {
   return SYSTEM.some(pattern => pattern.test(file));
 }
 
-/** Which of the runners a test file (path from the root, with `/`) belongs to. */
+/** The runner of a test file (path from the root, with `/`), by its name. */
 export function runnerOf(file: string): RunnerName {
-  const fromNode = /^test\/system\/(tabs|signaling)\//.test(file) || file.endsWith('.node.test.ts');
-  if (fromNode) return 'node';
-  return CORE.test(file) && !file.endsWith('.page.test.ts') ? 'core' : 'page';
+  if (file.endsWith('.page.test.ts')) return 'page';
+  return /\.node\.test\.ts$|^test\/system\/(tabs|signaling)\//.test(file) ? 'node' : 'core';
 }
 
 /** Test files of one runner whose path has any of the filters in it (all of them without filters). */

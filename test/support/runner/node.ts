@@ -59,7 +59,7 @@ async function runFiles(files: string[], concurrency: number): Promise<void> {
 
 function onPass(event: EventData.TestPass, test: string): void {
   const { name, skip, details } = event;
-  if (details.type === 'suite') return;
+  if (details.type === 'suite' && skip === undefined) return;
   if (isWholeFile(event)) {
     total.failed++;
     console.log(`FAIL ${fromRoot(name)}: the file has no test`);

@@ -80,12 +80,12 @@ describe('the core runner', () => {
 });
 
 describe('test files', () => {
-  it('that open tabs, start the server or say so run from Node, those of the core without a page', () => {
+  it('have the runner that their name or folder says', () => {
     expect(runnerOf('test/system/tabs/ring.test.ts')).to.equal('node');
     expect(runnerOf('test/system/signaling/server.test.ts')).to.equal('node');
     expect(runnerOf('test/project/build/build.node.test.ts')).to.equal('node');
     expect(runnerOf('test/core/ring/ring.sim.test.ts')).to.equal('core');
-    expect(runnerOf('test/elements/ring-view.test.ts')).to.equal('page');
+    expect(runnerOf('test/elements/ring-view.page.test.ts')).to.equal('page');
   });
 
   it('that drive whole browsers are system tests', () => {

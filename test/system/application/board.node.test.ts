@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { withLab, type TabBrowser } from '../tabs/harness.ts';
 import { InstalledBoard } from './installed-board.ts';
@@ -98,9 +98,8 @@ describe('a task board with React, StrictMode and Vite', () => {
       }
     }));
 
-  it(
+  long(it)(
     'has its cards after tabs are loaded again, duplicated and closed, the last one too',
-    ONLY_LONG,
     () =>
       withLab({}, async lab => {
         const browser = await lab.launch({ profile: true });
@@ -146,7 +145,7 @@ describe('a task board with React, StrictMode and Vite', () => {
       await second.untilShown({ 'To do': ['Pay the rent', 'Bake bread'] });
     }));
 
-  it('comes back from a backup in another browser that has it open, and stays', ONLY_LONG, () =>
+  long(it)('comes back from a backup in another browser that has it open, and stays', () =>
     withLab({}, async lab => {
       const old = await lab.launch({ profile: true });
       const before = await open(old, 'backup');

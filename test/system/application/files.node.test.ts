@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test';
 import { build } from 'vite';
 import { BLOCKS } from '../../project/documentation/pages.ts';
 import { DIST } from '../../support/runner/package.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
 import { inChromium, WITH_FIREFOX, withFirefox, type InTab } from '../tabs/served/world.ts';
 import { createProject } from './documentation/project.ts';
@@ -122,20 +122,20 @@ describe('files from the built package', () => {
   it('plays under a bundler, with the ready service worker', async () =>
     checkPlayer(await open('/player.html')));
 
-  it("plays with the application's own service worker", ONLY_LONG, async () =>
+  long(it)("plays with the application's own service worker", async () =>
     checkPlayer(await open('/own.html')),
   );
 
   it('shows a picture without a bundler', async () => checkPicture(await open('/plain.html')));
 
-  it('caches a response', ONLY_LONG, async () => {
+  long(it)('caches a response', async () => {
     const tab = await browser.openTab('/tiles.html');
     await tab.waitFor(() => document.querySelector('button')!.onclick !== null);
     await tab.page.getByRole('button', { name: 'Go' }).click();
     await tab.page.getByText('Brussels, 1 fetched').waitFor();
   });
 
-  it('works in Firefox, with a bundler and without one', WITH_FIREFOX, () =>
+  long(it)('works in Firefox, with a bundler and without one', WITH_FIREFOX, () =>
     withFirefox(async openTab => {
       await checkPlayer(await openTab(`${lab.url}player.html`));
       await checkPicture(await openTab(`${lab.url}plain.html`));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { KEY_COUNT, ONLY_LONG } from '../../support/scale.ts';
+import { KEY_COUNT, long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
 import { putAll, readAll } from './many-keys.ts';
 import { openRing, untilPerfect } from './rings.ts';
@@ -26,7 +26,7 @@ function dice(seed: number): () => number {
 }
 
 describe('tabs of one profile', () => {
-  it('lose nothing when eight of nine are closed or killed at random moments', ONLY_LONG, () =>
+  long(it)('lose nothing when eight of nine are closed or killed at random moments', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const tabs = await openRing(browser, 9);

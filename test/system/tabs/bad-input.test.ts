@@ -6,7 +6,7 @@ import { serveHttp, serveTcp, unusedUrl, type BadServer } from '../signaling/bad
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import { get, openRing, put, ringPath, untilPerfect } from './rings.ts';
 import type {} from './pages/stranger.ts';
-import { isLong, ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 
 /**
  * What a ring must bear from outside: addresses that are none, servers that are something else, a
@@ -109,7 +109,7 @@ describe('joining through a signaling address', () => {
       await Promise.all(NO_SERVERS.map(tryToJoin));
     }));
 
-  it('that is none does no harm to tabs of one browser that find each other', ONLY_LONG, () =>
+  long(it)('that is none does no harm to tabs of one browser that find each other', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       const tabs = await openRing(browser, 2);
@@ -199,50 +199,53 @@ async function fillDisk(tab: Tab, name = 'value'): Promise<{ keys: string[]; cod
 }
 
 describe('a full disk', () => {
-  for (const tabCount of isLong ? [1, 2] : [1]) {
-    it(`refuses a write with store-full, keeps all before it, and takes more once there is room (${tabCount} tabs)`, () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch({ profile: true });
-        const setQuota = await quotaOf(lab, browser);
-        await setQuota(QUOTA_BYTES);
-        const tabs = await openRing(browser, tabCount);
-        await untilPerfect(tabs);
-        // Each has its part: while owners are changing, a full disk would keep them from that.
-        for (const tab of tabs) {
-          await tab.waitFor(() => (window.ring?.snapshot().replicas.activeCells ?? 0) > 0);
-        }
-        await untilPerfect(tabs);
-        const { keys, code } = await fillDisk(tabs[0]!);
-        assert.ok(keys.length > 0, 'some fit');
-        // A tab that holds no replica of the key only knows that the others did not confirm.
-        const refused = tabCount === 1 ? /^store-full$/ : /^(store-full|outcome-unknown)$/;
-        assert.match(code, refused);
-        // After a refusal a store frees what it can, which may be room for another value.
-        await setQuota(QUOTA_BYTES / 2);
-        const more = await fillDisk(tabs.at(-1)!, 'another');
-        assert.match(more.code, refused);
-        keys.push(...more.keys);
-        // Every one that was confirmed, from every tab, while there is no room.
-        for (const tab of tabs) {
-          const found = await lengths(tab, keys);
-          assert.deepEqual(found, Array(keys.length).fill(VALUE_BYTES), tab.name);
-        }
-        const problems = await Promise.all(tabs.map(tab => tab.evaluate(() => window.problems)));
-        assert.ok(problems.flat().includes('store-full'), 'somebody is told of it');
+  for (const tabCount of [1, 2]) {
+    (tabCount === 1 ? it : long(it))(
+      `refuses a write with store-full, keeps all before it, and takes more once there is room (${tabCount} tabs)`,
+      () =>
+        withLab({}, async lab => {
+          const browser = await lab.launch({ profile: true });
+          const setQuota = await quotaOf(lab, browser);
+          await setQuota(QUOTA_BYTES);
+          const tabs = await openRing(browser, tabCount);
+          await untilPerfect(tabs);
+          // Each has its part: while owners are changing, a full disk would keep them from that.
+          for (const tab of tabs) {
+            await tab.waitFor(() => (window.ring?.snapshot().replicas.activeCells ?? 0) > 0);
+          }
+          await untilPerfect(tabs);
+          const { keys, code } = await fillDisk(tabs[0]!);
+          assert.ok(keys.length > 0, 'some fit');
+          // A tab that holds no replica of the key only knows that the others did not confirm.
+          const refused = tabCount === 1 ? /^store-full$/ : /^(store-full|outcome-unknown)$/;
+          assert.match(code, refused);
+          // After a refusal a store frees what it can, which may be room for another value.
+          await setQuota(QUOTA_BYTES / 2);
+          const more = await fillDisk(tabs.at(-1)!, 'another');
+          assert.match(more.code, refused);
+          keys.push(...more.keys);
+          // Every one that was confirmed, from every tab, while there is no room.
+          for (const tab of tabs) {
+            const found = await lengths(tab, keys);
+            assert.deepEqual(found, Array(keys.length).fill(VALUE_BYTES), tab.name);
+          }
+          const problems = await Promise.all(tabs.map(tab => tab.evaluate(() => window.problems)));
+          assert.ok(problems.flat().includes('store-full'), 'somebody is told of it');
 
-        await setQuota();
-        for (const tab of tabs) {
-          assert.equal(await putCode(tab, `after ${tab.name}`, VALUE_BYTES), 'done');
-        }
-        keys.push(...tabs.map(tab => `after ${tab.name}`));
-        await untilPerfect(tabs);
+          await setQuota();
+          for (const tab of tabs) {
+            assert.equal(await putCode(tab, `after ${tab.name}`, VALUE_BYTES), 'done');
+          }
+          keys.push(...tabs.map(tab => `after ${tab.name}`));
+          await untilPerfect(tabs);
 
-        // On disk, not only in memory.
-        await Promise.all(tabs.map(tab => tab.kill()));
-        const [again] = await openRing(browser, 1);
-        const found = await lengths(again!, keys);
-        assert.deepEqual(found, Array(keys.length).fill(VALUE_BYTES));
-      }));
+          // On disk, not only in memory.
+          await Promise.all(tabs.map(tab => tab.kill()));
+          const [again] = await openRing(browser, 1);
+          const found = await lengths(again!, keys);
+          assert.deepEqual(found, Array(keys.length).fill(VALUE_BYTES));
+        }),
+    );
   }
 
   it('that belongs to a new tab makes its joining end with store-full', () =>
@@ -347,36 +350,33 @@ describe('a stranger that opens a link to a tab of the ring', () => {
     ['without a name', { peer: '' }],
     ['in no run', { incarnation: -1 }],
   ];
-  it(
-    'and says hello as somebody who has no business there, or never, is hung up on',
-    ONLY_LONG,
-    () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch();
-        const tabs = await openRing(browser, 2);
-        await untilPerfect(tabs);
-        const stranger = await browser.openTab(STRANGER);
-        const mute = await stranger.evaluate(() => window.stranger.connect('test'));
-        for (const [name, changes] of strange) {
-          const link = await stranger.evaluate(() => window.stranger.connect('test'));
-          await stranger.evaluate(([one, other]) => window.stranger.hello(one, other), [
-            link,
-            changes,
-          ] as const);
-          await stranger.waitFor(one => window.stranger.look(one).end, {
-            arg: link,
-            what: `${name}: is hung up on`,
-            timeoutMs: 4_000, // Before it would be for saying nothing.
-          });
-          const { heard } = await stranger.evaluate(one => window.stranger.look(one), link);
-          assert.ok(heard.length <= 1, `${name}: hears nothing but a hello`);
-        }
-        await stranger.waitFor(one => window.stranger.look(one).end, { arg: mute });
-        await untilCounted(tabs, ['link.stranger'], 1 + strange.length);
-        await untilPerfect(tabs);
-        await put(tabs[0]!, 'greeting', 'hello');
-        assert.equal(await get(tabs[1]!, 'greeting'), 'hello');
-      }),
+  long(it)('and says hello as somebody who has no business there, or never, is hung up on', () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch();
+      const tabs = await openRing(browser, 2);
+      await untilPerfect(tabs);
+      const stranger = await browser.openTab(STRANGER);
+      const mute = await stranger.evaluate(() => window.stranger.connect('test'));
+      for (const [name, changes] of strange) {
+        const link = await stranger.evaluate(() => window.stranger.connect('test'));
+        await stranger.evaluate(([one, other]) => window.stranger.hello(one, other), [
+          link,
+          changes,
+        ] as const);
+        await stranger.waitFor(one => window.stranger.look(one).end, {
+          arg: link,
+          what: `${name}: is hung up on`,
+          timeoutMs: 4_000, // Before it would be for saying nothing.
+        });
+        const { heard } = await stranger.evaluate(one => window.stranger.look(one), link);
+        assert.ok(heard.length <= 1, `${name}: hears nothing but a hello`);
+      }
+      await stranger.waitFor(one => window.stranger.look(one).end, { arg: mute });
+      await untilCounted(tabs, ['link.stranger'], 1 + strange.length);
+      await untilPerfect(tabs);
+      await put(tabs[0]!, 'greeting', 'hello');
+      assert.equal(await get(tabs[1]!, 'greeting'), 'hello');
+    }),
   );
 
   it('and says hello as a tab of the ring is no danger to it', () =>

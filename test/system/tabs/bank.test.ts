@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { TabRing } from '../../../src/elements/index.ts';
-import { BANK, ONLY_LONG } from '../../support/scale.ts';
+import { BANK, long } from '../../support/scale.ts';
 import { BUSY_LINKS } from './demo-links.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 
@@ -145,7 +145,7 @@ describe('the bank', () => {
       assert.equal(tab.page.url(), address);
     }));
 
-  it('survives the button that ends a tab in the middle of a commit', ONLY_LONG, () =>
+  long(it)('survives the button that ends a tab in the middle of a commit', () =>
     withBank(async browser => {
       const network = 'bank-button-test';
       const tabs: Tab[] = [];

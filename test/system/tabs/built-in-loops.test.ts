@@ -6,7 +6,7 @@ import {
   runRealRejuvenation,
   setPolicy,
 } from '../../../bench/management/real-tabs.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab } from './harness.ts';
 
 const PAGE = '/test/system/tabs/pages/built-in-loops.html';
@@ -43,7 +43,7 @@ describe('the built-in loops in real tabs', () => {
       await stop();
     }));
 
-  it('roll a new version through the ring without a failed call', ONLY_LONG, () =>
+  long(it)('roll a new version through the ring without a failed call', () =>
     withLab({}, async lab => {
       const tabs = await openManaged(await lab.launch({ profile: true }), PAGE, 3);
       const { callCount, errors } = await runRealRejuvenation(tabs);

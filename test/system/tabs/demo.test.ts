@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import type { Locator } from 'playwright-core';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 
@@ -126,9 +126,8 @@ describe('the demo, without a server', () => {
       await untilSaid(first, 'Nothing is stored under “a colour”.');
     }));
 
-  it(
+  long(it)(
     'tells what all tabs hold together, which is which, and notices their end as soon as it is told to',
-    ONLY_LONG,
     () =>
       withLab({}, async lab => {
         const browser = await lab.launch();

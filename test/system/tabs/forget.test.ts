@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { releasedPage } from '../releases/page.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import { get, openRing, put, ringPath, untilJoined, untilPerfect, withServer } from './rings.ts';
@@ -120,7 +120,7 @@ describe('Tabring.forget', () => {
       await frozen!.waitFor(() => window.ring?.status === 'left');
     }));
 
-  it('takes the store from a tab of a release without forget', ONLY_LONG, () =>
+  long(it)('takes the store from a tab of a release without forget', () =>
     withLab({ pages: { '/old.html': releasedPage('9cdab27') } }, async lab => {
       const browser = await lab.launch();
       const old = await browser.openTab('/old.html');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import type { BrowserContext } from 'playwright-core';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import { put, untilJoined, untilPerfect, withServer } from './rings.ts';
@@ -151,9 +151,8 @@ async function serverSwitch(lab: Lab, context: BrowserContext): Promise<{ isCut:
 }
 
 describe('two networks of one name', () => {
-  it(
+  long(it)(
     'that two browsers founded without a server become one when both are opened with one',
-    ONLY_LONG,
     () =>
       withLab({ signaling: true }, async lab => {
         const browser = await lab.launch();
@@ -177,7 +176,7 @@ describe('two networks of one name', () => {
       }),
   );
 
-  it('become one when the server that forgot the first of them hears of it again', ONLY_LONG, () =>
+  long(it)('become one when the server that forgot the first of them hears of it again', () =>
     withLab({ signaling: true }, async lab => {
       const browser = await lab.launch();
       const [here, there] = [await browser.newContext(), await browser.newContext()];

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { isAlive } from '../../../scripts/lab/processes.ts';
 import { withLab } from './harness.ts';
 import { newProfile } from '../../../scripts/lab/browser.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 
 const PAGE = '/test/system/tabs/pages/plain.html';
 
@@ -62,32 +62,29 @@ async function failure(promise: Promise<unknown>): Promise<Error> {
 }
 
 describe('tabs', () => {
-  it(
-    'each have a process, whose end releases their locks and tells the page nothing',
-    ONLY_LONG,
-    () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch();
-        const [first, ...others] = await browser.openTabs(4, PAGE);
-        await first!.evaluate(holdLock, 'mine');
-        const before = await browser.rendererPids();
-        await others[0]!.waitFor(isHeld, { arg: 'mine' });
+  long(it)('each have a process, whose end releases their locks and tells the page nothing', () =>
+    withLab({}, async lab => {
+      const browser = await lab.launch();
+      const [first, ...others] = await browser.openTabs(4, PAGE);
+      await first!.evaluate(holdLock, 'mine');
+      const before = await browser.rendererPids();
+      await others[0]!.waitFor(isHeld, { arg: 'mine' });
 
-        await first!.kill();
+      await first!.kill();
 
-        await others[0]!.waitFor(
-          async (name: string) => {
-            const { held = [] } = await navigator.locks.query();
-            return held.every(lock => lock.name !== name);
-          },
-          { arg: 'mine', timeoutMs: 2_000 },
-        );
-        expect(before.filter(pid => !isAlive(pid))).to.have.lengthOf(1);
-        for (const tab of others) {
-          expect(tab.hasCrashed, tab.name).to.equal(false);
-          expect(await tab.evaluate(() => localStorage.getItem('pagehide'))).to.equal(null);
-        }
-      }),
+      await others[0]!.waitFor(
+        async (name: string) => {
+          const { held = [] } = await navigator.locks.query();
+          return held.every(lock => lock.name !== name);
+        },
+        { arg: 'mine', timeoutMs: 2_000 },
+      );
+      expect(before.filter(pid => !isAlive(pid))).to.have.lengthOf(1);
+      for (const tab of others) {
+        expect(tab.hasCrashed, tab.name).to.equal(false);
+        expect(await tab.evaluate(() => localStorage.getItem('pagehide'))).to.equal(null);
+      }
+    }),
   );
 
   it('hear pagehide when they are closed as a user closes them', () =>
@@ -99,7 +96,7 @@ describe('tabs', () => {
       await second!.waitFor(() => localStorage.getItem('pagehide') === 'mine');
     }));
 
-  it('share locks and storage with tabs of their context only', ONLY_LONG, () =>
+  long(it)('share locks and storage with tabs of their context only', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       const [first, second] = await browser.openTabs(2, PAGE);
@@ -148,7 +145,7 @@ describe('tabs', () => {
 });
 
 describe('a browser', () => {
-  it('that is killed leaves what it had stored in its profile folder', ONLY_LONG, () =>
+  long(it)('that is killed leaves what it had stored in its profile folder', () =>
     withLab({}, async lab => {
       const profile = newProfile();
       const browser = await lab.launch({ profile });
@@ -166,7 +163,7 @@ describe('a browser', () => {
 });
 
 describe('a lab', () => {
-  it('ends and restarts the signaling server at the same address', ONLY_LONG, () =>
+  long(it)('ends and restarts the signaling server at the same address', () =>
     withLab({ signaling: true }, async lab => {
       const { pid, url } = lab.signaling;
       await lab.stopSignaling();
@@ -216,7 +213,7 @@ describe('a lab', () => {
     expect(error.message).to.match(/errors in pages:\n.*nobody cares/s);
   });
 
-  it('leaves no process behind when the test fails', ONLY_LONG, async () => {
+  long(it)('leaves no process behind when the test fails', async () => {
     const pids: number[] = [];
     await failure(
       withLab({ signaling: true }, async lab => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 import { get, openRing, put, ringPath, untilJoined, untilPerfect, withServer } from './rings.ts';
 
@@ -149,7 +149,7 @@ describe('a tab that is frozen', () => {
       for (const tab of others) assert.equal(await get(tab, 'greeting'), 'newer');
     }));
 
-  it('lets go of its store, and takes another one if somebody has it now', ONLY_LONG, () =>
+  long(it)('lets go of its store, and takes another one if somebody has it now', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ lifecycle: true });
       const tabs = await openRing(browser, 2);
@@ -174,7 +174,7 @@ describe('a tab that is frozen', () => {
     }),
   );
 
-  it('answers calls that were made before when it is back', ONLY_LONG, () =>
+  long(it)('answers calls that were made before when it is back', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ lifecycle: true });
       const tabs = await openRing(browser, 2);
@@ -307,9 +307,8 @@ describe('a tab that goes to another page', () => {
       assert.equal(await get(gone!, 'greeting'), 'new');
     }));
 
-  it(
+  long(it)(
     'and back serves what it holds without its signaling server, and is found when that is back',
-    ONLY_LONG,
     () =>
       withLab({ signaling: true }, async lab => {
         const browser = await lab.launch({ lifecycle: true });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { isLong } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
 import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
 
@@ -25,50 +25,53 @@ async function pressContinue(tab: Tab): Promise<void> {
 }
 
 describe('who is left when the others vanish without a word', () => {
-  for (const store of isLong ? ['indexeddb', 'memory'] : ['indexeddb']) {
+  for (const store of ['indexeddb', 'memory']) {
     const isByButton = store === 'indexeddb';
-    it(`continues by ${isByButton ? 'the button' : 'itself'}, and is reunited (${store})`, () =>
-      withLab({ signaling: true }, async lab => {
-        const options = {
-          ...withServer(lab),
-          store,
-          ...(!isByButton && { continueAfterMs: '2000' }),
-        };
-        const [here, there] = [
-          await lab.launch({ profile: true }),
-          await lab.launch({ profile: true }),
-        ];
-        // The founder vanishes: it could have continued by itself.
-        const [other] = (await openRing(there, 1, { ...withServer(lab), label: 'Ann' })) as [Tab];
-        const [one] = (await openRing(here, 1, options)) as [Tab];
-        await untilPerfect([one, other]);
-        // Each has its half of the replicas.
-        for (const tab of [one, other]) {
-          await tab.waitFor(() => {
-            const { activeCells, learningCells } = window.ring!.snapshot().replicas;
-            return activeCells === 2_048 && learningCells === 0;
+    (isByButton ? it : long(it))(
+      `continues by ${isByButton ? 'the button' : 'itself'}, and is reunited (${store})`,
+      () =>
+        withLab({ signaling: true }, async lab => {
+          const options = {
+            ...withServer(lab),
+            store,
+            ...(!isByButton && { continueAfterMs: '2000' }),
+          };
+          const [here, there] = [
+            await lab.launch({ profile: true }),
+            await lab.launch({ profile: true }),
+          ];
+          // The founder vanishes: it could have continued by itself.
+          const [other] = (await openRing(there, 1, { ...withServer(lab), label: 'Ann' })) as [Tab];
+          const [one] = (await openRing(here, 1, options)) as [Tab];
+          await untilPerfect([one, other]);
+          // Each has its half of the replicas.
+          for (const tab of [one, other]) {
+            await tab.waitFor(() => {
+              const { activeCells, learningCells } = window.ring!.snapshot().replicas;
+              return activeCells === 2_048 && learningCells === 0;
+            });
+          }
+          await put(one, 'shared', 'before');
+          await put(other, 'kept', 'always');
+          await there.kill();
+          if (isByButton) await pressContinue(one);
+          await one.waitFor(() => window.problems.includes('no-majority'), {
+            what: 'it goes on',
+            timeoutMs: PATIENCE_MS,
           });
-        }
-        await put(one, 'shared', 'before');
-        await put(other, 'kept', 'always');
-        await there.kill();
-        if (isByButton) await pressContinue(one);
-        await one.waitFor(() => window.problems.includes('no-majority'), {
-          what: 'it goes on',
-          timeoutMs: PATIENCE_MS,
-        });
-        assert.equal(await get(one, 'shared'), 'before');
-        await put(one, 'shared', 'alone');
-        await put(one, 'new', 'alone');
-        const again = await lab.launch({ profile: there.profile! });
-        const [back] = (await openRing(again, 1, withServer(lab))) as [Tab];
-        await reads(back, 'new', 'alone');
-        for (const tab of [one, back]) {
-          await reads(tab, 'shared', 'alone');
-          await reads(tab, 'kept', 'always');
-        }
-        await put(back, 'shared', 'together');
-        await reads(one, 'shared', 'together');
-      }));
+          assert.equal(await get(one, 'shared'), 'before');
+          await put(one, 'shared', 'alone');
+          await put(one, 'new', 'alone');
+          const again = await lab.launch({ profile: there.profile! });
+          const [back] = (await openRing(again, 1, withServer(lab))) as [Tab];
+          await reads(back, 'new', 'alone');
+          for (const tab of [one, back]) {
+            await reads(tab, 'shared', 'alone');
+            await reads(tab, 'kept', 'always');
+          }
+          await put(back, 'shared', 'together');
+          await reads(one, 'shared', 'together');
+        }),
+    );
   }
 });

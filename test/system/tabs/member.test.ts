@@ -13,7 +13,7 @@ import { findChromium, ONLY_THIS_MACHINE } from '../../../scripts/chromium.ts';
 import { startSignaling } from '../../../signaling/server.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
 import { untilTrue, within } from '../../../scripts/lab/processes.ts';
 import type {} from './pages/keeping.ts';
@@ -179,48 +179,41 @@ describe('tabring-member', () => {
   });
   after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 200 }));
 
-  it(
-    'with --leave-ms, hands its data to a member only, and then founds no network',
-    ONLY_LONG,
-    () =>
-      withLab(SIGNALING, async lab => {
-        const { url } = lab.signaling;
-        const args = command('--signaling', url, '--tabs', '2', '--leave-ms', '30000');
-        const first = await withMember(
-          args,
-          { cwd: folder, signal: 'SIGINT' },
-          async ({ said }) => {
-            await said(/^tab 1: is on the ring, with others/);
-            await said(/^tab 2: is on the ring, with others/);
-            const guest = await visit(lab, url, 'guest');
-            await Promise.all(KEYS.map(key => put(guest, key, key)));
-          },
-        );
-        assert.match(first, /no other member is present/);
-        await lab.browsers[0]!.tabs[0]!.close();
+  long(it)('with --leave-ms, hands its data to a member only, and then founds no network', () =>
+    withLab(SIGNALING, async lab => {
+      const { url } = lab.signaling;
+      const args = command('--signaling', url, '--tabs', '2', '--leave-ms', '30000');
+      const first = await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
+        await said(/^tab 1: is on the ring, with others/);
+        await said(/^tab 2: is on the ring, with others/);
+        const guest = await visit(lab, url, 'guest');
+        await Promise.all(KEYS.map(key => put(guest, key, key)));
+      });
+      assert.match(first, /no other member is present/);
+      await lab.browsers[0]!.tabs[0]!.close();
 
-        let person!: Tab;
-        const second = await withMember(
-          args,
-          { cwd: folder, signal: 'SIGTERM' },
-          async ({ said }) => {
-            await said(/^tab 1: is on the ring/);
-            await said(/^tab 2: is on the ring/);
-            person = await visit(lab, url, 'member');
-            await assertKeys(person);
-            await person.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
-          },
-        );
-        assert.match(second, /the tabs have left/);
-        await assertKeys(person);
-        await put(person, 'afterwards', 'written alone');
+      let person!: Tab;
+      const second = await withMember(
+        args,
+        { cwd: folder, signal: 'SIGTERM' },
+        async ({ said }) => {
+          await said(/^tab 1: is on the ring/);
+          await said(/^tab 2: is on the ring/);
+          person = await visit(lab, url, 'member');
+          await assertKeys(person);
+          await person.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
+        },
+      );
+      assert.match(second, /the tabs have left/);
+      await assertKeys(person);
+      await put(person, 'afterwards', 'written alone');
 
-        await person.close();
-        const third = await withMember(args, { cwd: folder, signal: 'SIGTERM' }, ({ said }) =>
-          said(/^tab \d: waits for a member/, 2),
-        );
-        assert.doesNotMatch(third, /is on the ring/);
-      }),
+      await person.close();
+      const third = await withMember(args, { cwd: folder, signal: 'SIGTERM' }, ({ said }) =>
+        said(/^tab \d: waits for a member/, 2),
+      );
+      assert.doesNotMatch(third, /is on the ring/);
+    }),
   );
 
   it('keeps its data over a restart of both servers, while a new device waits', () =>
@@ -324,7 +317,7 @@ describe('tabring-member', () => {
       );
     }));
 
-  it('keeps a file with --space, after its adder has gone and after a restart', ONLY_LONG, () =>
+  long(it)('keeps a file with --space, after its adder has gone and after a restart', () =>
     withLab(SIGNALING, async lab => {
       const { url } = lab.signaling;
       const args = command('--signaling', url, '--space', '50G', '--data', 'files');
@@ -344,37 +337,33 @@ describe('tabring-member', () => {
     }),
   );
 
-  it(
-    'makes the join of an unchanged page its peer, whatever dialogs the page opens',
-    ONLY_LONG,
-    () => {
-      const page = `<script type="module">
+  long(it)('makes the join of an unchanged page its peer, whatever dialogs the page opens', () => {
+    const page = `<script type="module">
       import { Tabring } from '/tabring-elements.js';
       alert('Welcome');
       const ring = await Tabring.join({ network: 'test', role: 'guest', store: 'memory' });
       ring.setRole('guest');
       console.log(ring.role, ring.snapshot().store.kind);</script>`;
-      return withLab({ ...SIGNALING, folder: DIST, pages: { '/app': page } }, async lab => {
-        const args = command(
-          '--signaling',
-          lab.signaling.url,
-          '--page',
-          `${lab.url}app`,
-          '--data',
-          'c',
-        );
-        await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
-          assert.deepEqual(await said(/console/), ['tab 1: console.log: always-on indexeddb']);
-          const again = spawnSync(process.execPath, args, {
-            cwd: folder,
-            encoding: 'utf8',
-            timeout: START_MS,
-          });
-          assert.match(again.stderr, /is in use by another member/);
+    return withLab({ ...SIGNALING, folder: DIST, pages: { '/app': page } }, async lab => {
+      const args = command(
+        '--signaling',
+        lab.signaling.url,
+        '--page',
+        `${lab.url}app`,
+        '--data',
+        'c',
+      );
+      await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
+        assert.deepEqual(await said(/console/), ['tab 1: console.log: always-on indexeddb']);
+        const again = spawnSync(process.execPath, args, {
+          cwd: folder,
+          encoding: 'utf8',
+          timeout: START_MS,
         });
+        assert.match(again.stderr, /is in use by another member/);
       });
-    },
-  );
+    });
+  });
 
   it('opens a crashed tab again, and starts an ended browser again', () =>
     withLab(SIGNALING, async lab => {
@@ -405,7 +394,7 @@ describe('tabring-member', () => {
       }
     }));
 
-  it('runs from the sources as `npm run member`', ONLY_LONG, async () => {
+  long(it)('runs from the sources as `npm run member`', async () => {
     const args = ['--network', 'test', '--serve-signaling', '0', '--data', join(folder, 'd')];
     const fromClone = ['--import', 'tsx', 'scripts/member.ts', ...args];
     await withMember(fromClone, { cwd: ROOT, signal: 'SIGINT' }, ({ said }) =>

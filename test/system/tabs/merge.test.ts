@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { withLab, type Tab } from './harness.ts';
 import { get, put, untilCells, untilJoined, untilPerfect, untilRing } from './rings.ts';
 import type {} from './pages/cut.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 
 declare global {
   interface Window {
@@ -143,7 +143,7 @@ describe('two groups of real tabs that are cut off from each other', () => {
       for (const tab of tabs) assert.equal(await get(tab, 'after'), 'the cut');
     }));
 
-  it('stay apart if they are to, until one of them is asked to merge', ONLY_LONG, () =>
+  long(it)('stay apart if they are to, until one of them is asked to merge', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       const tabs = await browser.openTabs(

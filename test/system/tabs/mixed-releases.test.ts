@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { releasedPage } from '../releases/page.ts';
-import { isLong, MIXED, ONLY_LONG } from '../../support/scale.ts';
+import { long, MIXED } from '../../support/scale.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/ring.ts';
 import { get, put, ringPath, untilCells, untilJoined, untilPerfect, withServer } from './rings.ts';
@@ -80,40 +80,41 @@ async function assertNothingLost(one: Tab, other: Tab): Promise<void> {
 }
 
 describe('tabs of an earlier release and of today’s', () => {
-  for (const release of isLong
-    ? (['849a641', '9cdab27', 'protocol-2'] as const)
-    : (['9cdab27'] as const)) {
-    it(`are one ring while both come and go, and nothing is lost with the old ones (${release})`, () =>
-      withLab({ pages: { [FIRST]: releasedPage(release) } }, async lab => {
-        const browser: TabBrowser = await lab.launch({ profile: true });
-        let openedCount = 0;
-        const open = async (kind: string): Promise<Tab> => {
-          const tab = await browser.openTab(kind);
-          await untilJoined(tab);
-          await work(tab, `tab ${openedCount++}`);
-          return tab;
-        };
-        const tabs: { kind: string; tab: Tab }[] = [];
-        for (let i = 0; i < MIXED.tabCount; i++) {
-          for (const kind of KINDS) tabs.push({ kind, tab: await open(kind) });
-        }
-        await untilPerfect(tabs.map(({ tab }) => tab));
-        const endMs = performance.now() + MIXED.busyMs;
-        for (let i = 0; performance.now() < endMs; i++) {
-          await wait(CHANGE_MS);
-          const { kind, tab } = tabs.shift()!; // The kinds take turns, and so do the ends.
-          await (i % 4 < 2 ? tab.close() : tab.kill());
-          tabs.push({ kind, tab: await open(kind) });
-        }
-        const left = tabs.filter(({ kind }) => kind !== FIRST).map(({ tab }) => tab);
-        await stopWork(
-          left[0]!,
-          tabs.map((_, i) => `tab ${openedCount - 1 - i}`),
-        );
-        for (const { kind, tab } of tabs) if (kind === FIRST) await tab.close();
-        await untilPerfect(left);
-        await assertNothingLost(left[0]!, left[1]!);
-      }));
+  for (const release of ['849a641', '9cdab27', 'protocol-2'] as const) {
+    (release === '9cdab27' ? it : long(it))(
+      `are one ring while both come and go, and nothing is lost with the old ones (${release})`,
+      () =>
+        withLab({ pages: { [FIRST]: releasedPage(release) } }, async lab => {
+          const browser: TabBrowser = await lab.launch({ profile: true });
+          let openedCount = 0;
+          const open = async (kind: string): Promise<Tab> => {
+            const tab = await browser.openTab(kind);
+            await untilJoined(tab);
+            await work(tab, `tab ${openedCount++}`);
+            return tab;
+          };
+          const tabs: { kind: string; tab: Tab }[] = [];
+          for (let i = 0; i < MIXED.tabCount; i++) {
+            for (const kind of KINDS) tabs.push({ kind, tab: await open(kind) });
+          }
+          await untilPerfect(tabs.map(({ tab }) => tab));
+          const endMs = performance.now() + MIXED.busyMs;
+          for (let i = 0; performance.now() < endMs; i++) {
+            await wait(CHANGE_MS);
+            const { kind, tab } = tabs.shift()!; // The kinds take turns, and so do the ends.
+            await (i % 4 < 2 ? tab.close() : tab.kill());
+            tabs.push({ kind, tab: await open(kind) });
+          }
+          const left = tabs.filter(({ kind }) => kind !== FIRST).map(({ tab }) => tab);
+          await stopWork(
+            left[0]!,
+            tabs.map((_, i) => `tab ${openedCount - 1 - i}`),
+          );
+          for (const { kind, tab } of tabs) if (kind === FIRST) await tab.close();
+          await untilPerfect(left);
+          await assertNothingLost(left[0]!, left[1]!);
+        }),
+    );
   }
 
   it('move replicas from tabs of 849a641 to new ones and back, while all of them write', () =>
@@ -208,39 +209,36 @@ describe('tabs of an earlier release and of today’s', () => {
       assert.deepEqual(found, { sum: 0, counts: written.map(is => (is ? 50 : 0)) });
     }));
 
-  it(
-    'do not fight for cells across browsers, and go on when the old browser is killed',
-    ONLY_LONG,
-    () =>
-      withLab({ signaling: true, pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
-        const query = new URLSearchParams(withServer(lab));
-        const tabs: Tab[] = [];
-        for (const path of [
-          ringPath(withServer(lab)),
-          `${FIRST}?${query}`,
-          ...Array<string>(2).fill(ringPath({ ...withServer(lab), role: 'member' })),
-        ]) {
-          const browser = await lab.launch();
-          tabs.push(await browser.openTab(path));
-          await untilJoined(tabs.at(-1)!);
-        }
-        await untilPerfect(tabs);
-        const [founder, old] = tabs as [Tab, Tab];
-        for (const tab of tabs) await untilCells(tab, 1_024);
-        await put(old, 'greeting', 'from the old tab');
-        const oldId = await old.evaluate(() => String(window.ring!.id));
-        await old.kill();
-        await put(founder, 'reply', 'from a new tab');
-        const rest = tabs.filter(tab => tab !== old);
-        // Which of the three gets the spare cells depends on the cells that the old tab had taken.
-        await founder.waitFor(
-          async id => {
-            const replicas = await window.ring!.replicas('greeting', { timeoutMs: 1_000 });
-            return replicas.every(({ owner, state }) => state === 'active' && owner?.peer !== id);
-          },
-          { arg: oldId, what: 'the old tab is replaced', timeoutMs: 30_000 },
-        );
-        assert.equal(await get(rest[2]!, 'greeting'), 'from the old tab');
-      }),
+  long(it)('do not fight for cells across browsers, and go on when the old browser is killed', () =>
+    withLab({ signaling: true, pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
+      const query = new URLSearchParams(withServer(lab));
+      const tabs: Tab[] = [];
+      for (const path of [
+        ringPath(withServer(lab)),
+        `${FIRST}?${query}`,
+        ...Array<string>(2).fill(ringPath({ ...withServer(lab), role: 'member' })),
+      ]) {
+        const browser = await lab.launch();
+        tabs.push(await browser.openTab(path));
+        await untilJoined(tabs.at(-1)!);
+      }
+      await untilPerfect(tabs);
+      const [founder, old] = tabs as [Tab, Tab];
+      for (const tab of tabs) await untilCells(tab, 1_024);
+      await put(old, 'greeting', 'from the old tab');
+      const oldId = await old.evaluate(() => String(window.ring!.id));
+      await old.kill();
+      await put(founder, 'reply', 'from a new tab');
+      const rest = tabs.filter(tab => tab !== old);
+      // Which of the three gets the spare cells depends on the cells that the old tab had taken.
+      await founder.waitFor(
+        async id => {
+          const replicas = await window.ring!.replicas('greeting', { timeoutMs: 1_000 });
+          return replicas.every(({ owner, state }) => state === 'active' && owner?.peer !== id);
+        },
+        { arg: oldId, what: 'the old tab is replaced', timeoutMs: 30_000 },
+      );
+      assert.equal(await get(rest[2]!, 'greeting'), 'from the old tab');
+    }),
   );
 });

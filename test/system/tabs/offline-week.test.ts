@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { assertAccessible } from './accessible.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/offline.ts';
@@ -145,10 +145,10 @@ async function week(lab: Lab, { hasAlwaysOn }: { readonly hasAlwaysOn: boolean }
 }
 
 describe('a household that is seldom online together', () => {
-  it('gets through a week with an always-on peer', ONLY_LONG, () =>
+  long(it)('gets through a week with an always-on peer', () =>
     withLab(SIGNALING, lab => week(lab, { hasAlwaysOn: true })),
   );
-  it('gets through a week without one', ONLY_LONG, () =>
+  long(it)('gets through a week without one', () =>
     withLab(SIGNALING, lab => week(lab, { hasAlwaysOn: false })),
   );
 });
@@ -202,7 +202,7 @@ describe('a browser without a server or a peer', () => {
 });
 
 describe('the demos without a server or a peer', () => {
-  it('open, take edits, show them as waiting, and tell what was rejected', ONLY_LONG, () =>
+  long(it)('open, take edits, show them as waiting, and tell what was rejected', () =>
     withLab(SIGNALING, async lab => {
       const browser = await lab.launch();
       const query = new URLSearchParams({ network: 'demos', signaling: lab.signaling.url });

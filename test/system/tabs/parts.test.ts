@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import type { BrowserContext, Route } from 'playwright-core';
 import { withLab } from './harness.ts';
 import { get, openRing, put, ringPath, untilPerfect, withServer } from './rings.ts';
@@ -40,7 +40,7 @@ describe('parts of the library that are loaded while a page joins', () => {
       }));
   }
 
-  it('may come late, one after the other', ONLY_LONG, () =>
+  long(it)('may come late, one after the other', () =>
     withLab({ signaling: true }, async lab => {
       const browser = await lab.launch();
       const counts = await Promise.all(

@@ -4,7 +4,7 @@ import { untilTrue } from '../../../scripts/lab/processes.ts';
 import type { PeerId, Pipe } from '../../../src/index.ts';
 import { findFirefox } from '../../support/firefox.ts';
 import { releasedPage } from '../releases/page.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { Firefox } from './firefox-browser.ts';
 import { withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
@@ -173,8 +173,8 @@ describe('pipes between real tabs', () => {
     }));
 
   const executable = findFirefox();
-  const skip = ONLY_LONG.skip || (!executable && 'Firefox is not installed (see FIREFOX_PATH)');
-  it('connect Firefox and Chromium, and two tabs of Firefox', { skip }, () =>
+  const skip = !executable && 'Firefox is not installed (see FIREFOX_PATH)';
+  long(it)('connect Firefox and Chromium, and two tabs of Firefox', { skip }, () =>
     withLab({ signaling: true }, async lab => {
       const [chromium] = (await openRing(await lab.launch(), 1, withServer(lab))) as [Tab];
       const firefox = await Firefox.launch(executable!);

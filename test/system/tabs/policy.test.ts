@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { ROOT } from '../../support/runner/files.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
 
 const PAGE = `<!doctype html><title>policy</title>
@@ -70,14 +70,10 @@ describe('under a strict content security policy', () => {
     assert.deepEqual(await violationsUnder(documentedPolicy()), []);
   });
 
-  it(
-    'only the workers are refused without worker-src, and with trusted types',
-    ONLY_LONG,
-    async () => {
-      const policy = documentedPolicy().replace('worker-src blob: data:', "worker-src 'none'");
-      assert.deepEqual(await violationsUnder(policy), ['worker-src']);
-      const typed = `${documentedPolicy()}; require-trusted-types-for 'script'; trusted-types lit-html`;
-      assert.deepEqual(await violationsUnder(typed), ['require-trusted-types-for']);
-    },
-  );
+  long(it)('only the workers are refused without worker-src, and with trusted types', async () => {
+    const policy = documentedPolicy().replace('worker-src blob: data:', "worker-src 'none'");
+    assert.deepEqual(await violationsUnder(policy), ['worker-src']);
+    const typed = `${documentedPolicy()}; require-trusted-types-for 'script'; trusted-types lit-html`;
+    assert.deepEqual(await violationsUnder(typed), ['require-trusted-types-for']);
+  });
 });

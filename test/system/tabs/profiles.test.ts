@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { KEY_COUNT, ONLY_LONG } from '../../support/scale.ts';
+import { KEY_COUNT, long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
 import { putAll, readAll } from './many-keys.ts';
 import { openRing, untilPerfect, withServer } from './rings.ts';
@@ -12,9 +12,8 @@ import { openRing, untilPerfect, withServer } from './rings.ts';
 const PATIENCE_MS = 30_000;
 
 describe('tabs of two profiles', () => {
-  it(
+  long(it)(
     'lose nothing when one of four is killed in each, nor when all are, and one of each comes back',
-    ONLY_LONG,
     () =>
       withLab({ signaling: true }, async lab => {
         // A profile is a browser of its own: what a context keeps is gone with its last tab.

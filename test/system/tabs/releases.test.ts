@@ -6,7 +6,7 @@ import { withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import type {} from './pages/stranger.ts';
 import { get, openRing, put, ringPath, untilJoined, untilPerfect } from './rings.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 
 const OLD = '/protocol-1.html';
 const FIRST = '/protocol-2.html';
@@ -57,7 +57,7 @@ describe('a tab that is opened while one of release d4d89f7 is open', () => {
       for (const key of keys) assert.equal(await get(tab, key), `of ${key}`);
     }));
 
-  it('gives up in time, with a code of its own', ONLY_LONG, () =>
+  long(it)('gives up in time, with a code of its own', () =>
     withLab({ pages: PAGES }, async lab => {
       const browser = await lab.launch({ profile: true });
       await untilJoined(await browser.openTab(OLD));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG, TAB_COUNT } from '../../support/scale.ts';
+import { long, TAB_COUNT } from '../../support/scale.ts';
 import { withLab } from './harness.ts';
 import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
 
@@ -41,9 +41,8 @@ describe('a ring of real tabs', () => {
       for (const tab of [...here, ...there]) assert.equal(await get(tab, 'greeting'), 'hello');
     }));
 
-  it(
+  long(it)(
     'has nine tabs, heals when some are killed without a goodbye, and keeps every value',
-    ONLY_LONG,
     () =>
       withLab({ signaling: true }, async lab => {
         const browser = await lab.launch();
@@ -64,7 +63,7 @@ describe('a ring of real tabs', () => {
       }),
   );
 
-  it('closes behind tabs that say goodbye, down to the last one', ONLY_LONG, () =>
+  long(it)('closes behind tabs that say goodbye, down to the last one', () =>
     withLab({}, async lab => {
       const browser = await lab.launch();
       const tabs = await openRing(browser, 4);
@@ -136,7 +135,7 @@ describe('a ring of real tabs', () => {
       assert.equal(await get(tabs.at(-1)!, 'without'), 'a server');
     }));
 
-  it('survives the death of the whole browser in its profile folder', ONLY_LONG, () =>
+  long(it)('survives the death of the whole browser in its profile folder', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const tabs = await openRing(browser, 3);

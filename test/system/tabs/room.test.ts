@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import { openRing, untilJoined, untilPerfect, withServer } from './rings.ts';
@@ -54,7 +54,7 @@ describe('deleting on a full disk', () => {
       await deleteAndWrite(tab, tab, await fill(tab, 3));
     }));
 
-  it('works after a reload', ONLY_LONG, () =>
+  long(it)('works after a reload', () =>
     withLab({}, async lab => {
       const tab = await openWithQuota(lab);
       const keys = await fill(tab, 3);
@@ -64,7 +64,7 @@ describe('deleting on a full disk', () => {
     }),
   );
 
-  it('works when the disk of the other of two people is full', ONLY_LONG, () =>
+  long(it)('works when the disk of the other of two people is full', () =>
     withLab({ signaling: true }, async lab => {
       const [tab] = await openRing(await lab.launch(), 1, withServer(lab));
       const full = await openWithQuota(lab, withServer(lab));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { withLab, type Tab } from './harness.ts';
 import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 
 const PATIENCE_MS = 60_000;
 
@@ -17,7 +17,7 @@ function owns(tab: Tab, cellCount: number): Promise<unknown> {
 }
 
 describe('two browsers, of which the junior is killed', () => {
-  it('leaves the senior reading and writing', ONLY_LONG, () =>
+  long(it)('leaves the senior reading and writing', () =>
     withLab({ signaling: true }, async lab => {
       const here = await lab.launch({ profile: true });
       const there = await lab.launch({ profile: true });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab } from './harness.ts';
 import { testCache } from './served/cache.ts';
 import { testFullDisk } from './served/full-disk.ts';
@@ -16,7 +16,7 @@ describe('files in real browsers', () => {
   describe('the web cache', () => testCache(world));
   describe('a full disk', () => testFullDisk(world));
 
-  it('Firefox has a lasting disk, plays films and shows sites', WITH_FIREFOX, () =>
+  long(it)('Firefox has a lasting disk, plays films and shows sites', WITH_FIREFOX, () =>
     withFirefox(async open => {
       const inTab = await open(new URL(PAGE, world.lab.url).href);
       await inTab(url => window.playback.open(url, { space: 1 }), world.lab.signaling.url);
@@ -29,7 +29,7 @@ describe('files in real browsers', () => {
 
   describe('the service worker', () => testPlayback(world));
 
-  it('a tab reads files if its policy forbids the worker of the disk', ONLY_LONG, () =>
+  long(it)('a tab reads files if its policy forbids the worker of the disk', () =>
     withLab({ headers: { 'content-security-policy': "worker-src 'self'" } }, checkWithoutWorker),
   );
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 
 /** The page with many simulated peers, as a user meets it: on the screen's clock, by keyboard. */
@@ -81,9 +81,8 @@ describe('the page of the simulation', () => {
       await tab.waitFor(() => document.querySelector('tab-ring') !== null);
     }));
 
-  it(
+  long(it)(
     'is used with the keyboard: starts small, is cut, healed, and becomes one ring again',
-    ONLY_LONG,
     () =>
       withLab({}, async lab => {
         const browser = await lab.launch();

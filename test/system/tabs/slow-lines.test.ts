@@ -2,7 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 
 const SCRIPT = fileURLToPath(new URL('hosts/slow-lines.ts', import.meta.url));
 const TIMEOUT_MS = 4 * 60_000;
@@ -20,8 +20,8 @@ function problem(tools: readonly string[]): string | false {
 describe('three hosts at 100 ms round trip and 1 % loss', () => {
   for (const way of ['direct', 'relay']) {
     const tools = ['ip', 'vde_switch', 'wirefilter', ...(way === 'relay' ? ['turnserver'] : [])];
-    const skip = ONLY_LONG.skip || problem(tools);
-    it(`store 1 MB beside small writes, and suspect nobody (${way})`, { skip }, async () => {
+    const skip = problem(tools);
+    long(it)(`store 1 MB beside small writes, and suspect nobody (${way})`, { skip }, async () => {
       const args = ['--net', '--mount', process.execPath, '--import', 'tsx', SCRIPT, way];
       const { stdout } = await promisify(execFile)('unshare', args, { timeout: TIMEOUT_MS });
       process.stdout.write(stdout);

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { expect } from 'chai';
 import { builtPages } from '../../../scripts/start/built-pages.ts';
 import { readStartOptions, UsageError } from '../../../scripts/start/start-options.ts';
@@ -115,7 +115,7 @@ describe('npm start', () => {
     expect(await builtPages(null)).not.to.equal(folder);
   });
 
-  it('serves the sources to whoever works on them', ONLY_LONG, () =>
+  long(it)('serves the sources to whoever works on them', () =>
     withDemo(['--dev'], async ({ url }) => {
       const page = await (await fetch(url)).text();
       expect(page).to.include('<tab-ring');

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import type {} from '../../../src/services/streams/elements/index.ts';
 import { BLOCKS, read } from '../../project/documentation/pages.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { assertAccessible } from './accessible.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 
@@ -73,9 +73,8 @@ describe('the two tags of docs/streams.md, with the built package', () => {
       await tab.page.getByText('The broadcast has ended.').waitFor();
     }));
 
-  it(
+  long(it)(
     'play the picture under a policy that blocks the worklets, and say what is missing',
-    ONLY_LONG,
     () =>
       withPage("script-src 'self'", async (tab, browser) => {
         await browser.context.grantPermissions(['camera', 'microphone']);
@@ -85,7 +84,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
       }),
   );
 
-  it('send only sound from a computer without a camera, and then add its screen', ONLY_LONG, () => {
+  long(it)('send only sound from a computer without a camera, and then add its screen', () => {
     buildPackage();
     return withLab({ folder: DIST, pages: { '/page.html': code } }, async lab => {
       const browser = await lab.launch({
@@ -128,7 +127,7 @@ describe('the Live page of the demo', () => {
       await assertAccessible(viewer.page, 'watching');
     }));
 
-  it('kills a relay and slows a viewer', ONLY_LONG, () =>
+  long(it)('kills a relay and slows a viewer', () =>
     withLab({}, async lab => {
       const [, first, second, leaf] = (await openShow(await lab.launch(), 3)) as [
         Tab,

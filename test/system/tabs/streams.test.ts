@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { isBeepTone, isTone, isWrong } from '../../../bench/streams/records.ts';
 import { StreamPage, StreamTab } from '../../../bench/streams/stream-tab.ts';
 import { findFirefox } from '../../support/firefox.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { Firefox } from './firefox-browser.ts';
 import { withLab } from './harness.ts';
 import { hasPulseAudio, withSoundServer } from './sound-server.ts';
@@ -57,32 +57,34 @@ describe('a live stream', () => {
     }));
 
   const firefox = findFirefox();
-  const skip =
-    ONLY_LONG.skip || (firefox && hasPulseAudio() ? false : 'needs Firefox and pulseaudio');
+  const skip = firefox && hasPulseAudio() ? false : 'needs Firefox and pulseaudio';
 
-  it('goes from Firefox to Chromium, also from a hidden tab, and the other way', { skip }, () =>
-    withLab(LAB, async lab => {
-      const chromium = await (await StreamTab.open(await lab.launch(), PAGE)).join(lab, 'member');
-      await withSoundServer(async () => {
-        const browser = await Firefox.launch(firefox!);
-        try {
-          const tab = await browser.openTab(new URL(PAGE, lab.url).href);
-          const other = await new StreamPage(tab.evaluate).join(lab, 'guest');
-          await chromium.call('publish', SMALL);
-          await other.call('watch', { mode: 'draw', hasSound: true });
-          await assertPlays(other, 320);
-          await Promise.all([chromium.call('stop'), other.call('stop')]);
+  long(it)(
+    'goes from Firefox to Chromium, also from a hidden tab, and the other way',
+    { skip },
+    () =>
+      withLab(LAB, async lab => {
+        const chromium = await (await StreamTab.open(await lab.launch(), PAGE)).join(lab, 'member');
+        await withSoundServer(async () => {
+          const browser = await Firefox.launch(firefox!);
+          try {
+            const tab = await browser.openTab(new URL(PAGE, lab.url).href);
+            const other = await new StreamPage(tab.evaluate).join(lab, 'guest');
+            await chromium.call('publish', SMALL);
+            await other.call('watch', { mode: 'draw', hasSound: true });
+            await assertPlays(other, 320);
+            await Promise.all([chromium.call('stop'), other.call('stop')]);
 
-          await other.call('publish', SMALL);
-          await chromium.call('watch', { mode: 'compare', hasSound: true });
-          await assertPlays(chromium, 320);
-          await browser.openTab('about:blank');
-          assert.equal(await tab.evaluate('document.hidden'), true);
-          await assertPlays(chromium, 320);
-        } finally {
-          await browser.close();
-        }
-      });
-    }),
+            await other.call('publish', SMALL);
+            await chromium.call('watch', { mode: 'compare', hasSound: true });
+            await assertPlays(chromium, 320);
+            await browser.openTab('about:blank');
+            assert.equal(await tab.evaluate('document.hidden'), true);
+            await assertPlays(chromium, 320);
+          } finally {
+            await browser.close();
+          }
+        });
+      }),
   );
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
 import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
 
@@ -58,7 +58,7 @@ function untilServing(tab: Tab, peer: string): Promise<unknown> {
 }
 
 describe('a tab in a long task', () => {
-  it('keeps its peer, although a sibling needs it', ONLY_LONG, () =>
+  long(it)('keeps its peer, although a sibling needs it', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const [front, busy] = (await openRing(browser, 2)) as [Tab, Tab];
@@ -105,7 +105,7 @@ describe('a suspended tab that keeps its locks', () => {
       assert.deepEqual(await back.evaluate(() => window.problems), []);
     }));
 
-  it('does not keep a new tab from its data', ONLY_LONG, () =>
+  long(it)('does not keep a new tab from its data', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const [first] = (await openRing(browser, 1)) as [Tab];
@@ -120,7 +120,7 @@ describe('a suspended tab that keeps its locks', () => {
     }),
   );
 
-  it('keeps its run and its links if no sibling has adopted it', ONLY_LONG, () =>
+  long(it)('keeps its run and its links if no sibling has adopted it', () =>
     withLab({ signaling: true }, async lab => {
       const browser = await lab.launch();
       const [one] = (await openRing(browser, 1, withServer(lab))) as [Tab];

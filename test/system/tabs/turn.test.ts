@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { iceIssuerFrom } from '../../../signaling/ice.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { get, put, ringPath } from './rings.ts';
@@ -134,7 +134,7 @@ describe('tabs that meet through coturn', NEEDS_COTURN, () => {
       await third.waitFor(() => (window.ring?.snapshot().links.length ?? 0) >= 2);
     }));
 
-  it('say so when the relay refuses their credentials', ONLY_LONG, () =>
+  long(it)('say so when the relay refuses their credentials', () =>
     withVariables({ TURN_URLS, TURN_SECRET: 'another secret' }, async lab => {
       const browser = await lab.launch();
       await joinRing(lab, await openBehindNat(browser));

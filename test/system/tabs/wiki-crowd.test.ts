@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/wiki-crowd.ts';
 
@@ -24,7 +24,7 @@ const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(r
 const rate = (count: number, ms: number): string => `${((1_000 * count) / ms).toFixed(0)}/s`;
 
 describe('the wiki with eight writers', () => {
-  it('keeps each confirmed edit and the whole history while tabs are killed', ONLY_LONG, () =>
+  long(it)('keeps each confirmed edit and the whole history while tabs are killed', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const tabs: Tab[] = [];

@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { parseMarkup } from '../../../demo/wiki/markup.ts';
 import { mergeTexts } from '../../../demo/wiki/merge.ts';
 import { SAMPLE_PAGES } from '../../../demo/wiki/sample-pages.ts';
-import { ONLY_LONG } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { BUSY_LINKS } from './demo-links.ts';
 import { Lab, withLab, type Tab, type TabBrowser } from './harness.ts';
 
@@ -129,9 +129,8 @@ describe('the wiki', () => {
 });
 
 describe('a new wiki', () => {
-  it(
+  long(it)(
     'gets its sample pages once when several tabs open together, and keeps edits to them',
-    ONLY_LONG,
     () =>
       withLab({}, async lab => {
         const browser = await lab.launch();

@@ -3,7 +3,7 @@ import { spreadOf } from '../../../../bench/management/policy.ts';
 import { runStorm } from '../../../../bench/management/simulated/storm.ts';
 import { World, type TabOptions } from '../../../../bench/management/simulated/world.ts';
 import { SPACE } from '../../../../src/index.ts';
-import { isLong } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 
 describe('the balance loop', () => {
   it('evens out a crowded ring without a failed write', () => {
@@ -91,7 +91,7 @@ describe('the rejuvenation loop', () => {
     ['2', 'rolls a version through the ring'],
     ['1', 'restarts a tab only once if it gets the old version again'],
   ] as const) {
-    (isLong || served === '2' ? it : it.skip)(outcome, () => {
+    (served === '2' ? it : long(it))(outcome, () => {
       const world = new World({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
       return world.run(async () => {
         expect(await deploy(world, served)).to.eql(['peer-0001', 'peer-0002']);
@@ -112,8 +112,8 @@ describe('the rejuvenation loop', () => {
 });
 
 describe('all built-in loops', () => {
-  for (const seed of isLong ? [1, 2, 3, 4, 5, 6] : []) {
-    it(`keep the data right in a storm, and come to rest (seed ${seed})`, async () => {
+  for (const seed of [1, 2, 3, 4, 5, 6]) {
+    long(it)(`keep the data right in a storm, and come to rest (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.eql([]);
       for (const name of ['faults', 'writes', 'orders', 'cachedReads', 'upkeep']) {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { isLong, seedsTo } from '../../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../../support/scale.ts';
 import { runManyMessages, type Sample } from './many-messages.ts';
 import { runStorm } from './storm.ts';
 
@@ -15,8 +15,7 @@ describe('queues on simulated tabs', () => {
     });
   }
 
-  if (!isLong) return;
-  it('carry a million messages through one lane in bounded space', async () => {
+  long(it)('carry a million messages through one lane in bounded space', async () => {
     const samples: Sample[] = [];
     await runManyMessages(1_000_000, sample => samples.push(sample));
     // If deletions were kept, three replicas of 2,000 segments would remain.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { ONLY_LONG } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 import type { Tab } from '../harness.ts';
 import { PAGE, type World } from './world.ts';
 
@@ -58,7 +58,7 @@ export function testFullDisk(shared: World): void {
     await tab.close();
   });
 
-  it('leaves 256 MB of a quota that the browser hides', ONLY_LONG, async () => {
+  long(it)('leaves 256 MB of a quota that the browser hides', async () => {
     const tab = await openWithQuota('large', 500e6);
     let count = 0;
     while (count < 20 && (await tab.evaluate(addFilled, [count, 40e6] as const)) !== 'no-space') {

@@ -1,7 +1,6 @@
 import { after, before } from 'node:test';
 import { openBrowser, openFilesIn, untilSettled } from '../../../../bench/playback/browsers.ts';
 import { findFirefox } from '../../../support/firefox.ts';
-import { ONLY_LONG } from '../../../support/scale.ts';
 import { Firefox } from '../firefox-browser.ts';
 import { Lab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/served.ts';
@@ -45,7 +44,7 @@ export function sharedWorld(): World {
 }
 
 /** The options of a test that needs Firefox. */
-export const WITH_FIREFOX = { skip: ONLY_LONG.skip || (findFirefox() ? false : 'needs Firefox') };
+export const WITH_FIREFOX = { skip: findFirefox() ? false : 'needs Firefox' };
 
 /** Runs a test with a function that opens a tab of Firefox at an address. */
 export async function withFirefox(
