@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { TabringError, type PeerId, type Tabring, type Value } from '../../index.ts';
+import { sizeOf } from '../../kit/value-size.ts';
 import { ObjectsError, toErrorData } from './errors.ts';
 import {
   answerSchema,
@@ -9,7 +10,6 @@ import {
   type Answer,
   type Request,
 } from './messages.ts';
-import { sizeOf } from './values.ts';
 
 /** Callers end a request earlier, when its host makes no progress. */
 const REQUEST_TIMEOUT_MS = 60_000;

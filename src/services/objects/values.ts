@@ -1,4 +1,5 @@
 import type { Value } from '../../index.ts';
+import { containerBytes, sizeOf } from '../../kit/value-size.ts';
 import { invalid, ObjectsError } from './errors.ts';
 import { LIMITS } from './limits.ts';
 import { refOfProxy } from './refs.ts';
@@ -9,23 +10,14 @@ export interface Packed {
   readonly bytes: number;
 }
 
-const encoder = new TextEncoder();
-
 /**
  * Copies user data. Proxies become refs, and undefined properties are left out. Throws
  * `invalid-argument` for what cannot be stored, and `too-large` as soon as the limit is passed.
  * `what` names the data in errors.
  */
 export function pack(data: unknown, what: string, bytesMax: number): Packed {
-  const packer = new Packer(what, bytesMax, LIMITS.depth);
+  const packer = new Packer(what, bytesMax);
   return { value: packer.copy(data), bytes: packer.bytes };
-}
-
-/** The encoded size of a valid value. */
-export function sizeOf(value: Value): number {
-  const packer = new Packer('a row', Infinity, Infinity);
-  packer.copy(value);
-  return packer.bytes;
 }
 
 /** A deep copy of a valid value. */
@@ -56,49 +48,41 @@ export function isSame(a: unknown, b: unknown, isOrdered = false): boolean {
   );
 }
 
-/** Counts bytes as MessagePack does. */
+/** Counts while it copies, so that data which repeats a part very often is refused early. */
 class Packer {
   bytes = 0;
   readonly #path: (string | number)[] = [];
   readonly #what: string;
   readonly #bytesMax: number;
-  readonly #depthMax: number;
 
-  constructor(what: string, bytesMax: number, depthMax: number) {
+  constructor(what: string, bytesMax: number) {
     this.#what = what;
-    this.#depthMax = depthMax;
     this.#bytesMax = bytesMax;
   }
 
   copy(data: unknown): Value {
     if (typeof data === 'string') return this.#text(data);
-    if (typeof data === 'number') {
-      if (!Number.isFinite(data)) throw this.#refusal(String(data));
-      this.#count(numberBytes(data));
-      return data;
-    }
-    if (data === null || typeof data === 'boolean') {
-      this.#count(1);
+    if (typeof data === 'number' && !Number.isFinite(data)) throw this.#refusal(String(data));
+    if (data === null || typeof data === 'boolean' || typeof data === 'number') {
+      this.#count(sizeOf(data));
       return data;
     }
     if (typeof data !== 'object') {
       throw this.#refusal(data === undefined ? 'undefined' : `a ${typeof data}`);
     }
-    if (this.#path.length >= this.#depthMax) {
-      throw invalid(
-        `${this.#what} must not be cyclic or nested more than ${this.#depthMax} levels`,
-      );
+    if (this.#path.length >= LIMITS.depth) {
+      throw invalid(`${this.#what} must not be cyclic or nested more than ${LIMITS.depth} levels`);
     }
     return this.#object(refOfProxy(data) ?? data);
   }
 
   #object(data: object): Value {
     if (data instanceof Uint8Array) {
-      this.#count(data.length + Math.max(2, headerBytes(data.length, 0, true)));
+      this.#count(sizeOf(data));
       return new Uint8Array(data);
     }
     if (Array.isArray(data)) {
-      this.#count(headerBytes(data.length, 16, false));
+      this.#count(containerBytes(data.length));
       const items: Value[] = [];
       for (let i = 0; i < data.length; i++) items.push(this.#member(i, data[i]));
       return items;
@@ -116,7 +100,7 @@ class Packer {
       copy[this.#text(name)] = this.#member(name, member);
       count += 1;
     }
-    this.#count(headerBytes(count, 16, false));
+    this.#count(containerBytes(count));
     return copy;
   }
 
@@ -129,12 +113,8 @@ class Packer {
 
   #text(text: string): string {
     this.#count(text.length);
-    let { length } = text;
-    if (/[\u0080-\uffff]/.test(text)) {
-      if (!text.isWellFormed()) throw this.#refusal('a string with a lone surrogate');
-      length = encoder.encode(text).length;
-    }
-    this.#count(length - text.length + headerBytes(length, 32, true));
+    if (!text.isWellFormed()) throw this.#refusal('a string with a lone surrogate');
+    this.#count(sizeOf(text) - text.length);
     return text;
   }
 
@@ -151,17 +131,4 @@ class Packer {
     const where = this.#path.length > 0 ? ` at ${this.#path.join('.').slice(0, 200)}` : '';
     return invalid(`${this.#what} must be plain data, got ${found}${where}`);
   }
-}
-
-function numberBytes(number: number): number {
-  if (!Number.isInteger(number) || number >= 2 ** 32 || number < -(2 ** 31)) return 9;
-  if (number >= -32 && number < 128) return 1;
-  const magnitude = number < 0 ? -2 * number - 1 : number;
-  return magnitude < 256 ? 2 : magnitude < 65_536 ? 3 : 5;
-}
-
-function headerBytes(length: number, inlineBelow: number, hasByteLength: boolean): number {
-  if (length < inlineBelow) return 1;
-  if (hasByteLength && length < 256) return 2;
-  return length < 65_536 ? 3 : 5;
 }

@@ -1,4 +1,6 @@
 import type { Environment, Transaction } from '../../index.ts';
+import { utf8Length } from '../../kit/bytes.ts';
+import { sizeOf } from '../../kit/value-size.ts';
 import { invalid } from './errors.ts';
 import {
   BODY_BYTES_MAX,
@@ -9,7 +11,7 @@ import {
 } from './limits.ts';
 import type { StoredMessage } from './rows.ts';
 import type { MessageOptions, QueueOptions } from './types.ts';
-import { copyBody, sizeOf, utf8Length } from './values.ts';
+import { copyBody } from './values.ts';
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const YEAR_MS = 365 * 24 * 3_600_000;

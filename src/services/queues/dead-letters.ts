@@ -1,11 +1,11 @@
 import type { CallOptions, Transaction } from '../../index.ts';
+import { sizeOf } from '../../kit/value-size.ts';
 import { checkMajority } from './administration.ts';
 import { checkCall, checkInteger, checkName } from './arguments.ts';
 import { deadSchema, parseRow, partitionOf, toMessage } from './rows.ts';
 import type { Sender } from './sending/sender.ts';
 import { TransactionSends } from './sending/transaction-sends.ts';
 import type { DeadLetter, DeadLetters, ListOptions } from './types.ts';
-import { sizeOf } from './values.ts';
 
 /** The dead letters of a queue: one partition, ordered by the time of failure. */
 export class QueueDeadLetters implements DeadLetters {

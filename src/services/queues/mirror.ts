@@ -1,5 +1,7 @@
 import * as v from 'valibot';
 import type { CallOptions, ObservedRowChange, Tabring, Value } from '../../index.ts';
+import { utf8Length } from '../../kit/bytes.ts';
+import { sizeOf } from '../../kit/value-size.ts';
 import { QueueError } from './errors.ts';
 import type { LaneSummary } from './protocol.ts';
 import {
@@ -11,7 +13,6 @@ import {
   type Head,
   type Size,
 } from './rows.ts';
-import { sizeOf, utf8Length } from './values.ts';
 
 const READ_TIMEOUT_MS = 10_000;
 

@@ -55,39 +55,3 @@ function classOf(object: object): string {
 function refusal(what: string): Error {
   return invalid(`a message must consist of JSON-like values and bytes, but it has ${what}`);
 }
-
-/** The size of a value in the ring's encoding, MessagePack. */
-export function sizeOf(value: Value): number {
-  if (value === null || typeof value === 'boolean') return 1;
-  if (typeof value === 'number') {
-    if (!Number.isInteger(value) || value < -(2 ** 31) || value >= 2 ** 32) return 9;
-    return value >= -32 && value < 128 ? 1 : headerBytes(value < 0 ? -2 * value - 1 : value, 0);
-  }
-  if (typeof value === 'string') {
-    const length = utf8Length(value);
-    return headerBytes(length, 32) + length;
-  }
-  if (value instanceof Uint8Array) return headerBytes(value.length, 0) + value.length;
-  const isList = Array.isArray(value);
-  const parts: readonly Value[] = isList ? value : Object.values(value);
-  let bytes = parts.length < 16 ? 1 : parts.length < 2 ** 16 ? 3 : 5;
-  for (const part of parts) bytes += sizeOf(part);
-  if (!isList) for (const name of Object.keys(value)) bytes += sizeOf(name);
-  return bytes;
-}
-
-function headerBytes(count: number, inlineBelow: number): number {
-  if (count < inlineBelow) return 1;
-  return count < 2 ** 8 ? 2 : count < 2 ** 16 ? 3 : 5;
-}
-
-/** The length of a well-formed string in UTF-8. */
-export function utf8Length(text: string): number {
-  let bytes = text.length;
-  if (!/[\u0080-\uffff]/.test(text)) return bytes;
-  for (const character of text) {
-    const code = character.codePointAt(0) ?? 0;
-    if (code >= 0x80) bytes += code < 0x800 ? 1 : 2;
-  }
-  return bytes;
-}

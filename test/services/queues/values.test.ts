@@ -1,9 +1,10 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { encode, isValue } from '../../../src/core/kernel/codec.ts';
+import { sizeOf } from '../../../src/kit/value-size.ts';
 import { laneOf, parseSegmentKey, segmentKey } from '../../../src/services/queues/rows.ts';
 import { Heap } from '../../../src/services/queues/support/heap.ts';
-import { copyBody, sizeOf } from '../../../src/services/queues/values.ts';
+import { copyBody } from '../../../src/services/queues/values.ts';
 import { range } from './world.ts';
 
 const RUNS = { seed: 1, numRuns: 300 };

@@ -1,9 +1,9 @@
+import { sizeOf } from '../../../kit/value-size.ts';
 import { countReplies, putCallerRow } from '../host/caller-rows.ts';
 import { KEYS, parseRow, PLACES, type Reply } from '../rows.ts';
 import { transact, type Workspace } from '../store/workspace.ts';
 import type { Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
-import { sizeOf } from '../values.ts';
 
 /** Identifies a batch that was sent. */
 export interface Sent {

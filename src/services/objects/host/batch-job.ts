@@ -1,8 +1,8 @@
 import type { PeerId } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import { invalid, toErrorData } from '../errors.ts';
 import type { BatchCall, BatchRequest } from '../messages.ts';
 import { KEYS, parseRow, PLACES, type Reply, type Slot } from '../rows.ts';
-import { sizeOf } from '../values.ts';
 import { countReplies } from './caller-rows.ts';
 import { Job, type Visit } from './turn.ts';
 

@@ -1,7 +1,7 @@
+import { sizeOf } from '../../../kit/value-size.ts';
 import { KEYS, parseRow, PLACES, type CallerRow, type Head, type ReplyCounts } from '../rows.ts';
 import type { Workspace } from '../store/workspace.ts';
 import type { Ref } from '../types.ts';
-import { sizeOf } from '../values.ts';
 
 /** A caller's row. Without `row` it is closed, and only its number is kept in memory. */
 type Remembered = {

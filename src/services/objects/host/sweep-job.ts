@@ -1,8 +1,8 @@
+import { sizeOf } from '../../../kit/value-size.ts';
 import { KEYS, parseRow, PLACES, type Head, type ReplyCounts } from '../rows.ts';
 import { readAll } from '../store/pages.ts';
 import type { Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
-import { sizeOf } from '../values.ts';
 import { countReplies } from './caller-rows.ts';
 import { Job, type Visit } from './turn.ts';
 

@@ -1,11 +1,11 @@
 import { TabringError, type PeerId } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import { toErrorData } from '../errors.ts';
 import { refusal, type Answer, type Reason } from '../messages.ts';
 import { locationOf, type Head, type Reply } from '../rows.ts';
 import { Execution, type Invocation } from '../store/execution.ts';
 import type { Workspace } from '../store/workspace.ts';
 import type { Ref } from '../types.ts';
-import { sizeOf } from '../values.ts';
 import { markTurn, type CallerRows } from './caller-rows.ts';
 
 /** A turn takes no further call above these. One more call still fits into a transaction, as a rule. */

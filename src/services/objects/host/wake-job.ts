@@ -1,4 +1,5 @@
 import type { PeerId } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import { ObjectsError, toErrorData } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { keyOf } from '../refs.ts';
@@ -18,7 +19,6 @@ import { bindIn } from '../store/variables.ts';
 import { leaseEndMs, writeSegment } from '../store/write-object.ts';
 import type { Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
-import { sizeOf } from '../values.ts';
 import { Job, type Visit } from './turn.ts';
 
 /** After so many failovers without finishing its posts, an object announces each post before it runs. */

@@ -1,9 +1,9 @@
 import type { Known } from '../../../kit/claims/index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import { Recent } from '../recent.ts';
 import { keyOf } from '../refs.ts';
 import type { Head, StateRow } from '../rows.ts';
 import type { Ref } from '../types.ts';
-import { sizeOf } from '../values.ts';
 
 const HEAD_COUNT_MAX = 10_000;
 const STATE_BYTES_MAX = 32 * 2 ** 20;

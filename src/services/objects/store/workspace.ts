@@ -1,12 +1,13 @@
 import { randomName, UNCLAIMED, type Known } from '../../../kit/claims/index.ts';
 import type { Commit, Transaction, TransactionOptions, Value } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import type { ClassInfo } from '../classes.ts';
 import { ObjectsError } from '../errors.ts';
 import { byName, keyOf } from '../refs.ts';
 import { KEYS, PLACES, type Head } from '../rows.ts';
 import { checkWritable, type Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
-import { sizeOf, type Packed } from '../values.ts';
+import type { Packed } from '../values.ts';
 import { findHead, findState } from './directory.ts';
 import { SEGMENT_POSTS_MAX, writeObject, type Draft, type Outgoing } from './write-object.ts';
 

@@ -1,5 +1,6 @@
 import { HeadRow } from '../../../kit/claims/index.ts';
 import type { Transaction, Value } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import { keyOf } from '../refs.ts';
 import {
   KEYS,
@@ -13,7 +14,7 @@ import {
 } from '../rows.ts';
 import type { Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
-import { isSame, sizeOf, type Packed } from '../values.ts';
+import { isSame, type Packed } from '../values.ts';
 
 /** A segment is rewritten when only some of its posts have run, so it is kept small. */
 export const SEGMENT_POSTS_MAX = 100;

@@ -1,10 +1,10 @@
 import { TabringError, type KeyVersion, type Tabring } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import { codeOf } from '../errors.ts';
 import { DROP_FILL, SESSION_COUNT_MAX } from '../limits.ts';
 import type { Reply, Segment } from '../protocol.ts';
 import type { SessionRow } from '../rows.ts';
 import { keyCountOf, storeSegments, type Receipt } from '../sending/store-segments.ts';
-import { sizeOf } from '../values.ts';
 import type { Inbox } from './inbox.ts';
 
 const KEY_COUNT_MAX = 250;

@@ -1,5 +1,6 @@
 import { randomName } from '../../../kit/claims/index.ts';
 import type { Environment, Transaction } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import {
   addCounts,
   countBits,
@@ -8,7 +9,6 @@ import {
   type Head,
   type Parked,
 } from '../rows.ts';
-import { sizeOf } from '../values.ts';
 import type { HeldSegment, Item, Outcome, Place } from './item.ts';
 
 /** Bins are small, because each change rewrites the whole bin. */
