@@ -8,8 +8,8 @@ export const isLong = process.env['TABRING_LONG'] === '1';
  * Marks a test or a suite as long, in any runner: `long(it)('…', …)`. It runs with `--long`, and is reported as
  * skipped otherwise.
  */
-export function long<Declare, Skip>(declare: Declare & { readonly skip: Skip }): Declare | Skip {
-  return isLong ? declare : declare.skip;
+export function long<Declare extends { readonly skip: unknown }>(declare: Declare): Declare {
+  return isLong ? declare : (declare.skip as Declare);
 }
 
 /**
