@@ -1,5 +1,6 @@
-import { asyncDispose, type Closable, type Closing } from '../api/lifecycle/closing.ts';
-import type { Environment } from '../index.ts';
+import { asyncDispose, onLeave, type Closable, type Closing } from '../api/lifecycle/closing.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import type { Environment, Tabring } from '../index.ts';
 
 export { asyncDispose, onLeave, type Closable, type Closing } from '../api/lifecycle/closing.ts';
 
@@ -10,6 +11,21 @@ export function closing(reporter: Pick<Environment, 'reportError'>, work?: unkno
     (error: unknown) => reporter.reportError(error),
   );
   return done as Closing;
+}
+
+const leaveSignals = new WeakMap<Tabring, AbortSignal>();
+
+/** Fires when the ring is left, with the error `left`. It ends the waits of a service that has no `close`. */
+export function leaveSignal(ring: Tabring): AbortSignal {
+  const known = leaveSignals.get(ring);
+  if (known) return known;
+  const controller = new AbortController();
+  const abort = (): void =>
+    controller.abort(new TabringError('left', 'the peer has left the ring'));
+  if (ring.status === 'left') abort();
+  else onLeave(ring, abort);
+  leaveSignals.set(ring, controller.signal);
+  return controller.signal;
 }
 
 /** The base of a class that holds resources. */

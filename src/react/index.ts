@@ -3,6 +3,7 @@
 export { useObject } from './use-object.ts';
 export { useOutbox } from './use-outbox.ts';
 export { usePresence } from './use-presence.ts';
+export { useConsumer, useQueue, type ConsumerOptions } from './use-queue.ts';
 export type { ResourceState } from './use-resource.ts';
 export { useRing, type RingState } from './use-ring.ts';
 export { useRow, useRows, type RowState } from './use-rows.ts';

@@ -1,5 +1,6 @@
 import { handedTo } from '../../kit/claims/index.ts';
 import type { CallOptions, PeerId, Tabring, Transaction } from '../../index.ts';
+import { Call } from './call.ts';
 import { SHAPE_KEY, usedLaneCount, type Definition } from './definition.ts';
 import { QueueError } from './errors.ts';
 import { messageCountOf, Mirror } from './mirror.ts';
@@ -28,23 +29,27 @@ function chunksOf<T>(items: readonly T[], size: number): T[][] {
   return Array.from({ length: count }, (_, i) => items.slice(i * size, (i + 1) * size));
 }
 
-/** One call of `stats`, `pause`, `resume`, `purge` or `delete`. */
+/** One call of `ready`, `stats`, `pause`, `resume`, `purge` or `delete`. */
 export class Administration {
   readonly #ring: Tabring;
   readonly #definition: Definition;
-  readonly #options: CallOptions;
+  readonly #call: Call;
 
   constructor(definition: Definition, options: CallOptions) {
     this.#ring = definition.ring;
     this.#definition = definition;
-    this.#options = options;
+    this.#call = new Call(definition.ring, options);
+  }
+
+  async open(): Promise<void> {
+    await this.#call.wait(() => this.#definition.open());
   }
 
   async stats(): Promise<QueueStats> {
-    await this.#definition.open();
+    await this.open();
     const [lanes, dead] = await Promise.all([
       this.#eachLane(lane => this.#statsOf(lane)),
-      this.#ring.partition(this.#partition('dead')).size(this.#options),
+      this.#ring.partition(this.#partition('dead')).size(this.#call.options),
     ]);
     return {
       ...lanes.reduce(addCounts, NEW_HEAD.counts),
@@ -56,14 +61,14 @@ export class Administration {
   }
 
   async setPaused(isPaused: boolean): Promise<void> {
-    await this.#definition.open();
+    await this.open();
     const lanes = await this.#eachLane(async lane => lane);
     await this.#ring.transaction(tx => {
       for (const rows of lanes.map(lane => tx.partition(this.#partition(lane)))) {
         if (isPaused) rows.put('paused', true);
         else rows.delete('paused');
       }
-    }, this.#options);
+    }, this.#call.options);
     if (!isPaused) return;
     // A consumer that does not answer hears of the pause from its observer.
     await Promise.all(
@@ -73,7 +78,7 @@ export class Administration {
 
   async purge(): Promise<number> {
     checkMajority(this.#ring, 'purge');
-    await this.#definition.open();
+    await this.open();
     const counts = await this.#eachLane(lane => this.#purgeLane(lane));
     return counts.reduce((sum, count) => sum + count, 0);
   }
@@ -82,8 +87,8 @@ export class Administration {
   async delete(): Promise<void> {
     checkMajority(this.#ring, 'delete');
     const { control } = this.#definition;
-    await this.#definition.forget();
-    await this.#ring.partition(control).delete(SHAPE_KEY, this.#options);
+    await this.#call.wait(() => this.#definition.forget());
+    await this.#ring.partition(control).delete(SHAPE_KEY, this.#call.options);
     await this.#eachLane(lane => this.#clear(this.#partition(lane)));
     await this.#clear(this.#partition('dead'));
     await this.#clear(control);
@@ -95,24 +100,24 @@ export class Administration {
 
   async #eachLane<T>(task: (lane: number) => Promise<T>): Promise<T[]> {
     const control = this.#ring.partition(this.#definition.control);
-    const { entries } = await control.range({ ...this.#options, prefix: 'lanes/' });
+    const { entries } = await control.range({ ...this.#call.options, prefix: 'lanes/' });
     const length = usedLaneCount(entries.map(([sortKey]) => sortKey));
     return Promise.all(Array.from({ length }, (_, lane) => task(lane)));
   }
 
   async #holderOf(lane: number): Promise<PeerId | null> {
     const row = headRowOf(this.#ring, this.#partition(lane), this.#ring.lineage.id);
-    return (await row.read(this.#options)).head.holder;
+    return (await row.read(this.#call.options)).head.holder;
   }
 
-  async #ask(holder: PeerId | null, lane: number, question: Question): Promise<Reply> {
+  async #send(holder: PeerId | null, lane: number, question: Question): Promise<Reply> {
     if (holder === null) return { type: 'absent' };
-    return askHolder(
-      this.#ring,
-      holder,
-      { ...question, queue: this.#definition.name, lane },
-      ASK_MS,
-    );
+    const request = { ...question, queue: this.#definition.name, lane };
+    return askHolder(this.#ring, holder, request, ASK_MS);
+  }
+
+  #ask(holder: PeerId | null, lane: number, question: Question): Promise<Reply> {
+    return this.#call.wait(() => this.#send(holder, lane, question));
   }
 
   /** The consumer knows the numbers. Without one, the whole lane is read. */
@@ -120,27 +125,28 @@ export class Administration {
     const consumer = await this.#holderOf(lane);
     const reply = await this.#ask(consumer, lane, { type: 'sync' });
     if (reply.type === 'summary') return { ...reply.summary, consumer };
-    const mirror = await Mirror.read(this.#ring, this.#partition(lane), this.#options);
+    const mirror = await Mirror.read(this.#ring, this.#partition(lane), this.#call.options);
     const summary = mirror.summarize(this.#definition.shape.capacity);
     return { ...summary, consumer: null, isBlocked: false };
   }
 
   async #purgeLane(lane: number): Promise<number> {
     const holder = await this.#holderOf(lane);
-    const hold = (forMs: number): Promise<Reply> =>
-      this.#ask(holder, lane, { type: 'hold', forMs });
+    const hold = (): Promise<Reply> => this.#ask(holder, lane, { type: 'hold', forMs: HOLD_MS });
     let count = 0;
     try {
-      await hold(HOLD_MS);
-      const mirror = await Mirror.read(this.#ring, this.#partition(lane), this.#options);
+      await hold();
+      const mirror = await Mirror.read(this.#ring, this.#partition(lane), this.#call.options);
       for (const sortKeys of chunksOf([...mirror.messageRows.keys()], PURGE_ROWS_MAX)) {
-        await hold(HOLD_MS);
+        await hold();
         const purge = (tx: Transaction): Promise<number> =>
           this.#purgeRows(tx, lane, sortKeys, mirror);
-        count += await this.#ring.transaction(purge, this.#options);
+        count += await this.#ring.transaction(purge, this.#call.options);
       }
     } finally {
-      await hold(0);
+      // The hold ends even if the caller has given up. If this fails, it ends by itself.
+      const release = Promise.allSettled([this.#send(holder, lane, { type: 'hold', forMs: 0 })]);
+      await Promise.allSettled([this.#call.wait(() => release)]);
     }
     return count;
   }
@@ -171,13 +177,13 @@ export class Administration {
   /** Heads go first: after that no consumer can commit. A second pass finds what one did before. */
   async #clear(partition: string): Promise<void> {
     for (let pass = 0; pass < 2; pass++) {
-      const { sortKeys } = await Mirror.read(this.#ring, partition, this.#options);
+      const { sortKeys } = await Mirror.read(this.#ring, partition, this.#call.options);
       const isHead = (sortKey: string): number => Number(sortKey.startsWith('head/'));
       sortKeys.sort((a, b) => isHead(b) - isHead(a));
       for (const chunk of chunksOf(sortKeys, DELETE_ROWS_MAX)) {
         const remove = (tx: Transaction): void =>
           chunk.forEach(sortKey => tx.partition(partition).delete(sortKey));
-        await this.#ring.transaction(remove, this.#options);
+        await this.#ring.transaction(remove, this.#call.options);
       }
       if (sortKeys.length === 0) return;
     }

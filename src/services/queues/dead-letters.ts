@@ -1,7 +1,9 @@
 import type { CallOptions, Transaction } from '../../index.ts';
 import { sizeOf } from '../../kit/value-size.ts';
 import { checkMajority } from './administration.ts';
-import { checkCall, checkInteger, checkName } from './arguments.ts';
+import { checkCall, checkName } from './arguments.ts';
+import { Call } from './call.ts';
+import { checks } from './errors.ts';
 import { deadSchema, parseRow, partitionOf, toMessage } from './rows.ts';
 import type { Sender } from './sending/sender.ts';
 import { TransactionSends } from './sending/transaction-sends.ts';
@@ -19,7 +21,7 @@ export class QueueDeadLetters implements DeadLetters {
 
   async list(options: ListOptions = {}): Promise<DeadLetter[]> {
     checkCall(options);
-    checkInteger('limit', options.limit, [1, 1_000]);
+    if (options.limit !== undefined) checks.integer('limit', options.limit, [1, 1_000]);
     if (options.after !== undefined) checkName('after', options.after);
     const { entries } = await this.#sender.definition.ring
       .partition(this.#partition)
@@ -32,8 +34,9 @@ export class QueueDeadLetters implements DeadLetters {
 
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     const { definition } = this.#sender;
-    await definition.open();
-    return this.#remove(id, options, (tx, value) => {
+    const call = new Call(definition.ring, options);
+    await call.wait(() => definition.open());
+    return this.#remove(id, call.options, (tx, value) => {
       const { dueMs: _dueMs, endMs: _endMs, ...message } = parseRow(deadSchema, id, value).message;
       const outgoing = { message, bytes: sizeOf(message), isDroppable: false };
       TransactionSends.of(definition.ring, tx).add(this.#sender, outgoing);

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { countSchema } from '../../kit/claims/index.ts';
+import { codeOf, retryReasonOf } from '../../kit/errors.ts';
 import type { Tabring, Transaction, Value } from '../../index.ts';
 import { QueueError } from './errors.ts';
 import { CAPACITY_BYTES_MAX, LANE_COUNT_MAX } from './limits.ts';
@@ -70,8 +71,13 @@ export class Definition {
   /** Starts to read the shape if it is unknown or old. That restores it if another tab has deleted it. */
   prefetch(): void {
     if (this.#known && this.ring.environment.now() - this.#knownAtMs < RECHECK_MS) return;
-    // The next call that needs the shape reads again, and reports the error.
-    this.verify().catch(() => undefined);
+    // Without a known shape, the next call reads again and rejects with the error.
+    this.verify().catch((error: unknown) => this.#known && this.report(error));
+  }
+
+  /** Reports the error of a read that no call awaits, unless a later read may succeed. */
+  report(error: unknown): void {
+    if (!retryReasonOf(codeOf(error))) this.ring.environment.reportError(error);
   }
 
   /** Takes over a shape that has just been read. */

@@ -1,3 +1,6 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of a `QueueError`. Calls of queues and topics can also reject with a `TabringError`.
  * - `invalid-argument`: a name, an option or a message is not valid. Nothing was changed.
@@ -24,23 +27,13 @@ export type QueueErrorCode =
   | 'damaged';
 
 /** The error class of queues and topics. Branch on `code`; `message` is for people and may change. */
-export class QueueError extends Error {
-  /** The kind of error. */
-  readonly code: QueueErrorCode;
-
-  constructor(code: QueueErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'QueueError';
-    this.code = code;
-  }
+export class QueueError extends CodedError<QueueErrorCode> {
+  override name = 'QueueError';
 }
+
+export const checks: Checks = new Checks(QueueError);
 
 /** Shorthand for the most frequent error. */
 export function invalid(message: string): QueueError {
   return new QueueError('invalid-argument', message);
-}
-
-/** The code of an error; undefined if it has none. */
-export function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }

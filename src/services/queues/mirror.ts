@@ -1,4 +1,6 @@
 import * as v from 'valibot';
+import { leaveSignal } from '../../kit/closing.ts';
+import { Deferred, onAbort, withTimeout } from '../../kit/waiting.ts';
 import type { CallOptions, ObservedRowChange, Tabring, Value } from '../../index.ts';
 import { utf8Length } from '../../kit/bytes.ts';
 import { sizeOf } from '../../kit/value-size.ts';
@@ -50,26 +52,24 @@ export class Mirror {
    * Reads a whole partition. An observer's first report is used because, unlike a range, it also
    * ends while the partition is written all the time.
    */
-  static read(ring: Tabring, partition: string, options: CallOptions): Promise<Mirror> {
+  static async read(ring: Tabring, partition: string, options: CallOptions): Promise<Mirror> {
     const { signal, timeoutMs = READ_TIMEOUT_MS } = options;
-    return new Promise((resolve, reject) => {
-      const end = (result: Mirror | QueueError): void => {
-        stop();
-        cancel();
-        signal?.removeEventListener('abort', onAbort);
-        if (result instanceof Mirror) resolve(result);
-        else reject(result);
-      };
-      const onAbort = (): void => end(new QueueError('aborted', 'the call was aborted'));
-      const stop = ring
-        .partition(partition)
-        .observe({}, changes => end(new Mirror().apply(changes)));
-      const cancel = ring.environment.after(timeoutMs, () =>
-        end(new QueueError('timeout', 'a lane could not be read before the timeout')),
+    const [first, left] = [new Deferred<readonly ObservedRowChange[]>(), leaveSignal(ring)];
+    const stops = [
+      ring.partition(partition).observe({}, changes => first.reach(changes)),
+      onAbort(left, () => first.fail(left.reason)),
+    ];
+    try {
+      const report = withTimeout(
+        ring.environment,
+        { signal, timeoutMs },
+        QueueError,
+        () => first.reached,
       );
-      if (signal?.aborted) onAbort();
-      else signal?.addEventListener('abort', onAbort);
-    });
+      return new Mirror().apply(await report);
+    } finally {
+      for (const stop of stops) stop();
+    }
   }
 
   get sortKeys(): string[] {

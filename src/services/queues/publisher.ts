@@ -1,8 +1,9 @@
-import { isTransient, mayTakeEffect } from '../../kit/errors.ts';
+import { leaveSignal } from '../../kit/closing.ts';
+import { codeOf, isTransient, mayTakeEffect } from '../../kit/errors.ts';
 import { backoffMs, sleep } from '../../kit/waiting.ts';
 import { TabringError } from '../../index.ts';
 import type { Outgoing } from './arguments.ts';
-import { codeOf, QueueError } from './errors.ts';
+import { QueueError } from './errors.ts';
 import { FULL_WAIT_MS, SEGMENT_MESSAGES_MAX } from './limits.ts';
 import { gather, outcomeUnknown, PendingSends, type Pending } from './sending/pending.ts';
 import { TransactionSends } from './sending/transaction-sends.ts';
@@ -78,7 +79,7 @@ export class Publisher {
   }
 
   async #onError(error: unknown, batch: readonly Publication[]): Promise<void> {
-    const { environment } = this.#subscriptions.ring;
+    const { ring } = this.#subscriptions;
     for (const publication of batch) {
       // Unlike a sender's segment, this commit cannot be repeated safely.
       if (publication.isUnderWay && mayTakeEffect(error)) publication.reject(outcomeUnknown(error));
@@ -88,8 +89,10 @@ export class Publisher {
       this.#size = Math.ceil(batch.length / 2);
     } else if (isFull(error) || isTransient(error)) {
       for (const publication of this.#waiting) publication.obstacle = error;
-      const delayMs = isFull(error) ? FULL_WAIT_MS : backoffMs(environment, this.#failureCount++);
-      await sleep(environment, delayMs);
+      const delayMs = isFull(error)
+        ? FULL_WAIT_MS
+        : backoffMs(ring.environment, this.#failureCount++);
+      await sleep(ring.environment, delayMs, leaveSignal(ring));
     } else for (const publication of batch) publication.reject(error);
   }
 }

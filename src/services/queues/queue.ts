@@ -1,20 +1,18 @@
+import { leaveSignal } from '../../kit/closing.ts';
+import { guarded } from '../../kit/listeners.ts';
 import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
 import { Administration } from './administration.ts';
 import {
   checkCall,
-  checkInteger,
   checkQueueName,
   checkQueueOptions,
-  checkRing,
   checkTransaction,
-  checkType,
   prepareMessage,
 } from './arguments.ts';
 import { QueueConsumer } from './consuming/queue-consumer.ts';
 import type { Settings } from './consuming/settings.ts';
-import { TransactRunner } from './consuming/transact-runner.ts';
-import { WorkRunner } from './consuming/work-runner.ts';
 import { QueueDeadLetters } from './dead-letters.ts';
+import { checks } from './errors.ts';
 import { senderOf, type Sender } from './sending/sender.ts';
 import { TransactionSends } from './sending/transaction-sends.ts';
 import { Semaphore } from './support/semaphore.ts';
@@ -43,7 +41,7 @@ export function queue<T = Value>(
   name: string,
   options: QueueOptions = {},
 ): Queue<T> {
-  checkRing(ring);
+  checks.ring(ring);
   checkQueueName(name);
   checkQueueOptions(options);
   const sender = senderOf(ring, name, options);
@@ -67,8 +65,9 @@ export class RingQueue implements Queue {
     this.#options = { ...options };
   }
 
-  async ready(): Promise<void> {
-    await this.#sender.definition.open();
+  async ready(options: CallOptions = {}): Promise<void> {
+    leaveSignal(this.#ring).throwIfAborted();
+    await this.#administer(options).open();
   }
 
   async send(body: Value, options: SendOptions = {}): Promise<SendResult> {
@@ -87,23 +86,12 @@ export class RingQueue implements Queue {
   }
 
   transact(handler: TransactHandler, options: ConsumeOptions = {}): Consumer {
-    checkType('handler', handler, 'function');
-    const settings = this.#settings(options, null);
-    return new QueueConsumer(
-      settings,
-      lane => new TransactRunner(lane, handler).run(),
-      options.signal,
-    );
+    return this.#consume(handler, options, null);
   }
 
   work(handler: WorkHandler, options: WorkOptions = {}): Consumer {
-    checkType('handler', handler, 'function');
-    checkCall(options);
-    const { concurrency = 1, signal } = options;
-    checkInteger('concurrency', concurrency, [1, 1_000]);
-    const settings = this.#settings(options, concurrency);
-    const slots = new Semaphore(concurrency);
-    return new QueueConsumer(settings, lane => new WorkRunner(lane, handler, slots).run(), signal);
+    const { concurrency = 1 } = checks.object('options', options);
+    return this.#consume(handler, options, checks.integer('concurrency', concurrency, [1, 1_000]));
   }
 
   async stats(options: CallOptions = {}): Promise<QueueStats> {
@@ -127,25 +115,20 @@ export class RingQueue implements Queue {
   }
 
   #administer(options: CallOptions): Administration {
-    checkCall(options);
     return new Administration(this.#sender.definition, options);
   }
 
-  #settings(options: ConsumeOptions, concurrency: number | null): Settings {
+  #consume(
+    handler: TransactHandler | WorkHandler,
+    options: ConsumeOptions,
+    concurrency: number | null,
+  ): Consumer {
+    checks.type('handler', handler, 'function');
     checkCall(options);
     const ring = this.#ring;
-    const report = (error: unknown): void => ring.environment.reportError(error);
-    const { onFailure = () => undefined, onError = report } = options;
-    checkType('onFailure', onFailure, 'function');
-    checkType('onError', onError, 'function');
-    const guarded = (callback: () => void): void => {
-      try {
-        callback();
-      } catch (error) {
-        report(error); // As for event listeners: the consumer goes on.
-      }
-    };
-    return {
+    const { onFailure, onError = error => ring.environment.reportError(error) } = options;
+    checks.optional('function', { onFailure, onError });
+    const settings: Settings = {
       ring,
       definition: this.#sender.definition,
       attempts: this.#options.attempts ?? 5,
@@ -155,8 +138,9 @@ export class RingQueue implements Queue {
       concurrency,
       trials: new Semaphore(1),
       merged: new Set(),
-      onFailure: (error, message) => guarded(() => onFailure(error, message)),
-      onError: error => guarded(() => onError(error)),
+      onFailure: guarded(ring.environment, onFailure),
+      onError: guarded(ring.environment, onError),
     };
+    return QueueConsumer.open(settings, handler, options.signal);
   }
 }

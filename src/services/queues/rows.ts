@@ -12,6 +12,7 @@
  */
 
 import * as v from 'valibot';
+import { fnv } from '../../kit/bytes.ts';
 import {
   claimEntries,
   countSchema,
@@ -186,8 +187,7 @@ export const OVERLAPPING = 't';
 export function laneOf({ key, id }: StoredMessage, laneCount: number): number | null {
   const name = key ?? id;
   if (name === undefined) return null;
-  let hash = 0x811c9dc5; // FNV-1a. Its low bits are weak, so the high ones are folded in.
-  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
+  const hash = fnv(name); // Its low bits are weak, so the high ones are folded in.
   return ((hash ^ (hash >>> 16)) >>> 0) % laneCount;
 }
 

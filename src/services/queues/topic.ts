@@ -4,12 +4,11 @@ import {
   checkCall,
   checkName,
   checkQueueOptions,
-  checkRing,
   checkTransaction,
-  checkType,
   prepareMessage,
 } from './arguments.ts';
-import { QueueError } from './errors.ts';
+import { Call } from './call.ts';
+import { checks, QueueError } from './errors.ts';
 import { SUBSCRIPTION_COUNT_MAX } from './limits.ts';
 import { Publisher } from './publisher.ts';
 import { RingQueue } from './queue.ts';
@@ -38,7 +37,7 @@ const topics = new WeakMap<Tabring, Map<string, RingTopic>>();
  * Throws QueueError `invalid-argument`.
  */
 export function topic<T = Value>(ring: Tabring, name: string): Topic<T> {
-  checkRing(ring);
+  checks.ring(ring);
   checkName('name', name);
   const all = topics.get(ring) ?? new Map<string, RingTopic>();
   const found = all.get(name) ?? new RingTopic(ring, name);
@@ -59,10 +58,13 @@ class SubscriptionQueue extends RingQueue {
 
   override async delete(options: CallOptions = {}): Promise<void> {
     const { ring } = this.#subscriptions;
-    checkCall(options);
+    const call = new Call(ring, options);
     checkMajority(ring, 'delete');
-    await ring.transaction(tx => this.#subscriptions.rows(tx).delete(this.#subscription), options);
-    await super.delete(options);
+    await ring.transaction(
+      tx => this.#subscriptions.rows(tx).delete(this.#subscription),
+      call.options,
+    );
+    await super.delete(call.options);
   }
 }
 
@@ -98,20 +100,22 @@ class RingTopic implements Topic {
     checkName('name', name);
     checkQueueOptions(options);
     const { prefix = '', isDroppable = false } = options;
+    const call = new Call(this.#ring, options);
     if (prefix !== '') checkName('prefix', prefix);
-    checkType('isDroppable', isDroppable, 'boolean');
+    checks.type('isDroppable', isDroppable, 'boolean');
     const subscriptions = this.#subscriptions;
     // Checked first too, so that a refused subscription leaves no queue behind.
-    const before = await this.#ring.transaction(tx => subscriptions.read(tx));
+    const before = await this.#ring.transaction(tx => subscriptions.read(tx), call.options);
     this.#checkRoom(before, name);
     const { definition } = senderOf(this.#ring, subscriptions.queueName(name), options);
-    const row: SubscriptionRow = { prefix, isDroppable, shape: await definition.verify() };
+    const shape = await call.wait(() => definition.verify());
+    const row: SubscriptionRow = { prefix, isDroppable, shape };
     // Every page subscribes when it starts, and a write would conflict with all publishers.
     if (!before.some(one => one.name === name && isSameRow(one, row))) {
       await this.#ring.transaction(async tx => {
         this.#checkRoom(await subscriptions.read(tx), name);
         subscriptions.rows(tx).put(name, row);
-      });
+      }, call.options);
     }
     return new SubscriptionQueue(subscriptions, name, options);
   }

@@ -1,3 +1,4 @@
+import type { Closable } from '../../kit/closing.ts';
 import type { CallOptions, PeerId, Priority, Storable, Transaction, Value } from '../../index.ts';
 
 /** Options of `queue`. Declare a queue in one module, so that all tabs use the same ones. */
@@ -69,11 +70,11 @@ export interface ConsumeOptions<T = Value> {
   readonly timeoutMs?: number;
   /** The priority of the consumer's transactions. Default `'background'`. */
   readonly priority?: Priority;
-  /** Stops the consumer, as `stop` does. */
+  /** Closes the consumer. */
   readonly signal?: AbortSignal;
   /** Called after each failed attempt. */
   readonly onFailure?: (error: unknown, message: Message<T>) => void;
-  /** Called when the consumer or one of its lanes cannot go on. Default: `reportError`. */
+  /** Called when the consumer or one of its lanes cannot go on. Default: a background error. */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -83,13 +84,16 @@ export interface WorkOptions<T = Value> extends ConsumeOptions<T> {
   readonly concurrency?: number;
 }
 
-/** A handler that is registered in this tab. */
-export interface Consumer {
+/**
+ * A handler that is registered in this tab. After `close` it starts no message. Running handlers finish, and then the
+ * lanes are released. `close` does not wait for a running handler, which may be its caller; `stopped` does.
+ */
+export interface Consumer extends Closable {
   /** The lanes that this tab consumes now, counted from 0. */
   readonly lanes: readonly number[];
   /** Resolves when the consumer has stopped, also because the queue was deleted or the tab left. */
   readonly stopped: Promise<void>;
-  /** Lets running handlers finish, commits their results, and releases the lanes to other tabs. */
+  /** Calls `close`, and returns `stopped`. */
   stop(): Promise<void>;
 }
 
@@ -176,7 +180,7 @@ export interface Queue<T = Value> {
   /** The messages that have failed on every attempt. */
   readonly dead: DeadLetters<T>;
   /** Resolves when the queue exists. Other calls wait for this by themselves. */
-  ready(): Promise<void>;
+  ready(options?: CallOptions): Promise<void>;
   /** Stores a message at most once, and resolves when it is durable. Waits while its lane is full. */
   send(body: T & Storable<T>, options?: SendOptions): Promise<SendResult>;
   /** The queue within a transaction: its messages are stored if the transaction commits. */
@@ -198,7 +202,7 @@ export interface Queue<T = Value> {
 }
 
 /** Options of `subscribe`. */
-export interface SubscribeOptions extends QueueOptions {
+export interface SubscribeOptions extends QueueOptions, CallOptions {
   /** Only subjects that start with this are delivered. Default: all. */
   readonly prefix?: string;
   /** Treats every message as droppable, so that this subscription never holds publishers up. */

@@ -189,6 +189,7 @@ export const RULES = {
         const late = await probe.outcome(() => call({ signal, timeoutMs: 500 }), 1_000);
         if (late !== 'resolved')
           expect(late, `${name} at its deadline`).to.be.instanceOf(CodedError);
+        await probe.sim.sleep(1); // The parallel steps of a call end at the same deadline, one by one.
         expect(getEventListeners(signal, 'abort'), `listeners of ${name}`).to.deep.equal([]);
         void probe.sim.sleep(100).then(() => controller.abort());
         const cut = await probe.outcome(() => call({ signal }), 200);

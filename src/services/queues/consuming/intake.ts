@@ -1,6 +1,6 @@
+import { codeOf } from '../../../kit/errors.ts';
 import { TabringError, type KeyVersion, type Tabring } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import { codeOf } from '../errors.ts';
 import { DROP_FILL, SESSION_COUNT_MAX } from '../limits.ts';
 import type { Reply, Segment } from '../protocol.ts';
 import type { SessionRow } from '../rows.ts';

@@ -1,4 +1,5 @@
 import { isTransient } from '../../../kit/errors.ts';
+import { onAbort } from '../../../kit/waiting.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
 import { ID_COUNT_MAX, ID_LIFETIME_MS, SESSION_COUNT_MAX, SESSION_IDLE_MS } from '../limits.ts';
 import { timeOf, type Mirror } from '../mirror.ts';
@@ -33,7 +34,7 @@ export class Janitor {
   }
 
   async run(options: CallOptions & { readonly signal: AbortSignal }): Promise<void> {
-    options.signal.addEventListener('abort', () => this.#wakeup.notify());
+    onAbort(options.signal, () => this.#wakeup.notify());
     while (!options.signal.aborted) {
       const rows = this.#findObsolete().slice(0, ROW_COUNT_MAX);
       try {

@@ -1,7 +1,9 @@
 import * as v from 'valibot';
 import { randomName, type Known } from '../../../kit/claims/index.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { onAbort } from '../../../kit/waiting.ts';
 import type { CallOptions, ObservedRowChange, Transaction, Value } from '../../../index.ts';
-import { codeOf, QueueError } from '../errors.ts';
+import { QueueError } from '../errors.ts';
 import { Mirror } from '../mirror.ts';
 import type { LaneSummary } from '../protocol.ts';
 import { binSchema, damaged, parseSegmentKey, type Head, type Parked } from '../rows.ts';
@@ -64,7 +66,7 @@ export class Lane {
     this.#inbox = inbox;
     this.#janitor = new Janitor(ring, partition, this.#mirror);
     this.#careful = stalls < STALL_COUNT ? careful : CAREFUL_COUNT + (concurrency ?? 0);
-    tenure.signal.addEventListener('abort', () => {
+    onAbort(tenure.signal, () => {
       this.backlog.close();
       onChange();
     });
@@ -149,7 +151,7 @@ export class Lane {
   /** Waits until the observer has reported all commits so far. Null if the signal fires first. */
   async summarize(signal: AbortSignal): Promise<LaneSummary | null> {
     const { ring, definition } = this.settings;
-    signal.addEventListener('abort', () => this.wakeup.notify());
+    onAbort(signal, () => this.wakeup.notify());
     return this.#probes.run(async () => {
       const probe = randomName(ring.environment);
       await ring.partition(this.tenure.place.partition).put('probe', probe, { signal });

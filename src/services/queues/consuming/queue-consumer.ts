@@ -1,18 +1,23 @@
 import * as v from 'valibot';
+import { closing, onLeave, Resource, type Closing } from '../../../kit/closing.ts';
 import { hasLeft, isTransient } from '../../../kit/errors.ts';
-import { backoffMs, sleep } from '../../../kit/waiting.ts';
+import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { HandlerContext, ObservedRowChange, PeerId } from '../../../index.ts';
 import { SHAPE_KEY, shapeSchema, usedLaneCount } from '../definition.ts';
 import { invalid } from '../errors.ts';
 import { askHolder, type Reply, type Request } from '../protocol.ts';
 import { Semaphore } from '../support/semaphore.ts';
-import type { Consumer } from '../types.ts';
+import type { Consumer, Message, TransactHandler, WorkHandler } from '../types.ts';
 import type { Lane } from './lane.ts';
 import { addRoute, findRoute, type Route } from './router.ts';
 import { RELEASED_KEY, Seat } from './seat.ts';
 import type { Settings } from './settings.ts';
+import { TransactRunner } from './transact-runner.ts';
+import { WorkRunner } from './work-runner.ts';
 
 const CHECK_TIMEOUT_MS = 3_000;
+
+type Handler = TransactHandler | WorkHandler;
 
 /**
  * A handler of one queue in this tab. It has a seat at every lane.
@@ -20,10 +25,13 @@ const CHECK_TIMEOUT_MS = 3_000;
  * Lanes spread evenly without a list of consumers: a tab that stands by tells each holder its own
  * number of lanes, and a holder with two more hands one over.
  */
-export class QueueConsumer implements Consumer, Route {
+export class QueueConsumer extends Resource implements Consumer, Route {
   readonly stopped: Promise<void>;
   readonly #settings: Settings;
-  readonly #runLane: (lane: Lane) => Promise<void>;
+  readonly #handler: Handler;
+  /** Limits the `work` handlers of all lanes; null for `transact`. */
+  readonly #slots: Semaphore | null;
+  readonly #cleanups: (() => void)[];
   readonly #seats: Seat[] = [];
   readonly #runs: Promise<void>[] = [];
   readonly #stopping = new AbortController();
@@ -32,38 +40,58 @@ export class QueueConsumer implements Consumer, Route {
   /** The lineage in which the queue was last known to exist. */
   #lineage = '';
   /** The consumer before this one, until it has stopped. */
-  #previous: Route | undefined;
+  #previous: QueueConsumer | undefined;
+  #runningCount = 0;
 
-  constructor(settings: Settings, runLane: (lane: Lane) => Promise<void>, signal?: AbortSignal) {
-    this.#settings = settings;
-    this.#runLane = runLane;
-    const { ring, definition } = settings;
-    this.#previous = findRoute(ring, definition.name);
-    if (this.#previous?.isStopping === false) {
-      throw invalid(
-        `this tab already consumes ${JSON.stringify(definition.name)}; stop that first`,
-      );
+  /** Starts a consumer, or returns the tab's running one if that has the same handler. */
+  static open(settings: Settings, handler: Handler, signal?: AbortSignal): QueueConsumer {
+    const { ring, definition, concurrency } = settings;
+    const found = findRoute(ring, definition.name) as QueueConsumer | undefined;
+    const consumer =
+      found && !found.#stopping.signal.aborted
+        ? found
+        : new QueueConsumer(settings, handler, found);
+    if (consumer.#handler !== handler || !consumer.#slots !== !concurrency) {
+      const name = JSON.stringify(definition.name);
+      throw invalid(`this tab already consumes ${name} with another handler; close that first`);
     }
-    const onAbort = (): void => this.#stop(false);
-    const cleanups = [
+    consumer.#cleanups.push(onAbort(signal, () => consumer.#stop(false)));
+    return consumer;
+  }
+
+  constructor(settings: Settings, handler: Handler, previous: QueueConsumer | undefined) {
+    super();
+    const { ring, definition, concurrency } = settings;
+    this.#settings = settings;
+    this.#handler = handler;
+    this.#slots = concurrency === null ? null : new Semaphore(concurrency);
+    this.#previous = previous;
+    this.#cleanups = [
       addRoute(ring, definition.name, this),
       ring.on('lineagechange', () => this.#onLineageChange()),
-      ring.on('statuschange', () => ring.status === 'left' && this.#stop(true)),
-      () => signal?.removeEventListener('abort', onAbort),
+      onLeave(ring, () => {
+        this.#stop(true);
+        return this.stopped;
+      }),
     ];
-    if (signal?.aborted) onAbort();
-    else signal?.addEventListener('abort', onAbort);
     this.stopped = this.#run()
       .catch((error: unknown) => this.#onFatal(error))
-      .finally(() => cleanups.forEach(cleanup => cleanup()));
+      .finally(() => this.#cleanups.forEach(cleanup => cleanup()));
   }
 
   get lanes(): readonly number[] {
     return this.#seats.flatMap((seat, index) => (seat.lane ? [index] : []));
   }
 
-  get isStopping(): boolean {
-    return this.#stopping.signal.aborted;
+  /** Whether `stopped` waits for a handler. */
+  get #isHandling(): boolean {
+    return this.#runningCount > 0 || (this.#previous !== undefined && this.#previous.#isHandling);
+  }
+
+  close(): Closing {
+    this.#stop(false);
+    // A handler that awaits this would wait for itself.
+    return closing(this.#settings.ring.environment, this.#isHandling || this.stopped);
   }
 
   stop(): Promise<void> {
@@ -98,8 +126,21 @@ export class QueueConsumer implements Consumer, Route {
     if (signal.aborted) return;
     ring.partition(definition.control).observe({}, rows => this.#onControl(rows), { signal });
     this.#addSeats(definition.shape.lanes);
-    await new Promise(resolve => signal.addEventListener('abort', resolve));
+    await new Promise<void>(resolve => onAbort(signal, resolve));
     await Promise.all(this.#runs);
+  }
+
+  #runLane(lane: Lane): Promise<void> {
+    const handler = async (message: Message, context: unknown): Promise<void> => {
+      this.#runningCount += 1;
+      try {
+        await this.#handler(message, context as never);
+      } finally {
+        this.#runningCount -= 1;
+      }
+    };
+    if (this.#slots) return new WorkRunner(lane, handler, this.#slots).run();
+    return new TransactRunner(lane, handler).run();
   }
 
   #onLineageChange(): void {
@@ -136,7 +177,7 @@ export class QueueConsumer implements Consumer, Route {
           const request = { type: 'check', queue: definition.name, lane, load: others } as const;
           onReply(await askHolder(ring, holder, request, CHECK_TIMEOUT_MS));
         });
-      const seat = new Seat(this.#settings, lane, { load, check, run: this.#runLane });
+      const seat = new Seat(this.#settings, lane, { load, check, run: one => this.#runLane(one) });
       this.#seats.push(seat);
       this.#runs.push(seat.run().catch((error: unknown) => this.#onFatal(error)));
     }

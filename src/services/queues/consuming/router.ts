@@ -4,8 +4,6 @@ import { HANDLER, requestSchema, type Reply, type Request } from '../protocol.ts
 
 /** This tab's consumer of one queue. */
 export interface Route {
-  readonly isStopping: boolean;
-  readonly stopped: Promise<void>;
   answer(request: Request, from: PeerId, context: HandlerContext): Promise<Reply>;
 }
 

@@ -1,7 +1,7 @@
-import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { codeOf, hasLeft, isTransient } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { Transaction } from '../../../index.ts';
-import { codeOf, QueueError } from '../errors.ts';
+import { QueueError } from '../errors.ts';
 import { FULL_WAIT_MS } from '../limits.ts';
 import { toMessage } from '../rows.ts';
 import { TransactionSends } from '../sending/transaction-sends.ts';

@@ -1,4 +1,4 @@
-import { sleep } from '../../../kit/waiting.ts';
+import { onAbort, sleep } from '../../../kit/waiting.ts';
 import { QueueError } from '../errors.ts';
 import { toMessage } from '../rows.ts';
 import type { Semaphore } from '../support/semaphore.ts';
@@ -38,7 +38,7 @@ export class WorkRunner {
     const lane = this.#lane;
     const { tenure } = lane;
     const { environment } = lane.settings.ring;
-    tenure.signal.addEventListener('abort', () => {
+    onAbort(tenure.signal, () => {
       for (const interrupt of this.#running) interrupt(tenure.signal.reason);
     });
     tenure.spawn(this.#acknowledge());

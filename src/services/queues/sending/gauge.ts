@@ -1,3 +1,4 @@
+import { leaveSignal } from '../../../kit/closing.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, PeerId } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
@@ -74,9 +75,13 @@ export class Gauge {
   /** Keeps the reading current for a transaction, which cannot wait for one. */
   prefetch(): void {
     this.#usedAtMs = this.#definition.ring.environment.now();
-    // The last reading stays in use. If the lane is unavailable, the caller's commit reports that.
-    if (!this.isFresh) this.refresh().catch(() => undefined);
+    if (!this.isFresh) void this.#refreshInBackground();
     if (!this.#isWatching && this.fill >= DROP_FILL) void this.#watch();
+  }
+
+  /** After a failure the last reading stays in use. If the lane is unavailable, the caller's commit says so. */
+  #refreshInBackground(): Promise<void> {
+    return this.refresh().catch((error: unknown) => this.#definition.report(error));
   }
 
   /** Follows a crowded lane for a while, so that it does not count as full after it has drained. */
@@ -85,8 +90,8 @@ export class Gauge {
     const isWanted = (): boolean => ring.environment.now() - this.#usedAtMs < FORGET_MS;
     this.#isWatching = true;
     while (this.fill >= DROP_FILL && isWanted() && ring.status !== 'left') {
-      await sleep(ring.environment, FRESH_MS);
-      await Promise.allSettled([this.refresh()]);
+      await sleep(ring.environment, FRESH_MS, leaveSignal(ring));
+      await this.#refreshInBackground();
     }
     this.#isWatching = false;
   }

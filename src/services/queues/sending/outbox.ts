@@ -1,4 +1,5 @@
 import { randomName } from '../../../kit/claims/index.ts';
+import { leaveSignal } from '../../../kit/closing.ts';
 import { isTransient, mayTakeEffect } from '../../../kit/errors.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
@@ -112,7 +113,7 @@ export class Outbox {
     const fill = this.#knownFill;
     if (fill >= DROP_FILL) this.#shed(fill >= 1);
     if (fill >= 1) {
-      await sleep(this.#ring.environment, FULL_WAIT_MS);
+      await sleep(this.#ring.environment, FULL_WAIT_MS, leaveSignal(this.#ring));
       return gauge.refresh(this.#tryOptions);
     }
     const sends = this.#takeSegment();
@@ -166,7 +167,7 @@ export class Outbox {
     this.#failedAtMs = environment.now();
     const delayMs = backoffMs(environment, this.#failureCount++);
     this.#keep(send => !this.#ports.divert(send));
-    await sleep(environment, delayMs);
+    await sleep(environment, delayMs, leaveSignal(this.#ring));
   }
 
   #takeSegment(): Send[] {

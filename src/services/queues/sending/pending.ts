@@ -1,6 +1,9 @@
-import { TabringError, type Tabring } from '../../../index.ts';
+import { leaveSignal } from '../../../kit/closing.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { onAbort } from '../../../kit/waiting.ts';
+import type { Tabring } from '../../../index.ts';
 import { checkCall, type Outgoing } from '../arguments.ts';
-import { codeOf, QueueError } from '../errors.ts';
+import { QueueError } from '../errors.ts';
 import { PENDING_COUNT_MAX } from '../limits.ts';
 import type { SendOptions } from '../types.ts';
 
@@ -68,16 +71,15 @@ export class PendingSends {
     checkCall(options);
     const { signal, timeoutMs = TIMEOUT_MS } = options;
     if (signal?.aborted) throw aborted(signal);
-    if (this.#ring.status === 'left') throw new TabringError('left', 'the peer has left the ring');
+    leaveSignal(this.#ring).throwIfAborted();
     if (this.isFull) {
       const text = `${PENDING_COUNT_MAX} messages of this tab are waiting to be stored; await some of them first`;
       throw new QueueError('busy', text);
     }
     return new Promise((resolve, reject) => {
-      const onAbort = (): void => signal && pending.reject(aborted(signal));
       const settle = <T>(answer: (value: T) => void, value: T): void => {
         pending.isSettled = true;
-        signal?.removeEventListener('abort', onAbort);
+        stop?.();
         if (this.#all.delete(pending) && this.#all.size === 0) this.#sweepAt(Infinity);
         answer(value);
       };
@@ -91,7 +93,7 @@ export class PendingSends {
         reject: error => settle(reject, error),
       };
       this.#all.add(pending);
-      signal?.addEventListener('abort', onAbort);
+      const stop = signal && onAbort(signal, () => pending.reject(aborted(signal)));
       if (pending.deadlineMs < this.#sweepMs) this.#sweepAt(pending.deadlineMs);
       enqueue(pending);
     });

@@ -1,3 +1,4 @@
+import { leaveSignal } from '../../../kit/closing.ts';
 import { isTransient } from '../../../kit/errors.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { Tabring } from '../../../index.ts';
@@ -57,7 +58,7 @@ export class Sender {
   }
 
   async #open(): Promise<void> {
-    const { environment } = this.definition.ring;
+    const { ring } = this.definition;
     for (let failureCount = 0; this.#early.length > 0; failureCount++) {
       try {
         await this.definition.open();
@@ -65,7 +66,7 @@ export class Sender {
       } catch (error) {
         if (!isTransient(error)) return this.#early.splice(0).forEach(send => send.reject(error));
         for (const send of this.#early) send.obstacle = error;
-        await sleep(environment, backoffMs(environment, failureCount));
+        await sleep(ring.environment, backoffMs(ring.environment, failureCount), leaveSignal(ring));
         this.#early = this.#early.filter(send => !send.isSettled);
       }
     }

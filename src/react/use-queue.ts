@@ -1,0 +1,56 @@
+import { useMemo } from 'react';
+import type { Tabring, Value } from '../index.ts';
+import {
+  queue,
+  type Consumer,
+  type Message,
+  type Queue,
+  type QueueOptions,
+  type TransactHandler,
+  type WorkHandler,
+  type WorkOptions,
+} from '../services/queues/index.ts';
+import { useLatest } from './use-latest.ts';
+import { useResource, type ResourceState } from './use-resource.ts';
+
+/** The queue with this name, as the same object in every render. Pass null while there is no ring. */
+export function useQueue<T = Value>(
+  ring: Tabring | null,
+  name: string,
+  options: QueueOptions = {},
+): Queue<T> | null {
+  return useMemo(
+    () => ring && queue<T>(ring, name, options),
+    [ring, name, JSON.stringify(options)],
+  );
+}
+
+/** The options of `useConsumer`: a handler, under the name of the queue's method, and that method's options. */
+export type ConsumerOptions<T = Value> = WorkOptions<T> &
+  ({ readonly work: WorkHandler<T> } | { readonly transact: TransactHandler<T> });
+
+/** Consumes the queue while the component is mounted. Each message gets the functions of the latest render. */
+export function useConsumer<T>(
+  source: Queue<T> | null,
+  options: ConsumerOptions<T>,
+): ResourceState<Consumer> {
+  const latest = useLatest(options);
+  const { concurrency, onError, priority, signal, timeoutMs } = options;
+  const method = 'work' in options ? 'work' : 'transact';
+  const open = (from: Queue<T>, closed: AbortSignal): Consumer => {
+    // A closed consumer that finishes its batch must not get the handler of another queue.
+    let own = options;
+    const current = (): ConsumerOptions<T> => (closed.aborted ? own : (own = latest.current));
+    const handler = (message: Message<T>, context: unknown): unknown => {
+      const now = current();
+      return ('work' in now ? now.work : now.transact)(message, context as never);
+    };
+    return from[method](handler, {
+      ...options,
+      onFailure: (error, message) => current().onFailure?.(error, message),
+      ...(onError && { onError: error => current().onError?.(error) }),
+    });
+  };
+  const dependencies = [source, method, concurrency, !onError, priority, signal, timeoutMs];
+  return useResource(source && (closed => open(source, closed)), dependencies);
+}
