@@ -3,6 +3,7 @@ export { askResult, refuseQuestion } from './messages/ask.ts';
 export { checkTuning } from './check-tuning.ts';
 export { describeEvent } from './monitoring/describe-event.ts';
 export { withBudget } from './messages/limits.ts';
+export { mergeWith } from './lifecycle/merge.ts';
 export { Meter } from './monitoring/meter.ts';
 export { PeerWatches } from './monitoring/peer-watch.ts';
 export { PipeGate } from './pipes/pipe-gate.ts';

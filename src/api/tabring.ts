@@ -1,41 +1,21 @@
-import { TabringError } from '../core/kernel/errors.ts';
-import { idOf, SPACE, type Id } from '../core/kernel/identifier.ts';
-import { assert, remember, type PeerId, type PeerRef } from '../core/kernel/machine.ts';
-import type { Storable, Value } from '../core/kernel/value.ts';
+import type { Id } from '../core/kernel/identifier.ts';
+import { assert, type PeerId, type PeerRef } from '../core/kernel/machine.ts';
 import type { Budget } from '../core/messaging/budgets.ts';
 import type { SurveyMember } from '../core/messaging/messaging-message.ts';
-import type { PeerEvent, PeerOp } from '../core/peer/contract.ts';
 import type { Tuning } from '../core/peer/tuning.ts';
 import type { Role } from '../core/ring/traits.ts';
-import { refusePipe } from '../runtime/link/pipe-link.ts';
 import { Part } from '../runtime/part.ts';
-import type { Session } from '../runtime/session-contract.ts';
 import { forgetNetwork } from '../runtime/store/forget-network.ts';
-import { readOfflineMark, writeOfflineMark } from '../runtime/store/offline-store.ts';
+import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
-import { pause } from '../runtime/wait.ts';
 import {
   CALL_TIMEOUT_MS,
   checkDelay,
   checkFunction,
-  checkKey,
-  checkPeerId,
-  checkPeerRef,
   checkTimeout,
-  decodeValue,
-  encodeValue,
   JOIN_TIMEOUT_MS,
 } from './arguments.ts';
-import type {
-  AskOptions,
-  CallOptions,
-  CheckedOptions,
-  GetOptions,
-  JoinOptions,
-  RequestOptions,
-  SendOptions,
-} from './options.ts';
-import type { Calls } from './calls/calls.ts';
+import type { CallOptions, JoinOptions } from './options.ts';
 import type { MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
 import { aborted, giveUpAfter } from './calls/give-up.ts';
@@ -51,60 +31,20 @@ import {
   TransactionEvent,
 } from './events.ts';
 import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
-import type { Group } from './messages/group.ts';
 import { joinedPart } from './joined-part.ts';
-import type { Versioned } from './data/key-version.ts';
-import { LineageWatch, type Lineage, type LineageChangeEvent } from './lifecycle/lineage.ts';
-import type { Meter } from './monitoring/meter.ts';
+import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
-import type { PeerListener, PeerWatches, WatchPeerOptions } from './monitoring/peer-watch.ts';
 import { hasOtherMembers, memberHost } from './lifecycle/member-hook.ts';
 import { tellMemoryOnly } from './lifecycle/memory-only.ts';
-import type { Interceptor } from './messages/interceptors.ts';
-import type {
-  AskResult,
-  BroadcastEvent,
-  BroadcastResult,
-  HandleOptions,
-  PeerMessageEvent,
-  RequestHandler,
-} from './messages/messages.ts';
-import {
-  Observations,
-  type CommitObserver,
-  type Observer,
-  type ObserveOptions,
-} from './data/observation.ts';
+import type { BroadcastEvent, PeerMessageEvent } from './messages/messages.ts';
 import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
-import type { ConnectOptions, Pipe, PipeHandler } from './pipes/pipe.ts';
-import type { PipeGate } from './pipes/pipe-gate.ts';
-import type { Platform, Tab } from './platform/platform.ts';
-import { asyncDispose, closedAtLeave } from './lifecycle/closing.ts';
-import { withProblems } from './platform/reporting.ts';
+import type { Platform } from './platform/platform.ts';
+import { asyncDispose } from './lifecycle/closing.ts';
+import { RingMessaging } from './ring-messaging.ts';
+import { RingParts } from './ring-parts.ts';
+import { callerStamp, warnOfHotReload } from './platform/hot-reload.ts';
 import { checkRole } from './lifecycle/roles.ts';
-import { Services } from './messages/services.ts';
-import { RingPartition, type Partition } from './data/partition.ts';
-import { RingSet } from './data/sets.ts';
-import { Supervisor } from './lifecycle/supervisor.ts';
-import { commitTransaction, isInTransaction, runTransaction } from './data/transaction.ts';
-import type { Commit, Transaction, TransactionOptions } from './data/transaction-types.ts';
-import { parseTransactionName } from './data/transaction-name.ts';
-import type {
-  ReplicaSnapshot,
-  RingMember,
-  RingSnapshot,
-  RingStatus,
-} from './monitoring/snapshot.ts';
-
-/** Default timeout of `merge`. */
-const MERGE_TIMEOUT_MS = 20_000;
-/** Interval of the checks whether the rings have been merged. */
-const MERGE_POLL_MS = 200;
-/** Timeout of one such check. */
-const MERGE_LOOKUP_MS = 2_000;
-
-/** Maximum number of peers whose wrong suspicions are counted. */
-const SUSPECT_COUNT_MAX = 1_024;
+import type { RingMember, RingSnapshot, RingStatus } from './monitoring/snapshot.ts';
 
 /** Export and import of peers: rarely needed. */
 const portablePart = new Part(() => import('./lifecycle/portable.ts'));
@@ -148,25 +88,13 @@ export interface TabringEventMap {
  * This tab's peer in a ring of tabs that together hold a replicated key/value store, without a server. Created by
  * `Tabring.join`.
  */
-export class Tabring extends EventTarget {
+export class Tabring extends RingMessaging {
   /**
    * The clock, timers and randomness of this ring: those of the page, or those of a simulation. Code that uses them
    * instead of the globals runs in virtual time under `simulation.join`.
    */
   readonly environment: Environment;
-  readonly #network: string;
-  readonly #tab: Tab;
-  readonly #supervisor: Supervisor;
-  readonly #calls: Calls;
-  readonly #services: Services;
-  readonly #observations: Observations;
-  readonly #lineage: LineageWatch;
-  /** Created on first use. */
-  #peerWatches: PeerWatches | null = null;
-  #pipes: PipeGate | null = null;
-  readonly #wrongSuspicions = new Map<PeerId, number>();
-  #meter: Meter | null = null;
-  #isOfflineEnabled = false;
+  readonly #parts: RingParts;
   #members: readonly SurveyMember[] = [];
 
   static {
@@ -187,10 +115,15 @@ export class Tabring extends EventTarget {
    */
   static async join(options: JoinOptions): Promise<Tabring> {
     const host = memberHost<Tabring>();
-    if (!host) return Tabring.#join(PAGE_PLATFORM, options, { mayBeEarly: true });
+    if (!host) {
+      const stamp = callerStamp();
+      const ring = await Tabring.#join(PAGE_PLATFORM, options, { mayBeEarly: true });
+      warnOfHotReload(ring, stamp);
+      return ring;
+    }
     return host(options, async given => {
       const ring = await Tabring.#join(PAGE_PLATFORM, given);
-      const hasOthers = () => hasOtherMembers(ring.#supervisor.session?.driver?.peer);
+      const hasOthers = () => hasOtherMembers(ring.#parts.supervisor.session?.driver?.peer);
       return { ring, hasOtherMembers: hasOthers };
     });
   }
@@ -207,11 +140,17 @@ export class Tabring extends EventTarget {
     const openTab = await platform.prepare(checked, options.signal);
     const deadline = platform.environment.timeout(timeoutMs);
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
-    const ring = new Tabring(checked, platform.environment, await openTab(signal));
+    const ring = new Tabring(new RingParts(checked, platform.environment, await openTab(signal)));
     const mark =
-      mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(ring.#tab.network) : null;
-    if (mark) ring.#lineage.set(mark);
-    await ring.#supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
+      mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(ring.#parts.tab.network) : null;
+    if (mark) ring.#parts.lineage.set(mark);
+    await ring.#parts.supervisor.join({
+      loaded,
+      signal,
+      deadline,
+      timeoutMs,
+      isEarly: mark !== null,
+    });
     tellMemoryOnly(ring);
     return ring;
   }
@@ -250,70 +189,16 @@ export class Tabring extends EventTarget {
     await forgetNetwork(closed?.network ?? network, options.force === true);
   }
 
-  private constructor(options: CheckedOptions, environment: Environment, tab: Tab) {
-    super();
-    const dispatch = (event: Event): void => void this.dispatchEvent(event);
-    this.environment = withProblems(environment, error => dispatch(new ProblemEvent(error)));
-    this.#network = options.network;
-    this.#tab = tab;
-    this.#services = new Services({
-      environment,
-      call: (op, callOptions, isRepeatable) =>
-        this.#calls.call(op, callOptions, isRepeatable ? 'repeatable' : 'message'),
-      replier: () => {
-        const driver = supervisor.session?.driver;
-        return op => void driver?.call(op, CALL_TIMEOUT_MS);
-      },
-      sendMedia: (peer, bytes) => supervisor.session?.driver?.sendMedia(peer, bytes) ?? false,
-      dispatch,
-      onMalformed: () => supervisor.trace('link', 'dropped a message that is not a valid value'),
-      onProblem: error => dispatch(new ProblemEvent(error)),
-    });
-    this.#observations = new Observations({
-      reportError: error => this.environment.reportError(error),
-      call: (op, callOptions) => this.#calls.call(op, callOptions, 'repeatable'),
-      after: (delayMs, callback) => void environment.after(delayMs, callback),
-      onMalformed: () => supervisor.trace('store', 'dropped an observed value that is not valid'),
-    });
-    const supervisor: Supervisor = new Supervisor(options, {
-      environment,
-      tab,
-      dispatch,
-      mergeAnswers: this.#services.mergeAnswers,
-      onEvent: event => this.#onEvent(event),
-      onMedia: (from, bytes) => this.#services.onMedia(from, bytes),
-      onPipeFrame: (link, frame) =>
-        this.#pipes ? this.#pipes.onFrame(link, frame) : refusePipe(link, frame),
-      onReady: () => {
-        this.#services.onReady();
-        this.#observations.onReady();
-        const terms = supervisor.session?.driver?.peer.ring.state.terms;
-        const change = terms && this.#lineage.onReady(terms);
-        if (change && this.#isOfflineEnabled) this.enableOffline();
-        if (change) dispatch(change);
-      },
-      onInterrupted: () => {
-        this.#services.onInterrupted();
-        this.#pipes?.hub?.interrupt();
-        this.#wrongSuspicions.clear();
-      },
-      servicesClosed: () => closedAtLeave(this),
-      onLeft: () => {
-        this.#services.onLeft();
-        this.#observations.onLeft();
-        this.#peerWatches?.onLeft();
-        this.#pipes?.onLeft();
-        this.#meter?.stop();
-      },
-    });
-    this.#supervisor = supervisor;
-    this.#calls = supervisor.calls;
-    this.#lineage = new LineageWatch(this.#calls);
+  private constructor(parts: RingParts) {
+    super(parts);
+    this.environment = parts.environment;
+    this.#parts = parts;
+    parts.ring = this;
   }
 
   /** The name of the network, as given to `join`. */
   get network(): string {
-    return this.#network;
+    return this.#parts.network;
   }
 
   /**
@@ -321,22 +206,22 @@ export class Tabring extends EventTarget {
    * with it. Null if nothing should be stored, as with `store: 'memory'` and in a simulation.
    */
   get storagePrefix(): string | null {
-    return this.#tab.storagePrefix ?? null;
+    return this.#parts.tab.storagePrefix ?? null;
   }
 
   /** This peer's permanent id. Throws `TabringError` `left` before the peer has one. */
   get id(): PeerId {
-    return this.#supervisor.id;
+    return this.#parts.supervisor.id;
   }
 
   /** This peer's position on the ring. Throws `TabringError` `left` before it has joined. */
   get position(): Id {
-    return this.#supervisor.self.position;
+    return this.#parts.supervisor.self.position;
   }
 
   /** The role that was given to `join` or `setRole`. `snapshot().role` tells whether `'auto'` is on probation. */
   get role(): Role {
-    return this.#tab.role;
+    return this.#parts.tab.role;
   }
 
   /**
@@ -344,19 +229,19 @@ export class Tabring extends EventTarget {
    * replicas until another tab takes them. Throws TabringError `invalid-argument`, `left`.
    */
   setRole(role: Role): void {
-    this.#supervisor.checkNotLeft();
-    this.#tab.role = checkRole(role);
-    this.#supervisor.changed();
+    this.#parts.supervisor.checkNotLeft();
+    this.#parts.tab.role = checkRole(role);
+    this.#parts.supervisor.changed();
   }
 
   /** The history of the network that this tab is in; `lineagechange` fires when it changes. */
   get lineage(): Lineage {
-    return this.#lineage.current;
+    return this.#parts.lineage.current;
   }
 
   /** This peer's status on the ring; `statuschange` fires when it changes. */
   get status(): RingStatus {
-    return this.#supervisor.status;
+    return this.#parts.supervisor.status;
   }
 
   /**
@@ -364,12 +249,12 @@ export class Tabring extends EventTarget {
    * has no replica. Empty when no peer is missing. `ringchange` fires when it changes.
    */
   get waitingFor(): readonly PeerId[] {
-    return this.#supervisor.awaited?.peers ?? [];
+    return this.#parts.supervisor.awaited?.peers ?? [];
   }
 
   /** The peers of `waitingFor` with their labels, and why they are needed; null when no peer is missing. */
   get missing(): MissingTabs | null {
-    const { reason = null, missing = [], share = 0 } = this.#supervisor.awaited ?? {};
+    const { reason = null, missing = [], share = 0 } = this.#parts.supervisor.awaited ?? {};
     const canContinue = share > 0 && this.role !== 'guest';
     return reason && { reason, peers: missing, canContinue };
   }
@@ -386,212 +271,7 @@ export class Tabring extends EventTarget {
    *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
    */
   continueWithout(options: CallOptions = {}): Promise<void> {
-    return this.#supervisor.continuer.start(options);
-  }
-
-  /**
-   * Runs a function that reads and writes several keys atomically: all of it takes effect at one moment or not at all
-   * (strict serializability). Resolves to the function's result once all its writes are safely stored.
-   *
-   * Nothing is locked while the function runs. If another peer changes a key that it has read, it runs again, so it must
-   * have no side effects outside its `Transaction`. The values read during a run may be inconsistent with each other;
-   * if the function throws in such a run, it also runs again.
-   *
-   * @throws TabringError `invalid-argument`, also when the `Transaction` is used after its end; `conflict` and
-   *   `no-majority` (nothing was written); `outcome-unknown`: ask `outcome` later; `store-full`, `store-failed`,
-   *   `timeout`, `aborted`, `left`; and any error that the function throws (nothing was written).
-   */
-  transaction<T>(
-    work: (transaction: Transaction) => Promise<T> | T,
-    options: TransactionOptions = {},
-  ): Promise<T> {
-    return runTransaction(this.#calls, work, options);
-  }
-
-  /**
-   * Like `transaction`, but also returns the versions of the keys at the commit. Pass them to `Transaction.assume` in a
-   * later transaction to save its reads.
-   */
-  commit<T>(
-    work: (transaction: Transaction) => Promise<T> | T,
-    options: TransactionOptions = {},
-  ): Promise<Commit<T>> {
-    return commitTransaction(this.#calls, work, options);
-  }
-
-  /**
-   * Whether the calling code is part of a transaction's function. After the function's first `await`, only engines with
-   * asynchronous stack traces (Chromium, Node) can tell; others answer false.
-   */
-  get isInTransaction(): boolean {
-    return isInTransaction();
-  }
-
-  /**
-   * The outcome of a transaction that rejected with `outcome-unknown`, by its `TabringError.transaction`. `unknown`:
-   * it is not decided yet, or was decided so long ago that no peer remembers it.
-   *
-   * @throws TabringError `invalid-argument`, `timeout`, `aborted`, `left`.
-   */
-  async outcome(
-    transaction: string,
-    options: CallOptions = {},
-  ): Promise<'committed' | 'aborted' | 'unknown'> {
-    const of = parseTransactionName(transaction);
-    const result = await this.#calls.read({ type: 'outcome', ...of }, options);
-    assert(result.type === 'outcome', 'a question for an outcome is answered with one');
-    return result.outcome;
-  }
-
-  /**
-   * Stores a value under a key; resolves when a majority of its replicas has it on disk.
-   *
-   * @throws TabringError `invalid-argument`, `no-majority` and `conflict` (nothing was written),
-   *   `outcome-unknown` (it may still take effect), `store-full` (it takes effect once there is space), `store-failed`, `timeout`,
-   *   `aborted`, `left`.
-   */
-  put<T>(key: string, value: T & Storable<T>, options?: CallOptions): Promise<void>;
-  put(key: string, value: Value, options?: CallOptions): Promise<void>;
-  async put(key: string, value: Value, options: CallOptions = {}): Promise<void> {
-    const bytes = encodeValue(value);
-    await this.#calls.write({ type: 'put', key: checkKey(key), value: bytes }, options);
-  }
-
-  /**
-   * The value stored under a key, or undefined. The read is linearizable by default. `get<Task>(key)` sets the
-   * type of the result, which is not checked.
-   *
-   * @throws TabringError `invalid-argument`, `no-majority`, `timeout`, `aborted`, `left`.
-   */
-  get<T = Value>(key: string, options?: GetOptions): Promise<NoInfer<T> | undefined>;
-  get(key: string, options?: GetOptions): Promise<Value | undefined>;
-  async get(key: string, options: GetOptions = {}): Promise<Value | undefined> {
-    const op: PeerOp = { type: 'get', key: checkKey(key), isLocal: isLocalRead(options) };
-    const result = await this.#calls.read(op, options);
-    assert(result.type === 'value', 'a read is answered with a value');
-    return result.value === null ? undefined : decodeValue(result.value);
-  }
-
-  /** Like `get`, but also returns the key's version, for `Transaction.assume`. A key without a value has one, too. */
-  getVersioned<T = Value>(key: string, options?: GetOptions): Promise<Versioned<NoInfer<T>>>;
-  getVersioned(key: string, options?: GetOptions): Promise<Versioned>;
-  async getVersioned(key: string, options: GetOptions = {}): Promise<Versioned> {
-    return this.#calls.readVersioned(checkKey(key), isLocalRead(options), options);
-  }
-
-  /** Removes the value stored under a key, if there is one. Rejects as `put` does. */
-  async delete(key: string, options: CallOptions = {}): Promise<void> {
-    await this.#calls.write({ type: 'put', key: checkKey(key), value: null }, options);
-  }
-
-  /**
-   * The set with this name, of 1 to 1,024 bytes. Peers can add to it and remove from it at the same time without
-   * conflicts. It is independent of the key with the same name. Throws TabringError `invalid-argument`.
-   */
-  set<T = Value>(key: string): RingSet<NoInfer<T>>;
-  set(key: string): RingSet;
-  set(key: string): RingSet {
-    return new RingSet(key, this.#calls);
-  }
-
-  /**
-   * The partition with this name, of 1 to 1,024 bytes: values that are stored together, in the order of their sort
-   * keys.
-   */
-  partition<T = Value>(name: string): Partition<T> {
-    return new RingPartition<T>(name, this.#calls, this.#observations);
-  }
-
-  /**
-   * Calls `observer` with the value of a key, if it was ever written, and then with every committed change, in the
-   * order of versions; `value` is undefined after a deletion. Returns a function that stops the observation, as
-   * `signal` does.
-   *
-   * No change is reported twice or out of order. `version` counts the changes of a key; it skips numbers only
-   * when the key is written again long after it was deleted. After a disconnection, a pause of the page, or the loss
-   * of a majority of the key's owners, the observation continues with the newest version, with `isGap` unless nothing
-   * can have been missed. With `localFirst` it begins with this tab's own copy.
-   *
-   * Throws TabringError `invalid-argument`; `busy` when this peer observes 1,024 keys; `left`.
-   */
-  observe<T = Value>(key: string, observer: Observer<T>, options?: ObserveOptions): () => void;
-  /**
-   * Observes several keys, and calls `observer` once for each commit that has changed any of them, with all its
-   * changes to them: first with the current values, then with every change, in an order that fits the versions of
-   * every key. If a part of a commit does not arrive within three seconds of the rest, each part is reported when it
-   * arrives, with `isGap`.
-   */
-  observe<T = Value>(
-    keys: readonly string[],
-    observer: CommitObserver<T>,
-    options?: ObserveOptions,
-  ): () => void;
-  observe(
-    keys: string | readonly string[],
-    observer: Observer | CommitObserver,
-    options: ObserveOptions = {},
-  ): () => void {
-    if (!Array.isArray(keys)) {
-      return this.#observations.observe(keys as string, observer as Observer, options);
-    }
-    return this.#observations.observeAll(keys, observer as CommitObserver, options);
-  }
-
-  /**
-   * The peer that is responsible for a key's own identifier, and the number of hops that the lookup took.
-   *
-   * @throws TabringError `invalid-argument`, `timeout`, `aborted`, `left`.
-   */
-  async lookup(
-    key: string,
-    options: CallOptions = {},
-  ): Promise<{ position: Id; owner: PeerRef; hops: number }> {
-    const position = idOf(checkKey(key));
-    const result = await this.#calls.read({ type: 'lookup', key: position }, options);
-    assert(result.type === 'found', 'a lookup is answered with an owner');
-    return { position, owner: result.owner, hops: result.hops };
-  }
-
-  /** All replicas of a key, in order of their index. Asks every owner. Rejects as `lookup` does. */
-  async replicas(key: string, options: CallOptions = {}): Promise<readonly ReplicaSnapshot[]> {
-    const result = await this.#calls.read({ type: 'inspect', key: checkKey(key) }, options);
-    assert(result.type === 'replicas', 'an inspection is answered with replicas');
-    const step = SPACE / result.replicas.length;
-    const base = idOf(key) % step;
-    return result.replicas.map((replica, j) => ({
-      position: (base + j * step) as Id,
-      owner: replica?.owner ?? null,
-      state: replica?.state ?? 'unreachable',
-      version: replica?.version?.counter ?? 0,
-    }));
-  }
-
-  /**
-   * The position and current run of the peer with this id, or undefined when the ring does not know it. Rejects as
-   * `lookup` does.
-   */
-  async find(peer: PeerId, options: CallOptions = {}): Promise<PeerRef | undefined> {
-    const result = await this.#calls.read({ type: 'resolve', peer: checkPeerId(peer) }, options);
-    assert(result.type === 'resolved', 'a search is answered with a place');
-    return result.ref ?? undefined;
-  }
-
-  /**
-   * Calls `listener` with the state of another peer, and again when it changes. Works with or without a link to that
-   * peer, and costs one lookup a second. Returns a function that stops watching. A state is a hint: a peer that is
-   * only cut off is reported as `gone`, and later as `alive`.
-   *
-   * Throws TabringError `invalid-argument`; `busy` when this tab watches 256 peers; `left`.
-   */
-  watchPeer(peer: PeerId, listener: PeerListener, options: WatchPeerOptions = {}): () => void {
-    this.#supervisor.checkNotLeft();
-    this.#peerWatches ??= new (joinedPart.use().PeerWatches)({
-      environment: this.environment,
-      call: (op, callOptions) => this.#calls.call(op, callOptions, 'repeatable'),
-      heartbeatMs: () => this.configuration.heartbeatMs,
-      isRunning: () => this.status !== 'joining' && this.status !== 'paused',
-    });
-    return this.#peerWatches.add(peer, listener, options);
+    return this.#parts.supervisor.continuer.start(options);
   }
 
   /**
@@ -602,31 +282,7 @@ export class Tabring extends EventTarget {
    * @throws TabringError `invalid-argument`, `unreachable` (20 s by default), `aborted`, `left`.
    */
   async merge(ref: PeerRef, options: CallOptions = {}): Promise<void> {
-    const target = checkPeerRef(ref);
-    const timeoutMs = checkTimeout(options.timeoutMs, MERGE_TIMEOUT_MS);
-    const untilMs = this.environment.now() + timeoutMs;
-    let asked: Session | null = null;
-    for (;;) {
-      const leftMs = untilMs - this.environment.now();
-      if (leftMs <= 0) {
-        const text = `the ring of ${target.peer} did not merge with this one before the timeout`;
-        throw new TabringError('unreachable', text);
-      }
-      // The command must be repeated after a restart of the peer; a peer that is restarting has no driver yet.
-      const session = this.#supervisor.session;
-      if (session?.driver && session !== asked) {
-        asked = session;
-        session.driver.step({ type: 'command', command: { type: 'merge', ref: target } });
-      }
-      const op: PeerOp = { type: 'lookup', key: target.position };
-      const lookUp = { ...options, timeoutMs: Math.min(leftMs, MERGE_LOOKUP_MS) };
-      const result = await this.#calls.call(op, lookUp, 'repeatable').catch((error: unknown) => {
-        if (error instanceof TabringError && error.code === 'timeout') return null;
-        throw error;
-      });
-      if (result?.type === 'found' && result.owner.peer === target.peer) return;
-      await pause(this.environment, MERGE_POLL_MS);
-    }
+    await joinedPart.use().mergeWith(this.#parts.supervisor, ref, options);
   }
 
   /**
@@ -635,184 +291,10 @@ export class Tabring extends EventTarget {
    */
   async survey(options: CallOptions = {}): Promise<readonly RingMember[]> {
     const timeoutMs = checkTimeout(options.timeoutMs, 4_000);
-    const result = await this.#calls.read({ type: 'survey' }, { ...options, timeoutMs });
+    const result = await this.#parts.calls.read({ type: 'survey' }, { ...options, timeoutMs });
     assert(result.type === 'members', 'a survey is answered with members');
     this.#members = result.members;
     return result.members;
-  }
-
-  /**
-   * Sends a value of at most 64 KiB to the peer with this id; resolves when that peer has received it. The
-   * receiver gets one `message` event. If `send` rejects, the message may still have arrived. With `channel: 'media'` it
-   * resolves as soon as the message has been sent, and its arrival is not confirmed.
-   *
-   * @throws TabringError `invalid-argument`; `unreachable` when the ring does not know the peer, or it does not
-   *   confirm; `busy` when 64 messages to it are in progress; `outcome-unknown` when this peer restarted
-   *   during the call; `timeout`, `aborted`, `left`.
-   */
-  send<T>(peer: PeerId, payload: T & Storable<T>, options?: SendOptions): Promise<void>;
-  send(peer: PeerId, payload: Value, options?: SendOptions): Promise<void>;
-  send(peer: PeerId, payload: Value, options: SendOptions = {}): Promise<void> {
-    return this.#services.send(peer, payload, options);
-  }
-
-  /**
-   * Calls a handler of a peer, and resolves to its reply. `options.handler` names the handler; without it, the
-   * unnamed one is called. The handler runs at most once for each request.
-   *
-   * @throws TabringError `invalid-argument`; `unreachable` (the handler has not run); `outcome-unknown` (it may
-   *   have); `handler-failed`, with the message of the error that it threw; `no-handler`; `busy`; `timeout` (it was
-   *   still running at the deadline); `aborted`, `left`.
-   */
-  request<Reply = Value, Payload = Value>(
-    peer: PeerId,
-    payload: Payload & Storable<Payload>,
-    options?: RequestOptions,
-  ): Promise<NoInfer<Reply>>;
-  request(peer: PeerId, payload: Value, options?: RequestOptions): Promise<Value>;
-  request(peer: PeerId, payload: Value, options: RequestOptions = {}): Promise<Value> {
-    return this.#services.request(peer, payload, options);
-  }
-
-  /**
-   * Sends a request to the peer that is currently responsible for a key, which may be this peer. Works like
-   * `lookup` followed by `request`, and retries if that peer has left in between. Adopted peers of closed tabs run no
-   * handlers and are skipped.
-   *
-   * @throws TabringError as `request` does.
-   */
-  requestOwner<Reply = Value, Payload = Value>(
-    key: string,
-    payload: Payload & Storable<Payload>,
-    options?: RequestOptions,
-  ): Promise<NoInfer<Reply>>;
-  requestOwner(key: string, payload: Value, options?: RequestOptions): Promise<Value>;
-  async requestOwner(key: string, payload: Value, options: RequestOptions = {}): Promise<Value> {
-    const endMs = this.environment.now() + checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
-    const left = (): RequestOptions => ({
-      ...options,
-      timeoutMs: Math.max(1, endMs - this.environment.now()),
-    });
-    for (;;) {
-      const op = { type: 'lookup', key: idOf(checkKey(key)), needsHandlers: true } as const;
-      const found = await this.#calls.read(op, left());
-      assert(found.type === 'found', 'a lookup is answered with an owner');
-      try {
-        return await this.#services.request(found.owner.peer, payload, left());
-      } catch (error) {
-        const isGone = error instanceof TabringError && error.code === 'unreachable';
-        if (!isGone || this.environment.now() >= endMs) throw error;
-      }
-    }
-  }
-
-  /**
-   * Adds a handler for requests of other peers; returns a function that removes it. There is one handler for each
-   * name, such as `chess/1`, and one without a name, so that libraries that share a ring each have their own. A
-   * handler with a `merge` also answers questions to all peers: see `ask`. Throws TabringError `invalid-argument`
-   * if the name is already in use.
-   */
-  handle<Payload = Value, Reply = Value>(
-    handler: RequestHandler<Payload, Reply & Storable<Reply>>,
-  ): () => void;
-  handle(handler: RequestHandler): () => void;
-  handle<Payload = Value, Reply = Value>(
-    name: string,
-    handler: RequestHandler<Payload, Reply & Storable<Reply>>,
-  ): () => void;
-  handle<Payload = Value, Answer = Value>(
-    name: string,
-    handler: RequestHandler<Payload, Answer>,
-    options: HandleOptions<NoInfer<Answer>, NoInfer<Answer & Storable<Answer>>>,
-  ): () => void;
-  handle(name: string, handler: RequestHandler, options?: HandleOptions): () => void;
-  handle(
-    nameOrHandler: string | RequestHandler,
-    handler?: RequestHandler,
-    options: HandleOptions = {},
-  ): () => void {
-    const { handlers } = this.#services;
-    return typeof nameOrHandler === 'function'
-      ? handlers.add(undefined, nameOrHandler, {})
-      : handlers.add(nameOrHandler, handler, options);
-  }
-
-  /**
-   * Calls the handler of this name at every peer of the ring, including this one, and merges the answers on their
-   * way back. Costs one message and one report per peer. Every peer needs a handler that answers
-   * and merges: `ring.handle('count/1', () => 1, { merge: (a, b) => a + b })`.
-   *
-   * Answers that arrive too late are left out, as are those of peers without the handler, or whose handler throws:
-   * `unanswered` counts them. No answer is included twice. An answer has at most 64 KiB, merged or not; if merged
-   * answers do not fit, those of the fewest peers are left out.
-   *
-   * @throws TabringError `invalid-argument`, also when this peer has no such handler with a `merge`; `handler-failed`
-   *   when `merge` throws here; `busy`; `outcome-unknown` when this peer restarted during the call; `timeout`,
-   *   `aborted`, `left`.
-   */
-  ask<Answer = Value, Question = Value>(
-    question: Question & Storable<Question>,
-    options: AskOptions,
-  ): Promise<AskResult<NoInfer<Answer>>>;
-  ask(question: Value, options: AskOptions): Promise<AskResult>;
-  ask(question: Value, options: AskOptions): Promise<AskResult> {
-    return this.#services.ask(question, options);
-  }
-
-  /**
-   * Adds middleware for the application's requests and messages. `request` wraps each call to a handler, at the
-   * tab that sends the request and at the tab that answers it; `message` wraps the messages of `send`, `broadcast`
-   * and `publish`, outgoing and incoming. Each receives the call and `next`, which continues with the call and
-   * applies the changes that it is given. So an interceptor can measure a call, rewrite it, answer it, repeat it
-   * elsewhere, or refuse it by throwing. Returns a function that removes the interceptor.
-   *
-   * The first interceptor added is the outermost: it sees a call first, and its result last. An error that it throws
-   * rejects an outgoing call unchanged; an incoming request is answered with it (`handler-failed`, or `busy` for a
-   * `TabringError` with that code), and an incoming message is dropped and a `problem` event fires. A message that is not passed to `next` is dropped: if outgoing,
-   * its call rejects with `aborted`. All interceptors share the timeout of the call. Throws TabringError
-   * `invalid-argument`.
-   */
-  intercept(interceptor: Interceptor): () => void {
-    return this.#services.intercept(interceptor);
-  }
-
-  /**
-   * Sends a value of at most 64 KiB to every other peer of the ring, which gets one `broadcast` event. Costs one
-   * message per peer, passed on along a tree. Resolves when all peers have reported, or at the timeout: `unreached`
-   * lists the parts of the ring from which no report came. A peer that is connected throughout is reached; one that
-   * joins or is disconnected meanwhile may not be. (El-Ansary et al. 2003; Ghodsi 2006.)
-   *
-   * @throws TabringError `invalid-argument`; `busy`; `outcome-unknown` when this peer restarted during the call;
-   *   `timeout`, `aborted`, `left`.
-   */
-  broadcast<T>(payload: T & Storable<T>, options?: CallOptions): Promise<BroadcastResult>;
-  broadcast(payload: Value, options?: CallOptions): Promise<BroadcastResult>;
-  broadcast(payload: Value, options: CallOptions = {}): Promise<BroadcastResult> {
-    return this.#services.broadcast(payload, options);
-  }
-
-  /**
-   * Calls `handler` with each pipe of this name that a peer opens with `connect`. Returns a function that stops
-   * accepting; open pipes stay. Throws TabringError `invalid-argument`, also if the name is already in use; `left`.
-   */
-  accept(name: string, handler: PipeHandler): () => void {
-    return this.#pipeGate().accept(name, handler);
-  }
-
-  /**
-   * Opens a pipe to a peer that accepts this name: a direct stream of binary messages with back-pressure. Makes a
-   * link to the peer if there is none.
-   *
-   * @throws TabringError `invalid-argument`; `unreachable` when no direct link opens before the timeout;
-   *   `no-handler`, also from a release without pipes; `busy` when either tab has 64 pipes; `aborted`, `left`.
-   */
-  async connect(peer: PeerId, name: string, options: ConnectOptions = {}): Promise<Pipe> {
-    return this.#pipeGate().connect(peer, name, options);
-  }
-
-  /** The group with this name, of 1 to 1,024 bytes. Throws TabringError `invalid-argument`. */
-  group(name: string): Group {
-    return this.#services.group(name);
   }
 
   /**
@@ -826,16 +308,19 @@ export class Tabring extends EventTarget {
     const { signal } = options;
     const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
     if (signal?.aborted) throw aborted(signal);
-    this.#supervisor.checkNotLeft();
+    this.#parts.supervisor.checkNotLeft();
     const { givenUp, dispose } = giveUpAfter(timeoutMs, signal, this.environment);
     try {
-      await Promise.race([this.#supervisor.ready, givenUp]);
-      await Promise.race([this.#supervisor.session?.driver?.flush(), givenUp]);
+      await Promise.race([this.#parts.supervisor.ready, givenUp]);
+      await Promise.race([this.#parts.supervisor.session?.driver?.flush(), givenUp]);
       const { exportPeer } = await Promise.race([
         this.environment.external(portablePart.load()),
         givenUp,
       ]);
-      return await Promise.race([exportPeer(this.#tab.store.store, this.#tab.network), givenUp]);
+      return await Promise.race([
+        exportPeer(this.#parts.tab.store.store, this.#parts.tab.network),
+        givenUp,
+      ]);
     } finally {
       dispose();
     }
@@ -846,7 +331,7 @@ export class Tabring extends EventTarget {
    * shows a prompt, and the promise is pending until the user answers. `join` asks only where that shows no prompt.
    */
   persist(): Promise<boolean> {
-    return this.#tab.persist();
+    return this.#parts.tab.persist();
   }
 
   /**
@@ -854,21 +339,17 @@ export class Tabring extends EventTarget {
    * for the ring. Does nothing if `storagePrefix` is null. Throws TabringError `left`.
    */
   enableOffline(): void {
-    this.#supervisor.checkNotLeft();
-    if (this.storagePrefix === null) return;
-    this.#isOfflineEnabled = true;
-    writeOfflineMark(this.#tab.network, this.lineage);
-    this.#supervisor.changed();
+    this.#parts.enableOffline();
   }
 
   /** Whether `enableOffline` has taken effect in this tab, for example because it has an offline collection. */
   get isOfflineEnabled(): boolean {
-    return this.#isOfflineEnabled;
+    return this.#parts.isOfflineEnabled;
   }
 
   /** The current values of the settings that `configure` changes. */
   get configuration(): Required<Tuning> {
-    return this.#supervisor.tuning;
+    return this.#parts.supervisor.tuning;
   }
 
   /**
@@ -881,8 +362,8 @@ export class Tabring extends EventTarget {
    * `left`.
    */
   configure(changes: Partial<Tuning>): void {
-    this.#supervisor.checkNotLeft();
-    this.#supervisor.tune(joinedPart.use().checkTuning(changes));
+    this.#parts.supervisor.checkNotLeft();
+    this.#parts.supervisor.tune(joinedPart.use().checkTuning(changes));
   }
 
   /**
@@ -891,8 +372,10 @@ export class Tabring extends EventTarget {
    * Throws TabringError `invalid-argument`; `busy` when 256 peers have a budget; `left`.
    */
   limit(peer: PeerId, budget: Budget | null): void {
-    this.#supervisor.checkNotLeft();
-    this.#supervisor.limit(joinedPart.use().withBudget(this.#supervisor.budgets, peer, budget));
+    this.#parts.supervisor.checkNotLeft();
+    this.#parts.supervisor.limit(
+      joinedPart.use().withBudget(this.#parts.supervisor.budgets, peer, budget),
+    );
   }
 
   /**
@@ -903,20 +386,20 @@ export class Tabring extends EventTarget {
    *   (it has not moved); `conflict` when the position is taken; `timeout` (30 s by default), `aborted`, `left`.
    */
   relocate(position: number, options: CallOptions = {}): Promise<void> {
-    return joinedPart.use().relocate(this.#supervisor, position as Id, options);
+    return joinedPart.use().relocate(this.#parts.supervisor, position as Id, options);
   }
 
   /** The peer's state at this moment, as plain data. */
   snapshot(): RingSnapshot {
     return joinedPart.use().takeSnapshot({
       network: this.network,
-      status: this.#supervisor.status,
-      session: this.#supervisor.session,
+      status: this.#parts.supervisor.status,
+      session: this.#parts.supervisor.session,
       members: this.#members,
-      pipes: this.#pipes?.hub?.snapshot() ?? [],
-      storage: () => this.#tab.storage,
-      hasWebLocks: this.#tab.hasWebLocks,
-      isStoreFull: this.#calls.isStoreFull,
+      pipes: this.#parts.pipeSnapshots(),
+      storage: () => this.#parts.tab.storage,
+      hasWebLocks: this.#parts.tab.hasWebLocks,
+      isStoreFull: this.#parts.calls.isStoreFull,
     });
   }
 
@@ -925,9 +408,7 @@ export class Tabring extends EventTarget {
    * `slots` is false: then that list is empty.
    */
   metrics({ slots = true }: { readonly slots?: boolean } = {}): Metrics {
-    this.#meter ??= new (joinedPart.use().Meter)(this.environment, this.#wrongSuspicions);
-    if (this.status === 'left') this.#meter.stop();
-    return this.#meter.take(this.#supervisor.session?.driver ?? null, slots);
+    return this.#parts.metrics(slots);
   }
 
   /**
@@ -956,40 +437,11 @@ export class Tabring extends EventTarget {
    * closes all services that were opened on this ring. Calling it again does nothing.
    */
   leave(options: CallOptions = {}): Promise<void> {
-    return this.#supervisor.leave(options);
+    return this.#parts.supervisor.leave(options);
   }
 
   /** Calls `leave`, for `await using`. */
   [asyncDispose](): Promise<void> {
     return this.leave();
   }
-
-  #pipeGate(): PipeGate {
-    this.#supervisor.checkNotLeft();
-    this.#pipes ??= new (joinedPart.use().PipeGate)(this.#supervisor.pipePorts());
-    return this.#pipes;
-  }
-
-  /** Returns true if the event changes neither the status nor the snapshot. */
-  #onEvent(event: PeerEvent): boolean {
-    if (this.#services.onEvent(event) || this.#observations.onEvent(event)) return true;
-    if (event.type === 'transaction.traced') {
-      this.dispatchEvent(new TransactionEvent(event.trace));
-      return true;
-    }
-    if (event.type === 'version.outdated') this.dispatchEvent(new OutdatedEvent(event.version));
-    if (event.type === 'lineage.over') this.#observations.onOtherNetwork();
-    if (event.type === 'detector.alive') {
-      const count = (this.#wrongSuspicions.get(event.peer) ?? 0) + 1;
-      remember(this.#wrongSuspicions, event.peer, count, SUSPECT_COUNT_MAX);
-    }
-    this.#peerWatches?.onEvent(event);
-    this.#pipes?.hub?.onEvent(event);
-    return false;
-  }
-}
-
-function isLocalRead({ consistency = 'linearizable' }: GetOptions): boolean {
-  if (consistency === 'linearizable' || consistency === 'local') return consistency === 'local';
-  throw new TabringError('invalid-argument', "consistency must be 'linearizable' or 'local'");
 }

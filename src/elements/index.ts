@@ -1,6 +1,7 @@
 // Exported here for pages that load only this file.
 export { Tabring } from '../api/tabring.ts';
-export { TabringError } from '../core/kernel/errors.ts';
+export { CodedError, TabringError } from '../core/kernel/errors.ts';
+export { isRetryable } from '../core/kernel/retry.ts';
 // `<tab-ring>` first: elements inside it ask for their ring as soon as they are defined.
 export { TabRing } from './tab-ring/tab-ring.ts';
 export { RingReadyEvent } from './tab-ring/ring-ready-event.ts';
@@ -22,4 +23,5 @@ export { RingController } from './shared/ring-controller.ts';
 export { controls, theme } from './shared/theme.ts';
 export { explainError, type ErrorText } from './shared/error-text.ts';
 export { peerColour, peerName } from './shared/names.ts';
+export type { ReactProps } from './react-props.ts';
 export type { ReactElements } from './react.ts';

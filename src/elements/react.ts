@@ -1,7 +1,6 @@
-/** @ts-ignore: an application without React has none of its types, and does not need these. */
-import type { DetailedHTMLProps, HTMLAttributes } from 'react';
 import type { KeySelectEvent } from './ring-store/key-select-event.ts';
 import type { KeysChangeEvent } from './ring-store/keys-change-event.ts';
+import type { ReactProps } from './react-props.ts';
 import type { RingLog } from './ring-log/ring-log.ts';
 import type { RingStatusElement } from './ring-status/ring-status.ts';
 import type { RingStore } from './ring-store/ring-store.ts';
@@ -12,12 +11,6 @@ import type { RingErrorEvent } from './tab-ring/ring-error-event.ts';
 import type { RingReadyEvent } from './tab-ring/ring-ready-event.ts';
 import type { TabRing } from './tab-ring/tab-ring.ts';
 
-/** The props of an element in JSX: those of every HTML element, and its own properties. */
-type Props<Element, Names extends keyof Element> = DetailedHTMLProps<
-  HTMLAttributes<Element>,
-  Element
-> & { readonly [Name in Names]?: Element[Name] | undefined };
-
 type Listener<Type extends Event> = ((event: Type) => void) | undefined;
 
 /**
@@ -26,7 +19,7 @@ type Listener<Type extends Event> = ((event: Type) => void) | undefined;
  */
 export interface ReactElements {
   /** Set `onLineageConflict` and `onObstacle` through a `ref`: React treats such props as event listeners. */
-  'tab-ring': Props<
+  'tab-ring': ReactProps<
     TabRing,
     | 'network'
     | 'signaling'
@@ -57,23 +50,23 @@ export interface ReactElements {
     readonly onringerror?: Listener<RingErrorEvent>;
   };
   /** Its property `key` can only be set through a `ref`, because React reserves props of this name. */
-  'ring-view': Props<RingView, 'ring' | 'source' | 'snapshot' | 'replicas'> & {
+  'ring-view': ReactProps<RingView, 'ring' | 'source' | 'snapshot' | 'replicas'> & {
     readonly onpeerselect?: Listener<PeerSelectEvent>;
   };
-  'ring-store': Props<RingStore, 'ring' | 'keys' | 'selected'> & {
+  'ring-store': ReactProps<RingStore, 'ring' | 'keys' | 'selected'> & {
     readonly onkeyselect?: Listener<KeySelectEvent>;
     readonly onkeyschange?: Listener<KeysChangeEvent>;
   };
-  'ring-log': Props<RingLog, 'ring' | 'source' | 'linesMax' | 'paused' | 'topics' | 'elapsed'> & {
-    readonly 'lines-max'?: number | string | undefined;
-  };
-  'ring-status': Props<RingStatusElement, 'ring'>;
-  'ring-transaction': Props<RingTransaction, 'ring' | 'source' | 'phaseMs'> & {
-    readonly 'phase-ms'?: number | string | undefined;
-  };
+  'ring-log': ReactProps<
+    RingLog,
+    'ring' | 'source' | 'linesMax' | 'paused' | 'topics' | 'elapsed',
+    'lines-max'
+  >;
+  'ring-status': ReactProps<RingStatusElement, 'ring'>;
+  'ring-transaction': ReactProps<RingTransaction, 'ring' | 'source' | 'phaseMs', 'phase-ms'>;
 }
 
-/** @ts-ignore: as above. */
+/** @ts-ignore: an application may lack React's types. */
 declare module 'react' {
   namespace JSX {
     interface IntrinsicElements extends ReactElements {}

@@ -2,3 +2,4 @@
 export { RingOverviewElement } from './ring-overview/ring-overview.ts';
 export { SimulatedRing } from './ring-overview/simulated-ring.ts';
 export { findRings, type FoundRing, type RingsFound } from './ring-overview/rings.ts';
+export type { ReactSimulationElements } from './react-simulation.ts';

@@ -20,6 +20,11 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
   };
 }
 
+/** Resolves when the signal has fired. */
+export function whenAborted(signal: AbortSignal): Promise<void> {
+  return new Promise(resolve => onAbort(signal, resolve));
+}
+
 function notify(this: AbortSignal): void {
   const callbacks = waiting.get(this);
   for (const callback of callbacks ?? []) {

@@ -1,3 +1,4 @@
+import { onAbort } from '../../runtime/abort.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { CALL_TIMEOUT_MS, checkTimeout } from '../arguments.ts';
@@ -42,8 +43,7 @@ export function giveUpAfter(
   let rejectNow: (error: TabringError) => void = () => undefined;
   const givenUp = new Promise<never>((_, reject) => (rejectNow = reject));
   givenUp.catch(() => undefined); // It may reject when no call awaits it any more.
-  const abort = (): void => rejectNow(aborted(signal));
-  signal?.addEventListener('abort', abort, { once: true });
+  const stopListening = onAbort(signal, () => rejectNow(aborted(signal)));
 
   let leftMs = timeoutMs;
   let runsSinceMs = clock.now();
@@ -80,7 +80,7 @@ export function giveUpAfter(
     },
     dispose: () => {
       isOver = true;
-      signal?.removeEventListener('abort', abort);
+      stopListening();
       cancel();
     },
   };

@@ -1,3 +1,4 @@
+import { onAbort } from '../../runtime/abort.ts';
 import { decode } from '../../core/kernel/codec.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Value } from '../../core/kernel/value.ts';
@@ -197,7 +198,7 @@ export class Observations {
     });
     const end = (): void => {
       this.#ends.delete(end);
-      signal?.removeEventListener('abort', stop);
+      stopListening();
       onEnd?.();
     };
     const stop = (): void => {
@@ -205,7 +206,7 @@ export class Observations {
       for (const { number } of begun) if (this.#open.delete(number)) this.#tellEnd(number);
     };
     this.#ends.add(end);
-    signal?.addEventListener('abort', stop, { once: true });
+    const stopListening = onAbort(signal, stop);
     for (const observation of begun) {
       this.#open.set(observation.number, observation);
       void this.#start(observation);

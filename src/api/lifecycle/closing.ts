@@ -31,7 +31,7 @@ export interface Leavable {
 
 type Closers = { readonly closes: Set<() => unknown>; done: Promise<unknown> | undefined };
 
-const byRing = new WeakMap<Leavable, Closers>();
+const byRing = new WeakMap<object, Closers>();
 
 /** Calls `close` when the ring is left; `leave` waits for its result. Returns a function that cancels this. */
 export function onLeave(ring: Leavable, close: () => unknown): () => void {
@@ -42,8 +42,8 @@ export function onLeave(ring: Leavable, close: () => unknown): () => void {
 }
 
 /** Resolves when all that `onLeave` has called is closed. */
-export async function closedAtLeave(ring: Leavable): Promise<void> {
-  await byRing.get(ring)?.done;
+export async function closedAtLeave(ring: object | undefined): Promise<void> {
+  await (ring && byRing.get(ring)?.done);
 }
 
 function watch(ring: Leavable): Closers {

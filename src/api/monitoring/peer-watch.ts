@@ -1,3 +1,4 @@
+import { onAbort } from '../../runtime/abort.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
@@ -69,12 +70,12 @@ export class PeerWatches {
     if (watch.subscribers.size === 1) void watch.probe();
     else queueMicrotask(() => watch.greet(subscriber));
     const stop = (): void => {
-      signal?.removeEventListener('abort', stop);
+      stopListening();
       if (!watch.subscribers.delete(subscriber) || watch.subscribers.size > 0) return;
       watch.cancel();
       this.#watches.delete(peer);
     };
-    signal?.addEventListener('abort', stop, { once: true });
+    const stopListening = onAbort(signal, stop);
     return stop;
   }
 

@@ -1,3 +1,5 @@
+import { fnv } from '../../kit/bytes.ts';
+
 /** The first word of a name, with its colour on a light and on a dark surface. Each has a text contrast of 4.5. */
 const COLOURS = [
   ['Amber', '#8f5a00', '#fbbf24'],
@@ -26,8 +28,7 @@ const ID_LENGTH_MAX = 8;
 
 /** FNV-1a with a final mix, because ids may differ in a single character. */
 function hashOf(id: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < id.length; at++) hash = Math.imul(hash ^ id.charCodeAt(at), 0x01000193);
+  const hash = fnv(id);
   return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) >>> 8;
 }
 

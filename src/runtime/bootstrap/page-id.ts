@@ -1,7 +1,8 @@
+import { toHex } from '../../core/kernel/bytes.ts';
+
 /** A random id for this page, new at each start: 128 bits, in characters that PeerServer accepts in an id. */
 export function newPageId(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
-  return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
+  return toHex(crypto.getRandomValues(new Uint8Array(16)));
 }
 
 /** Matches all ids that `newPageId` makes. */

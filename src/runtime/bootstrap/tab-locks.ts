@@ -1,3 +1,4 @@
+import { whenAborted } from '../abort.ts';
 import { PAGE_ID_PATTERN } from './page-id.ts';
 
 /**
@@ -69,10 +70,7 @@ export class TabLocks {
     const granted = new Promise<void>((resolve, reject) => {
       const hold = (): Promise<void> => {
         resolve();
-        return new Promise(done => {
-          if (signal.aborted) done();
-          signal.addEventListener('abort', () => done(), { once: true });
-        });
+        return whenAborted(signal);
       };
       // Rejects when it is released before it was granted, or when the page may not have locks.
       this.#locks.request(name, { signal }, hold).catch(reject);

@@ -1,3 +1,4 @@
+import { whenAborted } from '../abort.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 
 /** One run of one peer. */
@@ -31,10 +32,7 @@ export class LifeLocks {
       const { signal } = this.#closed;
       const held = () => {
         resolve();
-        return new Promise<void>(release => {
-          if (signal.aborted) return release();
-          signal.addEventListener('abort', () => release(), { once: true });
-        });
+        return whenAborted(signal);
       };
       // Refused, or closed before it was granted: without the lock, others only notice a crash later.
       locks.request(this.#nameOf(self), { signal }, held).catch(() => resolve());

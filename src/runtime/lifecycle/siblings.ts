@@ -1,3 +1,4 @@
+import { whenAborted } from '../abort.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { newPageId } from '../bootstrap/page-id.ts';
 import type { Clock } from '../clock.ts';
@@ -83,11 +84,7 @@ export class Siblings {
   #hold(name: string): () => void {
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, this.#closed.signal]);
-    const hold = (): Promise<void> =>
-      new Promise(release => {
-        if (signal.aborted) release();
-        signal.addEventListener('abort', () => release(), { once: true });
-      });
+    const hold = (): Promise<void> => whenAborted(signal);
     // Refused, or ended before it was granted: no page can ask for the peer, and nothing else is lost.
     this.#locks?.request(name, { signal, mode: 'shared' }, hold).catch(() => {});
     return () => ended.abort();

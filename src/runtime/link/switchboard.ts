@@ -1,3 +1,4 @@
+import { toHex } from '../../core/kernel/bytes.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { createMemoryLinks } from './memory-link.ts';
 import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link.ts';
@@ -90,6 +91,5 @@ class MemoryNegotiation implements LinkNegotiation {
 }
 
 function newToken(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(TOKEN_BYTES));
-  return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
+  return toHex(crypto.getRandomValues(new Uint8Array(TOKEN_BYTES)));
 }

@@ -172,11 +172,15 @@ export async function use(ring: PartitionStore, file: File): Promise<void> {
 
 /** The elements in JSX, with the types of React 18 and 19 alike. */
 export const REACT = `
-import { useRef } from 'react';
+import { useRef, type JSX } from 'react';
 import type { Tabring } from 'tabring';
 import { type RingView, type TabRing } from 'tabring/elements';
 import type { Collection } from 'tabring/collections';
 import { useRow, useRows } from 'tabring/react';
+${'collections/elements drive/elements elements/simulation management/elements sites/elements streams/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
+
+/** Fails with the names of the elements that have no JSX type. */
+export const untyped: never[] = [] as Exclude<keyof HTMLElementTagNameMap, keyof JSX.IntrinsicElements>[];
 
 export function Titles({ tasks }: { tasks: Collection<{ id: string; title: string }> }) {
   const { rows, isLoading } = useRows(tasks.where({ title: { prefix: 'a' } }), { size: 5 });
@@ -203,6 +207,7 @@ export function Board({ ring }: { ring?: Tabring }) {
       <ring-store keys={['a']}></ring-store>
       <ring-log lines-max={5} paused></ring-log>
       <ring-status></ring-status>
+      <ring-outbox ring={ring} describe={({ name }) => name}></ring-outbox>
       <ring-transaction phaseMs={500}></ring-transaction>
       {/* @ts-expect-error: properties are checked */}
       <tab-ring network={5}></tab-ring>

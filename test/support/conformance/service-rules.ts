@@ -56,7 +56,7 @@ class Probe implements Context {
     this.ring = ring;
     const { environment } = ring;
     const { after } = environment;
-    // test/api/problems.test.ts shows that what is reported here also becomes a `problem` event.
+    // test/api/services.test.ts shows that what is reported here also becomes a `problem` event.
     environment.reportError = error => void this.reported.push(error);
     environment.after = (delayMs, callback) => {
       const key = {};

@@ -1,16 +1,14 @@
-/* oxlint-disable typescript/ban-ts-comment, typescript/no-namespace -- React's JSX types are a namespace of an optional module. */
-/** @ts-ignore: an application without React has none of its types, and does not need these. */
-import type { DetailedHTMLProps, HTMLAttributes } from 'react';
+import type { ReactProps } from '../../../elements/index.ts';
 import type { RingDrive } from './ring-drive.ts';
 
 /** `<ring-drive>` in React's JSX. */
 export interface ReactDriveElements {
-  'ring-drive': DetailedHTMLProps<HTMLAttributes<RingDrive>, RingDrive> & {
-    readonly [Name in 'drive' | 'path' | 'streaming' | 'actions']?: RingDrive[Name] | undefined;
-  } & { readonly onpathchange?: (event: Event) => void };
+  'ring-drive': ReactProps<RingDrive, 'drive' | 'path' | 'streaming' | 'actions'> & {
+    readonly onpathchange?: (event: Event) => void;
+  };
 }
 
-/** @ts-ignore: as above. */
+/** @ts-ignore: an application may lack React's types. */
 declare module 'react' {
   namespace JSX {
     interface IntrinsicElements extends ReactDriveElements {}

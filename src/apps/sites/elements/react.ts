@@ -1,16 +1,12 @@
-/* oxlint-disable typescript/ban-ts-comment, typescript/no-namespace -- React's JSX types are a namespace of an optional module. */
-/** @ts-ignore: an application without React has none of its types, and does not need these. */
-import type { DetailedHTMLProps, HTMLAttributes } from 'react';
+import type { ReactProps } from '../../../elements/index.ts';
 import type { RingSite } from './ring-site.ts';
 
 /** `<ring-site>` in React's JSX. */
 export interface ReactSiteElements {
-  'ring-site': DetailedHTMLProps<HTMLAttributes<RingSite>, RingSite> & {
-    readonly [Name in 'files' | 'name' | 'host' | 'path']?: RingSite[Name] | undefined;
-  };
+  'ring-site': ReactProps<RingSite, 'files' | 'name' | 'host' | 'path'>;
 }
 
-/** @ts-ignore: as above. */
+/** @ts-ignore: an application may lack React's types. */
 declare module 'react' {
   namespace JSX {
     interface IntrinsicElements extends ReactSiteElements {}

@@ -1,0 +1,160 @@
+import { remember, type PeerId } from '../core/kernel/machine.ts';
+import type { PeerEvent } from '../core/peer/contract.ts';
+import { refusePipe } from '../runtime/link/pipe-link.ts';
+import { writeOfflineMark } from '../runtime/store/offline-store.ts';
+import { CALL_TIMEOUT_MS } from './arguments.ts';
+import type { CheckedOptions } from './options.ts';
+import type { Calls } from './calls/calls.ts';
+import type { Environment } from './platform/environment.ts';
+import { OutdatedEvent, ProblemEvent, TransactionEvent } from './events.ts';
+import { joinedPart } from './joined-part.ts';
+import { LineageWatch } from './lifecycle/lineage.ts';
+import type { Meter } from './monitoring/meter.ts';
+import type { Metrics } from './monitoring/metrics.ts';
+import type { PeerWatches } from './monitoring/peer-watch.ts';
+import { Observations } from './data/observation.ts';
+import type { PipeSnapshot } from './pipes/pipe.ts';
+import type { PipeGate } from './pipes/pipe-gate.ts';
+import type { Tab } from './platform/platform.ts';
+import { closedAtLeave } from './lifecycle/closing.ts';
+import { withProblems } from './platform/reporting.ts';
+import { Services } from './messages/services.ts';
+import { Supervisor } from './lifecycle/supervisor.ts';
+
+/** Maximum number of peers whose wrong suspicions are counted. */
+const SUSPECT_COUNT_MAX = 1_024;
+
+/** The parts behind the methods of a `Tabring`, and the wiring between them. */
+export class RingParts {
+  readonly environment: Environment;
+  readonly network: string;
+  readonly tab: Tab;
+  readonly supervisor: Supervisor;
+  readonly calls: Calls;
+  readonly services: Services;
+  readonly observations: Observations;
+  readonly lineage: LineageWatch;
+  /** The target of events. It is created after its parts. */
+  ring: EventTarget | undefined;
+  isOfflineEnabled = false;
+  /** Created on first use. */
+  #peerWatches: PeerWatches | null = null;
+  #pipes: PipeGate | null = null;
+  #meter: Meter | null = null;
+  readonly #wrongSuspicions = new Map<PeerId, number>();
+
+  constructor(options: CheckedOptions, environment: Environment, tab: Tab) {
+    const dispatch = (event: Event): void => void this.ring?.dispatchEvent(event);
+    this.environment = withProblems(environment, error => dispatch(new ProblemEvent(error)));
+    this.network = options.network;
+    this.tab = tab;
+    this.services = new Services({
+      environment,
+      call: (op, callOptions, isRepeatable) =>
+        this.calls.call(op, callOptions, isRepeatable ? 'repeatable' : 'message'),
+      replier: () => {
+        const driver = supervisor.session?.driver;
+        return op => void driver?.call(op, CALL_TIMEOUT_MS);
+      },
+      sendMedia: (peer, bytes) => supervisor.session?.driver?.sendMedia(peer, bytes) ?? false,
+      dispatch,
+      onMalformed: () => supervisor.trace('link', 'dropped a message that is not a valid value'),
+      onProblem: error => dispatch(new ProblemEvent(error)),
+    });
+    this.observations = new Observations({
+      reportError: error => this.environment.reportError(error),
+      call: (op, callOptions) => this.calls.call(op, callOptions, 'repeatable'),
+      after: (delayMs, callback) => void environment.after(delayMs, callback),
+      onMalformed: () => supervisor.trace('store', 'dropped an observed value that is not valid'),
+    });
+    const supervisor: Supervisor = new Supervisor(options, {
+      environment,
+      tab,
+      dispatch,
+      mergeAnswers: this.services.mergeAnswers,
+      onEvent: event => this.#onEvent(event),
+      onMedia: (from, bytes) => this.services.onMedia(from, bytes),
+      onPipeFrame: (link, frame) =>
+        this.#pipes ? this.#pipes.onFrame(link, frame) : refusePipe(link, frame),
+      onReady: () => {
+        this.services.onReady();
+        this.observations.onReady();
+        const terms = supervisor.session?.driver?.peer.ring.state.terms;
+        const change = terms && this.lineage.onReady(terms);
+        if (change && this.isOfflineEnabled) this.enableOffline();
+        if (change) dispatch(change);
+      },
+      onInterrupted: () => {
+        this.services.onInterrupted();
+        this.#pipes?.hub?.interrupt();
+        this.#wrongSuspicions.clear();
+      },
+      servicesClosed: () => closedAtLeave(this.ring),
+      onLeft: () => {
+        this.services.onLeft();
+        this.observations.onLeft();
+        this.#peerWatches?.onLeft();
+        this.#pipes?.onLeft();
+        this.#meter?.stop();
+      },
+    });
+    this.supervisor = supervisor;
+    this.calls = supervisor.calls;
+    this.lineage = new LineageWatch(this.calls);
+  }
+
+  /** See `Tabring.enableOffline`. */
+  enableOffline(): void {
+    this.supervisor.checkNotLeft();
+    if (!this.tab.storagePrefix) return;
+    this.isOfflineEnabled = true;
+    writeOfflineMark(this.tab.network, this.lineage.current);
+    this.supervisor.changed();
+  }
+
+  metrics(hasSlots: boolean): Metrics {
+    this.#meter ??= new (joinedPart.use().Meter)(this.environment, this.#wrongSuspicions);
+    if (this.supervisor.status === 'left') this.#meter.stop();
+    return this.#meter.take(this.supervisor.session?.driver ?? null, hasSlots);
+  }
+
+  peerWatches(): PeerWatches {
+    const { supervisor } = this;
+    supervisor.checkNotLeft();
+    return (this.#peerWatches ??= new (joinedPart.use().PeerWatches)({
+      environment: this.environment,
+      call: (op, callOptions) => this.calls.call(op, callOptions, 'repeatable'),
+      heartbeatMs: () => supervisor.tuning.heartbeatMs,
+      isRunning: () => supervisor.status !== 'joining' && supervisor.status !== 'paused',
+    }));
+  }
+
+  pipeSnapshots(): readonly PipeSnapshot[] {
+    return this.#pipes?.hub?.snapshot() ?? [];
+  }
+
+  pipes(): PipeGate {
+    this.supervisor.checkNotLeft();
+    this.#pipes ??= new (joinedPart.use().PipeGate)(this.supervisor.pipePorts());
+    return this.#pipes;
+  }
+
+  /** Returns true if the event changes neither the status nor the snapshot. */
+  #onEvent(event: PeerEvent): boolean {
+    if (this.services.onEvent(event) || this.observations.onEvent(event)) return true;
+    if (event.type === 'transaction.traced') {
+      this.ring?.dispatchEvent(new TransactionEvent(event.trace));
+      return true;
+    }
+    if (event.type === 'version.outdated')
+      this.ring?.dispatchEvent(new OutdatedEvent(event.version));
+    if (event.type === 'lineage.over') this.observations.onOtherNetwork();
+    if (event.type === 'detector.alive') {
+      const count = (this.#wrongSuspicions.get(event.peer) ?? 0) + 1;
+      remember(this.#wrongSuspicions, event.peer, count, SUSPECT_COUNT_MAX);
+    }
+    this.#peerWatches?.onEvent(event);
+    this.#pipes?.hub?.onEvent(event);
+    return false;
+  }
+}

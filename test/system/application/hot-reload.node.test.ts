@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { createServer } from 'vite';
+import { ROOT } from '../../../scripts/root.ts';
+import type { Tabring } from '../../../src/index.ts';
+import { withLab } from '../tabs/harness.ts';
+import { installPackage } from './install-package.ts';
+
+declare const rings: Tabring[];
+
+const TUTORIAL = readFileSync(join(ROOT, 'docs/tutorial.md'), 'utf8');
+const REMEDY = /## Hot reloading[^]*?```js\n([^]*?)```/.exec(TUTORIAL)![1]!;
+const PLAIN = REMEDY.replaceAll(/^.*import\.meta.*$/gm, '');
+
+/** Accepts updates of the modules that it imports, as a component of a framework does. */
+const MAIN = `import { ring } from './ring.js';
+(window.rings ??= []).push(ring);
+import.meta.hot.accept();`;
+
+it('a hot reload in Vite warns of the old peer, unless the page leaves it as the tutorial says', async t => {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), 'tabring-hot-')));
+  const write = (name: string, text: string): void => writeFileSync(join(root, name), text);
+  write('index.html', '<script type="module" src="/main.js"></script>');
+  write('main.js', MAIN);
+  write('ring.js', REMEDY);
+  installPackage(root);
+  const address = { host: '127.0.0.1', port: 0, watch: null };
+  const server = await createServer({ root, configFile: false, logLevel: 'warn', server: address });
+  t.after(() => server.close().then(() => rmSync(root, { recursive: true, maxRetries: 5 })));
+  await server.listen();
+  await withLab({}, async lab => {
+    const tab = await (await lab.launch()).openTab(server.resolvedUrls!.local[0]!);
+    const warnings: string[] = [];
+    tab.page.on('console', line => line.type() === 'warning' && warnings.push(line.text()));
+    const openRings = async (count: number): Promise<boolean[]> => {
+      await tab.page.waitForFunction(n => 'rings' in window && rings.length === n, count);
+      return tab.evaluate(() => rings.map(({ status }) => status !== 'left'));
+    };
+    const edit = (text: string): void => {
+      write('ring.js', text);
+      server.watcher.emit('change', join(root, 'ring.js'));
+    };
+    await openRings(1);
+    edit(REMEDY);
+    assert.deepEqual([await openRings(2), warnings], [[false, true], []]);
+    edit(PLAIN);
+    assert.deepEqual(await openRings(3), [false, true, true]);
+    assert.match(warnings.join(), /a hot reload has added a peer of "shopping"/);
+  });
+});
