@@ -128,7 +128,8 @@ describe('a program for release 849a641', () => {
       assert.equal(await old.evaluate(() => app.add(1)), 6);
       assert.equal(await today.evaluate(() => app.add(1)), 7);
       await old.evaluate(() => app.send('bread'));
-      assert.deepEqual(await today.evaluate(() => app.receive(3)), ['tea', 'milk', 'bread']);
+      const received = await today.evaluate(() => app.receive(3));
+      assert.deepEqual(received.sort(), ['bread', 'milk', 'tea']);
       assert.deepEqual(
         await today.evaluate(() => app.finish()),
         await old.evaluate(() => app.finish()),

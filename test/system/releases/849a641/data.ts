@@ -47,7 +47,7 @@ export async function open(options: { signaling: string; role: Role }) {
   const counter = space.get(Counter, 'visits');
   const orders = queue<string>(ring, 'orders', { lanes: 1 });
   const manager = manage(ring);
-  const files = await openFiles(ring, { copies: 1, space: options.role === 'guest' ? 0 : 1e8 });
+  const files = await openFiles(ring, { copies: 1, space: 1e8 });
   const team = drive(files, 'team');
   const sites = openSites(files);
   const grants = await openGrants(ring);
