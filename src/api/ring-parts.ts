@@ -146,8 +146,9 @@ export class RingParts {
       this.ring?.dispatchEvent(new TransactionEvent(event.trace));
       return true;
     }
-    if (event.type === 'version.outdated')
+    if (event.type === 'version.outdated') {
       this.ring?.dispatchEvent(new OutdatedEvent(event.version));
+    }
     if (event.type === 'lineage.over') this.observations.onOtherNetwork();
     if (event.type === 'detector.alive') {
       const count = (this.#wrongSuspicions.get(event.peer) ?? 0) + 1;

@@ -23,12 +23,12 @@ import {
   type AdoptionEvent,
   type LineageConflictEvent,
   type MemoryOnlyEvent,
-  OutdatedEvent,
-  ProblemEvent,
+  type OutdatedEvent,
+  type ProblemEvent,
   type RingChangeEvent,
   type StatusChangeEvent,
   type TraceEvent,
-  TransactionEvent,
+  type TransactionEvent,
 } from './events.ts';
 import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
 import { joinedPart } from './joined-part.ts';

@@ -58,8 +58,9 @@ export class Checks {
   }
 
   integer(name: string, value: unknown, [min, max]: Range): number {
-    if (Number.isInteger(value) && Number(value) >= min && Number(value) <= max)
+    if (Number.isInteger(value) && Number(value) >= min && Number(value) <= max) {
       return Number(value);
+    }
     throw this.refusal(name, `an integer from ${min} to ${max}`, value);
   }
 

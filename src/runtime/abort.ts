@@ -15,8 +15,9 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
   const entry = (): void => callback();
   waiting.set(signal, callbacks.add(entry));
   return () => {
-    if (callbacks.delete(entry) && callbacks.size === 0)
+    if (callbacks.delete(entry) && callbacks.size === 0) {
       signal.removeEventListener('abort', notify);
+    }
   };
 }
 

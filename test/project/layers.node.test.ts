@@ -54,8 +54,9 @@ describe('the import order', () => {
     for (const from of [...SOURCES, ...Object.keys(OUTSIDE)]) {
       const inner = INNER.includes(from) ? INNER.slice(0, INNER.indexOf(from)) : ['src/kit'];
       for (const to of [...SOURCES, ...Object.keys(OUTSIDE), 'test']) {
-        if (to !== from)
+        if (to !== from) {
           expectRule(from, `${to}/internal.ts`, (OUTSIDE[from] ?? inner).includes(to));
+        }
       }
     }
   });

@@ -140,16 +140,18 @@ export const RULES = {
 
   'closes by `await using`': subject =>
     opened(subject, async (handle, probe) => {
-      if (subject.holdsNothing)
+      if (subject.holdsNothing) {
         return void expect(handle).not.to.have.property(Symbol.asyncDispose);
+      }
       await handle[Symbol.asyncDispose]();
       await expectRefusals(subject, handle, probe);
     }),
 
   'leaves no timer or listener when the ring is left': subject =>
     opened(subject, async (handle, probe) => {
-      for (const listen of Object.values(subject.listeners?.(handle, probe) ?? {}))
+      for (const listen of Object.values(subject.listeners?.(handle, probe) ?? {})) {
         listen(() => {});
+      }
       await probe.sim.sleep(SETTLE_MS);
       await subject.write(handle, probe);
       await probe.ring.leave();
@@ -162,8 +164,8 @@ export const RULES = {
   'has told this suite of all its methods': subject =>
     opened(subject, async (handle, probe) => {
       const listed = { ...subject.calls(handle, probe), ...subject.listeners?.(handle, probe) };
-      const known = [...Object.keys(listed), ...subject.immediate, 'close'];
-      expect(methodsOf(handle).filter(name => !known.includes(name))).to.deep.equal([]);
+      const known = new Set([...Object.keys(listed), ...subject.immediate, 'close']);
+      expect(methodsOf(handle).filter(name => !known.has(name))).to.deep.equal([]);
     }),
 
   'rejects a call whose signal has fired': subject =>
@@ -187,8 +189,9 @@ export const RULES = {
         const controller = new AbortController();
         const { signal } = controller;
         const late = await probe.outcome(() => call({ signal, timeoutMs: 500 }), 1_000);
-        if (late !== 'resolved')
+        if (late !== 'resolved') {
           expect(late, `${name} at its deadline`).to.be.instanceOf(CodedError);
+        }
         await probe.sim.sleep(1); // The parallel steps of a call end at the same deadline, one by one.
         expect(getEventListeners(signal, 'abort'), `listeners of ${name}`).to.deep.equal([]);
         void probe.sim.sleep(100).then(() => controller.abort());
@@ -280,6 +283,6 @@ export function describeService<Handle extends object>(
   subject: Subject<Handle>,
 ): void {
   describe(`the contract of ${name}`, () => {
-    for (const [title, rule] of Object.entries(RULES)) it(title, () => rule(subject as Subject));
+    for (const [title, rule] of Object.entries(RULES)) it(title, () => rule(subject));
   });
 }
