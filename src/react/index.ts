@@ -8,4 +8,5 @@ export type { ResourceState } from './use-resource.ts';
 export { useRing, type RingState } from './use-ring.ts';
 export { useRow, useRows, type RowState } from './use-rows.ts';
 export { useSearch, type SearchState } from './use-search.ts';
+export { useBroadcast, usePlayer } from './use-stream.ts';
 export { useUndo } from './use-undo.ts';

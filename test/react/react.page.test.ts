@@ -4,7 +4,11 @@ import { createRoot, type Root } from 'react-dom/client';
 import { Presence, UndoManager } from '../../src/services/collections/index.ts';
 import { Tabring } from '../../src/index.ts';
 import {
+  useBroadcast,
+  useConsumer,
+  usePlayer,
   usePresence,
+  useQueue,
   useRing,
   useRow,
   useRows,
@@ -12,6 +16,8 @@ import {
   useUndo,
 } from '../../src/react/index.ts';
 import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.ts';
+import { queue } from '../../src/services/queues/index.ts';
+import { testPicture } from '../../src/services/streams/index.ts';
 import { MemoryStore } from '../services/collections/memory-store.ts';
 import { task, tasksOf, until } from '../services/collections/tasks.ts';
 
@@ -62,6 +68,32 @@ describe('the hooks for React', () => {
     expect(drawCount).to.be.below(40);
     root?.unmount();
     expect(store.observerCount, 'the collection observes its schema and reunions').to.equal(2);
+  });
+
+  it('consume a queue with the latest handler, and play a broadcast, until they are unmounted', async () => {
+    const ring = await Tabring.join({ network: crypto.randomUUID(), store: 'memory' });
+    const media = testPicture(ring);
+    let stopped: Promise<void> | undefined;
+    let states = (): string => '';
+    show(() => {
+      const [text, setText] = useState('');
+      const jobs = useQueue<string>(ring, 'jobs');
+      const consumer = useConsumer(jobs, { work: ({ body }) => setText(text + body) }).value;
+      const broadcast = useBroadcast(ring, 'talk', media, { height: 90 }).value;
+      const player = usePlayer(ring, 'talk').value;
+      stopped = consumer?.stopped;
+      states = () => `${broadcast?.state} ${player?.state}`;
+      return `${states()} ${text}`;
+    });
+    await queue(ring, 'jobs').send('a');
+    await isShown('live playing a');
+    await queue(ring, 'jobs').send('b');
+    await isShown('live playing ab');
+    root?.unmount();
+    await stopped;
+    expect(states()).to.equal('ended ended');
+    for (const track of media.getTracks()) track.stop();
+    await ring.leave();
   });
 
   it('keep rows and their identity while a larger page loads', async () => {

@@ -1,3 +1,6 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of a `StreamError`. Calls can also reject with a `TabringError`.
  * - `invalid-argument`: a name, an option or a frame is not valid.
@@ -20,23 +23,8 @@ export type StreamErrorCode =
   | 'ended';
 
 /** The error class of streams. Branch on `code`; `message` is for people and may change. */
-export class StreamError extends Error {
-  /** The kind of error. */
-  readonly code: StreamErrorCode;
-
-  constructor(code: StreamErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'StreamError';
-    this.code = code;
-  }
+export class StreamError extends CodedError<StreamErrorCode> {
+  override name = 'StreamError';
 }
 
-/** Returns `value` if it is a number from `min` to `max`. Throws `invalid-argument` otherwise. */
-export function checkRange(name: string, value: unknown, min: number, max: number): number {
-  if (typeof value === 'number' && value >= min && value <= max) return value;
-  const got = typeof value === 'number' ? value : typeof value;
-  throw new StreamError(
-    'invalid-argument',
-    `${name} must be a number from ${min} to ${max}, got ${got}`,
-  );
-}
+export const checks: Checks = new Checks(StreamError);

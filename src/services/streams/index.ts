@@ -1,7 +1,8 @@
+export type { BroadcastSettings, BroadcastStats } from './capture/transmission.ts';
 export type { VideoSettings } from './capture/video-settings.ts';
+export type { BackgroundOptions } from './change-target.ts';
 export { StreamError, type StreamErrorCode } from './errors.ts';
-export { publish } from './publish.ts';
-export type { Broadcast, BroadcastSettings, BroadcastStats, PublishOptions } from './publish.ts';
+export { publish, type Broadcast, type PublishOptions } from './publish.ts';
 export { testPicture } from './test-picture.ts';
 export type { Level, SourceStats, TreeNode, ViewerState, ViewerStats } from './tree/contract.ts';
 export { readTree } from './tree/read-tree.ts';

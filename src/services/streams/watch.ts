@@ -1,14 +1,15 @@
+import { closing, onLeave, type Closing } from '../../kit/closing.ts';
+import { Listeners } from '../../kit/listeners.ts';
+import { onAbort } from '../../kit/waiting.ts';
 import type { Tabring } from '../../index.ts';
-import { ChangeTarget } from './change-target.ts';
+import { ChangeTarget, type BackgroundOptions } from './change-target.ts';
 import { requireClass } from './codecs.ts';
-import { checkRange, StreamError } from './errors.ts';
+import { checks, StreamError } from './errors.ts';
 import { openPictureTrack } from './picture-track.ts';
 import { BUFFER_MS_MIN } from './playout/playout-buffer.ts';
 import { Playout } from './playout/playout.ts';
 import type { StreamViewer, ViewerState, ViewerStats } from './tree/contract.ts';
-import { openViewer } from './tree/open-viewer.ts';
-
-export const UPLOAD_KBPS = 2_200;
+import { openViewer, UPLOAD_KBPS } from './tree/open-viewer.ts';
 
 /** The settings of a player. All of them can change while it runs. */
 export interface WatchOptions {
@@ -37,9 +38,13 @@ export type PictureListener = (picture: VideoFrame) => void;
  * Watches the broadcast of this name, and relays it to other viewers. The broadcast may start later.
  * Throws `unsupported` if this browser has no WebCodecs.
  */
-export function watch(ring: Tabring, name: string, options: WatchOptions = {}): Player {
+export function watch(
+  ring: Tabring,
+  name: string,
+  options: WatchOptions & BackgroundOptions = {},
+): Player {
   requireClass('VideoDecoder');
-  return new Player(ring, name, options);
+  return new Player(checks.ring(ring), name, checks.object('options', options));
 }
 
 /**
@@ -50,7 +55,7 @@ export class Player extends ChangeTarget {
   readonly #ring: Tabring;
   readonly #name: string;
   readonly #playout: Playout;
-  readonly #listeners = new Set<PictureListener>();
+  readonly #listeners: Listeners<[VideoFrame]>;
   readonly #detachers = new Set<() => void>();
   readonly #abort = new AbortController();
   #viewer: StreamViewer;
@@ -59,16 +64,17 @@ export class Player extends ChangeTarget {
   #volume = 1;
 
   /** @internal */
-  constructor(ring: Tabring, name: string, options: WatchOptions) {
-    super();
+  constructor(ring: Tabring, name: string, options: WatchOptions & BackgroundOptions) {
+    super(ring, options);
     this.#ring = ring;
     this.#name = name;
+    this.#listeners = new Listeners(ring.environment);
     this.#playout = new Playout({
       environment: ring.environment,
       isWanted: () =>
         this.#listeners.size > 0 && (!document.hidden || Boolean(document.pictureInPictureElement)),
-      onPicture: picture => this.#show(picture),
-      onChange: () => this.#fireChange(),
+      onPicture: picture => this.#listeners.emit(picture),
+      onChange: () => this.fireChange(),
     });
     this.#playout.buffer.bufferMsMin = bufferMsOf(options.latencyMs ?? 'auto');
     this.#uploadKbps = options.uploadKbps ?? (isSavingData() ? 0 : UPLOAD_KBPS);
@@ -115,7 +121,7 @@ export class Player extends ChangeTarget {
     return this.#volume;
   }
   set volume(volume: number) {
-    this.#volume = checkRange('volume', volume, 0, 1);
+    this.#volume = checks.number('volume', volume, [0, 1]);
     this.#applySound();
   }
 
@@ -139,9 +145,7 @@ export class Player extends ChangeTarget {
 
   /** Shows the pictures in a `<video>`, and returns a function that detaches it. Sound does not pass it. */
   attach(video: HTMLVideoElement): () => void {
-    if (!(video instanceof HTMLVideoElement)) {
-      throw new StreamError('invalid-argument', 'attach needs a <video> element');
-    }
+    if (!(video instanceof HTMLVideoElement)) throw checks.refusal('video', 'a <video>', video);
     this.#checkRunning();
     const { track, write } = openPictureTrack();
     const srcObject = new MediaStream([track]);
@@ -159,9 +163,9 @@ export class Player extends ChangeTarget {
 
   /** Calls back with each picture when it is due. Returns an unsubscribe function. */
   onPicture(listener: PictureListener): () => void {
-    this.#listeners.add(listener);
+    const stop = this.#listeners.add(listener);
     this.#playout.video.wake();
-    return () => void this.#listeners.delete(listener);
+    return stop;
   }
 
   /** Changes the given settings. A wrong value throws `invalid-argument` and changes nothing. */
@@ -180,6 +184,12 @@ export class Player extends ChangeTarget {
   }
 
   /** Stops playing and relaying, and detaches all elements. */
+  close(): Closing {
+    this.stop();
+    return closing(this.#ring.environment);
+  }
+
+  /** Like `close`, without a result. */
   stop(): void {
     this.#abort.abort();
     for (const detach of this.#detachers) detach();
@@ -195,7 +205,7 @@ export class Player extends ChangeTarget {
         this.#playout.buffer.isLevelLowered = this.#viewer.stats.level !== 'full';
         this.#playout.push(frame);
       },
-      onChange: () => this.#fireChange(),
+      onChange: () => this.fireChange(),
     });
   }
 
@@ -207,40 +217,26 @@ export class Player extends ChangeTarget {
     const onShow = ({ persisted }: PageTransitionEvent): void => {
       if (!persisted || this.#ring.status === 'left') return;
       this.#viewer = this.#open();
-      this.#fireChange();
+      this.fireChange();
     };
     addEventListener('pageshow', onShow, { signal });
-    const stop = this.#ring.on('statuschange', ({ status }) => status === 'left' && this.stop());
-    signal.addEventListener('abort', stop);
-  }
-
-  #show(picture: VideoFrame): void {
-    for (const listener of this.#listeners) {
-      try {
-        listener(picture);
-      } catch (error) {
-        this.#ring.environment.reportError(error);
-      }
-    }
+    const cancel = onLeave(this.#ring, () => this.close());
+    onAbort(signal, cancel);
   }
 
   #applySound(): void {
     if (this.#abort.signal.aborted) return;
     this.#playout.setVolume(this.#isMuted ? null : this.#volume);
-    this.#fireChange();
+    this.fireChange();
   }
 
   #checkRunning(): void {
     if (this.#abort.signal.aborted) throw new StreamError('ended', 'the player has been stopped');
   }
-
-  #fireChange(): void {
-    this.dispatchEvent(new Event('change'));
-  }
 }
 
 function bufferMsOf(latencyMs: number | 'auto'): number {
-  return latencyMs === 'auto' ? BUFFER_MS_MIN : checkRange('latencyMs', latencyMs, 50, 5_000);
+  return latencyMs === 'auto' ? BUFFER_MS_MIN : checks.number('latencyMs', latencyMs, [50, 5_000]);
 }
 
 /** Whether the user has asked the browser to save data. Only Chromium tells. */

@@ -1,9 +1,9 @@
 import type { Area } from './mutant.ts';
 
-/** What makes a message take effect exactly once. (src/services/queues) */
+/** What makes a message take effect exactly once, and the contract of services. (src/services/queues) */
 export const queuesArea: Area = {
   name: 'queues',
-  tests: ['test/services/queues/exactly-once.test.ts'],
+  tests: ['test/services/queues/exactly-once.test.ts', 'test/services/queues/contract.test.ts'],
   mutants: [
     {
       name: 'queue-blind-send',
@@ -30,6 +30,20 @@ export const queuesArea: Area = {
       return { isCommitted: true, head: this.place.row.put(tx, head), version: undefined, result };
     }, options);`,
       why: 'A consumer that was replaced commits a message that its successor has handled.',
+    },
+    {
+      name: 'queue-call-without-deadline',
+      file: 'src/services/queues/call.ts',
+      source: `withTimeout(this.#ring.environment, this.options, QueueError, step)`,
+      replacement: `step()`,
+      why: 'A call that waits for the shape of its queue ignores its signal and its deadline.',
+    },
+    {
+      name: 'queue-consumer-outlives-ring',
+      file: 'src/services/queues/consuming/queue-consumer.ts',
+      source: `this.#stop(true);\n        return this.stopped;`,
+      replacement: ``,
+      why: 'A consumer keeps its timers and listeners after its tab has left the ring.',
     },
   ],
 };

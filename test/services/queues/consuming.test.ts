@@ -1,10 +1,25 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
-import { queue, type Message, type Queue } from '../../../src/services/queues/index.ts';
+import {
+  queue,
+  type Consumer,
+  type Message,
+  type Queue,
+} from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
 import { long } from '../../support/scale.ts';
-import { append, codeOf, consuming, drained, forever, range, until, withTabs } from './world.ts';
+import {
+  append,
+  codeOf,
+  consuming,
+  drained,
+  forever,
+  ignore,
+  range,
+  until,
+  withTabs,
+} from './world.ts';
 
 /** What both kinds of consumer must do alike. */
 for (const kind of ['work', 'transact'] as const) {
@@ -53,6 +68,19 @@ for (const kind of ['work', 'transact'] as const) {
         expect(retries).to.have.members([true, false]);
         expect(await jobs.dead.discard(worse!.id)).to.equal(true);
         expect(await drained(sim, jobs)).to.include({ done: 2, dead: 2, deadLetters: 0 });
+      }));
+
+    it('can be closed by its own handler, and releases its lane', () =>
+      withTabs(1, async ([ring], sim) => {
+        const jobs = queue(ring, 'jobs');
+        await Promise.all([jobs.send(1), jobs.send(2)]);
+        const consumer: Consumer = consume(jobs, () => consumer.close());
+        await consumer.stopped;
+        expect(await jobs.stats()).to.include({ done: 1, waiting: 1 });
+        const next = await consuming(sim, consume(jobs, ignore));
+        await drained(sim, jobs);
+        await next.close();
+        expect(next.lanes).to.deep.equal([]);
       }));
 
     it('fails a handler that hangs, and no other', () =>
@@ -156,9 +184,9 @@ describe('work', () => {
         return sim.sleep(1_000);
       };
       const consumer = jobs.work(handler, { signal: controller.signal });
-      expect(await codeOf(() => jobs.transact(() => undefined))).to.equal('invalid-argument');
+      expect(await codeOf(() => jobs.transact(ignore))).to.equal('invalid-argument');
       await until(sim, () => controller.signal.aborted);
-      await jobs.work(() => undefined).stop(); // It may follow one that is stopping.
+      await jobs.work(ignore).stop(); // It may follow one that is stopping.
       const stats = await jobs.stats();
       expect(stats).to.include({ done: 1, waiting: 1 });
       expect([stats.lanes[0]!.consumer, consumer.lanes]).to.deep.equal([null, []]);
@@ -311,7 +339,7 @@ describe('administration of a queue', () => {
       const lane = ring.partition(partitionOf('jobs', 0));
       await Promise.all([lane.put('s/sx/0000000000000001', { messages: 7 }), lane.put('w/x', 7)]);
       const [jobs, errors] = [queue(ring, 'jobs'), [] as unknown[]];
-      jobs.work(() => undefined, {
+      jobs.work(ignore, {
         onError: error => errors.push((error as { code: string }).code),
       });
       await jobs.send(1);

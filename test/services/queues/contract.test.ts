@@ -1,7 +1,7 @@
 import { queue, topic } from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
 import { describeService } from '../../support/conformance/service-rules.ts';
-import { drained } from './world.ts';
+import { drained, ignore } from './world.ts';
 
 const holdsNothing = 'it has timers only while a call waits';
 
@@ -43,10 +43,8 @@ describeService('a topic', {
   misuse: alerts => alerts.publish('', 1),
 });
 
-const handler = (): void => {};
-
 describeService('a consumer', {
-  open: ({ ring }) => queue(ring, 'jobs').work(handler),
+  open: ({ ring }) => queue(ring, 'jobs').work(ignore),
   hook: 'useConsumer',
   write: (_, { ring, sim }) =>
     queue(ring, 'jobs')
@@ -57,7 +55,7 @@ describeService('a consumer', {
   immediate: ['stop', 'answer'],
   async failInBackground({ ring }, options) {
     await ring.partition(partitionOf('jobs', 0)).put('w/damaged', 7);
-    queue(ring, 'jobs').work(handler, options);
+    queue(ring, 'jobs').work(ignore, options);
   },
   misuse: (_, { ring }) => queue(ring, 'jobs').work(() => 'another handler'),
 });

@@ -11,6 +11,7 @@ import {
   drained,
   forever,
   JOIN,
+  ignore,
   range,
   until,
   withTabs,
@@ -35,13 +36,10 @@ describe('queues among several tabs', () => {
 
   it('replace a consumer whose tab has reloaded without a handler', () =>
     withTabs(3, async ([a, b], sim) => {
-      await consuming(
-        sim,
-        queue(b, 'jobs').work(() => undefined),
-      );
+      await consuming(sim, queue(b, 'jobs').work(ignore));
       await sim.reload(b);
       await queue(a, 'jobs').send(1);
-      queue(a, 'jobs').work(() => undefined);
+      queue(a, 'jobs').work(ignore);
       expect(await drained(sim, queue(a, 'jobs'))).to.include({ done: 1 });
     }));
 

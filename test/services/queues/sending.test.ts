@@ -3,7 +3,7 @@ import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import { queue, topic, type Message } from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
 import { long } from '../../support/scale.ts';
-import { codeOf, consuming, drained, range, until, withTabs } from './world.ts';
+import { codeOf, consuming, drained, ignore, range, until, withTabs } from './world.ts';
 
 const SMALL = { capacity: 65_536 } as const;
 const KIB = 'x'.repeat(1_000);
@@ -45,7 +45,7 @@ describe('sending to a queue', () => {
         () => queue(Promise.resolve(ring) as never, 'jobs'),
         () => jobs.in(ring as never),
         () => jobs.work('handler' as never),
-        () => jobs.work(() => undefined, { concurrency: 0 }),
+        () => jobs.work(ignore, { concurrency: 0 }),
         () => topic(ring, 'alerts').publish('', 1),
       ];
       for (const [i, call] of calls.entries()) {
@@ -62,17 +62,14 @@ describe('sending to a queue', () => {
       await ring.transaction(tx => range(20).map(i => wrong.in(tx).send(i, { key: `k${i}` })));
       expect(await codeOf(wrong.send(1))).to.equal('mismatch');
       expect(await codeOf(ring.transaction(tx => wrong.in(tx).send(1)))).to.equal('mismatch');
-      queue(ring, 'jobs').work(() => undefined);
+      queue(ring, 'jobs').work(ignore);
       expect(await drained(sim, queue(ring, 'jobs'))).to.include({ done: 20 });
     }));
 
   it('stores the messages of all senders in few commits', () =>
     withTabs(4, async (rings, sim) => {
       const jobs = queue(rings[0], 'jobs');
-      await consuming(
-        sim,
-        jobs.work(() => undefined),
-      );
+      await consuming(sim, jobs.work(ignore));
       await Promise.all(rings.map(ring => queue(ring, 'jobs').send(0)));
       const writesOf = () => rings.map(ring => ring.metrics().calls.normal.writes.started);
       const before = writesOf();
@@ -89,10 +86,7 @@ describe('sending to a queue', () => {
       const options = (i: number) => ({ key: 'k'.repeat(256), id: String(i).repeat(256) });
       const send = (i: number) => jobs.send(new Uint8Array(32_765), options(i));
       await Promise.all([0, 1, 2].map(send));
-      await consuming(
-        sim,
-        jobs.work(() => undefined),
-      );
+      await consuming(sim, jobs.work(ignore));
       await sim.sleep(1_000);
       await Promise.all([3, 4, 5].map(send));
       await Promise.all(range(300).map(i => jobs.send(KIB.repeat(i % 3))));
@@ -106,7 +100,7 @@ describe('sending to a queue', () => {
       const results = await Promise.all([a, a, b].map(send));
       expect(results.sort()).to.deep.equal(['duplicate', 'duplicate', 'stored']);
       const jobs = queue(c, 'jobs', { lanes: 4 });
-      jobs.work(() => undefined);
+      jobs.work(ignore);
       await drained(sim, jobs);
       expect(await send(await sim.reload(a))).to.equal('duplicate');
       const inTransaction = await c.transaction(tx =>
@@ -121,7 +115,7 @@ describe('sending to a queue', () => {
       const jobs = queue(ring, 'jobs', SMALL);
       const rowCount = async () => (await ring.partition(partitionOf('jobs', 0)).size()).rows;
       const send = (i: number) => jobs.send(i, { id: `a rather long id, number ${i}` });
-      const consumer = jobs.work(() => undefined);
+      const consumer = jobs.work(ignore);
       await Promise.all(range(2_200).map(send));
       await drained(sim, jobs);
       await until(sim, async () => (await rowCount()) < 2_110);
@@ -131,7 +125,7 @@ describe('sending to a queue', () => {
       expect(await jobs.send(0, { isDroppable: true })).to.equal('stored');
       await sim.sleep(600_000);
       expect(await send(200)).to.equal('stored');
-      jobs.work(() => undefined);
+      jobs.work(ignore);
       await until(sim, async () => (await rowCount()) < 10);
     }),
   );
@@ -139,10 +133,7 @@ describe('sending to a queue', () => {
   it('continues under a new name when its row has been removed', () =>
     withTabs(1, async ([ring], sim) => {
       const jobs = queue(ring, 'jobs');
-      await consuming(
-        sim,
-        jobs.work(() => undefined),
-      );
+      await consuming(sim, jobs.work(ignore));
       await jobs.send(1);
       const lane = ring.partition(partitionOf('jobs', 0));
       const [[sortKey, row]] = (await lane.range({ prefix: 'p/' })).entries as [[string, object]];
@@ -198,10 +189,7 @@ describe('sending to a queue', () => {
         const jobs = queue(ring, 'jobs', SMALL);
         await jobs.pause();
         if (hasConsumer) {
-          await consuming(
-            sim,
-            jobs.work(() => undefined),
-          );
+          await consuming(sim, jobs.work(ignore));
         }
         const fill = async (isDroppable: boolean): Promise<unknown[]> => {
           for (let count = 0; ; count++) {
@@ -222,7 +210,7 @@ describe('sending to a queue', () => {
         const waiting = jobs.send('last');
         await sim.sleep(3_000);
         await jobs.resume();
-        if (!hasConsumer) jobs.work(() => undefined);
+        if (!hasConsumer) jobs.work(ignore);
         expect(await waiting).to.equal('stored');
         expect(await drained(sim, jobs)).to.include({ done: Number(half) + Number(rest) + 1 });
       }));
@@ -262,7 +250,7 @@ describe('sending to a queue', () => {
       controller.abort();
       expect(await Promise.all(sends)).to.deep.equal(['aborted', 'stored']);
       expect(await jobs.stats()).to.include({ waiting: 1 });
-      const consumer = jobs.work(() => undefined);
+      const consumer = jobs.work(ignore);
       await ring.leave();
       await consumer.stopped;
       expect(await codeOf(jobs.send(3))).to.equal('left');

@@ -62,4 +62,5 @@ export function range(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i);
 }
 
+export const ignore = (): void => {};
 export const forever = (): Promise<never> => new Promise(() => undefined);

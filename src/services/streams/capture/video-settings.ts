@@ -1,5 +1,5 @@
 import { requireClass } from '../codecs.ts';
-import { checkRange, StreamError } from '../errors.ts';
+import { checks, StreamError } from '../errors.ts';
 
 /** How a broadcast encodes its pictures. */
 export interface VideoSettings {
@@ -23,12 +23,10 @@ export interface Size {
 /** Returns the settings with the given changes. Throws `invalid-argument` for a wrong value. */
 export function changeSettings(old: VideoSettings, changes: Partial<VideoSettings>): VideoSettings {
   const { height = old.height, frameRate = old.frameRate, codec = old.codec } = changes;
-  if (!Object.hasOwn(CODEC_STRINGS, codec)) {
-    throw new StreamError('invalid-argument', `codec must be 'vp8' or 'vp9', got ${codec}`);
-  }
+  if (!Object.hasOwn(CODEC_STRINGS, codec)) throw checks.refusal('codec', "'vp8' or 'vp9'", codec);
   return {
-    height: checkRange('height', height, 90, 2_160),
-    frameRate: checkRange('frameRate', frameRate, 1, 60),
+    height: checks.number('height', height, [90, 2_160]),
+    frameRate: checks.number('frameRate', frameRate, [1, 60]),
     codec,
   };
 }

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { TabringError, type Tabring } from '../../../index.ts';
-import { StreamError } from '../errors.ts';
+import { checks, StreamError } from '../errors.ts';
 import { address, type Address } from './messages.ts';
 import { requestDescription } from './ring-network.ts';
 import type { Claim } from './viewer-node.ts';
@@ -22,9 +22,7 @@ export function keyOf(name: unknown): string {
   if (typeof name === 'string' && name.length > 0 && name.length <= NAME_LENGTH_MAX) {
     return `tabring/streams/${name}`;
   }
-  const got = typeof name === 'string' ? `${name.length} characters` : typeof name;
-  const expected = `a string of 1 to ${NAME_LENGTH_MAX} characters`;
-  throw new StreamError('invalid-argument', `stream name must be ${expected}, got ${got}`);
+  throw checks.refusal('stream name', `a string of 1 to ${NAME_LENGTH_MAX} characters`, name);
 }
 
 /** The claim in a stored value. Anything else counts as no claim. */

@@ -1,3 +1,4 @@
+import { guarded } from '../../../kit/listeners.ts';
 import { TabringError, type Tabring } from '../../../index.ts';
 import { StreamError } from '../errors.ts';
 import { checkAudio, checkKbps, checkUpload, checkVideo } from './check-input.ts';
@@ -10,13 +11,12 @@ import type {
   StreamSource,
   VideoInput,
 } from './contract.ts';
-import { guarded } from './guarded.ts';
 import { copyKbps } from './limits.ts';
 import { RingNetwork } from './ring-network.ts';
 import { SourceNode } from './source-node.ts';
 import type { Claim } from './viewer-node.ts';
 
-const DEFAULT_KBPS = 600;
+export const DEFAULT_KBPS = 600;
 const DEFAULT_COPIES = 4;
 
 /**

@@ -1,18 +1,18 @@
+import { guarded } from '../../../kit/listeners.ts';
 import type { Tabring } from '../../../index.ts';
-import { checkRange, StreamError } from '../errors.ts';
+import { checks, StreamError } from '../errors.ts';
 import { checkUpload } from './check-input.ts';
 import { keyOf, parseClaim } from './claim.ts';
 import type { StreamViewer, ViewerOptions } from './contract.ts';
-import { guarded } from './guarded.ts';
 import { RingNetwork } from './ring-network.ts';
 import { ViewerNode } from './viewer-node.ts';
 
-const DEFAULT_UPLOAD_KBPS = 2_200;
+export const UPLOAD_KBPS = 2_200;
 
 /** Joins the tree of the name's current source, and of each later one. Throws `invalid-argument`. */
 export function openViewer(ring: Tabring, name: string, options: ViewerOptions): StreamViewer {
   const key = keyOf(name);
-  const uploadKbps = checkUpload(options.uploadKbps ?? DEFAULT_UPLOAD_KBPS);
+  const uploadKbps = checkUpload(options.uploadKbps ?? UPLOAD_KBPS);
   const network = new RingNetwork(ring);
   const onFrame = guarded(ring.environment, options.onFrame);
   const onChange = guarded(ring.environment, options.onChange);
@@ -45,7 +45,7 @@ export function openViewer(ring: Tabring, name: string, options: ViewerOptions):
     sourceNow: () => node.sourceNow(),
     setUpload: kbps => node.setUpload(checkUpload(kbps)),
     limitDownload: kbps => {
-      network.downloadKbps = kbps === null ? null : checkRange('kbps', kbps, 10, 1_000_000);
+      network.downloadKbps = kbps === null ? null : checks.number('kbps', kbps, [10, 1_000_000]);
     },
     stop,
   };

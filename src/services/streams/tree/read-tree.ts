@@ -1,5 +1,6 @@
+import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
 import { TabringError, type Tabring } from '../../../index.ts';
-import { checkRange } from '../errors.ts';
+import { checks } from '../errors.ts';
 import { peerOf } from './address.ts';
 import { keyOf, parseClaim } from './claim.ts';
 import { LEVELS, type TreeNode } from './contract.ts';
@@ -10,10 +11,9 @@ import { requestDescription } from './ring-network.ts';
 const TIMEOUT_MS = 1_000;
 const PARALLEL_REQUESTS = 16;
 
-export interface ReadTreeOptions {
+export interface ReadTreeOptions extends WaitOptions {
   /** The most nodes in the result, 1 to 2,000. Higher nodes come first. Default 100. */
   readonly nodesMax?: number;
-  readonly signal?: AbortSignal;
 }
 
 type Drawn = TreeNode & { readonly children: TreeNode[] };
@@ -25,10 +25,23 @@ type Drawn = TreeNode & { readonly children: TreeNode[] };
 export async function readTree(
   ring: Tabring,
   name: string,
-  { nodesMax = 100, signal }: ReadTreeOptions = {},
+  options: ReadTreeOptions = {},
 ): Promise<TreeNode | null> {
-  checkRange('nodesMax', nodesMax, 1, 2_000);
-  const source = parseClaim(await ring.get(keyOf(name), signal ? { signal } : {}))?.source;
+  const { nodesMax = 100 } = checks.wait(options);
+  checks.number('nodesMax', nodesMax, [1, 2_000]);
+  const [{ environment }, key] = [checks.ring(ring), keyOf(name)];
+  return withTimeout(environment, options, TabringError, signal =>
+    read(ring, key, nodesMax, signal),
+  );
+}
+
+async function read(
+  ring: Tabring,
+  key: string,
+  nodesMax: number,
+  signal: AbortSignal,
+): Promise<TreeNode | null> {
+  const source = parseClaim(await ring.get(key, { signal }))?.source;
   const top = source ? await describe(ring, source, signal) : null;
   if (!top) return null;
   const root = nodeOf(top.self);
@@ -56,12 +69,12 @@ export async function readTree(
 async function describe(
   ring: Tabring,
   address: Address,
-  signal: AbortSignal | undefined,
+  signal: AbortSignal,
 ): Promise<Description | null> {
   try {
     return await requestDescription(ring, address, { timeoutMs: TIMEOUT_MS, signal });
   } catch (error) {
-    if (!(error instanceof TabringError) || signal?.aborted) throw error;
+    if (!(error instanceof TabringError) || signal.aborted) throw error;
     return null; // The node has gone since its parent heard of it.
   }
 }

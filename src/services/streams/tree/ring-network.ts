@@ -1,4 +1,6 @@
 import * as v from 'valibot';
+import { onLeave } from '../../../kit/closing.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { TabringError, type Pipe, type Tabring, type Value } from '../../../index.ts';
 import { handlerOf, newAddress, peerOf } from './address.ts';
 import { TICK_MS } from './limits.ts';
@@ -36,6 +38,7 @@ export class RingNetwork implements Network {
   /** Reads pipes no faster than this, to imitate a slow line. */
   downloadKbps: number | null = null;
   readonly #ring: Tabring;
+  readonly #stopping = new AbortController();
   #stops: (() => void)[] = [];
   #cancelTick = (): void => {};
   #lineFreeAtMs = 0;
@@ -56,7 +59,7 @@ export class RingNetwork implements Network {
         const isForPlaces = node.answer && v.is(placesRequest, request);
         return isForPlaces ? (node.answer?.(request) ?? null) : node.describe();
       }),
-      ring.on('statuschange', () => ring.status === 'left' && onLeft()),
+      onLeave(ring, onLeft),
     ];
     const tick = (): void => {
       this.#cancelTick = ring.environment.after(TICK_MS, tick);
@@ -66,6 +69,7 @@ export class RingNetwork implements Network {
   }
 
   stop(): void {
+    this.#stopping.abort();
     this.#cancelTick();
     for (const stop of this.#stops.splice(0)) stop();
   }
@@ -110,7 +114,6 @@ export class RingNetwork implements Network {
     // A timer that fires a little late must not lower the rate.
     this.#lineFreeAtMs = Math.max(this.#lineFreeAtMs, nowMs - 20) + (bytes * 8) / this.downloadKbps;
     const waitMs = this.#lineFreeAtMs - nowMs;
-    if (waitMs <= 0) return undefined;
-    return new Promise(resolve => this.#ring.environment.after(waitMs, resolve));
+    return waitMs > 0 ? sleep(this.#ring.environment, waitMs, this.#stopping.signal) : undefined;
   }
 }

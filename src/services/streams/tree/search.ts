@@ -75,7 +75,7 @@ export interface SearchHost {
  * One search for a parent. A round asks the source for offers, probes three nodes at a time, follows
  * full ones to their subtrees, and attaches to the node with the least delay.
  */
-export class Search implements ProbeListener {
+export class ParentSearch implements ProbeListener {
   /** Why the last round has failed. */
   obstacle: 'no-place' | 'unreachable' | null = null;
   readonly #network: Network;

@@ -2,7 +2,7 @@ import { AUDIO_COUNT_MAX, packetBytes } from '../frame.ts';
 import type { EncodedAudio, EncodedVideo, Packet } from '../frame.ts';
 import { BitrateLoop } from './bitrate-loop.ts';
 import { LEVELS, type AudioInput, type SourceStats, type VideoInput } from './contract.ts';
-import { Directory } from './directory.ts';
+import { PlaceDirectory } from './place-directory.ts';
 import { TICK_MS } from './limits.ts';
 import type { Description, PlacesReply, PlacesRequest } from './messages.ts';
 import type { Link, Network } from './network.ts';
@@ -31,7 +31,7 @@ export class SourceNode {
   readonly #placeLoop: PlaceLoop;
   readonly #bitrateLoop: BitrateLoop;
   readonly #relay: Relay;
-  readonly #directory: Directory;
+  readonly #directory: PlaceDirectory;
   readonly #references = new References();
   readonly #next = { packet: 0, video: 0, audio: 0 };
   #audio: EncodedAudio[] = [];
@@ -50,7 +50,7 @@ export class SourceNode {
     this.#placeLoop = new PlaceLoop(uploadKbps, 1);
     this.#bitrateLoop = new BitrateLoop(kbps, network.now());
     this.#relay = new Relay(network, { epoch, position, placeLoop: this.#placeLoop });
-    this.#directory = new Directory(network);
+    this.#directory = new PlaceDirectory(network);
   }
 
   get targetKbps(): number {

@@ -5,7 +5,7 @@ import type { Network } from './network.ts';
 import { ParentClock } from './parent-clock.ts';
 import { isOnPath, type Position } from './position.ts';
 import type { Probe, ProbeListener } from './probe.ts';
-import { Search, type Goal, type Loss, type SearchHost } from './search.ts';
+import { ParentSearch, type Goal, type Loss, type SearchHost } from './search.ts';
 import { Silence } from './silence.ts';
 import { Spare } from './spare.ts';
 import { suits } from './subtree.ts';
@@ -56,7 +56,7 @@ export class Upstream implements ProbeListener, SearchHost {
   readonly #pieces = new PieceReader();
   readonly #escapeMs: number;
   #parent: Probe | null = null;
-  #search: Search | null = null;
+  #search: ParentSearch | null = null;
   /** What the parent has sent since the viewer asked another node to take over. */
   #deferred: Packet[] = [];
   #isParentSilent = false;
@@ -101,7 +101,7 @@ export class Upstream implements ProbeListener, SearchHost {
     return !this.#parent || !this.#position.isFed(this.#network.now());
   }
 
-  get obstacle(): Search['obstacle'] {
+  get obstacle(): ParentSearch['obstacle'] {
     return this.#search?.obstacle ?? null;
   }
 
@@ -330,7 +330,7 @@ export class Upstream implements ProbeListener, SearchHost {
 
   #look(goal: Goal): void {
     this.#search?.cancel();
-    this.#search = new Search(this.#network, this, goal);
+    this.#search = new ParentSearch(this.#network, this, goal);
     this.#search.advance();
   }
 }

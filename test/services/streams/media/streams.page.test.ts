@@ -6,9 +6,11 @@ import { RingBroadcast, RingWatch } from '../../../../src/services/streams/eleme
 import { openPictureTrack } from '../../../../src/services/streams/picture-track.ts';
 import {
   publish,
+  readTree,
   testPicture,
   watch,
   type Player,
+  type StreamError,
 } from '../../../../src/services/streams/index.ts';
 import { AudioPlayer } from '../../../../src/services/streams/playout/audio-player.ts';
 import { PlayoutBuffer } from '../../../../src/services/streams/playout/playout-buffer.ts';
@@ -168,6 +170,41 @@ describe('streams in one page', () => {
     expect(player.stats.bufferMs).to.be.at.most(1_000);
     await live.stop();
     expect(await codeOf(() => live.configure({}))).to.equal('ended');
+  });
+
+  it('shares a broadcast until its last handle closes, and ends a call at its signal or deadline', async () => {
+    const source = media();
+    const open = (wait = {}) => publish(ring, 'talk', source, { ...SMALL, ...wait });
+    expect(await codeOf(() => open({ signal: AbortSignal.abort() }))).to.equal('aborted');
+    const [first, second] = await Promise.all([open(), open()]);
+    await Promise.all([first.close(), first[Symbol.asyncDispose]()]);
+    expect(await codeOf(() => first.configure({}))).to.equal('ended');
+    const player = watch(ring, 'talk');
+    await until(() => player.state === 'playing');
+    await Promise.all([second.close(), player.close()]);
+    expect([player.state, await readTree(ring, 'talk')]).to.deep.equal(['ended', null]);
+    override(VideoEncoder, 'isConfigSupported', () => new Promise(() => {}));
+    expect(await codeOf(() => open({ timeoutMs: 1 }))).to.equal('timeout');
+  });
+
+  it('reports a lost name and a listener that throws, and closes with the ring', async () => {
+    const [mistake, errors] = [new Error('a mistake'), [] as unknown[]];
+    override(ring.environment, 'reportError', (error: unknown) => errors.push(error));
+    ring.on('problem', ({ error }) => errors.push(`problem ${(error.cause as StreamError).code}`));
+    const [source, player] = [media(), watch(ring, 'other')];
+    const live = await publish(ring, 'talk', source, { onError: ({ code }) => errors.push(code) });
+    await publish(ring, 'talk', source);
+    live.on('change', () => errors.push('unsubscribed'))();
+    live.on('change', () => {
+      throw mistake;
+    });
+    await ring.put('tabring/streams/talk', { epoch: 2 ** 32 - 2, source: null, kbps: 0 });
+    await until(() => live.state === 'ended');
+    expect(errors).to.deep.equal([mistake, 'taken', 'problem taken']);
+    const next = await publish(ring, 'other', source, SMALL);
+    await ring.leave();
+    expect([next.state, player.state]).to.deep.equal(['ended', 'ended']);
+    expect(await codeOf(() => player.configure({}))).to.equal('ended');
   });
 
   describe('the elements display', () => {

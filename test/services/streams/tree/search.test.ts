@@ -6,7 +6,7 @@ import type {
 } from '../../../../src/services/streams/tree/messages.ts';
 import type { Link, Network } from '../../../../src/services/streams/tree/network.ts';
 import { Position } from '../../../../src/services/streams/tree/position.ts';
-import { Search, type Goal } from '../../../../src/services/streams/tree/search.ts';
+import { ParentSearch, type Goal } from '../../../../src/services/streams/tree/search.ts';
 import { Spare } from '../../../../src/services/streams/tree/spare.ts';
 import { Upstream } from '../../../../src/services/streams/tree/upstream.ts';
 
@@ -70,10 +70,10 @@ function highRelay(): Position {
   return Object.assign(new Position('viewer'), { path, parent: 'parent', depthGoal: 5, height: 3 });
 }
 
-function searchOn(script: Script, goal: Goal, needsParent = true): Search {
+function searchOn(script: Script, goal: Goal, needsParent = true): ParentSearch {
   const position = highRelay();
   const attach = { places: 3, strength: 3, level: 0, after: null, references: [] };
-  const search = new Search(
+  const search = new ParentSearch(
     script,
     {
       epoch: 0,

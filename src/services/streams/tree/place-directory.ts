@@ -13,7 +13,7 @@ const BROWSERS_MAX = 4_096;
 const LOCAL_MAX = 4;
 
 /** The source's answers to viewers that ask for a place. */
-export class Directory {
+export class PlaceDirectory {
   /** The latest nodes of each browser, oldest first. Some of them may be gone. */
   readonly #browsers = new Map<string, Address[]>();
   readonly #source: { readonly address: Address; readonly browser: string };
