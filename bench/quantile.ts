@@ -6,6 +6,10 @@ export function quantile(values: readonly number[], share: number): number {
 
 export const median = (times: readonly number[]): number => quantile(times, 0.5);
 
+export const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+
+export const mean = (values: readonly number[]): number => sum(values) / values.length;
+
 export const ms = (value: number): string =>
   `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`;
 

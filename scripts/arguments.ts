@@ -14,6 +14,24 @@ export function parseArguments<T extends ParseArgsConfig>(
   }
 }
 
+/** Runs a command. For a `UsageError` it prints the message and the usage, and sets the exit code 2. */
+export async function runCommand(usage: string, main: () => Promise<void>): Promise<void> {
+  try {
+    await main();
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    console.error(`${error.message}\n\n${usage}`);
+    process.exitCode = 2;
+  }
+}
+
+/** The seeds that `--seed` and `--count` ask for. Both default to 1. */
+export function seedsOf(values: { seed?: string; count?: string }): number[] {
+  const first = integer('seed', values.seed, [0, 2 ** 31]) ?? 1;
+  const length = integer('count', values.count, [1, 1_000_000]) ?? 1;
+  return Array.from({ length }, (_, i) => first + i);
+}
+
 type Range = readonly [least: number, most: number];
 
 export function integer(name: string, text: string | undefined, [least, most]: Range) {
@@ -29,6 +47,12 @@ export function integers(name: string, text: string | undefined, range: Range): 
   if (text === undefined) return null;
   const numbers = text.split(',').map(part => integer(name, part, range) ?? 0);
   return [...new Set(numbers)].sort((a, b) => a - b);
+}
+
+/** The entry that an argument names. `what` is the argument's name in the usage. */
+export function named<T>(what: string, table: Readonly<Record<string, T>>, name: string): T {
+  if (Object.hasOwn(table, name)) return table[name] as T;
+  throw new UsageError(`${what} must be one of ${Object.keys(table).join(', ')}, got '${name}'`);
 }
 
 /** The items that `--only` names; all of them without it. */

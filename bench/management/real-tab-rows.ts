@@ -1,5 +1,5 @@
 import { withLab, type Tab } from '../../scripts/lab/lab.ts';
-import { median, ms } from '../quantile.ts';
+import { mean, median, ms } from '../quantile.ts';
 import { withBuilt } from '../with-built.ts';
 import type { Mode } from './policy.ts';
 import {
@@ -13,7 +13,6 @@ import {
   timePuts,
 } from './real-tabs.ts';
 import { ratioRow, times, type Row } from './row.ts';
-import { mean } from './simulated/world.ts';
 
 const PAGE = 'bench/management/pages/managed.html';
 const RECORD_COUNT = 3_000;

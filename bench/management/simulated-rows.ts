@@ -8,11 +8,9 @@ import { runPlacement } from './simulated/placement.ts';
 import { runProtection } from './simulated/protection.ts';
 import { runReliability } from './simulated/reliability.ts';
 import { runRepair } from './simulated/repair.ts';
-import { runStorm } from './simulated/storm.ts';
 import { runUpkeep } from './simulated/upkeep.ts';
 
 const seed = 1;
-const STORM_COUNT = 2;
 
 async function offAndOn<Result>(run: (mode: Mode) => Promise<Result>): Promise<[Result, Result]> {
   return [await run('off'), await run('on')];
@@ -111,22 +109,6 @@ async function upkeep(): Promise<Row[]> {
   ];
 }
 
-/** `storms.ts` runs more seeds. */
-async function storms(): Promise<Row[]> {
-  let count = 0;
-  for (let i = 0; i < STORM_COUNT; i++) count += (await runStorm(seed + i)).violations.length;
-  const target = 'no violation; no honest peer cut off; no action after five calm minutes';
-  return [
-    {
-      line: `All loops: ${STORM_COUNT} storms`,
-      off: '',
-      on: `${count} violations`,
-      target,
-      isMet: count === 0,
-    },
-  ];
-}
-
 export const SIMULATED_LINES = {
   smallBalance: () => balance(12),
   largeBalance: () => balance(32),
@@ -136,5 +118,4 @@ export const SIMULATED_LINES = {
   placement,
   repair,
   upkeep,
-  storms,
 };

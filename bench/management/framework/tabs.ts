@@ -4,8 +4,9 @@ import {
   type Manager,
 } from '../../../src/services/management/index.ts';
 import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import { JOIN } from '../simulated/managed-tabs.ts';
 
-export const JOIN = { network: 'managed', role: 'member' } as const;
+export { JOIN };
 
 const JOIN_BATCH = 200;
 

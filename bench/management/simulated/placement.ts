@@ -1,6 +1,7 @@
 import { Counter } from '../counter.ts';
 import type { Mode } from '../policy.ts';
-import { mean, World } from './world.ts';
+import { mean } from '../../quantile.ts';
+import { ManagedTabs } from './managed-tabs.ts';
 
 /** Tabs with even and odd numbers are in two regions, with a round trip of 80 ms between them. */
 export const TWO_REGIONS = {
@@ -14,7 +15,7 @@ export function runPlacement(run: {
   readonly mode: Mode;
   readonly forMs: number;
 }) {
-  const world = new World(
+  const world = new ManagedTabs(
     { seed: run.seed, network: TWO_REGIONS },
     { placement: { mode: run.mode } },
   );

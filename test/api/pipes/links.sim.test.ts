@@ -1,16 +1,7 @@
 import { expect } from 'chai';
 import type { PeerId, Pipe, Tabring } from '../../../src/index.ts';
 import { isLong } from '../../support/scale.ts';
-import {
-  codeOf,
-  drain,
-  flood,
-  isLinked,
-  openPipe,
-  readAll,
-  simulate,
-  type World,
-} from './world.ts';
+import { codeOf, drain, flood, isLinked, openPipe, readAll, simulate, type Tabs } from './world.ts';
 
 type Pair = readonly [Tabring, Tabring];
 
@@ -19,14 +10,14 @@ function pairsOf(rings: readonly Tabring[]): Pair[] {
 }
 
 /** Two tabs that are not neighbours on the ring, so that it pings them seldom or not at all. */
-function farPair({ rings }: World): Pair {
+function farPair({ rings }: Tabs): Pair {
   return pairsOf(rings).find(([a, b]) => {
     const { pred, succ } = a.snapshot();
     return pred?.peer !== b.id && succ?.peer !== b.id;
   })!;
 }
 
-async function endOf({ simulation }: World, pipe: Pipe): Promise<{ end: string; ms: number }> {
+async function endOf({ simulation }: Tabs, pipe: Pipe): Promise<{ end: string; ms: number }> {
   const startMs = simulation.nowMs;
   return { end: await pipe.closed, ms: simulation.nowMs - startMs };
 }
@@ -40,7 +31,7 @@ describe('the links of pipes (simulated)', function () {
       hasReplicas: false,
       linkKeeper: { idleMs: 4_000, tickMs: 1_000, linkCountMin: 4, questionCountMax: 4 },
     };
-    const scenario = async ({ simulation, rings }: World): Promise<void> => {
+    const scenario = async ({ simulation, rings }: Tabs): Promise<void> => {
       const unlinked = pairsOf(rings).filter(([a, b]) => !isLinked(a, b));
       expect(unlinked.length).to.be.above(4);
       if (!isLong) for (const ring of rings) ring.configure({ linkCountMin: 4 });
@@ -72,7 +63,7 @@ describe('the links of pipes (simulated)', function () {
   for (let seed = 1; seed <= (isLong ? 20 : 1); seed++) {
     for (const isBusy of [false, true]) {
       it(`end ${isBusy ? 'a full' : 'an idle'} pipe within 2 s of a crash (seed ${seed})`, async () => {
-        const scenario = async (world: World): Promise<void> => {
+        const scenario = async (world: Tabs): Promise<void> => {
           const { simulation } = world;
           const [a, b] = farPair(world);
           simulation.setBandwidth(b, { uplinkKbps: 2_000 });
@@ -146,7 +137,7 @@ describe('the links of pipes (simulated)', function () {
   it('are not tried again for a minute between two peers without a route', async () => {
     const apart = new Set<PeerId>();
     const canLink = (a: PeerId, b: PeerId): boolean => !(apart.has(a) && apart.has(b));
-    const scenario = async (world: World): Promise<void> => {
+    const scenario = async (world: Tabs): Promise<void> => {
       const { simulation, rings } = world;
       const [a, b] = pairsOf(rings).find(([one, other]) => !isLinked(one, other))!;
       apart.add(a.id).add(b.id);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Pipe, PipeEnd, Tabring } from '../../../src/index.ts';
 import { isLong } from '../../support/scale.ts';
-import { codeOf, simulate, type World } from './world.ts';
+import { codeOf, simulate, type Tabs } from './world.ts';
 
 const MESSAGE_COUNT = 12;
 
@@ -27,7 +27,7 @@ async function exchange(end: End, pipe: Pipe, isOpener: boolean): Promise<void> 
 }
 
 /** Applies one random fault. Returns the ring that the tab has afterwards. */
-async function harm({ simulation }: World, ring: Tabring, other: Tabring): Promise<Tabring> {
+async function harm({ simulation }: Tabs, ring: Tabring, other: Tabring): Promise<Tabring> {
   const { random } = simulation;
   const forMs = random.between(200, 2_500);
   const faults = [
@@ -50,7 +50,7 @@ async function harm({ simulation }: World, ring: Tabring, other: Tabring): Promi
  * Method: tabs on slow lines open pipes to random peers, some with a deadline that ends in the handshake, while one
  * fault follows another. Afterwards no pipe is left, and every pair can exchange data again.
  */
-async function storm(world: World): Promise<void> {
+async function storm(world: Tabs): Promise<void> {
   const { simulation } = world;
   const { random } = simulation;
   const rings = [...world.rings];

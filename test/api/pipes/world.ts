@@ -1,43 +1,37 @@
 import { TabringError, type Pipe, type PipePriority, type Tabring } from '../../../src/index.ts';
-import { cellFaults, Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import {
+  cellFaults,
+  type Simulation,
+  type SimulationOptions,
+} from '../../../src/simulation/index.ts';
+import { codesOf } from '../../support/errors.ts';
 import { isLong } from '../../support/scale.ts';
+import { NETWORK, withRings } from '../../support/world.ts';
+
+export { JOIN } from '../../support/world.ts';
 
 export const KIB = 1024;
-export const JOIN = { network: 'pipes', role: 'member' } as const;
 
-/** A round trip of 50 ms. */
-const NETWORK = { latency: { type: 'uniform', minMs: 24, maxMs: 26 } } as const;
+export const codeOf = codesOf(TabringError);
 
 /** The whole peer, for scenarios that use the store or count the ring's bytes. Others run without, which is faster. */
 export const WHOLE: Partial<SimulationOptions> = { hasCodec: true, config: {} };
-const LEAN: Partial<SimulationOptions> = isLong
-  ? {}
-  : { hasCodec: false, config: { hasReplicas: false } };
+const LEAN: Partial<SimulationOptions> = isLong ? WHOLE : { config: { hasReplicas: false } };
 
-export type World = { readonly simulation: Simulation; readonly rings: readonly Tabring[] };
+export type Tabs = { readonly simulation: Simulation; readonly rings: readonly Tabring[] };
 
 /** Runs a scenario on a settled ring of simulated tabs. Resolves to the hash of its trace. */
-export async function simulate(
+export function simulate(
   tabCount: number,
-  scenario: (world: World) => Promise<void>,
+  scenario: (tabs: Tabs) => Promise<void>,
   options: Partial<SimulationOptions> = {},
 ): Promise<string> {
-  const simulation = new Simulation({
-    seed: 1,
-    slotCount: 16,
-    network: NETWORK,
-    ...LEAN,
-    ...options,
-  });
-  const run = async (): Promise<void> => {
-    const rings: Tabring[] = [];
-    while (rings.length < tabCount) rings.push(await simulation.join(JOIN));
-    await simulation.sleep(2_000);
+  const world = { count: tabCount, settleMs: 2_000, slotCount: 16, network: NETWORK };
+  return withRings({ ...world, ...LEAN, ...options }, async (rings, simulation) => {
     while (cellFaults(simulation).length > 0) await simulation.sleep(100);
     await scenario({ simulation, rings });
-  };
-  await simulation.drive(run, { withinMs: 3_600_000 });
-  return simulation.traceHash;
+    return simulation.traceHash;
+  });
 }
 
 /** Opens a pipe, and returns both of its ends. */
@@ -51,17 +45,6 @@ export async function openPipe(
   const stop = to.accept(name, pipe => void (far = pipe));
   const near = await from.connect(to.id, name, { priority }).finally(stop);
   return [near, far!];
-}
-
-/** The code of the error with which the work fails; `ok` if it does not. */
-export async function codeOf(work: Promise<unknown> | (() => unknown)): Promise<string> {
-  try {
-    await (typeof work === 'function' ? work() : work);
-    return 'ok';
-  } catch (error) {
-    if (error instanceof TabringError) return error.code;
-    throw error;
-  }
 }
 
 export async function readAll(pipe: Pipe): Promise<Uint8Array[]> {

@@ -1,6 +1,6 @@
 import type { Area } from './mutant.ts';
 
-/** What makes a file survive: invariants 2 to 4 of test/services/files/keeping/model/world.ts. (src/services/files/keeping) */
+/** What makes a file survive: invariants 2 to 4 of test/services/files/keeping/model/model.ts. (src/services/files/keeping) */
 export const keepingArea: Area = {
   name: 'keeping',
   tests: [

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { long } from '../../support/scale.ts';
-import { JOIN, untilWhole } from './simulated/world.ts';
+import { JOIN, untilWhole } from '../../support/world.ts';
 
 const ROW = v.object({ id: v.number(), state: v.string(), text: v.optional(v.string()) });
 type Row = v.InferOutput<typeof ROW>;

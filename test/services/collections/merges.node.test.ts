@@ -8,7 +8,7 @@ import {
 } from '../../../src/services/collections/index.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
-import { JOIN, untilWhole } from './simulated/world.ts';
+import { JOIN, untilWhole } from '../../support/world.ts';
 
 const ROW = v.object({
   id: v.string(),

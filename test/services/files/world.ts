@@ -8,18 +8,17 @@ import {
   type FilesOptions,
 } from '../../../src/services/files/index.ts';
 import type { Tabring } from '../../../src/index.ts';
-import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import type { Simulation, SimulationOptions } from '../../../src/simulation/index.ts';
+import { codesOf } from '../../support/errors.ts';
+import { JOIN, NETWORK, World } from '../../support/world.ts';
 
 export { sample } from '../../../bench/files/sample.ts';
-export { PIECE_BYTES };
+export { JOIN, NETWORK, PIECE_BYTES };
 
 /** Options with which no tab keeps another's files, so that every transfer is one that the test has asked for. */
 export const ALONE = { files: { space: 0, copies: 1 } };
 
-export const JOIN = { network: 'files', role: 'member' } as const;
-
-/** A round trip of 50 ms. */
-export const NETWORK = { latency: { type: 'uniform', minMs: 24, maxMs: 26 } } as const;
+export const codeOf = codesOf(FilesError);
 
 /** The lists have one entry for each tab that has been opened. */
 export interface FilesWorld {
@@ -54,8 +53,8 @@ export async function simulateFiles(
   options: WorldOptions = {},
 ): Promise<string> {
   const { files: given = {}, capacityBytes = 4e9, withinMs = 3_600_000 } = options;
-  const defaults = { seed: 1, slotCount: 16, network: NETWORK };
-  const simulation = new Simulation({ ...defaults, ...options.simulation });
+  const defaults = { slotCount: 16, hasCodec: true, network: NETWORK };
+  const { sim: simulation } = new World({ ...defaults, ...options.simulation });
   const rings: Tabring[] = [];
   const files: Files[] = [];
   const volumes: MemoryVolume[] = [];
@@ -97,15 +96,4 @@ export async function bytesOf(stream: ReadableStream<Uint8Array>): Promise<Uint8
 /** Much faster than chai's deep comparison. */
 export function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
-}
-
-/** The code of the `FilesError` with which the work fails; `ok` if it does not. */
-export async function codeOf(work: Promise<unknown> | (() => unknown)): Promise<string> {
-  try {
-    await (typeof work === 'function' ? work() : work);
-    return 'ok';
-  } catch (error) {
-    if (error instanceof FilesError) return error.code;
-    throw error;
-  }
 }

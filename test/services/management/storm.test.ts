@@ -1,15 +1,9 @@
 import { expect } from 'chai';
 import { JOIN, until } from '../../../bench/management/framework/tabs.ts';
 import { manage, type Manager, type QueryResult } from '../../../src/services/management/index.ts';
-import {
-  FAULT_KINDS,
-  FaultPlayer,
-  LossGuard,
-  planFaults,
-  ReplicaWatch,
-  Simulation,
-} from '../../../src/simulation/index.ts';
+import { FAULT_KINDS } from '../../../src/simulation/index.ts';
 import { long, seedsTo } from '../../support/scale.ts';
+import { Storm } from '../../support/storm.ts';
 
 const TAB_COUNT = 5;
 const STORM_MS = 10_000;
@@ -63,34 +57,28 @@ long(describe)('management in a storm', () => {
 
   for (const seed of seedsTo(40)) {
     it(`gives each step one action, and recovers (seed ${seed})`, async () => {
-      const simulation = new Simulation({ seed, slotCount: 16, hasOneNetwork: true });
-      const guard = new LossGuard(
-        simulation,
-        new ReplicaWatch(simulation, found => expect.fail(JSON.stringify(found))),
-      );
-      const [applied, faults] = [[] as { id: string; number: number }[], [] as string[]];
+      const join = { ...JOIN, timeoutMs: 600_000 };
+      const storm = new Storm(seed, { slotCount: 16, hasCodec: true, hasOneNetwork: true, join });
+      const simulation = storm.sim;
+      const applied: { id: string; number: number }[] = [];
       const tabs: { manager: Manager; result?: QueryResult }[] = [];
-      simulation.application = async tab => {
-        const ring = await simulation.join({ ...JOIN, timeoutMs: 600_000 }, { tab });
+      const load = (ring: Manager['ring']): void => {
         const entry: (typeof tabs)[number] = { manager: manage(ring, { builtIns: false }) };
-        count(entry.manager, applied, faults);
+        count(entry.manager, applied, storm.violations);
         entry.manager.query('SELECT count(*) AS n FROM tabs', result => (entry.result = result));
         tabs.push(entry);
       };
       const open = () =>
         tabs.filter(({ manager }) => simulation.isOpen(manager.ring) && !manager.isClosed);
       await simulation.drive(async () => {
-        const peers = Array.from({ length: TAB_COUNT }, () => simulation.addPeer());
+        await storm.addTabs({ count: TAB_COUNT, gapMs: 0 }, load);
         await until(simulation, () => tabs.length === TAB_COUNT && applied.length > 0);
-        const player = new FaultPlayer(simulation, peers, guard);
-        player.play(
-          planFaults({ seed, nodes: TAB_COUNT, durationMs: STORM_MS, kinds: FAULT_KINDS }),
-        );
+        storm.startFaults(STORM_MS, FAULT_KINDS);
         // The host is replaced without knowing it, and then wakes up.
         const host = open().find(({ manager }) => manager.isHost)!.manager;
         simulation.pause(host.ring, STORM_MS);
         await simulation.sleep(STORM_MS);
-        player.mend();
+        storm.mend();
         const stormCount = applied.length;
         const isCalm = (): boolean =>
           applied.length > stormCount + 2 &&
@@ -104,7 +92,7 @@ long(describe)('management in a storm', () => {
         expect(ids.get(number) ?? id, `the action for ${number}`).to.equal(id);
         ids.set(number, id);
       }
-      expect(faults).to.deep.equal([]);
+      expect(storm.violations).to.deep.equal([]);
     });
   }
 });

@@ -103,7 +103,7 @@ describe('posts', () => {
           return this.tx.abort(new Error('unreachable'));
         }
       }
-      const ring = await world.sim.join({ network: 'objects', role: 'member' });
+      const ring = await world.join();
       const commit = ring.commit.bind(ring);
       ring.commit = (work, options) => {
         const before = endings;

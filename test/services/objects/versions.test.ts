@@ -1,9 +1,8 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../../src/index.ts';
 import { refTo, type Space } from '../../../src/services/objects/index.ts';
-import { Simulation } from '../../../src/simulation/index.ts';
 import { Counter, HOSTING, Log } from './classes.ts';
-import { codeOf, inWorld, World } from './world.ts';
+import { codeOf, inWorld, Spaces } from './world.ts';
 
 class Cents extends Counter {
   static version = 2;
@@ -114,7 +113,7 @@ describe('two networks', () => {
   const tab = { classes: [Counter, Summed, Log] };
 
   it('adopt, merge or set aside the objects of the other', async () => {
-    const world = new World(new Simulation({ seed: 1, slotCount: 4, hasManyFounders: true }));
+    const world = new Spaces({ hasCodec: true, hasManyFounders: true });
     const { sim } = world;
     const [summed, only, log] = [refTo(Summed, 's'), refTo(Counter, 'only'), refTo(Log, 'log')];
     await sim.drive(async () => {

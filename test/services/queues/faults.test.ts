@@ -3,7 +3,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { queue, type Message } from '../../../src/services/queues/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { long } from '../../support/scale.ts';
-import { untilWhole } from '../collections/simulated/world.ts';
+import { untilWhole } from '../../support/world.ts';
 import {
   append,
   codeOf,

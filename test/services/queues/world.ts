@@ -1,11 +1,10 @@
-import { expect } from 'chai';
-import type { Tabring, Transaction, Value } from '../../../src/index.ts';
+import type { Transaction, Value } from '../../../src/index.ts';
 import type { Consumer, Queue, QueueStats } from '../../../src/services/queues/index.ts';
-import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import type { Simulation, SimulationOptions } from '../../../src/simulation/index.ts';
+import { until, withRings, type Rings } from '../../support/world.ts';
 
-export const JOIN = { network: 'queues', role: 'member' } as const;
-
-export type Rings = readonly [Tabring, Tabring, Tabring, Tabring, ...Tabring[]];
+export { codeOf } from '../../support/errors.ts';
+export { JOIN, until, type Rings } from '../../support/world.ts';
 
 /** Runs a test in virtual time, on a settled ring. With one tab, it costs next to nothing. */
 export function withTabs(
@@ -13,23 +12,7 @@ export function withTabs(
   test: (rings: Rings, sim: Simulation) => Promise<void>,
   options: Partial<SimulationOptions> = {},
 ): Promise<void> {
-  const sim = new Simulation({ seed: 1, slotCount: 4, hasCodec: false, ...options });
-  const run = async (): Promise<void> => {
-    const rings: Tabring[] = [];
-    while (rings.length < count) rings.push(await sim.join(JOIN));
-    if (count > 1) await sim.sleep(4_000);
-    await test(rings as unknown as Rings, sim);
-  };
-  return sim.drive(run, { withinMs: 3_600_000 });
-}
-
-/** Waits in virtual time, and fails after a minute. */
-export async function until(sim: Simulation, isDone: () => unknown): Promise<void> {
-  for (const startMs = sim.nowMs; !(await isDone());) {
-    const waitedMs = sim.nowMs - startMs;
-    expect(waitedMs, `waiting for ${String(isDone)}`).to.be.below(60_000);
-    await sim.sleep(50 + waitedMs / 4);
-  }
+  return withRings({ count, settleMs: count > 1 ? 4_000 : 0, ...options }, test);
 }
 
 /** Resolves to the statistics once no message waits. */
@@ -41,16 +24,6 @@ export async function drained(sim: Simulation, queue: Pick<Queue, 'stats'>): Pro
 export async function consuming(sim: Simulation, consumer: Consumer): Promise<Consumer> {
   await until(sim, () => consumer.lanes.length > 0);
   return consumer;
-}
-
-/** The code of the error that a call throws or rejects with. */
-export async function codeOf(call: Promise<unknown> | (() => unknown)): Promise<unknown> {
-  try {
-    await (typeof call === 'function' ? call() : call);
-    return 'no error';
-  } catch (error) {
-    return (error as { code?: unknown }).code ?? error;
-  }
 }
 
 /** An effect that shows every repetition, and the order. */

@@ -6,7 +6,7 @@ import type { Random, Simulation } from '../../../src/simulation/index.ts';
 import { bankOf } from '../../services/objects/storm/bank.ts';
 import { ACCOUNTS, Work, type Page as BankPage } from '../../services/objects/storm/work.ts';
 import { Pipeline } from '../../services/queues/simulated/pipeline.ts';
-import { until } from '../../services/queues/world.ts';
+import { until } from '../../support/world.ts';
 import { Attachment } from './attachment.ts';
 import { Attendance } from './attendance.ts';
 import { Bookings, bookingsOf, type Booking } from './bookings.ts';

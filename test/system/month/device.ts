@@ -12,7 +12,7 @@ export const NETWORK = 'team';
 const JOIN_MS = 3_600_000;
 
 /** What all devices of a month share. */
-export interface World {
+export interface Office {
   readonly sim: Simulation;
   readonly history: History;
   readonly application: Application;
@@ -23,15 +23,15 @@ export interface World {
 export class Device {
   /** Null while the tab is closed or joining. */
   page: Page | null = null;
-  readonly #world: World;
+  readonly #office: Office;
   readonly #role: Role;
   #tab: SimulatedPeer | null = null;
   #volume: MemoryVolume | null = null;
   #disk: MemoryDisk | null = null;
   #isOpen = false;
 
-  constructor(world: World, role: Role) {
-    this.#world = world;
+  constructor(office: Office, role: Role) {
+    this.#office = office;
     this.#role = role;
   }
 
@@ -43,7 +43,7 @@ export class Device {
       } catch (error) {
         if (codeOf(error) !== 'signaling-unreachable') throw error;
         // A person reloads the page, and `tabring-member` repeats its join.
-        this.#world.history.counts.joinsWithoutServer += 1;
+        this.#office.history.counts.joinsWithoutServer += 1;
       }
     }
   }
@@ -51,7 +51,7 @@ export class Device {
   end(how: 'close' | 'crash'): void {
     if (!this.#isOpen) return;
     this.#log(how === 'close' ? 'closes' : 'crashes');
-    this.#world.sim[how](this.#tab!);
+    this.#office.sim[how](this.#tab!);
     this.#disk?.close();
     this.page = null;
     this.#isOpen = false;
@@ -61,13 +61,13 @@ export class Device {
   wipe(): void {
     this.end('crash');
     this.#log('loses its storage');
-    this.#world.sim.destroy(this.#tab!);
+    this.#office.sim.destroy(this.#tab!);
     this.#tab = null;
     this.#volume = null;
   }
 
   #start(): Promise<Page> {
-    const { sim } = this.#world;
+    const { sim } = this.#office;
     this.#isOpen = true;
     return new Promise((resolve, reject) => {
       // Only `application` gets a new tab before it has joined, and a joining tab must be able to crash.
@@ -78,25 +78,25 @@ export class Device {
   }
 
   async #load(tab: SimulatedPeer): Promise<Page> {
-    const world = this.#world;
+    const office = this.#office;
     this.#tab = tab;
     this.#log(`opens as ${this.#role}`);
     const onObstacle = ({ code }: TabringError): void => {
       this.#log(`meets the obstacle ${code}`);
-      if (code === 'always-on-away') world.history.counts.waitsForPeer += 1;
+      if (code === 'always-on-away') office.history.counts.waitsForPeer += 1;
     };
     const options = { network: NETWORK, role: this.#role, timeoutMs: JOIN_MS, onObstacle };
-    const ring = await world.sim.join(options, { tab });
+    const ring = await office.sim.join(options, { tab });
     this.#log(`has joined ${ring.lineage.id}`);
     const { environment } = ring;
-    world.calendar.install(environment);
+    office.calendar.install(environment);
     this.#volume ??= new MemoryVolume({ environment, isDurable: true });
     this.#disk = new MemoryDisk(this.#volume);
-    this.page = await world.application.open(ring, this.#disk);
+    this.page = await office.application.open(ring, this.#disk);
     return this.page;
   }
 
   #log(text: string): void {
-    this.#world.history.log(`${this.#tab?.id} ${text}`);
+    this.#office.history.log(`${this.#tab?.id} ${text}`);
   }
 }

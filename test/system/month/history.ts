@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { codeOf, isBusy } from '../../../src/services/collections/errors.ts';
-import type { Simulation } from '../../../src/simulation/index.ts';
+import type { Storm } from '../../support/storm.ts';
 
 const COUNTERS = [
   'visits',
@@ -25,25 +25,24 @@ type Counter = (typeof COUNTERS)[number];
 
 /** The violations and counters of one month. */
 export class History {
-  readonly violations: string[] = [];
   readonly counts = Object.fromEntries(COUNTERS.map(name => [name, 0])) as Record<Counter, number>;
   day = 0;
-  readonly #sim: Simulation;
+  readonly #storm: Storm;
   readonly #print: ((line: string) => void) | undefined;
 
-  constructor(sim: Simulation, print?: (line: string) => void) {
-    this.#sim = sim;
+  constructor(storm: Storm, print?: (line: string) => void) {
+    this.#storm = storm;
     this.#print = print;
   }
 
   /** Tells what happens, for the option `--log`. */
   log(text: string): void {
-    this.#print?.(`day ${this.day}, ${Math.round(this.#sim.nowMs)} ms: ${text}`);
+    this.#print?.(`day ${this.day}, ${Math.round(this.#storm.sim.nowMs)} ms: ${text}`);
   }
 
   report(text: string): void {
     this.log(`VIOLATION ${text}`);
-    this.violations.push(`day ${this.day}: ${text}`);
+    this.#storm.report(text);
   }
 
   /** A call has failed. Only the errors of an unavailable ring, and those in `others`, are allowed. */

@@ -6,7 +6,7 @@ import { runMonth } from './storm.ts';
 /** Counters that some months leave at zero. */
 const RARE = new Set(['failedCalls', 'joinsWithoutServer']);
 
-/* More seeds: `npm run sim:month -- --count 200`. */
+/* More seeds: `npm run sim -- month --count 200`. */
 describe("a team's month", () => {
   for (const seed of seedsTo(10)) {
     it(`loses no confirmed write, gives no unique value twice and keeps one network (seed ${seed})`, async () => {

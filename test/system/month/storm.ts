@@ -1,10 +1,9 @@
-import { inspect } from 'node:util';
 import type { Role } from '../../../src/index.ts';
-import { Simulation, type Random } from '../../../src/simulation/index.ts';
-import type { StormReport } from '../../services/objects/storm/storm.ts';
+import type { Random, Simulation } from '../../../src/simulation/index.ts';
+import { Storm, type StormReport } from '../../support/storm.ts';
 import { Application, type Page } from './application.ts';
 import { Calendar } from './calendar.ts';
-import { Device, NETWORK, type World } from './device.ts';
+import { Device, NETWORK, type Office } from './device.ts';
 import { History } from './history.ts';
 import { watchMajority } from './majority.ts';
 
@@ -59,67 +58,61 @@ export function runMonth(seed: number, options: MonthOptions = {}): Promise<Stor
 }
 
 class Month {
+  readonly #storm: Storm;
   readonly #sim: Simulation;
   readonly #random: Random;
   readonly #history: History;
-  readonly #world: World;
+  readonly #office: Office;
   readonly #alwaysOn: Device;
   readonly #team: Device[];
 
   constructor(seed: number, { hasMark = true, log }: MonthOptions) {
-    const alwaysOn = hasMark ? [NETWORK] : [];
-    const sim = new Simulation({ seed, slotCount: 4, hasCodec: false, alwaysOn });
-    const history = new History(sim, log);
+    this.#storm = new Storm(seed, { alwaysOn: hasMark ? [NETWORK] : [] });
+    const { sim } = this.#storm;
+    const history = new History(this.#storm, log);
     this.#sim = sim;
     this.#random = sim.random.fork();
     this.#history = history;
-    this.#world = {
+    this.#office = {
       sim,
       history,
       application: new Application(sim, history),
       calendar: new Calendar(sim),
     };
-    this.#alwaysOn = new Device(this.#world, 'always-on');
+    this.#alwaysOn = new Device(this.#office, 'always-on');
     this.#team = Array.from({ length: TEAM_SIZE }, () => this.#newDevice(['auto', 'member']));
   }
 
   async run(): Promise<StormReport> {
-    const { violations, counts } = this.#history;
     const kinds = WORKING_DAYS.map((_, index): DayKind => EVENTFUL_DAYS[index] ?? 'ordinary');
-    const drive = async (work: () => Promise<void>): Promise<void> => {
-      if (violations.length === 0) await this.#sim.drive(work, { withinMs: 2 * LONG_OUTAGE_MS });
-    };
-    try {
-      await drive(() => this.#begin());
-      for (const [index, kind] of this.#random.sample(kinds, kinds.length).entries()) {
-        await drive(() => this.#day(WORKING_DAYS[index]!, kind));
-      }
-      await drive(() => this.#checkEnd());
-    } catch (error) {
-      this.#history.report(inspect(error));
+    const phase = (work: () => Promise<void>) => this.#storm.phase(work, 2 * LONG_OUTAGE_MS);
+    await phase(() => this.#begin());
+    for (const [index, kind] of this.#random.sample(kinds, kinds.length).entries()) {
+      await phase(() => this.#day(WORKING_DAYS[index]!, kind));
     }
-    const all = { ...counts, ...this.#world.application.counts };
-    return { violations, counts: all, traceHash: this.#sim.traceHash };
+    await phase(() => this.#checkEnd());
+    return this.#storm.result({ ...this.#history.counts, ...this.#office.application.counts });
   }
 
   async #begin(): Promise<void> {
     const { ring } = await this.#alwaysOn.open();
     watchMajority(this.#sim, ring.id, this.#history);
     const [first, second] = await Promise.all(this.#team.slice(0, 2).map(device => device.open()));
-    await this.#world.application.begin(first!, second!);
+    await this.#office.application.begin(first!, second!);
   }
 
   async #day(day: number, kind: DayKind): Promise<void> {
     this.#dawn(day);
     this.#history.log(`a day of the kind ${kind}`);
     await this.#play(kind);
-    if (kind !== 'ordinary') await this.#world.application.checkAvailable(this.#alwaysOn.page!);
+    if (kind !== 'ordinary') await this.#office.application.checkAvailable(this.#alwaysOn.page!);
   }
 
   #dawn(day: number): void {
     this.#history.day = day;
-    this.#world.application.endDay();
-    this.#world.calendar.skipTo(day);
+    this.#storm.prefix = `day ${day}: `;
+    this.#office.application.endDay();
+    this.#office.calendar.skipTo(day);
   }
 
   #play(kind: DayKind): Promise<unknown> {
@@ -240,21 +233,19 @@ class Month {
 
   /** The page checks in, and then acts without waiting for its earlier calls. */
   async #visit(device: Device, { fromMs, forMs }: Span): Promise<void> {
-    const { sim, application, history } = this.#world;
+    const { sim, application, history } = this.#office;
     await sim.sleep(fromMs);
     history.counts.visits += 1;
     const endMs = sim.nowMs + forMs;
     const calls: Promise<unknown>[] = [];
-    const work = (page: Page, call: Promise<void>): void => {
-      const { ring } = page;
-      const checked = call.catch((error: unknown) => history.report(inspect(error)));
-      calls.push(sim.whileOpen(ring, checked));
+    const work = ({ ring }: Page, call: Promise<void>): void => {
+      calls.push(sim.whileOpen(ring, call.catch(this.#storm.report)));
     };
     device.open().then(
       page => work(page, application.checkIn(page)),
       (error: unknown) => history.onFailure('a join', error, ['nobody-there']),
     );
-    while (sim.nowMs < endMs && history.violations.length === 0) {
+    while (sim.nowMs < endMs && this.#storm.violations.length === 0) {
       await sim.sleep(Math.min(this.#random.exponential(ACT_MS), endMs - sim.nowMs + 1));
       if (device.page) work(device.page, application.act(device.page));
     }
@@ -283,12 +274,12 @@ class Month {
   async #checkEnd(): Promise<void> {
     for (const device of this.#team) device.end('crash');
     this.#dawn(LAST_DAY);
-    const { application } = this.#world;
+    const { application } = this.#office;
     await application.checkAvailable(this.#alwaysOn.page!);
     await application.checkEnd(await this.#newDevice(['auto']).open());
   }
 
   #newDevice(roles: readonly Role[]): Device {
-    return new Device(this.#world, this.#random.pick(roles));
+    return new Device(this.#office, this.#random.pick(roles));
   }
 }

@@ -32,7 +32,7 @@ type Page = {
   nextAt: number;
 };
 
-class World {
+class Visitors {
   readonly counts = { founded: 0, joined: 0, restarts: 0, blips: 0, crashes: 0, frozen: 0 };
   readonly pages = new Map<string, Page>();
   #now = 0;
@@ -194,7 +194,7 @@ class World {
 describe('Rendezvous (simulated)', () => {
   for (let seed = 1; seed <= 100; seed++) {
     it(`has one founder at a time and none beside a member (seed ${seed})`, () => {
-      const world = new World(seed);
+      const world = new Visitors(seed);
       world.run(STORM_MS, true);
       const { founded, joined, blips, crashes } = world.counts;
       assert.ok(founded > 1 && joined > 3 && blips > 3 && crashes > 3, 'too mild a storm');
@@ -209,7 +209,7 @@ describe('Rendezvous (simulated)', () => {
   it('has seen the server restart and founders freeze', () => {
     const total = { restarts: 0, frozen: 0 };
     for (let seed = 1; seed <= 20; seed++) {
-      const world = new World(seed);
+      const world = new Visitors(seed);
       world.run(STORM_MS, true);
       total.restarts += world.counts.restarts;
       total.frozen += world.counts.frozen;

@@ -20,7 +20,7 @@ function itemOf([key, counter, isDeletion = false]: Row) {
 }
 
 /** An observed range whose reads are answered by hand. */
-class World {
+class HandmadeRange {
   readonly told: string[] = [];
   lateCount = 0;
   rows: ObservedRows = new Map();
@@ -75,7 +75,7 @@ class World {
 
 describe('ObservedRange', () => {
   it('tells first what was read, and then what was told meanwhile', () => {
-    const world = new World();
+    const world = new HandmadeRange();
     world.begin();
     world.commit([['a', 1]]);
     world.commit([
@@ -87,26 +87,26 @@ describe('ObservedRange', () => {
       ['b', 5],
     ]);
     expect(world.told).to.deep.equal(['a1 b5', 'a2 c1']);
-    const empty = new World();
+    const empty = new HandmadeRange();
     empty.begin();
     empty.answer([]);
     expect(empty.told, 'nothing is there').to.deep.equal(['']);
   });
 
   it('reads again what was not one moment, and says so if it never is', () => {
-    const world = new World();
+    const world = new HandmadeRange();
     world.begin();
     world.answer([['a', 1]], false);
     world.answer([['a', 2]]);
     expect(world.told).to.deep.equal(['a2']);
-    const busy = new World();
+    const busy = new HandmadeRange();
     busy.begin();
     for (let i = 1; i <= 11; i++) busy.answer([['a', i]], false);
     expect(busy.told).to.deep.equal(['a11?']);
   });
 
   it('knows gaps by the counters, but for rows that may have been forgotten', () => {
-    const world = new World();
+    const world = new HandmadeRange();
     world.begin();
     world.answer([['a', 1]]);
     world.commit([['a', 3]]);
@@ -124,7 +124,7 @@ describe('ObservedRange', () => {
   });
 
   it('goes on where another run of the peer was: only what is new is told, and what is gone', () => {
-    const before = new World();
+    const before = new HandmadeRange();
     before.begin();
     before.answer([
       ['a', 1],
@@ -132,7 +132,7 @@ describe('ObservedRange', () => {
       ['c', 1],
       ['d', 1],
     ]);
-    const world = new World(before.rows);
+    const world = new HandmadeRange(before.rows);
     world.begin();
     world.answer([
       ['a', 1],
@@ -140,7 +140,7 @@ describe('ObservedRange', () => {
       ['c', 3],
     ]);
     expect(world.told).to.deep.equal(['b2 c3? -d2?']);
-    const same = new World(before.rows);
+    const same = new HandmadeRange(before.rows);
     same.begin();
     same.answer([
       ['a', 1],
@@ -152,7 +152,7 @@ describe('ObservedRange', () => {
   });
 
   it('remembers the last thousand deletions, here and in another run, and every other row', () => {
-    const world = new World();
+    const world = new HandmadeRange();
     world.begin();
     world.answer([['kept', 1]]);
     const gone = Array.from({ length: 1_000 }, (_, i) => `gone-${i}`);
@@ -162,7 +162,7 @@ describe('ObservedRange', () => {
     world.commit([['more', 2, true]]);
     const left = gone.filter(key => key !== 'gone-1');
     expect([...world.rows.keys()]).to.have.members(['kept', ...left, 'more']);
-    const next = new World(world.rows);
+    const next = new HandmadeRange(world.rows);
     next.begin();
     next.answer([['kept', 1]]);
     next.commit([['last', 2, true]]);
@@ -171,7 +171,7 @@ describe('ObservedRange', () => {
   });
 
   it('notices that what it is told is late, but gives what is under way its time', () => {
-    const world = new World();
+    const world = new HandmadeRange();
     world.begin();
     world.answer([['a', 1]]);
     const { compareMs, lateMs } = OBSERVE_CONFIG;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { isLong } from '../../../support/scale.ts';
 import { runStorm } from './storm/storm.ts';
 
-/** `npm run sim:offline` runs hundreds of seeds. */
+/** `npm run sim -- offline` runs hundreds of seeds. */
 describe('offline collections in a storm', () => {
   for (const seed of isLong ? [1, 2, 3, 4, 5, 6, 7, 8] : [1, 2]) {
     it(`commit or reject each saved action once, in order (seed ${seed})`, async () => {

@@ -5,7 +5,7 @@ import { collection, type Collection } from '../../../../src/services/collection
 import { Layout } from '../../../../src/services/collections/layout.ts';
 import { Simulation } from '../../../../src/simulation/world/simulation.ts';
 import { auditAll } from './index-audit.ts';
-import { JOIN, untilWhole } from './world.ts';
+import { JOIN, untilWhole } from '../../../support/world.ts';
 
 const ROW = v.object({ id: v.number(), day: v.number(), code: v.string() });
 type Row = v.InferOutput<typeof ROW>;

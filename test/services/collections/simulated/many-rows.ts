@@ -3,7 +3,7 @@ import { collection } from '../../../../src/services/collections/index.ts';
 import type { Tabring } from '../../../../src/index.ts';
 import { Simulation } from '../../../../src/simulation/world/simulation.ts';
 import { task, TASK, type Task } from '../tasks.ts';
-import { JOIN, untilWhole } from './world.ts';
+import { JOIN, untilWhole } from '../../../support/world.ts';
 
 const PEER_COUNT = 8;
 const OWNER_COUNT = 10;

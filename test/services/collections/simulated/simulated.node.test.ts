@@ -4,7 +4,7 @@ import { isLong, seeds } from '../../../support/scale.ts';
 import { runManyRows } from './many-rows.ts';
 import { runStorm } from './storm.ts';
 
-/** A few runs of each kind; `npm run sim:collections` makes hundreds, and larger ones. */
+/** A few runs of each kind; `npm run sim -- collections` makes hundreds, and larger ones. */
 describe('collections on simulated peers', () => {
   for (const seed of seeds([9, 10, 8])) {
     it(`keep their indexes right in a storm (seed ${seed})`, async () => {

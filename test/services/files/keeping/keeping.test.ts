@@ -10,15 +10,15 @@ import type { FileStatus } from '../../../../src/services/files/types.ts';
 import { isLong } from '../../../support/scale.ts';
 import type { Store } from './model/store.ts';
 import type { Browser, Tab } from './model/tab.ts';
-import { recordIn, shardOf, World } from './model/world.ts';
+import { recordIn, shardOf, Model } from './model/model.ts';
 
 const ID = 'a'.repeat(64);
 const SIZE = 10_000;
 const FILE_COUNT = isLong ? 5_000 : 400;
 
-/** Hand-written scenarios on the model. `World` checks the invariants throughout. */
+/** Hand-written scenarios on the model. `Model` checks the invariants throughout. */
 class Scene {
-  readonly world = new World(1);
+  readonly world = new Model(1);
   readonly store: Store = this.world.newStore();
 
   /** Opens a tab in each of `count` new browsers. */
@@ -69,7 +69,7 @@ class Scene {
 
 describe('keeping files (on a model of the ring)', () => {
   let scene: Scene;
-  let world: World;
+  let world: Model;
   beforeEach(() => {
     scene = new Scene();
     world = scene.world;

@@ -7,7 +7,7 @@ import { TabringError } from '../../../../src/index.ts';
 import type { Store } from './model/store.ts';
 import type { Browser, Tab } from './model/tab.ts';
 import { PIECE_COUNT } from './model/volume.ts';
-import { hasPinIn, recordIn, shardOf, World } from './model/world.ts';
+import { hasPinIn, recordIn, shardOf, Model } from './model/model.ts';
 
 const MONTH_MS = 30 * DAY_MS;
 const ROOMY_BYTES = 1e9;
@@ -37,7 +37,7 @@ interface File {
  *
  * Method: the real keeping code of 5 to 8 browsers runs for a month on the model. Browsers come and go, disks are
  * wiped, bits flip, ring calls fail, and the network splits, merges and begins anew. Pins and adds are aimed at running
- * collections and deletions. `World` checks the invariants throughout. After each calm period, every pinned file with
+ * collections and deletions. `Model` checks the invariants throughout. After each calm period, every pinned file with
  * a present copy must have as many present keepers as it can get. So a file may be lost only if a fault destroys its
  * last copy in spite of that, or if all its holders are in a lineage that has dropped it.
  */
@@ -49,7 +49,7 @@ export async function runMonth(seed: number): Promise<Report> {
 }
 
 class Month {
-  readonly world: World;
+  readonly world: Model;
   readonly #files = new Map<string, File>();
   #main: Store;
   #isOver = false;
@@ -57,7 +57,7 @@ class Month {
   #dueMs = 0;
 
   constructor(seed: number) {
-    const world = new World(seed);
+    const world = new Model(seed);
     this.world = world;
     this.#main = world.newStore();
     // One browser offers little, one nothing, and one more than its disk has.

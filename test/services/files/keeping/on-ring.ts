@@ -6,9 +6,9 @@ import {
   type Files,
 } from '../../../../src/services/files/index.ts';
 import { TabringError, type PeerId, type Role, type Tabring } from '../../../../src/index.ts';
-import { Simulation } from '../../../../src/simulation/index.ts';
-import { bytesOf, isSame, NETWORK, sample } from '../world.ts';
-import type { Report } from './month.ts';
+import { Storm, type StormReport } from '../../../support/storm.ts';
+import { JOIN, NETWORK } from '../../../support/world.ts';
+import { bytesOf, isSame, sample } from '../world.ts';
 
 const TIMING = {
   pollMs: 2_000,
@@ -39,16 +39,17 @@ interface Person {
  * keepers are wiped, are absent, reload or rot, each fault after the one before has been repaired, while pins race the
  * collection. At the end every pinned file is read and has its copies, and every other one is deleted.
  */
-export async function runOnRing(seed: number): Promise<Report> {
-  const storm = new Storm(seed);
-  await storm.simulation.drive(() => storm.run());
-  return storm;
+export async function runOnRing(seed: number): Promise<StormReport> {
+  const options = { slotCount: 16, hasCodec: true, network: NETWORK, hasManyFounders: true };
+  const storm = new Storm(seed, { ...options, join: JOIN });
+  const keepers = new Keepers(storm);
+  await storm.phase(() => keepers.run(), 600_000);
+  return storm.result(keepers.counts);
 }
 
-class Storm {
-  readonly simulation: Simulation;
-  readonly violations: string[] = [];
+class Keepers {
   readonly counts: Record<string, number> = {};
+  readonly #storm: Storm;
   readonly #contents = new Map<string, Uint8Array>();
   readonly #pinned = new Set<string>();
   /** A pin of these files ended without a known outcome. */
@@ -58,34 +59,29 @@ class Storm {
   /** The tabs of the older network, while the younger one must not meet them. */
   #cutOff: PeerId[] | null = null;
 
-  constructor(seed: number) {
-    this.simulation = new Simulation({
-      seed,
-      slotCount: 16,
-      network: NETWORK,
-      hasManyFounders: true,
-    });
+  constructor(storm: Storm) {
+    this.#storm = storm;
   }
 
   async run(): Promise<void> {
     const user = await this.#mergeTwoNetworks();
     for (let round = 0; round < 3; round++) {
-      await this.simulation.sleep(SPREAD_MS);
+      await this.#storm.sim.sleep(SPREAD_MS);
       const racing = [this.#racePin(user), this.#racePin(user), this.#racePin(user)];
-      await this.simulation.sleep(3_000);
+      await this.#storm.sim.sleep(3_000);
       await this.#fault();
       await Promise.all(racing);
     }
     const [first] = this.#pinned;
     await user.unpin(first!, 'row');
     this.#pinned.delete(first!);
-    await this.simulation.sleep(GARBAGE_MS);
+    await this.#storm.sim.sleep(GARBAGE_MS);
     for (const id of this.#contents.keys()) await this.#check(user, id);
   }
 
   /** Resolves to the files of a peer that stays and offers no space. */
   async #mergeTwoNetworks(): Promise<Files> {
-    const { simulation } = this;
+    const { sim } = this.#storm;
     const { files: user } = await this.#open(await this.#join('always-on'), { space: 0 });
     await this.#arrive();
     await this.#arrive();
@@ -98,38 +94,38 @@ class Storm {
     await this.#arrive();
     await this.#pin(founder, await this.#add(founder, disputed));
     await this.#pin(founder, await this.#add(founder, sample(1_000, 102)));
-    await simulation.sleep(SPREAD_MS);
+    await sim.sleep(SPREAD_MS);
     const status = await user.status(id).catch((error: FilesError) => error.code);
     if (status === 'gone') this.#count('droppedApart');
     const { id: young } = founder.ring.lineage;
     this.#cutOff = null;
-    simulation.heal();
+    sim.heal();
     await founder.ring.merge(user.ring.snapshot().self!);
-    while (!(await user.ring.lineage.hasMerged(young))) await simulation.sleep(1_000);
+    while (!(await user.ring.lineage.hasMerged(young))) await sim.sleep(1_000);
     if (young !== user.ring.lineage.id) this.#count('merges');
     return user;
   }
 
   async #fault(): Promise<void> {
-    const { simulation } = this;
-    const kind = simulation.random.pick(['wipes', 'absences', 'reloads', 'flippedBits']);
-    const person = simulation.random.pick(this.#people);
+    const { sim } = this.#storm;
+    const kind = sim.random.pick(['wipes', 'absences', 'reloads', 'flippedBits']);
+    const person = sim.random.pick(this.#people);
     const { volume, disk, files } = person;
     this.#count(kind);
     if (kind === 'flippedBits') return void volume.damage(volume.files()[0]?.id ?? '', 0);
-    simulation.crash(files.ring);
+    sim.crash(files.ring);
     disk.close();
     this.#people.splice(this.#people.indexOf(person), 1);
     if (kind === 'wipes') return this.#arrive();
-    if (kind === 'absences') await simulation.sleep(SPREAD_MS);
-    this.#people.push(await this.#open(await simulation.reload(files.ring), { volume }));
+    if (kind === 'absences') await sim.sleep(SPREAD_MS);
+    this.#people.push(await this.#open(await sim.reload(files.ring), { volume }));
   }
 
   /** Adds a file, and pins it at about the time of its drop. */
   async #racePin(user: Files): Promise<void> {
-    const { simulation } = this;
+    const { sim } = this.#storm;
     const id = await this.#add(user, sample(3_000, this.#serial++));
-    await simulation.sleep(simulation.random.between(8_000, 22_000));
+    await sim.sleep(sim.random.between(8_000, 22_000));
     try {
       await this.#pin(user, id);
       this.#count('latePins');
@@ -152,16 +148,14 @@ class Storm {
       .filter(file => file?.retention === 'kept');
     if (!this.#pinned.has(id)) {
       if (state === 'gone' && copies.length === 0) return this.#count('deleted');
-      return void this.violations.push(
-        `${id} has no pin, but is ${state} on ${copies.length} disks`,
-      );
+      return this.#storm.report(`${id} has no pin, but is ${state} on ${copies.length} disks`);
     }
     const isWhole = isSame(await bytesOf(user.read(id)), content);
     const wholeCount = copies.filter(file => file?.missing === 0).length;
     if (isWhole && state === 'kept' && (wholeCount >= 3 || content.length <= 2048)) {
       return this.#count('survivors');
     }
-    this.violations.push(`${id} has a pin, but is ${state} on ${wholeCount} disks`);
+    this.#storm.report(`${id} has a pin, but is ${state} on ${wholeCount} disks`);
   }
 
   async #add(files: Files, content: Uint8Array<ArrayBuffer>): Promise<string> {
@@ -180,9 +174,9 @@ class Storm {
   }
 
   #join(role: Role): Promise<Tabring> {
-    const joining = this.simulation.join({ network: 'files', role });
+    const joining = this.#storm.join({ role });
     // The simulation would put the new tab on a random side.
-    if (this.#cutOff) this.simulation.partition([this.#cutOff]);
+    if (this.#cutOff) this.#storm.sim.partition([this.#cutOff]);
     return joining;
   }
 

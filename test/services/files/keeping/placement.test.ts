@@ -6,7 +6,7 @@ import { rank } from '../../../../src/services/files/keeping/placement.ts';
 import { newRecord, parseRecord } from '../../../../src/services/files/keeping/record.ts';
 import type { DiskState } from '../../../../src/services/files/keeping/roster.ts';
 import type { PeerId } from '../../../../src/index.ts';
-import { World } from './model/world.ts';
+import { Model } from './model/model.ts';
 
 function diskOf(id: string, free: number, presence: number): DiskState {
   const peer = id as PeerId;
@@ -14,7 +14,7 @@ function diskOf(id: string, free: number, presence: number): DiskState {
 }
 
 describe('the choice of keepers', () => {
-  const world = new World(1);
+  const world = new Model(1);
   const ids = Array.from({ length: 4_000 }, () => world.newId());
   const disks = [
     diskOf('a', 1e9, 0.5),

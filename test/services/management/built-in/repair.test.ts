@@ -5,7 +5,7 @@ import {
   SHOP,
   SHOP_CLASSES,
 } from '../../../../bench/management/simulated/shop.ts';
-import { World } from '../../../../bench/management/simulated/world.ts';
+import { ManagedTabs } from '../../../../bench/management/simulated/managed-tabs.ts';
 import type { Deployment, ManagementError } from '../../../../src/services/management/index.ts';
 
 class Broken extends Payment {
@@ -28,17 +28,17 @@ const office = () => ({
   space: { classes: [...SHOP_CLASSES, Broken, Fallback], offer: { zone: 'office' } },
 });
 
-async function expectSound(world: World, deployment: Deployment): Promise<void> {
+async function expectSound(world: ManagedTabs, deployment: Deployment): Promise<void> {
   await world.until(async () => (await deployment.faults()).length === 0, 30_000);
   expect(await deployment.faults()).to.eql([]);
 }
 
-const stepsOf = (world: World): string[] =>
+const stepsOf = (world: ManagedTabs): string[] =>
   world.actions('repair').map(({ text }) => text.split(': ').at(-1)!);
 
 describe('the repair loop', () => {
   it('restores hosts and bindings, and replaces a sick part, even if its own tab lacks the classes', () => {
-    const world = new World({ seed: 1 }, { repair: { auditMs: 3_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { repair: { auditMs: 3_000 } });
     return world.run(async () => {
       const [bare] = await world.openAll(1);
       const tabs = await world.openAll(3, office);
@@ -69,7 +69,7 @@ describe('the repair loop', () => {
   });
 
   it('climbs the ladder to the fallback, and gives up on a part that must keep its state', () => {
-    const world = new World({ seed: 1 }, { repair: { auditMs: 3_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { repair: { auditMs: 3_000 } });
     return world.run(async () => {
       const { manager } = (await world.openAll(2, office))[0]!;
       const spare = await manager.deploy({
@@ -97,7 +97,7 @@ describe('the repair loop', () => {
   });
 
   it('follows a changed description, replaces a deleted part, and refuses invalid descriptions', () => {
-    const world = new World({ seed: 1 }, { repair: { auditMs: 3_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { repair: { auditMs: 3_000 } });
     return world.run(async () => {
       const { manager, space } = await world.open(office());
       const shopOf = (count: number) => ({

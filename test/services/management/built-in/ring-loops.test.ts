@@ -1,13 +1,19 @@
 import { expect } from 'chai';
 import { spreadOf } from '../../../../bench/management/policy.ts';
-import { runStorm } from '../../../../bench/management/simulated/storm.ts';
-import { World, type TabOptions } from '../../../../bench/management/simulated/world.ts';
+import {
+  ManagedTabs,
+  type TabOptions,
+} from '../../../../bench/management/simulated/managed-tabs.ts';
 import { SPACE } from '../../../../src/index.ts';
 import { long } from '../../../support/scale.ts';
+import { runStorm } from './storm.ts';
 
 describe('the balance loop', () => {
   it('evens out a crowded ring without a failed write', () => {
-    const world = new World({ seed: 1 }, { balance: { mode: 'off', bytesMin: 1_000, quietMs: 0 } });
+    const world = new ManagedTabs(
+      { seed: 1 },
+      { balance: { mode: 'off', bytesMin: 1_000, quietMs: 0 } },
+    );
     return world.run(async () => {
       const tabs = await world.openAll(6);
       for (const [i, { ring }] of tabs.slice(1).entries()) {
@@ -30,7 +36,7 @@ describe('the balance loop', () => {
 
 describe('the reliability loop', () => {
   it('makes a pausing tab a guest, and lets it return when it is calm', () => {
-    const world = new World({ seed: 1 }, { reliability: { returnMs: 10_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { reliability: { returnMs: 10_000 } });
     return world.run(async () => {
       const tabs = await world.openAll(5);
       world.hurry();
@@ -49,7 +55,7 @@ describe('the reliability loop', () => {
   });
 
   it('promotes only guests that ask for it, one at a time, to a place of its choice', () => {
-    const world = new World({ seed: 1 }, { reliability: { newcomerMs: 10_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { reliability: { newcomerMs: 10_000 } });
     return world.run(async () => {
       await world.open();
       const guests = await world.openAll(3, i => ({
@@ -68,7 +74,7 @@ describe('the reliability loop', () => {
 
 describe('the rejuvenation loop', () => {
   /** Three tabs of version 1 and one of version 2. A restart loads the version `served`. */
-  async function deploy(world: World, served: string | null): Promise<string[]> {
+  async function deploy(world: ManagedTabs, served: string | null): Promise<string[]> {
     const restarted: string[] = [];
     const optionsOf = (version: string, index: number): TabOptions => {
       const restart = (): void => {
@@ -92,7 +98,7 @@ describe('the rejuvenation loop', () => {
     ['1', 'restarts a tab only once if it gets the old version again'],
   ] as const) {
     (served === '2' ? it : long(it))(outcome, () => {
-      const world = new World({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
+      const world = new ManagedTabs({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
       return world.run(async () => {
         expect(await deploy(world, served)).to.eql(['peer-0001', 'peer-0002']);
         expect(world.tabs.map(({ ring }) => ring.role)).to.eql(['member', 'member', 'member']);
@@ -101,7 +107,7 @@ describe('the rejuvenation loop', () => {
   }
 
   it('only advises without a restart function', () => {
-    const world = new World({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
+    const world = new ManagedTabs({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
     return world.run(async () => {
       await deploy(world, null);
       expect(world.decisions.map(({ kind, text }) => `${kind}: ${text}`)).to.eql([

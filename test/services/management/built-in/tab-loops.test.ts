@@ -3,14 +3,14 @@ import { Counter } from '../../../../bench/management/counter.ts';
 import { TWO_REGIONS } from '../../../../bench/management/simulated/placement.ts';
 import {
   didSucceed,
-  World,
+  ManagedTabs,
   type ManagedTab,
-} from '../../../../bench/management/simulated/world.ts';
-import { codeOf } from './code-of.ts';
+} from '../../../../bench/management/simulated/managed-tabs.ts';
+import { codeOf } from '../../../support/errors.ts';
 
 describe('the protection loop', () => {
   it('slows a flooding peer, cuts it off, spares its relays and its writes, and lets it return', () => {
-    const world = new World({ seed: 1 }, { protection: { messagesPerSecond: 10 } });
+    const world = new ManagedTabs({ seed: 1 }, { protection: { messagesPerSecond: 10 } });
     return world.run(async () => {
       const [flooder, ...others] = await world.openAll(4);
       const { ring } = flooder!;
@@ -33,7 +33,7 @@ describe('the protection loop', () => {
 
 describe('the overload loop', () => {
   it('sheds background calls, optional requests and objects in turn, and undoes it when it is turned off', () => {
-    const world = new World({ seed: 1 }, { overload: { optionalHandlers: ['report'] } });
+    const world = new ManagedTabs({ seed: 1 }, { overload: { optionalHandlers: ['report'] } });
     return world.run(async () => {
       const [other, busy] = await world.openAll(2, () => ({ space: { classes: [Counter] } }));
       const { ring, space, manager } = busy!;
@@ -58,7 +58,7 @@ describe('the overload loop', () => {
 
 describe('the placement loop', () => {
   it('moves an object to its callers, makes it mobile while they take turns, and stationary when they compete', () => {
-    const world = new World({ seed: 1, network: TWO_REGIONS }, { placement: {} });
+    const world = new ManagedTabs({ seed: 1, network: TWO_REGIONS }, { placement: {} });
     return world.run(async () => {
       const [near, far] = await world.openAll(2, () => ({ space: { classes: [Counter] } }));
       const add = ({ space }: ManagedTab) => space.get(Counter, 'visits').add();
@@ -79,7 +79,7 @@ describe('the placement loop', () => {
 
 describe('the caching loop', () => {
   it('observes a quiet key, keeps a changing one, and never exceeds the bound', () => {
-    const world = new World({ seed: 1 }, { caching: { staleWeight: 0 } });
+    const world = new ManagedTabs({ seed: 1 }, { caching: { staleWeight: 0 } });
     return world.run(async () => {
       const [writer] = await world.openAll(2);
       const { ring, manager } = await world.open({ join: { role: 'guest' } });
@@ -122,7 +122,7 @@ describe('the caching loop', () => {
 
 describe('the upkeep loop', () => {
   it('slows the heartbeat at rest, and restores it at a call and at a change of the ring', () => {
-    const world = new World({ seed: 1 }, { upkeep: { restMs: 8_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { upkeep: { restMs: 8_000 } });
     return world.run(async () => {
       const [, first, second] = await world.openAll(3);
       const heartbeats = () => [first!, second!].map(({ ring }) => ring.configuration.heartbeatMs);

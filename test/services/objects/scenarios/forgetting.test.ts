@@ -1,6 +1,15 @@
 import { expect } from 'chai';
 import type { ObjectsError } from '../../../../src/services/objects/index.ts';
-import { codeOf, errorOf, Log, LOG, loseReplyTo, scenario, type Tab, type World } from './world.ts';
+import {
+  codeOf,
+  errorOf,
+  Log,
+  LOG,
+  loseReplyTo,
+  scenario,
+  type Tab,
+  type Scenario,
+} from './world.ts';
 
 /*
  * Goal: a call does not run twice after the object has lost its record of it. Method: the caller
@@ -20,7 +29,7 @@ function skipTime(tabs: readonly Tab[], skippedMs: number): void {
 
 /** Resolves when the caller has fallen asleep, with a call of "a" that is committed but not answered. */
 async function sleepAfterCommit(
-  { sim }: World,
+  { sim }: Scenario,
   host: Tab,
   caller: Tab,
 ): Promise<{ readonly call: Promise<number> }> {

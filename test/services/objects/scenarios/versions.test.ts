@@ -8,7 +8,7 @@ import {
   type SpaceOptions,
 } from '../../../../src/services/objects/index.ts';
 import { seeds } from '../../../support/scale.ts';
-import { codeOf, scenario, type World } from './world.ts';
+import { codeOf, scenario, type Scenario } from './world.ts';
 
 /* Goal: old code never runs a state that it does not know, and no upgrade loses a call. */
 
@@ -54,8 +54,8 @@ const ORDERS: readonly (readonly Version[])[] = [
 ];
 
 /** A guest holds no replicas, so any number of them can close. */
-async function open(world: World, version: Version, options: SpaceOptions = {}): Promise<Space> {
-  return objects(await world.join('guest'), { classes: [CLASSES[version]], ...options });
+async function open(world: Scenario, version: Version, options: SpaceOptions = {}): Promise<Space> {
+  return objects(await world.join({ role: 'guest' }), { classes: [CLASSES[version]], ...options });
 }
 
 describe('tabs of three versions', () => {

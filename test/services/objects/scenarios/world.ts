@@ -7,8 +7,12 @@ import {
   type Remote,
   type Space,
 } from '../../../../src/services/objects/index.ts';
-import { Simulation, type SimulationOptions } from '../../../../src/simulation/index.ts';
+import type { SimulationOptions } from '../../../../src/simulation/index.ts';
 import { isLong } from '../../../support/scale.ts';
+import { World } from '../../../support/world.ts';
+
+export { errorOf } from '../../../support/errors.ts';
+export { codeOf } from '../world.ts';
 
 /** Each call appends a word, so the state shows which calls took effect, how often and in which order. */
 export class Log extends RingObject<{ words: string[] }> {
@@ -39,21 +43,11 @@ export interface Tab {
 }
 
 /** The tabs of one scenario. */
-export class World {
-  readonly sim: Simulation;
-
-  constructor(options: Partial<SimulationOptions>) {
-    this.sim = new Simulation({ seed: 1, slotCount: 16, hasCodec: isLong, ...options });
-  }
-
-  join(role: Role = 'member'): Promise<Tabring> {
-    return this.sim.join({ network: 'scenario', role });
-  }
-
+export class Scenario extends World {
   /** Opens four rings. The last one is a member. Guests hold no replicas, and cost less to simulate. */
   async joinFour(role: Role = isLong ? 'member' : 'guest'): Promise<Tabring[]> {
     const rings = [await this.join()];
-    while (rings.length < 4) rings.unshift(await this.join(role));
+    while (rings.length < 4) rings.unshift(await this.join({ role }));
     await this.sim.sleep(role === 'member' ? 3_000 : 0);
     return rings;
   }
@@ -75,11 +69,11 @@ export class World {
 
 /** Runs a scenario in a simulation of its own. */
 export function scenario(
-  run: (world: World) => Promise<void>,
+  run: (world: Scenario) => Promise<void>,
   options: Partial<SimulationOptions> = {},
 ): () => Promise<void> {
   return () => {
-    const world = new World(options);
+    const world = new Scenario({ slotCount: 16, hasCodec: isLong, ...options });
     return world.sim.drive(() => run(world));
   };
 }
@@ -113,16 +107,4 @@ export function loseReplyTo(host: Tab, word: string, then: () => void): void {
       return new Promise<never>(() => {});
     },
   });
-}
-
-/** The error with which a call rejects. Fails if it resolves. */
-export function errorOf(call: Promise<unknown>): Promise<Error & { code?: string }> {
-  return call.then(
-    value => expect.fail(`the call must reject, but resolved to ${JSON.stringify(value)}`),
-    (error: Error) => error,
-  );
-}
-
-export async function codeOf(call: Promise<unknown>): Promise<string | undefined> {
-  return (await errorOf(call)).code;
 }

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { isLong } from '../../../support/scale.ts';
 import { runStorm } from './storm.ts';
 
-/* More seeds: `node --import tsx test/services/objects/storm/run.ts --count 500`. */
+/* More seeds: `npm run sim -- objects --count 500`. */
 describe('objects under all faults', () => {
   for (let seed = 2; seed <= (isLong ? 20 : 2); seed++) {
     it(`run each call, post and alarm once, and keep the money (seed ${seed})`, async () => {

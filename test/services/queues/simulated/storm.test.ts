@@ -3,7 +3,7 @@ import { isLong, long, seedsTo } from '../../../support/scale.ts';
 import { runManyMessages, type Sample } from './many-messages.ts';
 import { runStorm } from './storm.ts';
 
-/** A few runs; `npm run sim:queues` makes hundreds, and larger ones. */
+/** A few runs; `npm run sim -- queues` makes hundreds, and larger ones. */
 describe('queues on simulated tabs', () => {
   for (const seed of isLong ? seedsTo(20) : [1]) {
     it(`lose nothing, repeat nothing and keep keys in order under all faults (seed ${seed})`, async () => {

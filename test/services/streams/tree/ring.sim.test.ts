@@ -5,7 +5,8 @@ import type { TreeNode } from '../../../../src/services/streams/tree/contract.ts
 import { openSource } from '../../../../src/services/streams/tree/open-source.ts';
 import { openViewer } from '../../../../src/services/streams/tree/open-viewer.ts';
 import { readTree } from '../../../../src/services/streams/tree/read-tree.ts';
-import { JOIN, simulate as simulateWith, WHOLE, type World } from '../../../api/pipes/world.ts';
+import { JOIN, simulate as simulateWith, WHOLE, type Tabs } from '../../../api/pipes/world.ts';
+import { codesOf } from '../../../support/errors.ts';
 import { broadcast, NAME, watchOn, type Watcher } from './stage.ts';
 
 /* Streams on real `Tabring`s of the simulator, with its pipes, store and requests. */
@@ -15,18 +16,10 @@ const CONFIG = { codec: 'vp8', width: 640, height: 360 };
 const RATES = { kbps: 150, uploadKbps: 450 };
 
 /** A source claims its name in the store, so these peers keep replicas. */
-const simulate = (tabCount: number, scenario: (world: World) => Promise<void>): Promise<string> =>
+const simulate = (tabCount: number, scenario: (world: Tabs) => Promise<void>): Promise<string> =>
   simulateWith(tabCount, scenario, WHOLE);
 
-async function codeOf(work: () => unknown): Promise<string> {
-  try {
-    await work();
-    return 'ok';
-  } catch (error) {
-    if (error instanceof StreamError) return error.code;
-    throw error;
-  }
-}
+const codeOf = codesOf(StreamError);
 
 const flatten = (node: TreeNode): TreeNode[] => [node, ...node.children.flatMap(flatten)];
 const statesOf = (watchers: readonly Watcher[]): string[] => [

@@ -13,7 +13,7 @@ export const CRASH_MS_MAX = 120;
 
 /** What all people of a run have done and seen. */
 export class History {
-  readonly violations: string[] = [];
+  readonly violations: string[];
   /** The actions that have reached a disk, in its order. */
   readonly saved: { readonly who: string; readonly token: string; readonly name: string }[] = [];
   /** The tokens whose promises have said so. */
@@ -35,6 +35,10 @@ export class History {
     restores: 0,
   };
   tokenCount = 0;
+
+  constructor(violations: string[]) {
+    this.violations = violations;
+  }
 }
 
 export interface Tab {

@@ -1,5 +1,6 @@
 import type { MemoryRecords } from '../../../../../src/services/collections/offline/memory-device.ts';
-import { Simulation } from '../../../../../src/simulation/index.ts';
+import type { Simulation } from '../../../../../src/simulation/index.ts';
+import { Storm, type StormReport } from '../../../../support/storm.ts';
 import { JOIN, SimulatedBrowser } from '../simulated-browser.ts';
 import { audit } from './audit.ts';
 import { CRASH_MS_MAX, History, Person } from './person.ts';
@@ -9,43 +10,29 @@ const STEP_MS_MAX = 300;
 /** After the faults, all outboxes must be empty and online within this time. */
 const DRAIN_MS = 120_000;
 
-export interface StormReport {
-  readonly violations: readonly string[];
-  readonly counts: Readonly<Record<string, number>>;
-  readonly trace: unknown;
-}
-
 /**
  * Three people, one of them with two tabs, edit while they are cut off, crash, close, return, fill their disks, and copy
  * or restore their profiles. Odd seeds have an always-on peer. Then everyone returns, and the outcome is audited.
  */
 export async function runStorm(seed: number): Promise<StormReport> {
-  const sim = new Simulation({ seed, slotCount: 2, degree: 3, hasCodec: false });
-  const history = new History();
-  const storm = new Storm(sim, history);
-  await sim.drive(async () => {
-    await storm.begin({ hasAlwaysOn: seed % 2 === 1 });
+  const storm = new Storm(seed, { slotCount: 2, degree: 3 });
+  const history = new History(storm.violations);
+  const people = new People(storm.sim, history);
+  const { counts, saved, rejected } = history;
+  await storm.phase(async () => {
+    await people.begin({ hasAlwaysOn: seed % 2 === 1 });
     // A storm without any offline action has tested too little, so it goes on.
-    const stepCount = (): number => STEP_COUNT * (history.counts.offlineActions > 0 ? 1 : 4);
-    for (let step = 0; step < stepCount() && history.violations.length === 0; step++) {
-      await storm.step();
+    const stepCount = (): number => STEP_COUNT * (counts.offlineActions > 0 ? 1 : 4);
+    for (let step = 0; step < stepCount() && storm.violations.length === 0; step++) {
+      await people.step();
     }
-    await storm.end();
-  });
-  const { violations, counts, saved, rejected } = history;
-  return {
-    violations,
-    counts: {
-      ...counts,
-      saved: saved.length,
-      rejected: rejected.size,
-      seconds: Math.round(sim.nowMs / 1_000),
-    },
-    trace: sim.traceHash,
-  };
+    await people.end();
+  }, 600_000);
+  const seconds = Math.round(storm.sim.nowMs / 1_000);
+  return storm.result({ ...counts, saved: saved.length, rejected: rejected.size, seconds });
 }
 
-class Storm {
+class People {
   readonly #sim: Simulation;
   readonly #history: History;
   readonly #people: Person[];

@@ -19,6 +19,8 @@ import {
 } from '../../../src/simulation/index.ts';
 import { withOnly } from '../policy.ts';
 
+export const JOIN = { network: 'managed', role: 'member' } as const;
+
 export interface ManagedTab {
   readonly ring: Tabring;
   readonly space: Space;
@@ -33,14 +35,17 @@ export interface TabOptions {
 }
 
 /** Simulated tabs with managers. Only the loops that `policy` names run. */
-export class World {
+export class ManagedTabs {
   readonly sim: Simulation;
   readonly decisions: (JournalEntry & { readonly simMs: number })[] = [];
   readonly #policy: PolicyPatch;
   readonly #tabs: ManagedTab[] = [];
 
-  constructor(options: SimulationOptions, policy: PolicyPatch) {
-    this.sim = new Simulation({ slotCount: 16, hasCodec: false, ...options });
+  constructor(given: Simulation | SimulationOptions, policy: PolicyPatch) {
+    this.sim =
+      given instanceof Simulation
+        ? given
+        : new Simulation({ slotCount: 16, hasCodec: false, ...given });
     this.#policy = withOnly(policy);
   }
 
@@ -50,7 +55,7 @@ export class World {
   }
 
   /** The actions of a loop so far. */
-  actions(loop: string): World['decisions'] {
+  actions(loop: string): ManagedTabs['decisions'] {
     return this.decisions.filter(entry => entry.loop === loop && entry.kind === 'action');
   }
 
@@ -59,10 +64,11 @@ export class World {
   }
 
   async open(options: TabOptions = {}): Promise<ManagedTab> {
-    const ring = await this.sim.join(
-      { network: 'managed', role: 'member', ...options.join },
-      options.peer,
-    );
+    return this.add(await this.sim.join({ ...JOIN, ...options.join }, options.peer), options);
+  }
+
+  /** Gives a ring its space and its manager. */
+  add(ring: Tabring, options: Pick<TabOptions, 'space' | 'manage'>): ManagedTab {
     const space = objects(ring, options.space);
     const manager = manage(ring, { space, defaults: this.#policy, ...options.manage });
     manager.onDecision(entry => this.decisions.push({ ...entry, simMs: this.sim.nowMs }));
@@ -131,8 +137,4 @@ export async function didSucceed(call: Promise<unknown>): Promise<boolean> {
     if (error instanceof TabringError || error instanceof ObjectsError) return false;
     throw error;
   }
-}
-
-export function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }

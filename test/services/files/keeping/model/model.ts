@@ -33,7 +33,7 @@ export function hasPinIn(store: Store, id: string): boolean {
  *    turns a whole copy into cache only if enough other disks keep the file. No file is dropped while it has a pin.
  * 4. No row is larger than an inline file, and no disk fetches more than the space that it offers.
  */
-export class World implements Surroundings {
+export class Model implements Surroundings {
   readonly clock = new Clock();
   readonly random: Random;
   readonly browsers: Browser[] = [];

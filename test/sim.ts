@@ -1,0 +1,144 @@
+// `npm run sim`: runs the storm of a layer, or passes its arguments to the simulator's own command.
+import {
+  integer,
+  named,
+  parseArguments,
+  runCommand,
+  seedsOf,
+  UsageError,
+} from '../scripts/arguments.ts';
+import type { StormReport } from './support/storm.ts';
+
+const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
+
+Runs a layer on simulated tabs under faults, and checks the outcome. --seed is the first seed (1),
+and --count the number of seeds (1). The layers and their options:
+
+  collections       rows, splits and a new index
+    --rows N        no faults, but 1,000 to 1,000,000 rows, and what calls cost among them
+  offline           people edit offline collections, crash, and return in any order
+  keeping           a month of absences, wiped disks and merges, on a model of the ring
+    --ring          a few minutes with short periods instead, on the simulated ring
+  objects           calls, posts, alarms and transactions
+  queues            two queues in a row and a topic
+    --thousands N   no faults, but 10 to 5,000 thousand messages through one lane; prints the memory
+  month             a team's month, in which the always-on peer and the signaling server restart
+    --no-mark       the control: the server does not know of the always-on peer, so every seed fails
+    --log           print each arrival, departure, restart and failed call
+  management        a shop with all built-in loops on
+    --short         end 25 s after the last fault, without the check that the loops come to rest
+    --verbose       print every decision
+
+Prints a line for each seed, and for a failure the command that repeats it. The last line is JSON.
+The exit code is 1 after a violation, and 2 for a wrong option.`;
+
+const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
+const COMMON = { seed: text, count: text, help: flag };
+const FLAGS = { ring: flag, 'no-mark': flag, log: flag, short: flag, verbose: flag };
+const OPTIONS = { ...COMMON, ...FLAGS, rows: text, thousands: text };
+
+type Values = ReturnType<typeof parseArguments<{ options: typeof OPTIONS }>>['values'];
+
+type Layer = {
+  readonly options?: readonly (keyof Values)[];
+  run(seed: number, values: Values): Promise<Omit<StormReport, 'traceHash'> & Partial<StormReport>>;
+};
+
+const LAYERS: Readonly<Record<string, Layer>> = {
+  collections: {
+    options: ['rows'],
+    run: async seed => (await import('./services/collections/simulated/storm.ts')).runStorm(seed),
+  },
+  offline: {
+    run: async seed =>
+      (await import('./services/collections/offline/storm/storm.ts')).runStorm(seed),
+  },
+  keeping: {
+    options: ['ring'],
+    run: async (seed, { ring }) =>
+      ring
+        ? (await import('./services/files/keeping/on-ring.ts')).runOnRing(seed)
+        : (await import('./services/files/keeping/month.ts')).runMonth(seed),
+  },
+  objects: {
+    run: async seed => (await import('./services/objects/storm/storm.ts')).runStorm(seed),
+  },
+  queues: {
+    options: ['thousands'],
+    run: async seed => (await import('./services/queues/simulated/storm.ts')).runStorm(seed),
+  },
+  month: {
+    options: ['no-mark', 'log'],
+    async run(seed, { 'no-mark': hasNoMark, log }) {
+      const { runMonth } = await import('./system/month/storm.ts');
+      return runMonth(seed, { hasMark: !hasNoMark, ...(log && { log: console.log }) });
+    },
+  },
+  management: {
+    options: ['short', 'verbose'],
+    async run(seed, { short = false, verbose }) {
+      const { runStorm } = await import('./services/management/built-in/storm.ts');
+      return runStorm(seed, { isShort: short, ...(verbose && { log: console.log }) });
+    },
+  },
+};
+
+async function runSeeds(name: string, layer: Layer, values: Values): Promise<void> {
+  const seeds = seedsOf(values);
+  const flags = Object.keys(FLAGS).flatMap(option => (option in values ? `--${option}` : []));
+  const failedSeeds: number[] = [];
+  const sums: Record<string, number> = {};
+  for (const seed of seeds) {
+    const { violations, counts, traceHash } = await layer.run(seed, values);
+    for (const [what, count] of Object.entries(counts)) sums[what] = (sums[what] ?? 0) + count;
+    const outcome = violations.slice(0, 3).join('; ') || 'no violation';
+    console.log(`seed ${seed}: ${outcome}${traceHash ? ` (trace ${traceHash})` : ''}`);
+    if (violations.length === 0) continue;
+    console.log(['again: npm run sim --', name, '--seed', seed, ...flags].join(' '));
+    failedSeeds.push(seed);
+    process.exitCode = 1;
+  }
+  console.log(JSON.stringify({ runs: seeds.length, ...sums, failedSeeds }));
+}
+
+async function runRows(rows: number): Promise<void> {
+  const { runManyRows } = await import('./services/collections/simulated/many-rows.ts');
+  let tenths = 0;
+  const operations = await runManyRows(rows, count => {
+    if (10 * count < (tenths + 1) * rows) return;
+    tenths += 1;
+    const { user } = process.cpuUsage();
+    const megabytes = Math.round(process.memoryUsage.rss() / 1e6);
+    console.error(`${count} rows, ${Math.round(user / 1e6)} s of processor time, ${megabytes} MB`);
+  });
+  console.log(JSON.stringify({ rows, operations }));
+}
+
+async function runMessages(count: number): Promise<void> {
+  const { runManyMessages } = await import('./services/queues/simulated/many-messages.ts');
+  const { heapBytes } = await import('../bench/heap.ts');
+  await runManyMessages(count, sample => {
+    const megabytes = Math.round((heapBytes() + process.memoryUsage().arrayBuffers) / 1e6);
+    console.log(JSON.stringify({ ...sample, megabytes }));
+  });
+}
+
+async function runLayer(name: string, args: string[]): Promise<void> {
+  const layer = named('LAYER', LAYERS, name);
+  const { values } = parseArguments({ args, options: OPTIONS });
+  const known = new Set([...Object.keys(COMMON), ...(layer.options ?? [])]);
+  const foreign = Object.keys(values).find(option => !known.has(option));
+  if (foreign) throw new UsageError(`${name} has no option --${foreign}`);
+  const rows = integer('rows', values.rows, [1_000, 1_000_000]);
+  const thousands = integer('thousands', values.thousands, [10, 5_000]);
+  if (values.help) console.log(USAGE);
+  else if (rows !== null) await runRows(rows);
+  else if (thousands !== null) await runMessages(1_000 * thousands);
+  else await runSeeds(name, layer, values);
+}
+
+const [first = '-', ...others] = process.argv.slice(2);
+if (first.startsWith('-')) {
+  await import('../src/simulation/verify/cli.ts');
+  if ([first, ...others].some(word => /^(--help|-h)$/.test(word))) console.log(`\n${USAGE}`);
+} else await runCommand(USAGE, () => runLayer(first, others));
