@@ -22,7 +22,7 @@ function simulate(remedy: HotelRemedy, hasRules: boolean): Promise<Run> {
     const manager = manage(ring, { builtIns: false, unsafeWithoutRules });
     const hotel = new Hotel(manager, remedy);
     const [moments, decisions]: [Run['moments'][number][], JournalEntry[]] = [[], []];
-    manager.onDecision(entry => entry.loop === 'guest' && decisions.push(entry));
+    manager.on('decision', entry => entry.loop === 'guest' && decisions.push(entry));
     for (let atMs = 0; atMs <= DURATION_MS; atMs += STEP_MS) {
       moments.push({ fire: hotel.fire, cooling: hotel.cooling, atGuest: hotel.atGuest });
       await simulation.sleep(STEP_MS);

@@ -1,6 +1,6 @@
 import type { Environment } from '../index.ts';
 
-type Reporter = Pick<Environment, 'reportError'>;
+export type Reporter = Pick<Environment, 'reportError'>;
 
 /** Wraps a caller's callback, so that an error in it is reported and does not interrupt the service. */
 export function guarded<Values extends unknown[]>(

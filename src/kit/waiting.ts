@@ -36,6 +36,21 @@ export function sleep(timers: Timers, delayMs: number, signal?: AbortSignal): Pr
   });
 }
 
+/** Options for the steps of one call. Each step that reads `timeoutMs` gets the time that is left of the deadline. */
+export function sharedDeadline<Options extends WaitOptions>(
+  clock: Pick<Environment, 'now'>,
+  options: Options,
+): Options {
+  if (options.timeoutMs === undefined) return options;
+  const endMs = clock.now() + options.timeoutMs;
+  return {
+    ...options,
+    get timeoutMs() {
+      return Math.max(1, Math.round(endMs - clock.now()));
+    },
+  };
+}
+
 /** The pause after so many failures in a row: from 50 ms, doubling up to 2 s, with jitter. */
 export function backoffMs(environment: Pick<Environment, 'random'>, failureCount: number): number {
   return Math.min(50 * 2 ** failureCount, 2_000) * (0.5 + environment.random() / 2);

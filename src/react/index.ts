@@ -1,5 +1,6 @@
 'use client';
 
+export { useManager } from './use-manager.ts';
 export { useObject } from './use-object.ts';
 export { useOutbox } from './use-outbox.ts';
 export { usePresence } from './use-presence.ts';

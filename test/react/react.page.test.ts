@@ -6,6 +6,7 @@ import { Tabring } from '../../src/index.ts';
 import {
   useBroadcast,
   useConsumer,
+  useManager,
   usePlayer,
   usePresence,
   useQueue,
@@ -18,6 +19,7 @@ import {
 import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.ts';
 import { queue } from '../../src/services/queues/index.ts';
 import { testPicture } from '../../src/services/streams/index.ts';
+import { managerOf } from '../../src/services/management/index.ts';
 import { MemoryStore } from '../services/collections/memory-store.ts';
 import { task, tasksOf, until } from '../services/collections/tasks.ts';
 
@@ -93,6 +95,28 @@ describe('the hooks for React', () => {
     await stopped;
     expect(states()).to.equal('ended ended');
     for (const track of media.getTracks()) track.stop();
+    await ring.leave();
+  });
+
+  it('run one manager until its last component is unmounted', async () => {
+    const ring = await Tabring.join({ network: `hook-${crypto.randomUUID()}`, store: 'memory' });
+    const Zone = ({ zone }: { zone: string }): string => {
+      const { value, error } = useManager(ring, { zone, builtIns: false, attributes: () => ({}) });
+      return error ? 'refused ' : `${value !== null && value === managerOf(ring)} `;
+    };
+    let setZones: (zones: string[]) => void = () => {};
+    show(() => {
+      const [zones, set] = useState(['a', 'a']);
+      setZones = set;
+      return zones.map((zone, key) => createElement(Zone, { zone, key }));
+    });
+    await isShown('true true ');
+    const manager = managerOf(ring);
+    setZones(['a', 'b']);
+    await isShown('true refused ');
+    expect(managerOf(ring)).to.equal(manager);
+    root?.unmount();
+    expect(manager?.isClosed).to.equal(true);
     await ring.leave();
   });
 

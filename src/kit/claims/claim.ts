@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { Environment, PeerId } from '../../index.ts';
+import { randomHex } from '../bytes.ts';
 
 /**
  * The fields of a head row that say which tab works on a partition. A claim is only a hint for
@@ -64,6 +65,5 @@ export function takenBy<Head extends Claim>(head: Head, holder: PeerId): Head {
 
 /** 96 random bits as 24 hexadecimal digits: for stamps, sessions and other unique names. */
 export function randomName(environment: Environment): string {
-  const bytes = environment.randomBytes(new Uint8Array(12));
-  return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
+  return randomHex(environment, 12);
 }

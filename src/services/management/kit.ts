@@ -6,8 +6,10 @@ import type { LoopRegistry, Mode } from './loop/definition.ts';
 /** What the manager offers to the built-in loops. */
 export interface Kit extends LoopRegistry {
   readonly ring: Tabring;
-  /** Fires when the manager is closed. Loops are removed then; anything else must be undone by its owner. */
+  /** Fires when the manager is closed. */
   readonly signal: AbortSignal;
+  /** Calls back when the manager is closed. Loops are removed then; anything else must be undone by its owner. */
+  onClose(undo: () => void): void;
   /**
    * Declares the fields of a section of the policy, besides `mode`, `goal` and `limits`. The schema gives every field
    * a default, so it accepts `{}`. Returns a function that reads the current values.

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import type { Tabring } from '../../index.ts';
 import { objects } from '../objects/index.ts';
 import { TEXT_LENGTH_MAX } from './aggregation/tab-row.ts';
-import { ManagementError } from './errors.ts';
+import { checks } from './errors.ts';
 import { OPTIONAL_RULES } from './loop/rules.ts';
 import type { ManageOptions, Manager } from './manager-types.ts';
 import { managerOf, publish } from './registry.ts';
@@ -14,24 +14,27 @@ const optionsSchema = v.object({
   zone: text,
   version: text,
   attributes: v.optional(v.function()),
+  restart: v.optional(v.function()),
+  onError: v.optional(v.function()),
+  promoteTo: v.optional(v.picklist(['auto', 'member'])),
   builtIns: v.optional(v.boolean()),
   unsafeWithoutRules: v.optional(v.array(v.picklist(OPTIONAL_RULES))),
 });
 
 /**
- * Starts management in this tab: the built-in loops, the policy and aggregation. Call it once in every tab.
+ * Starts management in this tab: the built-in loops, the policy and aggregation. Call it in every tab. A further call
+ * returns the open manager, and replaces those of its callbacks that it is given.
  *
- * @throws ManagementError `invalid-argument`, also if the tab has a manager; `invalid-policy` for `defaults`.
+ * @throws ManagementError `invalid-argument`, also if another option differs from that of the open manager;
+ * `invalid-policy` for `defaults`.
  */
 export function manage(ring: Tabring, options: ManageOptions = {}): Manager {
-  if (typeof (ring as Partial<Tabring> | null)?.ask !== 'function') {
-    throw new ManagementError('invalid-argument', 'ring must be the result of await Tabring.join');
-  }
+  checks.ring(ring);
   checkArgument('options', optionsSchema, options);
-  if (managerOf(ring)) {
-    throw new ManagementError('invalid-argument', 'this tab has a manager already: close it first');
-  }
-  const manager = new TabManager(ring, { ...options, space: options.space ?? objects(ring) });
+  const settings = { ...options, space: options.space ?? objects(ring) };
+  const open = managerOf(ring);
+  if (open instanceof TabManager) return TabManager.reopen(open, settings);
+  const manager = new TabManager(ring, settings);
   publish(manager);
   return manager;
 }

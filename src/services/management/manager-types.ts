@@ -1,5 +1,5 @@
-import type { Tabring, Value } from '../../index.ts';
-import type { Space } from '../objects/index.ts';
+import type { Closable, Closing, Tabring, Value } from '../../index.ts';
+import type { Space, WaitOptions } from '../objects/index.ts';
 import type { Attributes, QueryResult } from './aggregation/query-result.ts';
 import type { BuiltInApi, BuiltInOptions, BuiltInPolicy } from './built-in/index.ts';
 import type { ManagementError } from './errors.ts';
@@ -53,18 +53,20 @@ export interface ManageOptions extends BuiltInOptions {
   readonly defaults?: PolicyPatch;
   /** With false, only your own loops run, and `deploy` and `cache` throw. Default true. */
   readonly builtIns?: boolean;
+  /** Gets background errors, such as those of a listener, a detector or an actuator. */
+  readonly onError?: (error: unknown) => void;
   /** Turns convergence rules off, to demonstrate what they prevent. Not for production. */
   readonly unsafeWithoutRules?: readonly OptionalRule[];
 }
 
 /** Options of `Manager.query`. */
 export interface QueryOptions {
-  /** Called if the ring refuses the query with `limit`; the query then ends. Default: `reportError`. */
+  /** Called if the ring refuses the query with `limit`; the query then ends. Default: the manager's `onError`. */
   readonly onError?: (error: ManagementError) => void;
 }
 
 /** The management of one tab. */
-export interface Manager extends LoopRegistry, BuiltInApi {
+export interface Manager extends LoopRegistry, BuiltInApi, Closable {
   readonly ring: Tabring;
   readonly policy: Policy;
   /** Whether this tab runs the ring loops. */
@@ -79,14 +81,18 @@ export interface Manager extends LoopRegistry, BuiltInApi {
     onResult: (result: QueryResult<Row>) => void,
     options?: QueryOptions,
   ): () => void;
-  /** The state of all loops. That of ring loops may be 30 seconds old unless a tab watches. */
+  /** The state of all loops. That of ring loops may be 30 seconds old unless a tab observes. */
   loops(): LoopStatus[];
-  /** Calls back when `loops()` may have changed. Returns an unsubscribe function. */
-  watch(listener: () => void): () => void;
+  /** Calls back with `loops()` whenever that may have changed. Returns an unsubscribe function. */
+  observe(observer: (loops: LoopStatus[]) => void): () => void;
   /** Calls back with each decision that is made in this tab. Returns an unsubscribe function. */
+  on(type: 'decision', listener: (entry: JournalEntry) => void): () => void;
+  /** Like `observe`, without the argument. */
+  watch(listener: () => void): () => void;
+  /** The same as `on('decision', listener)`. */
   onDecision(listener: (entry: JournalEntry) => void): () => void;
   /** Reads the last decisions of the ring loops, about a hundred, oldest first. */
-  journal(): Promise<JournalEntry[]>;
+  journal(options?: WaitOptions): Promise<JournalEntry[]>;
   /** Stops all loops and queries in this tab. Leaving the ring does that too. */
-  close(): void;
+  close(): Closing;
 }

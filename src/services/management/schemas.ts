@@ -1,9 +1,10 @@
 import * as v from 'valibot';
 import type { Value } from '../../index.ts';
-import { ManagementError } from './errors.ts';
+import { invalid } from './errors.ts';
 
 export const finiteSchema = v.pipe(v.number(), v.finite());
-export const durationSchema = v.pipe(finiteSchema, v.minValue(0));
+/** A finite number that is not negative. */
+export const quantitySchema = v.pipe(finiteSchema, v.minValue(0));
 export const positiveSchema = v.pipe(finiteSchema, v.gtValue(0));
 export const nameSchema = v.pipe(v.string(), v.nonEmpty(), v.maxLength(64));
 export const modeSchema = v.picklist(['on', 'advise', 'off']);
@@ -37,5 +38,5 @@ export function describeIssue(root: string, issue: v.BaseIssue<unknown>): [strin
 /** Throws `invalid-argument` unless the input fits the schema. */
 export function checkArgument(root: string, schema: v.GenericSchema, input: unknown): void {
   const { issues } = v.safeParse(schema, input);
-  if (issues) throw new ManagementError('invalid-argument', describeIssue(root, issues[0])[1]);
+  if (issues) throw invalid(describeIssue(root, issues[0])[1]);
 }

@@ -1,12 +1,14 @@
 import { randomName } from '../../kit/claims/index.ts';
-import type { Tabring, Value } from '../../index.ts';
-import type { Space } from '../objects/index.ts';
+import { ProblemEvent, TabringError, type Tabring, type Value } from '../../index.ts';
+import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
+import { guarded, Listeners } from '../../kit/listeners.ts';
+import { onAbort } from '../../kit/waiting.ts';
+import type { Space, WaitOptions } from '../objects/index.ts';
 import type { QueryResult } from './aggregation/query-result.ts';
 import { TabRow } from './aggregation/tab-row.ts';
 import { startBuiltIns, type BuiltInApi } from './built-in/index.ts';
-import { ManagementError, messageOf } from './errors.ts';
+import { checkOpen, checks, invalid, isExpected, messageOf } from './errors.ts';
 import type { Kit } from './kit.ts';
-import { Listeners } from './listeners.ts';
 import type {
   CommandLoop,
   GoalActuatorOptions,
@@ -28,61 +30,92 @@ import { Member } from './ring/member.ts';
 import { Seat } from './ring/seat.ts';
 import { StandingQueries } from './ring/standing-queries.ts';
 
+type Settings = ManageOptions & { readonly space: Space };
+
+/** The options that a running manager cannot change, with their defaults. */
+function fixedOf(settings: Settings): Record<string, unknown> {
+  const { space, zone, version, promoteTo, builtIns = true } = settings;
+  const defaults = JSON.stringify(copyPatch(settings.defaults ?? {}));
+  const unsafeWithoutRules = String(settings.unsafeWithoutRules ?? []);
+  const restart = settings.restart !== undefined;
+  return { space, zone, version, promoteTo, builtIns, defaults, unsafeWithoutRules, restart };
+}
+
 /** Connects the parts of management in one tab. */
-export class TabManager implements Manager {
+export class TabManager extends Resource implements Manager {
   readonly ring: Tabring;
   readonly policy: Policy;
   readonly #closing = new AbortController();
-  readonly #stops: (() => void)[];
+  readonly #fixed: Record<string, unknown>;
   readonly #sections: Sections;
   readonly #loops: LoopSet;
   readonly #row: TabRow;
   readonly #runtime: Runtime;
   readonly #watchers: Listeners;
-  readonly #decisions: Listeners<JournalEntry>;
+  readonly #decisions: Listeners<[JournalEntry]>;
   readonly #queries: StandingQueries;
   readonly #seat: Seat;
   readonly #builtIns: BuiltInApi | null = null;
+  #settings: Settings;
 
-  constructor(ring: Tabring, options: ManageOptions & { readonly space: Space }) {
+  constructor(ring: Tabring, options: Settings) {
+    super();
     const { environment } = ring;
-    const { space, zone, version, attributes, unsafeWithoutRules = [] } = options;
+    const { space, zone, version, unsafeWithoutRules = [] } = options;
     const { signal } = this.#closing;
     this.ring = ring;
+    this.#settings = options;
+    this.#fixed = fixedOf(options);
+    const reporter = { reportError: guarded(environment, (error: unknown) => this.#report(error)) };
     this.#sections = new Sections(copyPatch(options.defaults ?? {}));
-    const policy = (this.policy = new StoredPolicy(ring, this.#sections, signal));
+    const policy = (this.policy = new StoredPolicy(ring, this.#sections, reporter, signal));
     const loops = (this.#loops = new LoopSet(
       this.#sections,
       !unsafeWithoutRules.includes('ownership'),
     ));
-    const row = (this.#row = new TabRow(ring, { zone, version }));
-    if (attributes) row.add(attributes);
-    this.#watchers = new Listeners(environment);
-    this.#decisions = new Listeners(environment);
+    const row = (this.#row = new TabRow(ring, { zone, version }, reporter));
+    row.add(() => this.#settings.attributes?.() ?? {});
+    this.#watchers = new Listeners(reporter);
+    this.#decisions = new Listeners(reporter);
     const runtime = (this.#runtime = {
+      ...reporter,
       environment,
+      signal,
       gate: new DomainGate(environment),
       hasWatchdog: !unsafeWithoutRules.includes('watchdog'),
       ready: policy.ready,
       onStatus: () => this.#watchers.emit(),
       onDecision: (entry: JournalEntry) => this.#decisions.emit(entry),
+      onFailure: guarded(environment, (error: unknown) => this.#onFailure(error)),
     });
-    const queries = (this.#queries = new StandingQueries(ring, () => this.#seat.findHost()));
+    const queries = (this.#queries = new StandingQueries(ring, reporter, () =>
+      this.#seat.findHost(),
+    ));
     const isWatched = (): boolean => this.#watchers.size > 0;
     const member = new Member({ ring, loops, runtime, row, queries, isWatched });
-    this.#seat = new Seat({ ring, space, loops, runtime, member, signal });
-    this.#stops = [
-      ...member.listen(),
-      this.#seat.start(),
-      policy.observe(runtime.onStatus),
-      ring.on('statuschange', () => ring.status === 'left' && this.close()),
-    ];
+    this.#seat = new Seat({ ring, space, loops, runtime, member });
+    const stops = [...member.listen(), this.#seat.start(), policy.observe(runtime.onStatus)];
+    for (const stop of [...stops, onLeave(ring, () => this.close())]) onAbort(signal, stop);
     try {
-      if (options.builtIns !== false) this.#builtIns = startBuiltIns(this.#kit(), options);
+      const restart = options.restart && (() => this.#settings.restart?.());
+      if (options.builtIns !== false) {
+        this.#builtIns = startBuiltIns(this.#kit(), { ...options, restart });
+      }
     } catch (error) {
-      this.close();
+      void this.close();
       throw error;
     }
+  }
+
+  /** Takes the callbacks of a further `manage`. */
+  static reopen(manager: TabManager, settings: Settings): TabManager {
+    for (const [name, value] of Object.entries(fixedOf(settings))) {
+      if (value === manager.#fixed[name]) continue;
+      throw invalid(`this tab has a manager already, whose option ${name} differs: close it first`);
+    }
+    const given = Object.entries(settings).filter(([, value]) => value !== undefined);
+    manager.#settings = { ...manager.#settings, ...Object.fromEntries(given) };
+    return manager;
   }
 
   get isClosed(): boolean {
@@ -116,9 +149,11 @@ export class TabManager implements Manager {
   query<Row = Readonly<Record<string, Value>>>(
     sql: string,
     onResult: (result: QueryResult<Row>) => void,
-    { onError = error => this.ring.environment.reportError(error) }: QueryOptions = {},
+    { onError = this.#runtime.reportError }: QueryOptions = {},
   ): () => void {
-    this.#checkOpen();
+    checkOpen(this.#closing.signal);
+    checks.type('onResult', onResult, 'function');
+    checks.optional('function', { onError });
     return this.#queries.add(sql, onResult as (result: QueryResult<unknown>) => void, onError);
   }
 
@@ -126,32 +161,45 @@ export class TabManager implements Manager {
     return this.#loops.all.map(loop => loop.status);
   }
 
+  observe(observer: (loops: LoopStatus[]) => void): () => void {
+    checks.type('observer', observer, 'function');
+    return this.watch(() => observer(this.loops()));
+  }
+
+  on(type: 'decision', listener: (entry: JournalEntry) => void): () => void {
+    if (type !== 'decision') throw checks.refusal('type', "'decision'", type);
+    return this.onDecision(listener);
+  }
+
   watch(listener: () => void): () => void {
-    const stop = this.#watchers.add(listener);
+    const stop = this.#watchers.add(checks.type('listener', listener, 'function'));
     if (this.#watchers.size === 1 && !this.isClosed) void this.#queries.lease(null);
     return stop;
   }
 
   onDecision(listener: (entry: JournalEntry) => void): () => void {
-    return this.#decisions.add(listener);
+    return this.#decisions.add(checks.type('listener', listener, 'function'));
   }
 
-  journal(): Promise<JournalEntry[]> {
-    return this.#seat.journal();
+  async journal(options: WaitOptions = {}): Promise<JournalEntry[]> {
+    checkOpen(this.#closing.signal);
+    return this.#seat.journal(checks.wait(options));
   }
 
-  close(): void {
-    if (this.isClosed) return;
+  close(): Closing {
+    return closing(this.#runtime, this.isClosed || this.#close());
+  }
+
+  async #close(): Promise<void> {
     this.#closing.abort();
     for (const loop of this.#loops.all) this.#loops.remove(loop);
-    for (const stop of this.#stops) stop();
     this.#queries.clear();
     this.#seat.vacate();
     this.#watchers.emit();
   }
 
   #add(definition: Definition): () => void {
-    this.#checkOpen();
+    checkOpen(this.#closing.signal);
     const loop = this.#loops.add(definition);
     if (definition.of.scope === 'ring') this.#seat.run(loop);
     else void new Runner(loop, tabSite(loop, this.#runtime.gate), this.#runtime, loop.signal).run();
@@ -163,23 +211,41 @@ export class TabManager implements Manager {
   }
 
   #kit(): Kit {
+    const { signal } = this.#closing;
+    const onClose = (undo: () => void): void => void onAbort(signal, guarded(this.#runtime, undo));
     return {
       ring: this.ring,
-      signal: this.#closing.signal,
+      signal,
+      onClose,
       loop: definition => this.loop(definition),
       commandLoop: definition => this.commandLoop(definition),
       goalOf: (inner, options) => this.goalOf(inner, options),
       section: (name, schema) => this.#sections.declare(name, schema),
       modeOf: name => (this.isClosed ? 'off' : this.#loops.get(name).mode),
-      onPolicy: listener => void this.#stops.push(this.policy.observe(() => listener())),
+      onPolicy: listener => onClose(this.policy.observe(() => listener())),
       fail: (name, error) => this.#fail(name, error),
       attributes: read => this.#row.add(read),
       metrics: () => this.#row.metrics(),
     };
   }
 
+  #report(error: unknown): void {
+    const { onError } = this.#settings;
+    if (onError) onError(error);
+    else this.ring.environment.reportError(error);
+  }
+
+  /** The loop's state or journal shows the failure, so it does not go to the global `reportError`. */
+  #onFailure(cause: unknown): void {
+    if (this.isClosed || isExpected(cause)) return;
+    if (this.#settings.onError) return this.#report(cause);
+    const error = new TabringError('background-failed', messageOf(cause), { cause });
+    this.ring.dispatchEvent(new ProblemEvent(error));
+  }
+
   #fail(name: string, error: unknown): void {
     const { environment, id: tab } = this.ring;
+    this.#runtime.onFailure(error);
     const loop = this.#loops.find(name);
     if (!loop) return;
     const [id, atMs] = [randomName(environment), environment.wallMs()];
@@ -193,13 +259,6 @@ export class TabManager implements Manager {
 
   #builtIn<Name extends 'cache' | 'deploy'>(name: Name): BuiltInApi[Name] {
     if (this.#builtIns) return this.#builtIns[name];
-    throw new ManagementError(
-      'invalid-argument',
-      `${name} needs the built-in loops, which are off`,
-    );
-  }
-
-  #checkOpen(): void {
-    if (this.isClosed) throw new ManagementError('closed', 'the manager was closed');
+    throw invalid(`${name} needs the built-in loops, which are off`);
   }
 }

@@ -1,6 +1,7 @@
 import type { Value } from '../../index.ts';
-import { checkInteger, checkObject, checkWhere, matches } from './arguments.ts';
-import { describe, invalid, ObjectsError, toErrorData } from './errors.ts';
+import { describe } from '../../kit/checks.ts';
+import { checkWhere, matches } from './arguments.ts';
+import { checks, invalid, ObjectsError, toErrorData } from './errors.ts';
 import { LIMITS } from './limits.ts';
 import { checkType } from './refs.ts';
 import { RingObject } from './ring-object.ts';
@@ -29,12 +30,15 @@ export class ClassInfo {
     const { version = 1, compatibleFrom = version, leaseMs, reads = [] } = Class;
     this.Class = Class;
     this.type = checkType(Class.type);
-    this.version = checkInteger(version, `${this.type}.version`, [1, VERSION_MAX]);
-    this.oldestVersion = checkInteger(compatibleFrom, `${this.type}.compatibleFrom`, [1, version]);
+    this.version = checks.integer(`${this.type}.version`, version, [1, VERSION_MAX]);
+    this.oldestVersion = checks.integer(`${this.type}.compatibleFrom`, compatibleFrom, [
+      1,
+      version,
+    ]);
     this.leaseMs =
       leaseMs === undefined
         ? null
-        : checkInteger(leaseMs, `${this.type}.leaseMs`, [1_000, 2 ** 45]);
+        : checks.integer(`${this.type}.leaseMs`, leaseMs, [1_000, 2 ** 45]);
     this.isStanding = 'activate' in Class.prototype;
     this.hasAlarm = 'alarm' in Class.prototype;
     this.methods = methodsOf(Class);
@@ -46,7 +50,7 @@ export class ClassInfo {
   #checkStatics(): void {
     const { type } = this;
     const { accepts = {}, migrate = {}, needs = {}, placement, create, merge } = this.Class;
-    for (const name of [...this.reads, ...Object.keys(checkObject(accepts, `${type}.accepts`))]) {
+    for (const name of [...this.reads, ...Object.keys(checks.object(`${type}.accepts`, accepts))]) {
       if (!this.methods.has(name)) {
         throw invalid(`${type} lists ${describe(name)}, which is not one of its methods`);
       }
@@ -55,19 +59,13 @@ export class ClassInfo {
       if (typeof schema?.['~standard']?.validate === 'function') continue;
       throw invalid(`${type}.accepts.${name} must be a Standard Schema of the array of arguments`);
     }
-    const steps = Object.entries(checkObject(migrate, `${type}.migrate`));
-    for (const [name, value] of [
-      ['create', create],
-      ['merge', merge],
-      ...steps.map(([from, step]) => [`migrate[${from}]`, step] as const),
-    ] as const) {
-      if (value === undefined || typeof value === 'function') continue;
-      throw invalid(`${type}.${name} must be a function, got ${describe(value)}`);
+    const steps = Object.entries(checks.object(`${type}.migrate`, migrate));
+    checks.optional('function', { [`${type}.create`]: create, [`${type}.merge`]: merge });
+    for (const [from, step] of steps) {
+      checks.optional('function', { [`${type}.migrate[${from}]`]: step });
     }
     if (placement !== undefined && placement !== 'stationary' && placement !== 'mobile') {
-      throw invalid(
-        `${type}.placement must be 'stationary' or 'mobile', got ${describe(placement)}`,
-      );
+      throw checks.refusal(`${type}.placement`, "'stationary' or 'mobile'", placement);
     }
     if (typeof needs !== 'function') checkWhere(needs, `${type}.needs`);
   }

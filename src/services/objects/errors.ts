@@ -1,3 +1,6 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of an `ObjectsError`. Except for `outcome-unknown`, the call has changed nothing.
  * - `invalid-argument`: an argument, an option, a class or a ticket is not valid, or a method has
@@ -6,7 +9,7 @@
  * - `too-large`: the state, the arguments, the reply or the number of objects exceeds its limit.
  * - `read-only`: a method that is listed in `reads` tried to change something.
  * - `cycle`: `in` reached an object whose method is running, or a composite would contain itself.
- * - `timeout`: the method ran for more than five seconds, or a variable was not bound in time.
+ * - `timeout`: the method ran for more than five seconds, or `withdraw` or a variable passed its deadline.
  * - `busy`: too many calls or posts wait for the object, or a partition is full.
  * - `unreachable`: the ring or the host did not answer before the deadline.
  * - `no-host`: no open tab can run the object.
@@ -67,19 +70,18 @@ interface Details {
 }
 
 /** The error class of objects. Branch on `code`; `message` is for people and may change. */
-export class ObjectsError extends Error {
-  /** The kind of error. */
-  readonly code: ObjectsErrorCode;
+export class ObjectsError extends CodedError<ObjectsErrorCode> {
   /** For `outcome-unknown`: resolves once a commit has found or cancelled the call. Otherwise null. */
   readonly settled: Promise<Settlement> | null;
 
   constructor(code: ObjectsErrorCode, message: string, details: Details = {}) {
-    super(message, 'cause' in details ? { cause: details.cause } : {});
+    super(code, message, details);
     this.name = 'ObjectsError';
-    this.code = code;
     this.settled = details.settled ?? null;
   }
 }
+
+export const checks: Checks = new Checks(ObjectsError);
 
 /** Shorthand for the most frequent error. */
 export function invalid(message: string): ObjectsError {
@@ -89,13 +91,6 @@ export function invalid(message: string): ObjectsError {
 /** Whether the error is an `ObjectsError` with this code. */
 export function hasCode(error: unknown, code: ObjectsErrorCode): error is ObjectsError {
   return error instanceof ObjectsError && error.code === code;
-}
-
-/** A wrong argument, for messages. */
-export function describe(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value.slice(0, 40));
-  if (typeof value === 'number' || value === null) return String(value);
-  return Array.isArray(value) ? 'array' : typeof value;
 }
 
 /** An error as it is stored and sent. */

@@ -8,24 +8,7 @@ export {
 export { refOf, refTo } from './refs.ts';
 export { RingObject, type Activation, type PostOptions } from './ring-object.ts';
 export { objects } from './space.ts';
-export type {
-  CreateOptions,
-  DeadLetter,
-  DeadLetters,
-  Fault,
-  HostedObject,
-  Inspection,
-  ListOptions,
-  ObjectCallOptions,
-  ObjectView,
-  Offer,
-  Reconfiguration,
-  Space,
-  SpaceOptions,
-  Variable,
-  WaitOptions,
-  Watcher,
-} from './space-types.ts';
+export type * from './space-types.ts';
 export type {
   AnyObject,
   Attributes,

@@ -1,7 +1,7 @@
-import { sleep } from '../../kit/waiting.ts';
+import { sharedDeadline, sleep, withSignals } from '../../kit/waiting.ts';
 import type { Transaction } from '../../index.ts';
 import { checkPage, checkWait, packArguments } from './arguments.ts';
-import { describe, hasCode, invalid } from './errors.ts';
+import { checks, hasCode, invalid } from './errors.ts';
 import { methodProxy } from './proxy.ts';
 import { byName } from './refs.ts';
 import { isWaiting, KEYS, PLACES, SHARD_COUNT, type Head } from './rows.ts';
@@ -87,7 +87,7 @@ async function runAndFlush(workspace: Workspace, invocation: Invocation): Promis
 
 /** Implements `Space.inspect`. */
 export async function inspect(tab: Tab, ref: Ref, options: WaitOptions): Promise<Inspection> {
-  const wait = checkWait(options);
+  const wait = sharedDeadline(tab.environment, checkWait(options));
   const [found, { count: backlog }] = await Promise.all([
     readObject(tab, ref, wait),
     readBacklog(tab.ring, ref, wait),
@@ -124,19 +124,19 @@ export async function list(
 ): Promise<Ref[]> {
   const { after, ...page } = checkPage(options);
   const { prefix } = options;
-  if (prefix !== undefined && typeof prefix !== 'string') {
-    throw invalid(`prefix must be a string, got ${describe(prefix)}`);
-  }
+  checks.optional('string', { prefix });
   // A line feed sorts after the tab that ends a name, and before every character of a longer name.
   const range = {
     ...page,
     ...(prefix && { prefix }),
     ...(after !== undefined && { from: `${after}\n` }),
   };
-  const shards = Array.from({ length: SHARD_COUNT }, (_, shard) =>
-    tab.ring.partition(PLACES.names(type, shard)).range(range),
+  const shards = Array.from({ length: SHARD_COUNT }, (_, shard) => PLACES.names(type, shard));
+  // After the first failure, the other reads must not hold the caller's signal.
+  const pages = await withSignals([page.signal], signal =>
+    Promise.all(shards.map(shard => tab.ring.partition(shard).range({ ...range, signal }))),
   );
-  const keys = (await Promise.all(shards)).flatMap(({ entries }) => entries.map(([key]) => key));
+  const keys = pages.flatMap(({ entries }) => entries.map(([key]) => key));
   const names = new Set(keys.map(key => key.slice(0, key.indexOf('\t'))));
   return [...names]
     .sort(byCodePoints)

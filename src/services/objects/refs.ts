@@ -1,4 +1,6 @@
-import { describe, invalid, ObjectsError } from './errors.ts';
+import { utf8Length } from '../../kit/bytes.ts';
+import { describe } from '../../kit/checks.ts';
+import { checks, invalid, ObjectsError } from './errors.ts';
 import type { AnyObject, ObjectClass, Ref, Target } from './types.ts';
 
 const NAME_BYTES_MAX = 256;
@@ -8,7 +10,6 @@ export const BIRTH: RegExp = /^[\da-f]{24}@\d[\d.e+-]{0,24}\/.{1,128}$/s;
 const TICKET = /^tabring:1:([^:]+):([^:]+):([^:]+)$/;
 
 const proxies = new WeakMap<object, Ref>();
-const encoder = new TextEncoder();
 
 /** Records which object a proxy stands for. */
 export function markProxy(proxy: object, ref: Ref): void {
@@ -23,18 +24,18 @@ export function refOfProxy(value: object): Ref | undefined {
 /** Throws `invalid-argument` unless it is a `static type`. */
 export function checkType(type: unknown): string {
   if (typeof type === 'string' && TYPE.test(type)) return type;
-  throw invalid(`static type must be 1 to 64 letters, digits, _, . or -, got ${describe(type)}`);
+  throw checks.refusal('static type', '1 to 64 letters, digits, _, . or -', type);
 }
 
 /** Throws `invalid-argument` unless it can be part of a sort key. `what` names it in the error. */
 export function checkName(name: unknown, what = 'name'): string {
   if (typeof name !== 'string' || name === '') {
-    throw invalid(`${what} must be a non-empty string, got ${describe(name)}`);
+    throw checks.refusal(what, 'a non-empty string', name);
   }
   if (/[\p{Cc}\p{Cs}]/u.test(name)) {
     throw invalid(`${what} must not contain a control character or a lone surrogate`);
   }
-  if (name.length * 3 > NAME_BYTES_MAX && encoder.encode(name).length > NAME_BYTES_MAX) {
+  if (utf8Length(name) > NAME_BYTES_MAX) {
     throw invalid(`${what} must be at most ${NAME_BYTES_MAX} bytes of UTF-8`);
   }
   return name;

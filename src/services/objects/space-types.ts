@@ -1,4 +1,4 @@
-import type { PeerId, Tabring, Transaction, Value } from '../../index.ts';
+import type { Closable, Closing, PeerId, Tabring, Transaction, Value } from '../../index.ts';
 import type { ErrorData } from './errors.ts';
 import type {
   AnyObject,
@@ -24,7 +24,7 @@ export interface SpaceOptions {
   readonly offer?: Attributes;
   /** How many objects of this host may share a transaction, 1 to 32. Default 32. */
   readonly objectsPerCommit?: number;
-  /** Gets errors that no call reports, such as a failed migration. Default: `reportError`. */
+  /** Gets background errors, such as those of a migration or a listener. Default: `reportError`. */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -40,7 +40,7 @@ export interface WaitOptions {
 export interface ObjectCallOptions extends WaitOptions {
   /** A later call with this id gets the first one's reply and does not run, from any tab. */
   readonly id?: string;
-  /** With `'local'`, a read uses the copy that `watch` keeps, which may be stale. */
+  /** With `'local'`, a read uses the copy that `observe` keeps, which may be stale. */
   readonly consistency?: 'linearizable' | 'local';
 }
 
@@ -72,16 +72,22 @@ export interface ObjectView<State = unknown> {
   readonly version: number;
 }
 
-/** The callbacks of `Space.watch`. */
-export interface Watcher<State = unknown> {
-  /** Called with the current view, and again when the state or the host changes. */
-  readonly change?: (view: ObjectView<State>) => void;
+/** Called with the current view of an object, and again when its state or its host changes. */
+export type Observer<State = unknown> = (view: ObjectView<State>) => void;
+
+/** The listeners of `Space.on`, by type. */
+export interface ObjectEvents {
   /** Called with each value of `this.emit`. Events are missed while this tab is disconnected. */
-  readonly event?: (event: Value) => void;
+  readonly event: (event: Value) => void;
   /** Called with the first known fault state, and with each change. */
-  readonly fault?: (fault: Fault) => void;
+  readonly fault: (fault: Fault) => void;
   /** Called when a merge of two networks has set a state aside; see `Inspection.conflicts`. */
-  readonly conflict?: () => void;
+  readonly conflict: () => void;
+}
+
+/** The callbacks of `Space.watch`. */
+export interface Watcher<State = unknown> extends Partial<ObjectEvents> {
+  readonly change?: Observer<State>;
 }
 
 /** The result of `Space.inspect`. */
@@ -193,7 +199,7 @@ export interface Variable<T = Value> {
  * The objects of a ring, as one tab sees them. Calls of methods reject with the method's error or
  * an `ObjectsError`. The other operations can also reject with a `TabringError`, as transactions do.
  */
-export interface Space {
+export interface Space extends Closable {
   readonly ring: Tabring;
   /** Whether this tab accepts further objects. */
   readonly isOffering: boolean;
@@ -222,7 +228,15 @@ export interface Space {
     target: Target<T>,
     options?: WaitOptions,
   ): Promise<Inspection<StateOf<T>>>;
-  /** Follows the object, and renews its lease. Returns an unsubscribe function. */
+  /** Follows the object's state and host, and renews its lease. Returns an unsubscribe function. */
+  observe<T extends AnyObject>(target: Target<T>, observer: Observer<StateOf<T>>): () => void;
+  /** Listens to the object, and renews its lease. Returns an unsubscribe function. */
+  on<Type extends keyof ObjectEvents>(
+    target: Target,
+    type: Type,
+    listener: ObjectEvents[Type],
+  ): () => void;
+  /** `observe` and `on` in one call. */
   watch<T extends AnyObject>(target: Target<T>, watcher: Watcher<StateOf<T>>): () => void;
   /** Renews the object's lease until the returned function is called. */
   keep(target: Target): () => void;
@@ -261,11 +275,11 @@ export interface Space {
   setOffer(attributes: Attributes): void;
   /**
    * Accepts no further objects, and hands over those that it hosts. Pinned objects stay, as do those
-   * that no other tab can host.
+   * that no other tab can host. Only each handover has a default deadline.
    */
   withdraw(options?: WaitOptions): Promise<{ readonly moved: number; readonly kept: number }>;
   /** Undoes `withdraw`. Objects that were handed over do not return. */
   restore(): void;
   /** Stops hosting and watching, and rejects waiting calls. `objects` can then be called again. */
-  close(): Promise<void>;
+  close(): Closing;
 }

@@ -1,12 +1,16 @@
+import { describe } from '../../kit/checks.ts';
 import { randomName } from '../../kit/claims/index.ts';
 import type { PeerId, Tabring, Transaction, Value } from '../../index.ts';
-import { checkAttributes, checkInteger, checkObject, checkWait, checkWhere } from './arguments.ts';
+import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
+import { guarded } from '../../kit/listeners.ts';
+import { onAbort, sharedDeadline } from '../../kit/waiting.ts';
+import { checkAttributes, checkWait, checkWhere } from './arguments.ts';
 import { Callers } from './caller/callers.ts';
 import { Peers } from './caller/peers.ts';
 import type { Network } from './caller/route.ts';
 import { Classes, ClassInfo } from './classes.ts';
 import { Keeper } from './due/keeper.ts';
-import { describe, invalid, ObjectsError } from './errors.ts';
+import { checks, invalid, ObjectsError } from './errors.ts';
 import { Activations } from './host/activations.ts';
 import { Host } from './host/host.ts';
 import { refusal, type Answer, type Request } from './messages.ts';
@@ -19,7 +23,7 @@ import { Copies } from './store/copies.ts';
 import { deadLetters } from './store/dead-letters.ts';
 import { Rivalry } from './store/rivalry.ts';
 import { variable } from './store/variables.ts';
-import { checkOpen, isPassing, reportUnexpected, type Tab } from './tab.ts';
+import { checkOpen, isPassing, reportUnexpected, whileOpen, type Tab } from './tab.ts';
 import { Trading } from './trading.ts';
 import { Transport } from './transport.ts';
 import type {
@@ -45,22 +49,15 @@ const spaces = new WeakMap<Tabring, RingSpace>();
  * Throws `invalid-argument`, and then changes nothing.
  */
 export function objects(ring: Tabring, options: Api.SpaceOptions = {}): Api.Space {
-  if (typeof ring?.commit !== 'function') {
-    throw invalid(`the first argument must be a Tabring that has joined, got ${describe(ring)}`);
-  }
-  const settings = checkSettings(options);
-  const space = spaces.get(ring) ?? new RingSpace(ring);
-  spaces.set(ring, space);
-  space.configure(settings);
-  return space;
+  return RingSpace.open(checks.ring(ring), checkSettings(options));
 }
 
 type Settings = Omit<Api.SpaceOptions, 'classes'> & { readonly infos: readonly ClassInfo[] };
 
 function checkSettings(options: Api.SpaceOptions): Settings {
-  const { classes = [], ...rest } = checkObject(options, 'options');
+  const { classes = [], ...rest } = checks.object('options', options);
   const { host, offer, objectsPerCommit, onError } = rest;
-  if (!Array.isArray(classes)) throw invalid(`classes must be an array, got ${describe(classes)}`);
+  if (!Array.isArray(classes)) throw checks.refusal('classes', 'an array', classes);
   const infos = [...new Set<ObjectClass>(classes)].map(Class => new ClassInfo(Class));
   const twice = infos.find((info, i) => infos.findIndex(({ type }) => type === info.type) < i);
   if (twice) throw invalid(`two classes have the static type ${describe(twice.type)}`);
@@ -68,15 +65,13 @@ function checkSettings(options: Api.SpaceOptions): Settings {
   if (host !== undefined && typeof host !== 'boolean' && !isList) {
     throw invalid('host must be a boolean, or an array of some of the classes');
   }
-  if (objectsPerCommit !== undefined) checkInteger(objectsPerCommit, 'objectsPerCommit', [1, 32]);
-  if (onError !== undefined && typeof onError !== 'function') {
-    throw invalid(`onError must be a function, got ${describe(onError)}`);
-  }
+  if (objectsPerCommit !== undefined) checks.integer('objectsPerCommit', objectsPerCommit, [1, 32]);
+  checks.optional('function', { onError });
   return { ...rest, infos, ...(offer !== undefined && { offer: checkAttributes(offer) }) };
 }
 
 /** Connects the parts of a space, and validates the arguments of its methods. */
-class RingSpace implements Api.Space {
+class RingSpace extends Resource implements Api.Space {
   readonly ring: Tabring;
   readonly #tab: Tab;
   readonly #network: Network;
@@ -84,12 +79,12 @@ class RingSpace implements Api.Space {
   readonly #callers: Callers;
   readonly #keepers = new Map<string, Keeper>();
   readonly #life = new AbortController();
-  readonly #onClose = new Set<() => void>();
-  #closing: Promise<void> | null = null;
+  #closing: Closing | null = null;
   #hostsByDefault = true;
   #onError: (error: unknown) => void;
 
   constructor(ring: Tabring) {
+    super();
     const { environment } = ring;
     const transport = new Transport(ring, (request, from, deadlineMs) =>
       this.#handle(request, from, deadlineMs),
@@ -105,11 +100,7 @@ class RingSpace implements Api.Space {
       rivalry: new Rivalry({ environment, send }),
       backlogs: new Backlogs(ring, error => reportUnexpected(tab, error)),
       send,
-      onError: error => this.#onError(error),
-      onClose: callback => {
-        this.#onClose.add(callback);
-        return () => void this.#onClose.delete(callback);
-      },
+      reportError: guarded(environment, error => this.#onError(error)),
     };
     const trading = new Trading(tab, () =>
       this.hosted().reduce((sum, one) => sum + 1 + one.waiting, 0),
@@ -120,13 +111,24 @@ class RingSpace implements Api.Space {
     this.#network = { tab, trading, peers: new Peers(tab) };
     this.#host = new Host(tab, new Activations(tab, this));
     this.#callers = new Callers(this.#network);
-    tab.onClose(transport.close);
-    tab.onClose(trading.close);
-    tab.onClose(ring.on('lineagechange', () => this.#onLineageChange()));
-    tab.onClose(ring.on('statuschange', () => this.#onStatusChange()));
+    const stops = [
+      transport.close,
+      trading.close,
+      ring.on('lineagechange', () => this.#onLineageChange()),
+      ring.on('statuschange', () => ring.status === 'isolated' && this.#callers.onCutOff()),
+      onLeave(ring, () => this.close()),
+    ];
+    for (const stop of stops) onAbort(tab.signal, stop);
   }
 
-  configure({ infos, host, offer, objectsPerCommit, onError }: Settings): void {
+  static open(ring: Tabring, settings: Settings): RingSpace {
+    const space = spaces.get(ring) ?? new RingSpace(ring);
+    spaces.set(ring, space);
+    space.#configure(settings);
+    return space;
+  }
+
+  #configure({ infos, host, offer, objectsPerCommit, onError }: Settings): void {
     const { classes } = this.#tab;
     if (typeof host === 'boolean') this.#hostsByDefault = host;
     if (offer) classes.attributes = offer;
@@ -165,10 +167,10 @@ class RingSpace implements Api.Space {
   async create(target: Target, options: Api.CreateOptions = {}): Promise<void> {
     const [tab, ref] = [this.#open, refOf(target)];
     const { isStanding } = tab.classes.get(ref.type);
-    const isBalanced = checkObject(options, 'options').balance === true;
-    await this.#callers.host(ref, { isBalanced, needsBirth: true }, options);
-    await assemble(tab, assembly => assembly.create(ref), options);
-    if (isStanding) await this.#callers.wake(ref, options);
+    const wait = sharedDeadline(tab.environment, checkWait(options));
+    await this.#callers.host(ref, { isBalanced: options.balance === true, needsBirth: true }, wait);
+    await assemble(tab, assembly => assembly.create(ref), wait);
+    if (isStanding) await this.#callers.wake(ref, wait);
   }
 
   async delete(target: Target, options: Api.WaitOptions = {}): Promise<void> {
@@ -188,6 +190,17 @@ class RingSpace implements Api.Space {
     options: Api.WaitOptions = {},
   ): Promise<Api.Inspection<StateOf<T>>> {
     return inspect(this.#open, refOf(target), options);
+  }
+
+  observe<T extends AnyObject>(target: Target<T>, observer: Api.Observer<StateOf<T>>): () => void {
+    return this.watch(target, { change: checks.type('observer', observer, 'function') });
+  }
+
+  on(target: Target, type: keyof Api.ObjectEvents, listener: (value: never) => void): () => void {
+    if (type !== 'event' && type !== 'fault' && type !== 'conflict') {
+      throw checks.refusal('type', "'event', 'fault' or 'conflict'", type);
+    }
+    return this.watch(target, { [type]: checks.type('listener', listener, 'function') });
   }
 
   watch<T extends AnyObject>(target: Target<T>, watcher: Api.Watcher<StateOf<T>>): () => void {
@@ -234,7 +247,7 @@ class RingSpace implements Api.Space {
 
   async move(target: Target, peer: PeerId, options: Api.WaitOptions = {}): Promise<void> {
     if (typeof peer !== 'string' || peer === '' || peer.length > 128) {
-      throw invalid(`peer must be a peer id, got ${describe(peer)}`);
+      throw checks.refusal('peer', 'a peer id', peer);
     }
     await this.#callers.move(refOf(target), peer, options);
   }
@@ -253,7 +266,7 @@ class RingSpace implements Api.Space {
     options: Api.WaitOptions = {},
   ): Promise<void> {
     if (placement !== null && placement !== 'stationary' && placement !== 'mobile') {
-      throw invalid(`placement must be 'stationary', 'mobile' or null, got ${describe(placement)}`);
+      throw checks.refusal('placement', "'stationary', 'mobile' or null", placement);
     }
     await editHead(this.#open, refOf(target), { placement }, options);
   }
@@ -264,11 +277,8 @@ class RingSpace implements Api.Space {
     options: Api.WaitOptions = {},
   ): Promise<Api.Offer[]> {
     checkOpen(this.#tab);
-    return this.#network.trading.find(
-      typeOf(Class),
-      checkWhere(where, 'where'),
-      checkWait(options),
-    );
+    const conditions = checkWhere(where, 'where');
+    return this.#network.trading.find(typeOf(Class), conditions, checkWait(options));
   }
 
   hosted(): Api.HostedObject[] {
@@ -280,8 +290,8 @@ class RingSpace implements Api.Space {
   }
 
   register(Class: ObjectClass, options: { readonly host?: boolean } = {}): void {
-    const { host = this.#hostsByDefault } = checkObject(options, 'options');
-    if (typeof host !== 'boolean') throw invalid(`host must be a boolean, got ${describe(host)}`);
+    const { host = this.#hostsByDefault } = checks.object('options', options);
+    checks.type('host', host, 'boolean');
     this.#open.classes.add(new ClassInfo(Class), host);
     this.#review();
   }
@@ -292,8 +302,13 @@ class RingSpace implements Api.Space {
   }
 
   async withdraw(options: Api.WaitOptions = {}): Promise<{ moved: number; kept: number }> {
-    checkWait(options);
-    this.#open.classes.isOffering = false;
+    return whileOpen(this.#tab, checks.wait(options), signal =>
+      this.#withdraw({ ...options, signal }),
+    );
+  }
+
+  async #withdraw(options: Api.WaitOptions): Promise<{ moved: number; kept: number }> {
+    this.#tab.classes.isOffering = false;
     const all = this.hosted();
     const waiting = all.filter(({ isPinned }) => !isPinned);
     let moved = 0;
@@ -310,15 +325,13 @@ class RingSpace implements Api.Space {
     this.#open.classes.isOffering = true;
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+  close(): Closing {
+    return (this.#closing ??= closing(this.#tab, this.#close()));
   }
 
   async #close(): Promise<void> {
     spaces.delete(this.ring);
     this.#life.abort();
-    for (const callback of [...this.#onClose]) callback();
     await Promise.all([
       this.#host.close(),
       ...[...this.#keepers.values()].map(keeper => keeper.stop()),
@@ -371,11 +384,6 @@ class RingSpace implements Api.Space {
     for (const keeper of this.#keepers.values()) void keeper.stop();
     this.#keepers.clear();
     this.#review();
-  }
-
-  #onStatusChange(): void {
-    if (this.ring.status === 'left') void this.close();
-    if (this.ring.status === 'isolated') this.#callers.onCutOff();
   }
 }
 

@@ -1,5 +1,6 @@
 import { hasLeft, isTransient } from '../../kit/errors.ts';
 import type { Environment, PeerId, Tabring } from '../../index.ts';
+import { withSignals, withTimeout, type WaitOptions } from '../../kit/waiting.ts';
 import type { Classes } from './classes.ts';
 import { hasCode, ObjectsError } from './errors.ts';
 import type { Answer, Request } from './messages.ts';
@@ -29,10 +30,8 @@ export interface Tab {
   };
   /** Sends a request, also to this tab. Never rejects: a failure is an answer. */
   send(peer: PeerId, request: Request, signal: AbortSignal): Promise<Answer>;
-  /** Reports an error that no call reports. */
-  onError(error: unknown): void;
-  /** Calls back when the space is closed. Returns an unsubscribe function. */
-  onClose(callback: () => void): () => void;
+  /** Reports a background error. */
+  reportError(error: unknown): void;
 }
 
 /** Whether the head names this space as the host. */
@@ -55,12 +54,27 @@ export function isPassing(error: unknown): boolean {
 /** For background work that is tried again: reports the error unless it is expected. */
 export function reportUnexpected(tab: Tab, error: unknown): void {
   const isExpected = isPassing(error) || hasLeft(error) || hasCode(error, 'no-majority');
-  if (!isExpected && !tab.signal.aborted) tab.onError(error);
+  if (!isExpected && !tab.signal.aborted) tab.reportError(error);
 }
 
 /** Throws `closed` if the space is. */
 export function checkOpen({ signal }: Tab): void {
   if (signal.aborted) throw closed();
+}
+
+/** Like `withTimeout`, but closing the space also ends the work, with `closed`. */
+export async function whileOpen<T>(
+  tab: Tab,
+  { signal, timeoutMs }: WaitOptions,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  try {
+    return await withSignals([signal, tab.signal], either =>
+      withTimeout(tab.environment, { signal: either, timeoutMs }, ObjectsError, work),
+    );
+  } catch (error) {
+    throw tab.signal.aborted && hasCode(error, 'aborted') ? closed() : error;
+  }
 }
 
 /** The error of a space that was closed. */

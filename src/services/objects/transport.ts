@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { TabringError, type PeerId, type Tabring, type Value } from '../../index.ts';
 import { sizeOf } from '../../kit/value-size.ts';
+import { onAbort } from '../../kit/waiting.ts';
 import { ObjectsError, toErrorData } from './errors.ts';
 import {
   answerSchema,
@@ -59,10 +60,9 @@ export class Transport {
 
   #sendHere(request: Request, signal: AbortSignal): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      const abort = (): void => resolve(refusal('lost', true));
-      signal.addEventListener('abort', abort);
+      const stop = onAbort(signal, () => resolve(refusal('lost', true)));
       this.#handler(request, this.#ring.id, this.#ring.environment.now() + REQUEST_TIMEOUT_MS)
-        .finally(() => signal.removeEventListener('abort', abort))
+        .finally(stop)
         .then(resolve, reject);
     });
   }

@@ -1,3 +1,4 @@
+import { guarded } from '../../kit/listeners.ts';
 import { sleep } from '../../kit/waiting.ts';
 import type { ObservedRowChange, Value } from '../../index.ts';
 import { hasCode } from './errors.ts';
@@ -67,7 +68,8 @@ export class Watch {
     this.#eventsAt = null;
     const { signal } = this.#observation;
     const rows = this.#tab.ring.partition(PLACES.object(this.#ref));
-    rows.observe({ prefix: KEYS.watched }, changes => this.#onChanges(changes), { signal });
+    const onChanges = guarded(this.#tab, this.#onChanges.bind(this));
+    rows.observe({ prefix: KEYS.watched }, onChanges, { signal });
   }
 
   stop(): void {
@@ -110,11 +112,7 @@ export class Watch {
       if (value === undefined) this.#rows.delete(sortKey);
       else this.#rows.set(sortKey, value);
     }
-    try {
-      this.#update();
-    } catch (error) {
-      this.#tab.onError(error);
-    }
+    this.#update();
   }
 
   #update(): void {
@@ -170,10 +168,6 @@ export class Watch {
   }
 
   #tell(subscriber: Subscriber, callback: () => void): void {
-    try {
-      if (this.subscribers.has(subscriber)) callback();
-    } catch (error) {
-      this.#tab.environment.reportError(error); // As for event listeners: the others are still called.
-    }
+    if (this.subscribers.has(subscriber)) guarded(this.#tab, callback)();
   }
 }

@@ -63,7 +63,7 @@ export function statusOf(manager: Manager, name = 'knob'): LoopStatus {
 /** Collects the decisions of the managers from now on. */
 export function decisionsOf(...managers: Manager[]): JournalEntry[] {
   const entries: JournalEntry[] = [];
-  for (const manager of managers) manager.onDecision(entry => entries.push(entry));
+  for (const manager of managers) manager.on('decision', entry => entries.push(entry));
   return entries;
 }
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { JOIN, until, withTabs, type Tabs } from '../../../bench/management/framework/tabs.ts';
 import type { Value } from '../../../src/index.ts';
 import type { Manager } from '../../../src/services/management/index.ts';
-import { Ledger } from '../../../src/services/management/ring/ledger.ts';
+import { LoopLedger } from '../../../src/services/management/ring/ledger.ts';
 import { HANDLERS } from '../../../src/services/management/ring/messages.ts';
 import { objects } from '../../../src/services/objects/index.ts';
 import { long } from '../../support/scale.ts';
@@ -84,7 +84,7 @@ describe('a ring loop', () => {
       for (const manager of managers) knob.add(manager, { scope: 'ring' });
       await until(simulation, () => statusOf(host).state === 'suspended');
       await simulation.sleep(1_000);
-      host.close();
+      await host.close();
       await until(simulation, () => others.some(({ isHost }) => isHost), 20_000);
       await simulation.sleep(20_000);
       expect(knob.settings).to.deep.equal([1, 2, 3, 0]);
@@ -136,7 +136,7 @@ describe('a ring loop', () => {
   it(
     'applies nothing once a later host has opened the ledger',
     onRing(2, async ({ simulation, host }) => {
-      await objects(host.ring).get(Ledger, 'manager').open(1_000, 'unused');
+      await objects(host.ring).get(LoopLedger, 'manager').open(1_000, 'unused');
       const knob = new Knob();
       knob.add(host, { scope: 'ring' });
       await until(simulation, () =>

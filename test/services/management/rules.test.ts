@@ -278,11 +278,18 @@ describe('a loop', () => {
     'says that its detector or actuator has failed, and goes on',
     inTab(async (manager, simulation) => {
       const knob = new Knob(() => Number.NaN);
+      const problems: string[] = [];
+      manager.ring.on('problem', ({ error }) => problems.push(error.message));
       knob.add(manager, { actuator: { set: () => Promise.reject(new Error('stuck')) } });
       await simulation.sleep(1_500);
       expect(statusOf(manager).reason).to.contain('the result of detect.value');
+      expect(problems).to.have.length(1);
+      const errors: unknown[] = [];
+      const onError = (error: unknown) => errors.push(String(error));
+      expect(manage(manager.ring, { builtIns: false, onError })).to.equal(manager);
       knob.value = () => 20;
       await simulation.sleep(7_000);
+      expect(errors).to.deep.equal(['Error: stuck', 'Error: stuck']);
       const kinds = statusOf(manager).journal.map(({ kind }) => kind);
       expect(kinds).to.deep.equal(['action', 'failure', 'action', 'failure']);
     }),
@@ -324,7 +331,7 @@ describe('a loop', () => {
         'has a manager already',
       );
       await simulation.sleep(1_500);
-      manager.close();
+      await manager.close();
       expect((await refusal(() => knob.add(manager))).code).to.equal('closed');
       await simulation.sleep(5_000);
       expect(knob.settings).to.deep.equal([]);

@@ -8,7 +8,7 @@ import {
   type Select,
 } from '../../collections/sql/index.ts';
 import type { Value } from '../../../index.ts';
-import { ManagementError } from '../errors.ts';
+import { checks, ManagementError } from '../errors.ts';
 import { NO_GROUPS, type Group, type Groups } from './groups.ts';
 import { finish, partialOf, TOP_MAX, type AggregateCall } from './partial.ts';
 import type { Attribute } from './query-result.ts';
@@ -40,9 +40,7 @@ const DIALECT = {
 
 /** Parses and checks a query. Throws `syntax`. */
 export function planQuery(sql: string): QueryPlan {
-  if (typeof sql !== 'string') {
-    throw new ManagementError('invalid-argument', `a query must be a string, got ${typeof sql}`);
-  }
+  checks.type('a query', sql, 'string');
   if (sql.length > SQL_LENGTH_MAX) {
     const problem = `a query may have at most ${SQL_LENGTH_MAX} characters, got ${sql.length}`;
     throw new ManagementError('syntax', problem, { position: SQL_LENGTH_MAX });

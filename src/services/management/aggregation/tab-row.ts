@@ -1,5 +1,6 @@
 import type { Metrics, Tabring } from '../../../index.ts';
-import { ManagementError } from '../errors.ts';
+import type { Reporter } from '../../../kit/listeners.ts';
+import { checks } from '../errors.ts';
 import type { Row } from './query-plan.ts';
 import type { Attribute, Attributes } from './query-result.ts';
 
@@ -12,9 +13,11 @@ export class TabRow {
   readonly #sources: (() => Attributes)[] = [];
   readonly #startMs: number;
   readonly #given: Attributes;
+  readonly #reporter: Reporter;
   #metrics: Metrics | undefined;
 
-  constructor(ring: Tabring, given: Attributes) {
+  constructor(ring: Tabring, given: Attributes, reporter: Reporter) {
+    this.#reporter = reporter;
     this.#ring = ring;
     this.#given = given;
     this.#startMs = ring.environment.now();
@@ -48,7 +51,7 @@ export class TabRow {
         }
       } catch (error) {
         // The tab still answers with its other columns.
-        this.#ring.environment.reportError(error);
+        this.#reporter.reportError(error);
       }
     }
     return row;
@@ -83,5 +86,5 @@ function checked(name: string, value: unknown): Attribute {
   if (typeof value === 'number') return Number.isFinite(value) ? value : null;
   if (typeof value === 'string' && value.length <= TEXT_LENGTH_MAX) return value;
   const expected = `null, a boolean, a number or a string of at most ${TEXT_LENGTH_MAX} characters`;
-  throw new ManagementError('invalid-argument', `the attribute ${name} must be ${expected}`);
+  throw checks.refusal(`the attribute ${name}`, expected, value);
 }

@@ -1,6 +1,5 @@
 import type { Role } from '../../../index.ts';
 import type { Space, WaitOptions } from '../../objects/index.ts';
-import { ManagementError } from '../errors.ts';
 import type { Kit } from '../kit.ts';
 import { startBalance, type BalanceSettings } from './balance/balance.ts';
 import { startCaching, type Cache, type CachingSettings } from './caching/caching.ts';
@@ -54,19 +53,18 @@ export interface BuiltInPolicy {
   readonly upkeep?: Partial<UpkeepSettings>;
 }
 
-/** Adds the nine built-in loops. Throws `invalid-argument` before it has added any. */
+/** Adds the nine built-in loops. */
 export function startBuiltIns(
   kit: Kit,
   options: BuiltInOptions & { readonly space: Space; readonly version?: string | undefined },
 ): BuiltInApi {
-  checkOptions(options);
   const { space, restart, promoteTo, version } = options;
   const interruptions = new Interruptions(kit);
   const withdrawal = new Withdrawal(space);
   const witness = new Witness();
   const probe = new TabProbe(kit, space);
   const examiner = new Examiner(space, probe);
-  const deployments = new Deployments(space, examiner);
+  const deployments = new Deployments(space, examiner, kit.signal);
   kit.attributes(() => ({ unsettled: isServing(kit.ring) && !interruptions.isBusy ? 0 : 1 }));
   startRepair(kit, { space, examiner, deployments });
   startProtection(kit, witness);
@@ -78,19 +76,4 @@ export function startBuiltIns(
   startRejuvenation(kit, { restart, version, interruptions, withdrawal });
   startUpkeep(kit);
   return { cache, deploy: (description, waiting) => deployments.deploy(description, waiting) };
-}
-
-function checkOptions({ restart, promoteTo }: BuiltInOptions): void {
-  if (restart !== undefined && typeof restart !== 'function') {
-    throw new ManagementError(
-      'invalid-argument',
-      `restart must be a function, got ${typeof restart}`,
-    );
-  }
-  if (promoteTo !== undefined && promoteTo !== 'auto' && promoteTo !== 'member') {
-    throw new ManagementError(
-      'invalid-argument',
-      `promoteTo must be 'auto' or 'member', got ${String(promoteTo)}`,
-    );
-  }
 }

@@ -1,3 +1,4 @@
+import { sleep } from '../../../kit/waiting.ts';
 import type { Kit } from '../kit.ts';
 
 /** Time for the reply to a command to leave this tab. */
@@ -20,10 +21,11 @@ export class Interruptions {
   start(loop: string, work: () => unknown): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    this.#kit.ring.environment.after(REPLY_MS, () => void this.#run(loop, work));
+    void this.#run(loop, work);
   }
 
   async #run(loop: string, work: () => unknown): Promise<void> {
+    await sleep(this.#kit.ring.environment, REPLY_MS, this.#kit.signal);
     try {
       if (!this.#kit.signal.aborted) await work();
     } catch (error) {

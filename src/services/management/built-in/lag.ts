@@ -1,3 +1,4 @@
+import { sleep } from '../../../kit/waiting.ts';
 import type { Kit } from '../kit.ts';
 
 const PROBE_COUNT = 4;
@@ -12,8 +13,6 @@ export async function measureLag(kit: Kit): Promise<number> {
   if (lagMs <= CALM_MS) return lagMs;
   const { environment } = kit.ring;
   const startMs = environment.now();
-  for (let i = 0; i < PROBE_COUNT; i++) {
-    await new Promise<void>(resolve => environment.after(PROBE_MS, resolve));
-  }
+  for (let i = 0; i < PROBE_COUNT; i++) await sleep(environment, PROBE_MS, kit.signal);
   return Math.max(0, (environment.now() - startMs) / PROBE_COUNT - PROBE_MS);
 }

@@ -1,9 +1,11 @@
 import * as v from 'valibot';
 import type { PeerId, Value } from '../../../index.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import type { Kit } from '../kit.ts';
 import type { DetectContext, Order, Sample, Situation } from '../loop/definition.ts';
+import { quantitySchema } from '../schemas.ts';
 import type { Interruptions } from './interruptions.ts';
-import { isServing, numberField, numberIn, quantity, shortId, validReports } from './shared.ts';
+import { isServing, numberField, numberIn, shortId, validReports } from './shared.ts';
 import type { Withdrawal } from './withdrawal.ts';
 
 export interface RejuvenationSettings {
@@ -27,14 +29,14 @@ const SETTINGS = v.object({
 const QUERY = `SELECT version, count(*) AS tabs, sum(isWorn) AS worn, sum(mayRestart) AS able,
   sum(unsettled) AS unsettled FROM tabs GROUP BY version`;
 
-const REPORT = v.object({ reason: v.string(), isOutdated: v.boolean(), ageMs: quantity });
+const REPORT = v.object({ reason: v.string(), isOutdated: v.boolean(), ageMs: quantitySchema });
 
 /** `tried`: the tabs that were restarted for `version`. A cache may give them the old page again. */
 const MEMORY = v.object({
   version: v.string(),
   tried: v.array(v.string()),
-  tabCount: quantity,
-  atMs: quantity,
+  tabCount: quantitySchema,
+  atMs: quantitySchema,
 });
 const NO_MEMORY = { version: '', tried: [], tabCount: 0, atMs: 0 };
 const TRIED_COUNT_MAX = 256;
@@ -136,7 +138,7 @@ class Tab {
   #hasStoreFailed = false;
 
   constructor(kit: Kit, parts: Parts, settings: () => RejuvenationSettings) {
-    const { ring, signal } = kit;
+    const { ring } = kit;
     this.#kit = kit;
     this.#parts = parts;
     this.#settings = settings;
@@ -145,7 +147,7 @@ class Tab {
       'problem',
       ({ error }) => (this.#hasStoreFailed ||= error.code === 'store-failed'),
     );
-    signal.addEventListener('abort', stop);
+    kit.onClose(stop);
   }
 
   get #ageMs(): number {
@@ -199,19 +201,22 @@ class Tab {
       if (mustDrain) ring.setRole('guest');
       await withdrawal.begin('rejuvenation');
       const endMs = environment.now() + (mustDrain ? DRAIN_MS_MAX : 0);
-      while (
-        environment.now() < endMs &&
-        (!isServing(ring) || ring.snapshot().replicas.activeCells > 0)
-      ) {
-        await new Promise<void>(resolve => environment.after(DRAIN_POLL_MS, resolve));
+      const isDrained = (): boolean =>
+        isServing(ring) && ring.snapshot().replicas.activeCells === 0;
+      while (!signal.aborted && environment.now() < endMs && !isDrained()) {
+        await sleep(environment, DRAIN_POLL_MS, signal);
       }
       // The user may have returned to the tab in the meantime.
-      if (this.mayRestart()) await restart?.();
+      if (!signal.aborted && this.mayRestart()) await restart?.();
     } finally {
-      environment.after(RESTART_MS_MAX, () => {
-        if (mustDrain && ring.role === 'guest' && ring.status !== 'left') ring.setRole(role);
-        if (!signal.aborted) withdrawal.end('rejuvenation');
-      });
+      const resume = (): void => {
+        if (ring.status === 'left') return;
+        if (mustDrain && ring.role === 'guest') ring.setRole(role);
+        withdrawal.end('rejuvenation');
+      };
+      sleep(environment, RESTART_MS_MAX, signal)
+        .then(resume)
+        .catch(error => this.#kit.fail('rejuvenation', error));
     }
   }
 

@@ -2,16 +2,14 @@ import * as v from 'valibot';
 import { SPACE, type PeerId, type Tabring, type Value } from '../../../index.ts';
 import type { Kit } from '../kit.ts';
 import type { Reports } from '../loop/definition.ts';
+import { quantitySchema } from '../schemas.ts';
 
 /** A policy field for a number in a range, with its default. */
 export function numberField(fallback: number, min: number, max = Number.MAX_SAFE_INTEGER) {
   return v.optional(v.pipe(v.number(), v.minValue(min), v.maxValue(max)), fallback);
 }
 
-/** A finite number that is not negative. */
-export const quantity = v.pipe(v.number(), v.finite(), v.minValue(0));
-
-export const position = v.pipe(quantity, v.integer(), v.maxValue(SPACE - 1));
+export const position = v.pipe(quantitySchema, v.integer(), v.maxValue(SPACE - 1));
 
 /** A number of a query's row; 0 for anything else, such as the null of an aggregate without rows. */
 export function numberIn(
@@ -34,13 +32,13 @@ export function validReports<Report extends object>(
 }
 
 /** Calls `work` periodically, until the manager is closed. */
-export function repeat({ ring, signal }: Kit, everyMs: number, work: () => void): void {
+export function repeat({ ring, onClose }: Kit, everyMs: number, work: () => void): void {
   const run = (): void => {
     cancel = ring.environment.after(everyMs, run);
     work();
   };
   let cancel = ring.environment.after(everyMs, run);
-  signal.addEventListener('abort', () => cancel());
+  onClose(() => cancel());
 }
 
 /** Calls `undo` when the policy stops a loop from acting, and when the manager is closed. */
@@ -51,7 +49,7 @@ export function whenStopped(kit: Kit, loop: string, undo: () => void): void {
   kit.onPolicy(() => {
     if (kit.modeOf(loop) !== 'on') undoUnlessLeft();
   });
-  kit.signal.addEventListener('abort', undoUnlessLeft);
+  kit.onClose(undoUnlessLeft);
 }
 
 export function isOnRing({ status }: Tabring): boolean {

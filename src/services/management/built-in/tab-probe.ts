@@ -2,8 +2,8 @@ import * as v from 'valibot';
 import { TabringError, type PeerId, type Value } from '../../../index.ts';
 import type { Space } from '../../objects/index.ts';
 import type { Kit } from '../kit.ts';
+import { quantitySchema } from '../schemas.ts';
 import { measureLag } from './lag.ts';
-import { quantity } from './shared.ts';
 
 const HANDLER = 'tabring/management/tab/1';
 const PING_MS_MAX = 2_000;
@@ -17,9 +17,9 @@ const FACTS = v.object({
   browser: v.string(),
   offer: v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])),
   isOffering: v.boolean(),
-  lagMs: quantity,
+  lagMs: quantitySchema,
   /** To the peers of the question, in their order; null for one that did not answer. */
-  roundTripsMs: v.array(v.nullable(quantity)),
+  roundTripsMs: v.array(v.nullable(quantitySchema)),
 });
 
 export type TabFacts = v.InferOutput<typeof FACTS>;
@@ -36,7 +36,7 @@ export class TabProbe {
       const peers = v.parse(QUESTION, question) as PeerId[] | null;
       return peers && this.#facts(peers);
     });
-    kit.signal.addEventListener('abort', remove);
+    kit.onClose(remove);
   }
 
   /** Null if the tab does not answer, or has no manager. */

@@ -24,7 +24,7 @@ type Pace = Pick<Tuning, (typeof FIELDS)[number]>;
 
 /** Slows this tab's heartbeats while it is at rest, and restores them at the first call or change. */
 export function startUpkeep(kit: Kit): void {
-  const { ring, signal } = kit;
+  const { ring } = kit;
   const settings = kit.section<UpkeepSettings>('upkeep', SETTINGS);
   const rest = new Rest(ring);
   kit.commandLoop<undefined, Pace>({
@@ -48,7 +48,7 @@ export function startUpkeep(kit: Kit): void {
     },
   });
   // Hysteresis is for slowing down only: a tab that is needed must not wait for three samples.
-  ring.addEventListener('ringchange', () => rest.checkNeighbours(), { signal });
+  kit.onClose(ring.on('ringchange', () => rest.checkNeighbours()));
   whenStopped(kit, 'upkeep', () => rest.end());
 }
 

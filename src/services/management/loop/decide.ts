@@ -2,8 +2,8 @@ import * as v from 'valibot';
 import { peerSchema } from '../../../kit/claims/index.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
 import type { Value } from '../../../index.ts';
-import { ManagementError } from '../errors.ts';
-import { checkArgument, durationSchema, finiteSchema } from '../schemas.ts';
+import { invalid } from '../errors.ts';
+import { checkArgument, quantitySchema, finiteSchema } from '../schemas.ts';
 import type { ActionContext, CommandLoop, SettingLoop, Situation } from './definition.ts';
 import type { Definition, Loop } from './loop.ts';
 import { formatNumber, type Effect } from './record.ts';
@@ -33,7 +33,7 @@ const orderSchema = v.object({
   ...reasoned,
   command: valueUpTo(16),
   tab: v.optional(peerSchema),
-  cost: v.optional(v.object({ before: finiteSchema, after: finiteSchema, move: durationSchema })),
+  cost: v.optional(v.object({ before: finiteSchema, after: finiteSchema, move: quantitySchema })),
 });
 
 /** Runs the analysis. Returns a decision, or the reason why there is none. */
@@ -76,10 +76,10 @@ function decideOrder(
   checkArgument('the result of analyse', orderSchema, order);
   const { command, tab = null, cost, why, memory } = order;
   if (definition.actuator.isPlacement && !cost) {
-    throw new ManagementError('invalid-argument', 'an order that places something needs a cost');
+    throw invalid('an order that places something needs a cost');
   }
   if (definition.scope === 'tab' && tab !== null) {
-    throw new ManagementError('invalid-argument', `only a ring loop can send an order to a tab`);
+    throw invalid(`only a ring loop can send an order to a tab`);
   }
   if (cost && !isWorthwhile(cost)) return 'the best move gains no more than it costs';
   const direction = situation.side === 'above' ? 1 : -1;

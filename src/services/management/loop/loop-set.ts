@@ -1,4 +1,4 @@
-import { ManagementError } from '../errors.ts';
+import { invalid, ManagementError } from '../errors.ts';
 import type { Sections } from '../policy/sections.ts';
 import type { GoalActuatorOptions, SettingActuator } from './definition.ts';
 import { Loop, middleOf, type Definition } from './loop.ts';
@@ -35,7 +35,7 @@ export class LoopSet {
   get(name: string): Loop {
     const loop = this.find(name);
     if (loop) return loop;
-    throw new ManagementError('invalid-argument', `there is no loop called ${name}`);
+    throw invalid(`there is no loop called ${name}`);
   }
 
   add(definition: Definition): Loop {
@@ -89,10 +89,10 @@ function checkNesting({ of: outer }: Definition, { of: inner }: Definition): voi
   const everyMsMin = OUTER_SLOWNESS_MIN * inner.everyMs;
   if (outer.everyMs < everyMsMin) {
     const problem = `a loop that sets the goal of ${inner.name} needs everyMs of at least ${everyMsMin}, got ${outer.everyMs}`;
-    throw new ManagementError('invalid-argument', problem);
+    throw invalid(problem);
   }
   if (outer.scope === 'tab' && inner.scope === 'ring') {
     const problem = `only a ring loop can set the goal of the ring loop ${inner.name}`;
-    throw new ManagementError('invalid-argument', problem);
+    throw invalid(problem);
   }
 }

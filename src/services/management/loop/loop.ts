@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { planQuery } from '../aggregation/query-plan.ts';
-import { ManagementError } from '../errors.ts';
+import { invalid } from '../errors.ts';
 import type { Sections } from '../policy/sections.ts';
 import {
   checkArgument,
@@ -75,7 +75,7 @@ function checkDefinition({ kind, of }: Definition): void {
   if (kind === 'setting') checkArgument('loop.actuator', limitsSchema, of.actuator);
   if (typeof of.goal !== 'function') checkArgument('loop.goal', goalSchema, of.goal);
   if (of.scope === 'tab' && (of.query !== undefined || of.report)) {
-    throw new ManagementError('invalid-argument', `query and report need the scope 'ring'`);
+    throw invalid(`query and report need the scope 'ring'`);
   }
   if (of.query !== undefined) planQuery(of.query);
 }

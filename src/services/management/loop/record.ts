@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { peerSchema } from '../../../kit/claims/index.ts';
-import { decodedSchema, durationSchema, finiteSchema, nameSchema } from '../schemas.ts';
+import { decodedSchema, quantitySchema, finiteSchema, nameSchema } from '../schemas.ts';
 import { ENTRY_KINDS } from './status.ts';
 import { NEW_WATCHDOG, watchdogSchema } from './watchdog.ts';
 
@@ -31,7 +31,7 @@ export const entrySchema = v.object({
 export const recordSchema = v.object({
   memory: decodedSchema,
   watchdog: watchdogSchema,
-  period: durationSchema,
+  period: quantitySchema,
   /** The action that is committed, but perhaps not applied. */
   pending: v.nullable(actionSchema),
   pause: v.nullable(
@@ -39,7 +39,7 @@ export const recordSchema = v.object({
       state: v.picklist(['settling', 'suspended']),
       reason: v.string(),
       sinceMs: finiteSchema,
-      forMs: durationSchema,
+      forMs: quantitySchema,
     }),
   ),
 });

@@ -1,8 +1,9 @@
 import * as v from 'valibot';
 import { randomName } from '../../../kit/claims/index.ts';
-import { sleep } from '../../../kit/waiting.ts';
-import type { Environment, PeerId } from '../../../index.ts';
-import { messageOf } from '../errors.ts';
+import type { Reporter } from '../../../kit/listeners.ts';
+import { sleep, withTimeout } from '../../../kit/waiting.ts';
+import { TabringError, type Environment, type PeerId } from '../../../index.ts';
+import { ManagementError, messageOf } from '../errors.ts';
 import { checkArgument, finiteSchema } from '../schemas.ts';
 import { decide, type Decision } from './decide.ts';
 import type { Sample } from './definition.ts';
@@ -10,7 +11,7 @@ import type { DomainGate } from './domain-gate.ts';
 import type { Loop } from './loop.ts';
 import { clip, formatNumber, NEW_RECORD, type Effect, type LoopRecord } from './record.ts';
 import { clamp, distanceOf, Hysteresis } from './rules.ts';
-import { inTime, type Site } from './site.ts';
+import { WORK_MS_MAX, type Site } from './site.ts';
 import type { JournalEntry, LoopState } from './status.ts';
 import {
   judged,
@@ -29,14 +30,18 @@ const ADVICE_GAP_MS = 60_000;
 const sampleSchema = v.object({ value: finiteSchema });
 
 /** What all loops of a manager share. */
-export interface Runtime {
+export interface Runtime extends Reporter {
   readonly environment: Environment;
+  /** Fires when the manager is closed. */
+  readonly signal: AbortSignal;
   readonly gate: DomainGate;
   readonly hasWatchdog: boolean;
   /** Resolves when the policy has been read. */
   readonly ready: Promise<void>;
   onStatus(): void;
   onDecision(entry: JournalEntry): void;
+  /** Called with an error that a loop's state or journal shows. */
+  onFailure(error: unknown): void;
 }
 
 /**
@@ -78,7 +83,10 @@ export class Runner {
       } catch (error) {
         this.#hysteresis.reset();
         this.#isUrgent = false;
-        this.#rest('held', `it failed: ${messageOf(error)}`);
+        const reason = clip(`it failed: ${messageOf(error)}`);
+        // A lasting failure is reported once.
+        if (reason !== this.#loop.reason && !this.#signal.aborted) this.#runtime.onFailure(error);
+        this.#rest('held', reason);
       }
       await sleep(this.#runtime.environment, this.#loop.definition.of.everyMs, this.#signal);
     }
@@ -123,7 +131,7 @@ export class Runner {
     this.#signal.throwIfAborted();
     const { result, collect } = senses;
     const context = { signal: this.#signal, memory: this.#record.memory, result, collect };
-    const detected = await inTime(environment, this.#loop.definition.of.detect(context));
+    const detected = await inTime(this.#runtime, this.#loop.definition.of.detect(context));
     this.#signal.throwIfAborted();
     if (detected === null) {
       this.#isUrgent = false;
@@ -149,7 +157,7 @@ export class Runner {
     const harm = this.#isWatched && verdictOnHarm(watchdog);
     if (harm) return this.#suspend(harm);
     const situation = { value, side, goal, detail: sample.detail, memory };
-    const decision = await inTime(this.#runtime.environment, decide(this.#loop, situation));
+    const decision = await inTime(this.#runtime, decide(this.#loop, situation));
     this.#isStuck = typeof decision === 'string' || this.#loop.mode !== 'on';
     if (typeof decision === 'string') return this.#rest('held', decision);
     if (this.#loop.mode !== 'on') return this.#advise(decision);
@@ -232,8 +240,8 @@ export class Runner {
       return this.#commit({ pending: null }, null);
     }
     const obstacle = await this.#site.claim();
-    if (obstacle !== null) throw new Error(`an action is unfinished, and ${obstacle}`);
-    await this.#apply();
+    if (obstacle === null) return this.#apply();
+    throw new TabringError('busy', `an action is unfinished, and ${obstacle}`);
   }
 
   async #apply(): Promise<void> {
@@ -242,9 +250,12 @@ export class Runner {
     if (!pending || !pause) return;
     this.#signal.throwIfAborted();
     this.#show('acting', '');
-    const failure = await inTime(environment, this.#site.apply(pending)).then(
+    const failure = await inTime(this.#runtime, this.#site.apply(pending)).then(
       () => null,
-      (error: unknown) => this.#entry('failure', `the action failed: ${messageOf(error)}`, null),
+      (error: unknown) => {
+        if (!this.#signal.aborted) this.#runtime.onFailure(error);
+        return this.#entry('failure', `the action failed: ${messageOf(error)}`, null);
+      },
     );
     this.#hysteresis.reset();
     this.#isUrgent = pause.state === 'settling';
@@ -289,4 +300,11 @@ export class Runner {
     this.#loop.reason = clip(reason);
     this.#runtime.onStatus();
   }
+}
+
+/** Rejects if the work takes too long, so that a detector or an actuator that hangs does not end its loop. */
+async function inTime<T>({ environment, signal }: Runtime, work: T | Promise<T>): Promise<T> {
+  if (!(work instanceof Promise)) return work;
+  work.catch(() => {}); // If the manager is closed already, nothing below waits for the work.
+  return withTimeout(environment, { signal, timeoutMs: WORK_MS_MAX }, ManagementError, () => work);
 }

@@ -1,6 +1,5 @@
-import type { Environment } from '../../../index.ts';
 import type { QueryResult } from '../aggregation/query-result.ts';
-import { ManagementError } from '../errors.ts';
+import { invalid } from '../errors.ts';
 import { actuate } from './decide.ts';
 import type { DetectContext } from './definition.ts';
 import type { DomainGate } from './domain-gate.ts';
@@ -54,14 +53,12 @@ export function waitingFor(blocker: string): string {
 
 /** The site of a tab loop. It needs no ring, and keeps nothing beyond the life of the page. */
 export function tabSite(loop: Loop, gate: DomainGate): Site {
-  const refusal = (): Error =>
-    new ManagementError('invalid-argument', `collect needs the scope 'ring'`);
   return {
     load: async () => NEW_RECORD,
     commit: async () => {},
     sense: async () => ({
       result: NO_RESULT,
-      collect: () => Promise.reject(refusal()),
+      collect: () => Promise.reject(invalid(`collect needs the scope 'ring'`)),
       flaw: null,
     }),
     claim: async () => {
@@ -71,14 +68,4 @@ export function tabSite(loop: Loop, gate: DomainGate): Site {
     settle: async settleMs => gate.settle(loop.claimant, settleMs),
     apply: ({ id, effect }) => actuate(loop.definition, effect, { id, epoch: 0 }),
   };
-}
-
-/** Rejects if the work takes too long, so that a detector or an actuator that hangs does not end its loop. */
-export async function inTime<T>(environment: Environment, work: T | Promise<T>): Promise<T> {
-  if (!(work instanceof Promise)) return work;
-  let cancel: (() => void) | undefined;
-  const late = new Promise<never>((_, reject) => {
-    cancel = environment.after(WORK_MS_MAX, () => reject(new Error('it took over a minute')));
-  });
-  return Promise.race([work, late]).finally(cancel);
 }

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { durationSchema, finiteSchema } from '../schemas.ts';
+import { quantitySchema, finiteSchema } from '../schemas.ts';
 
 const STRIKES = 3;
 const REVERSAL_PERIODS = 20;
@@ -11,7 +11,7 @@ const FORGIVING_PERIODS = 200;
 
 const stepSchema = v.object({
   /** The number of the sample that led to the step. Periods of settling have no samples. */
-  period: durationSchema,
+  period: quantitySchema,
   direction: finiteSchema,
   /** How far the value was from the goal, and the setting, before the step. */
   distance: finiteSchema,
@@ -24,9 +24,9 @@ export const watchdogSchema = v.object({
   steps: v.array(stepSchema),
   isLastJudged: v.boolean(),
   /** The number of the latest steps that each left the value further from the goal. */
-  worseCount: durationSchema,
-  suspensions: durationSchema,
-  suspendedAtPeriod: durationSchema,
+  worseCount: quantitySchema,
+  suspensions: quantitySchema,
+  suspendedAtPeriod: quantitySchema,
 });
 export type Watchdog = v.InferOutput<typeof watchdogSchema>;
 

@@ -1,11 +1,10 @@
 import * as v from 'valibot';
 import { peerSchema } from '../../../kit/claims/index.ts';
-import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { Listeners, type Reporter } from '../../../kit/listeners.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
 import type { CallOptions, PeerId, Tabring, Value } from '../../../index.ts';
-import { ManagementError } from '../errors.ts';
-import { Listeners } from '../listeners.ts';
-import { durationSchema, finiteSchema } from '../schemas.ts';
+import { checks, isExpected, ManagementError } from '../errors.ts';
+import { quantitySchema, finiteSchema } from '../schemas.ts';
 import { applyPatch, copyPatch, isFields, type Fields } from './patch.ts';
 import type { Sections } from './sections.ts';
 
@@ -41,7 +40,7 @@ export interface PolicyOf<Patch> {
 }
 
 const versionSchema = v.object({
-  version: v.pipe(durationSchema, v.safeInteger()),
+  version: v.pipe(quantitySchema, v.safeInteger()),
   atMs: finiteSchema,
   by: peerSchema,
   value: v.custom<Fields>(isFields),
@@ -59,22 +58,20 @@ export class StoredPolicy implements PolicyOf<unknown> {
   readonly ready: Promise<void>;
   readonly #ring: Tabring;
   readonly #sections: Sections;
-  readonly #listeners: Listeners<PolicyVersion>;
+  readonly #listeners: Listeners<[PolicyVersion]>;
   #current: PolicyVersion | undefined;
   #lineage = '';
 
-  constructor(ring: Tabring, sections: Sections, signal: AbortSignal) {
+  constructor(ring: Tabring, sections: Sections, reporter: Reporter, signal: AbortSignal) {
     this.#ring = ring;
     this.#sections = sections;
-    this.#listeners = new Listeners(ring.environment);
+    this.#listeners = new Listeners(reporter);
     ring.observe(POLICY_KEY, stored => this.#adopt(stored), { localFirst: true, signal });
     this.ready = ring.get(POLICY_KEY, { signal }).then(
       stored => this.#adopt(stored),
       (error: unknown) => {
         // The observer delivers the policy when the ring can serve it.
-        if (!isTransient(error) && !hasLeft(error) && !signal.aborted) {
-          ring.environment.reportError(error);
-        }
+        if (!isExpected(error)) reporter.reportError(error);
       },
     );
   }
@@ -102,7 +99,7 @@ export class StoredPolicy implements PolicyOf<unknown> {
   }
 
   observe(listener: (policy: PolicyVersion) => void): () => void {
-    return this.#listeners.add(listener);
+    return this.#listeners.add(checks.type('listener', listener, 'function'));
   }
 
   async #write(

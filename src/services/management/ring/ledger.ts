@@ -17,7 +17,7 @@ type State = {
 };
 
 /** The standing object whose host runs the ring loops. Its callers validate what they read. */
-export class Ledger extends RingObject<State> {
+export class LoopLedger extends RingObject<State> {
   static readonly type = 'tabring.management';
   static readonly reads = ['record', 'journal'];
   static readonly create = (): State => ({ birth: null, epoch: 0, records: [], journal: [] });
@@ -49,8 +49,10 @@ export class Ledger extends RingObject<State> {
 }
 
 /** The class for one manager. */
-export function standingLedger(onActivate: (activation: Activation) => void): ObjectClass<Ledger> {
-  return class extends Ledger {
+export function standingLedger(
+  onActivate: (activation: Activation) => void,
+): ObjectClass<LoopLedger> {
+  return class extends LoopLedger {
     activate(activation: Activation): void {
       onActivate(activation);
     }

@@ -7,7 +7,7 @@ import { RANKS } from '../loop/definition.ts';
 import { actionSchema, entrySchema } from '../loop/record.ts';
 import { COVERAGE_MIN } from '../loop/rules.ts';
 import { LOOP_STATES } from '../loop/status.ts';
-import { decodedSchema, durationSchema, finiteSchema, nameSchema } from '../schemas.ts';
+import { decodedSchema, quantitySchema, finiteSchema, nameSchema } from '../schemas.ts';
 
 /** The names of the handlers. The host asks all tabs with the first three. */
 export const HANDLERS = {
@@ -29,7 +29,7 @@ const resultSchema = v.object({
   rows: v.array(v.array(decodedSchema)),
   answered: countSchema,
   unanswered: countSchema,
-  ageMs: durationSchema,
+  ageMs: quantitySchema,
   isTruncated: v.boolean(),
 });
 export type PackedResult = v.InferOutput<typeof resultSchema>;
@@ -70,8 +70,8 @@ export const claimSchema = v.object({
   term: termSchema,
   step: v.picklist(['request', 'release', 'settle']),
   claimant: v.object({ name: nameSchema, domain: nameSchema, rank: v.picklist(RANKS) }),
-  holdMs: durationSchema,
-  waitMs: durationSchema,
+  holdMs: quantitySchema,
+  waitMs: quantitySchema,
 });
 export type ClaimMessage = v.InferOutput<typeof claimSchema>;
 

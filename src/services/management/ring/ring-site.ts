@@ -15,7 +15,7 @@ import {
   type Site,
 } from '../loop/site.ts';
 import type { JournalEntry } from '../loop/status.ts';
-import type { Ledger } from './ledger.ts';
+import type { LoopLedger } from './ledger.ts';
 import type { Member } from './member.ts';
 import {
   ASK_TIMEOUT_MS,
@@ -32,7 +32,7 @@ import { BUSY_PERIOD_MS, type Rounds } from './rounds.ts';
 /** What the ring loops of one activation share. */
 export interface Tenure {
   readonly ring: Tabring;
-  readonly ledger: Remote<Ledger>;
+  readonly ledger: Remote<LoopLedger>;
   readonly term: Term;
   readonly rounds: Rounds;
   readonly member: Member;

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { sleep } from '../../../kit/waiting.ts';
+import type { Reporter } from '../../../kit/listeners.ts';
+import { onAbort, sleep } from '../../../kit/waiting.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
 import { TabringError, type Tabring } from '../../../index.ts';
 import { BYTES_MAX, countsThatFit, NO_GROUPS } from '../aggregation/groups.ts';
@@ -57,19 +58,17 @@ export class Rounds {
     this.#loops = loops;
     this.#term = term;
     this.#signal = signal;
-    signal.addEventListener('abort', () => this.#nap.abort());
+    onAbort(signal, () => this.#nap.abort());
   }
 
-  async run(): Promise<void> {
+  async run(reporter: Reporter): Promise<void> {
     const { environment } = this.#ring;
     while (!this.#signal.aborted) {
       const askedMs = environment.now();
       this.#isPrompt = false;
       await this.#round(askedMs).catch((error: unknown) => {
         // The ring is changing, or an answer is not valid. The next round is the retry.
-        if (!(error instanceof TabringError || v.isValiError(error))) {
-          environment.reportError(error);
-        }
+        if (!(error instanceof TabringError || v.isValiError(error))) reporter.reportError(error);
       });
       for (const { wake } of this.#waiting) wake();
       while (!this.#signal.aborted && environment.now() < askedMs + this.#periodMs) {

@@ -1,20 +1,16 @@
 import * as v from 'valibot';
 import { randomName } from '../../../kit/claims/index.ts';
-import { backoffMs, sleep } from '../../../kit/waiting.ts';
-import { TabringError, type PeerId, type Tabring, type Value } from '../../../index.ts';
-import {
-  ObjectsError,
-  type Activation,
-  type ObjectClass,
-  type Remote,
-  type Space,
-} from '../../objects/index.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { backoffMs, sleep, withSignals } from '../../../kit/waiting.ts';
+import type { PeerId, Tabring, Value } from '../../../index.ts';
+import type { ObjectClass, Remote, Space, WaitOptions } from '../../objects/index.ts';
+import { isExpected } from '../errors.ts';
 import type { LoopSet } from '../loop/loop-set.ts';
 import type { Loop } from '../loop/loop.ts';
 import { entrySchema } from '../loop/record.ts';
 import { Runner, type Runtime } from '../loop/runner.ts';
 import type { JournalEntry } from '../loop/status.ts';
-import { standingLedger, type Ledger } from './ledger.ts';
+import { standingLedger, type LoopLedger } from './ledger.ts';
 import type { Member } from './member.ts';
 import { HANDLERS, leaseSchema } from './messages.ts';
 import { RingSite, type Tenure } from './ring-site.ts';
@@ -26,26 +22,29 @@ export interface SeatParts {
   readonly loops: LoopSet;
   readonly runtime: Runtime;
   readonly member: Member;
-  readonly signal: AbortSignal;
 }
 
 /** Offers this tab as the host of the ledger, and runs the rounds and the ring loops while it is. */
 export class Seat {
   readonly #parts: SeatParts;
-  readonly #Class: ObjectClass<Ledger>;
-  readonly #ledger: Remote<Ledger>;
+  readonly #Class: ObjectClass<LoopLedger>;
+  readonly #ledger: Remote<LoopLedger>;
   #tenure: Tenure | null = null;
 
   constructor(parts: SeatParts) {
     this.#parts = parts;
-    this.#Class = standingLedger(activation => void this.#serve(activation));
+    this.#Class = standingLedger(
+      ({ signal, epoch }) =>
+        void withSignals([signal, parts.runtime.signal], either => this.#serve(epoch, either)),
+    );
     parts.space.register(this.#Class, { host: true });
     this.#ledger = parts.space.get(this.#Class, 'manager');
   }
 
   /** Returns a function that stops serving leases. */
   start(): () => void {
-    const { ring, space, signal } = this.#parts;
+    const { ring, space } = this.#parts;
+    const { signal } = this.#parts.runtime;
     void this.#persist(signal, () => space.create(this.#ledger, { signal }));
     return ring.handle(HANDLERS.lease, (message: Value) => {
       const sql = v.parse(leaseSchema, message);
@@ -67,16 +66,18 @@ export class Seat {
   run(loop: Loop): void {
     const tenure = this.#tenure;
     if (!tenure) return;
-    const signal = AbortSignal.any([tenure.signal, loop.signal]);
-    void new Runner(loop, new RingSite(loop, tenure), this.#parts.runtime, signal).run();
+    void withSignals([tenure.signal, loop.signal], signal =>
+      new Runner(loop, new RingSite(loop, tenure), this.#parts.runtime, signal).run(),
+    );
   }
 
   async findHost(): Promise<PeerId | null> {
     return (await this.#parts.space.inspect(this.#ledger)).host;
   }
 
-  async journal(): Promise<JournalEntry[]> {
-    return (await this.#ledger.journal()).filter(entry => v.is(entrySchema, entry));
+  async journal(options: WaitOptions): Promise<JournalEntry[]> {
+    const entries = await this.#parts.space.with(this.#ledger, options).journal();
+    return entries.filter(entry => v.is(entrySchema, entry));
   }
 
   /** Stops offering this tab, and hands the ledger to another one. */
@@ -87,7 +88,7 @@ export class Seat {
       space.register(this.#Class, { host: false });
     } catch (error) {
       // A space that was closed first hosts nothing.
-      if (!(error instanceof ObjectsError && error.code === 'closed')) throw error;
+      if (codeOf(error) !== 'closed') throw error;
     }
   }
 
@@ -95,13 +96,9 @@ export class Seat {
     return this.#tenure?.signal.aborted ? undefined : this.#tenure?.rounds;
   }
 
-  async #serve(activation: Activation): Promise<void> {
+  async #serve(epoch: number, signal: AbortSignal): Promise<void> {
     const { ring, loops, runtime, member } = this.#parts;
-    const { epoch } = activation;
-    const [ledger, signal] = [
-      this.#ledger,
-      AbortSignal.any([activation.signal, this.#parts.signal]),
-    ];
+    const ledger = this.#ledger;
     const birth = await this.#persist(signal, () =>
       ledger.open(epoch, randomName(ring.environment)),
     );
@@ -110,19 +107,20 @@ export class Seat {
     const rounds = new Rounds(ring, loops, term, signal);
     this.#tenure = { ring, ledger, term, rounds, member, gate: runtime.gate, signal };
     for (const loop of loops.ofRing) this.run(loop);
-    await rounds.run();
+    await rounds.run(runtime);
   }
 
   /** Repeats a call until it succeeds. Resolves to undefined if the signal fires first, or the space is closed. */
   async #persist<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T | undefined> {
-    const { environment } = this.#parts.ring;
-    for (let failureCount = 0; !signal.aborted; failureCount++) {
+    const { environment, reportError } = this.#parts.runtime;
+    for (let failureCount = 0, isReported = false; !signal.aborted; failureCount++) {
       try {
         return await call();
       } catch (error) {
-        const isKnown = error instanceof ObjectsError || error instanceof TabringError;
-        if (!isKnown && !signal.aborted) environment.reportError(error);
-        if (!isKnown || error.code === 'closed') break;
+        if (signal.aborted || codeOf(error) === 'closed') break;
+        // A lasting failure is reported once, and then retried quietly.
+        if (!isReported && !isExpected(error)) reportError(error);
+        isReported ||= !isExpected(error);
         await sleep(environment, 5 * backoffMs(environment, failureCount), signal);
       }
     }

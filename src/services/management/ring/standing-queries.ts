@@ -1,15 +1,15 @@
-import { TabringError, type PeerId, type Tabring } from '../../../index.ts';
-import { ObjectsError } from '../../objects/index.ts';
+import type { PeerId, Tabring } from '../../../index.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { Listeners, type Reporter } from '../../../kit/listeners.ts';
 import { planQuery, type QueryPlan } from '../aggregation/query-plan.ts';
 import type { QueryResult } from '../aggregation/query-result.ts';
-import { ManagementError } from '../errors.ts';
-import { Listeners } from '../listeners.ts';
+import { isExpected, ManagementError } from '../errors.ts';
 import { HANDLERS, QUERIES_MAX, type PackedResult, type Round } from './messages.ts';
 
 interface Subscription {
   readonly plan: QueryPlan;
-  readonly results: Listeners<QueryResult>;
-  readonly errors: Listeners<ManagementError>;
+  readonly results: Listeners<[QueryResult]>;
+  readonly errors: Listeners<[ManagementError]>;
 }
 
 export function unpack({ columns }: QueryPlan, { rows, ...rest }: PackedResult): QueryResult {
@@ -20,11 +20,13 @@ export function unpack({ columns }: QueryPlan, { rows, ...rest }: PackedResult):
 /** The queries that this tab wants. A request starts a lease at the host, and each answer to a round renews it. */
 export class StandingQueries {
   readonly #ring: Tabring;
+  readonly #reporter: Reporter;
   readonly #findHost: () => Promise<PeerId | null>;
   readonly #subscriptions = new Map<string, Subscription>();
 
-  constructor(ring: Tabring, findHost: () => Promise<PeerId | null>) {
+  constructor(ring: Tabring, reporter: Reporter, findHost: () => Promise<PeerId | null>) {
     this.#ring = ring;
+    this.#reporter = reporter;
     this.#findHost = findHost;
   }
 
@@ -33,15 +35,14 @@ export class StandingQueries {
     onResult: (result: QueryResult) => void,
     onError: (error: ManagementError) => void,
   ): () => void {
-    const { environment } = this.#ring;
     const known = this.#subscriptions.get(sql);
     if (!known && this.#subscriptions.size === QUERIES_MAX) {
       throw new ManagementError('limit', `a ring has at most ${QUERIES_MAX} standing queries`);
     }
     const subscription = known ?? {
       plan: planQuery(sql),
-      results: new Listeners<QueryResult>(environment),
-      errors: new Listeners<ManagementError>(environment),
+      results: new Listeners<[QueryResult]>(this.#reporter),
+      errors: new Listeners<[ManagementError]>(this.#reporter),
     };
     const stops = [subscription.errors.add(onError), subscription.results.add(onResult)];
     this.#subscriptions.set(sql, subscription);
@@ -75,8 +76,8 @@ export class StandingQueries {
       subscription?.errors.emit(new ManagementError('limit', refusal));
     } catch (error) {
       // The host is changing. The next one begins with a round, in which this tab asks again.
-      const isExpected = error instanceof TabringError || error instanceof ObjectsError;
-      if (!isExpected) this.#ring.environment.reportError(error);
+      const hasNoHost = codeOf(error) === 'no-handler' || codeOf(error) === 'closed';
+      if (!hasNoHost && !isExpected(error)) this.#reporter.reportError(error);
     }
   }
 

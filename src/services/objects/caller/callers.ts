@@ -1,14 +1,15 @@
-import { backoffMs, sleep } from '../../../kit/waiting.ts';
+import { guarded } from '../../../kit/listeners.ts';
+import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
-import { aborted, checkObject, checkWait } from '../arguments.ts';
-import { describe, hasCode, invalid, ObjectsError } from '../errors.ts';
+import { aborted, checkWait } from '../arguments.ts';
+import { checks, hasCode, ObjectsError } from '../errors.ts';
 import { renewLease } from '../operations.ts';
 import { methodProxy } from '../proxy.ts';
 import { Recent } from '../recent.ts';
 import { byName, checkName, keyOf, markProxy } from '../refs.ts';
 import type { ObjectCallOptions, WaitOptions, Watcher } from '../space-types.ts';
 import { checkReaches, reaches } from '../store/directory.ts';
-import { checkOpen, isPassing, type Tab } from '../tab.ts';
+import { checkOpen, isPassing, whileOpen, type Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
 import { Watch } from '../watch.ts';
 import { Call } from './call.ts';
@@ -29,7 +30,7 @@ export class Callers {
   constructor(network: Network) {
     this.#tab = network.tab;
     this.#network = network;
-    this.#tab.onClose(() => {
+    onAbort(this.#tab.signal, () => {
       for (const link of this.#links.values()) link.close();
       this.onCutOff();
     });
@@ -42,9 +43,9 @@ export class Callers {
   }
 
   proxyWith(ref: Ref, given: ObjectCallOptions): object {
-    const { id, consistency = 'linearizable' } = checkObject(given, 'options');
+    const { id, consistency = 'linearizable' } = checks.object('options', given);
     if (consistency !== 'linearizable' && consistency !== 'local') {
-      throw invalid(`consistency must be 'linearizable' or 'local', got ${describe(consistency)}`);
+      throw checks.refusal('consistency', "'linearizable' or 'local'", consistency);
     }
     const options = {
       ...checkWait(given),
@@ -63,12 +64,9 @@ export class Callers {
   }
 
   watch(ref: Ref, watcher: Watcher): () => void {
-    for (const name of ['change', 'event', 'fault', 'conflict'] as const) {
-      const callback = checkObject(watcher, 'the watcher')[name];
-      if (callback === undefined || typeof callback === 'function') continue;
-      throw invalid(`${name} must be a function, got ${describe(callback)}`);
-    }
-    if (this.#tab.signal.aborted) return reportClosed(watcher);
+    const { change, event, fault, conflict } = checks.object('the watcher', watcher);
+    checks.optional('function', { change, event, fault, conflict });
+    if (this.#tab.signal.aborted) return reportClosed(this.#tab, watcher);
     const key = keyOf(ref);
     const watch =
       this.#watches.get(key) ?? new Watch(this.#tab, byName(ref), () => this.#probe(ref));
@@ -82,14 +80,14 @@ export class Callers {
       watch.stop();
       this.#watches.delete(key);
     };
-    const forget = this.#tab.onClose(stop);
+    const forget = onAbort(this.#tab.signal, stop);
     return stop;
   }
 
   keep(ref: Ref): () => void {
     checkOpen(this.#tab);
     const controller = new AbortController();
-    const forget = this.#tab.onClose(() => controller.abort());
+    const forget = onAbort(this.#tab.signal, () => controller.abort());
     void renewLease(this.#tab, ref, controller.signal);
     return () => {
       forget();
@@ -193,37 +191,26 @@ export class Callers {
     isFinal: (error: unknown) => boolean = () => false,
   ): Promise<void> {
     const { environment } = this.#tab;
-    const { signal, timeoutMs } = checkWait(options);
+    const wait = checkWait(options);
     let obstacle: unknown = null;
-    const ended = new AbortController();
-    const loop = async (): Promise<void> => {
-      for (let failures = 0; !ended.signal.aborted; failures++) {
-        checkOpen(this.#tab);
+    const loop = async (ended: AbortSignal): Promise<void> => {
+      for (let failures = 0; !ended.aborted; failures++) {
         try {
           if (await step(this.#linkOf(ref).route)) return;
         } catch (error) {
           if (!isPassing(error) || isFinal(error)) throw error;
           obstacle = error;
         }
-        await sleep(environment, backoffMs(environment, failures), ended.signal);
+        await sleep(environment, backoffMs(environment, failures), ended);
       }
     };
-    const end = (): void => ended.abort();
-    const late = async (): Promise<never> => {
-      await sleep(environment, timeoutMs, ended.signal);
-      if (signal?.aborted) throw aborted(signal);
-      if (hasCode(obstacle, 'no-host')) throw obstacle;
-      throw new ObjectsError('unreachable', `${keyOf(ref)} did not answer within ${timeoutMs} ms`, {
-        cause: obstacle,
-      });
-    };
-    if (signal?.aborted) throw aborted(signal);
-    signal?.addEventListener('abort', end);
     try {
-      await Promise.race([late(), loop()]);
-    } finally {
-      signal?.removeEventListener('abort', end);
-      end();
+      await whileOpen(this.#tab, wait, loop);
+    } catch (error) {
+      if (!hasCode(error, 'timeout')) throw error;
+      if (hasCode(obstacle, 'no-host')) throw obstacle;
+      const text = `${keyOf(ref)} did not answer within ${wait.timeoutMs} ms`;
+      throw new ObjectsError('unreachable', text, { cause: obstacle });
     }
   }
 }
@@ -235,10 +222,8 @@ async function ping(route: Route): Promise<boolean> {
 }
 
 /** Views subscribe while they render, where an exception would take the page down. */
-function reportClosed(watcher: Watcher): () => void {
+function reportClosed(tab: Tab, watcher: Watcher): () => void {
   let isStopped = false;
-  queueMicrotask(() => {
-    if (!isStopped) watcher.fault?.('unreachable');
-  });
+  queueMicrotask(guarded(tab, () => isStopped || watcher.fault?.('unreachable')));
   return () => void (isStopped = true);
 }

@@ -1,6 +1,6 @@
 import { randomName } from '../../../kit/claims/index.ts';
 import { hasLeft } from '../../../kit/errors.ts';
-import { backoffMs, sleep } from '../../../kit/waiting.ts';
+import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { aborted } from '../arguments.ts';
 import { fromErrorData, hasCode, ObjectsError, toErrorData } from '../errors.ts';
@@ -76,11 +76,7 @@ export class Link {
     call.cleanups.push(
       this.#tab.environment.after(timeoutMs, () => this.#giveUp(call, this.#lateError(timeoutMs))),
     );
-    if (signal) {
-      const abort = (): void => this.#giveUp(call, aborted(signal));
-      signal.addEventListener('abort', abort);
-      call.cleanups.push(() => signal.removeEventListener('abort', abort));
-    }
+    if (signal) call.cleanups.push(onAbort(signal, () => this.#giveUp(call, aborted(signal))));
     call.awaitArguments(failure => {
       // In a batch, the host gives the call the error of its argument.
       if (failure && !this.#batch?.calls.includes(call)) call.fail(failure.error);

@@ -1,4 +1,5 @@
 import { TabringError, type PeerId, type PeerState } from '../../../index.ts';
+import { onAbort } from '../../../kit/waiting.ts';
 import type { Tab } from '../tab.ts';
 
 /** A new watch needs seconds to notice a dead peer, so watches outlive the requests that use them. */
@@ -18,7 +19,7 @@ export class Peers {
 
   constructor(tab: Tab) {
     this.#tab = tab;
-    tab.onClose(() => [...this.#entries.keys()].forEach(peer => this.#drop(peer)));
+    onAbort(tab.signal, () => [...this.#entries.keys()].forEach(peer => this.#drop(peer)));
   }
 
   isLost(peer: PeerId): boolean {

@@ -5,8 +5,9 @@ import {
   watchHolder,
   type Claim,
 } from '../../../kit/claims/index.ts';
-import { backoffMs, sleep } from '../../../kit/waiting.ts';
-import type { PeerId } from '../../../index.ts';
+import { guarded } from '../../../kit/listeners.ts';
+import { backoffMs, onAbort, sleep, withTimeout } from '../../../kit/waiting.ts';
+import { TabringError, type PeerId } from '../../../index.ts';
 import type { Network } from '../caller/route.ts';
 import { KEYS, parseRow, PLACES } from '../rows.ts';
 import { isHost, reportUnexpected, type Tab } from '../tab.ts';
@@ -52,7 +53,7 @@ export class Keeper {
     this.#row = new HeadRow(ring, { partition, sortKey, parse });
     ring.partition(partition).observe(
       { prefix: KEYS.keeper('') },
-      changes => {
+      guarded(network.tab, changes => {
         for (const { sortKey: key, value } of changes) {
           const lineage = key.slice(KEYS.keeper('').length);
           if (key === sortKey) this.#onClaim(parse(value));
@@ -61,7 +62,7 @@ export class Keeper {
         }
         if (!this.#claim) this.#onClaim(parse(undefined));
         this.#reuniteFormers();
-      },
+      }),
       { signal: this.#life.signal },
     );
   }
@@ -77,10 +78,15 @@ export class Keeper {
     this.#endRole();
     if (!claim || this.#lineage !== this.#tab.ring.lineage.id) return;
     const known = { head: claim, version: undefined };
-    const options = { signal: this.#tab.environment.timeout(TIMEOUT_MS) };
-    await this.#row
-      .commit(known, () => ({ head: handedTo(claim, null), result: null }), options)
-      .catch(() => undefined); // The other tabs then find out by asking.
+    const release = (signal: AbortSignal): Promise<unknown> =>
+      this.#row.commit(known, () => ({ head: handedTo(claim, null), result: null }), { signal });
+    // After a failure, the other tabs find out by asking.
+    await withTimeout(
+      this.#tab.environment,
+      { timeoutMs: TIMEOUT_MS },
+      TabringError,
+      release,
+    ).catch(error => reportUnexpected(this.#tab, error));
   }
 
   #endRole(): void {
@@ -125,8 +131,7 @@ export class Keeper {
     const { ring, environment } = this.#tab;
     const lost = new AbortController();
     const abort = (): void => lost.abort();
-    const stop = watchHolder(ring, holder, abort);
-    ended.addEventListener('abort', abort);
+    const stops = [watchHolder(ring, holder, abort), onAbort(ended, abort)];
     for (let waitMs = MERGE_POLL_MS; !lost.signal.aborted; waitMs = PING_MS) {
       await sleep(environment, waitMs, lost.signal);
       const answer = await this.#tab.send(
@@ -136,8 +141,7 @@ export class Keeper {
       );
       if (answer.kind === 'refused' && answer.reason === 'vacant') abort();
     }
-    ended.removeEventListener('abort', abort);
-    stop();
+    for (const stop of stops) stop();
   }
 
   async #purge(signal: AbortSignal): Promise<void> {

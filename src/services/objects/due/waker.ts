@@ -91,7 +91,7 @@ export class Waker {
       const timer = kind === 'timer' ? parseRow('timer', value) : null;
       if (timer) due.timers.set(id, this.#follow(due, timer));
     } catch (error) {
-      this.#tab.onError(error);
+      this.#tab.reportError(error);
     }
     return due;
   }

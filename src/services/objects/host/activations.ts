@@ -1,3 +1,4 @@
+import { guarded } from '../../../kit/listeners.ts';
 import type { ClassInfo } from '../classes.ts';
 import { invalid } from '../errors.ts';
 import { keyOf } from '../refs.ts';
@@ -54,14 +55,9 @@ export class Activations {
 
   /** After a failure, the keeper's next wake starts it again. */
   async #run(ref: Ref, active: Active): Promise<void> {
-    const [
-      tab,
-      {
-        epoch,
-        info,
-        controller: { signal },
-      },
-    ] = [this.#tab, active];
+    const tab = this.#tab;
+    const { epoch, info } = active;
+    const { signal } = active.controller;
     let isStarted = false;
     try {
       this.#follow(ref, active);
@@ -75,7 +71,7 @@ export class Activations {
     } catch (error) {
       if (signal.aborted) return; // Work that is cancelled commonly rejects.
       this.#stop(ref, active);
-      if (isStarted) tab.onError(error);
+      if (isStarted) tab.reportError(error);
       else reportUnexpected(tab, error);
     }
   }
@@ -85,14 +81,14 @@ export class Activations {
     const key = KEYS.head(active.birth);
     this.#tab.ring.partition(PLACES.object(ref)).observe(
       { from: key, to: `${key} ` },
-      changes => {
+      guarded(this.#tab, changes => {
         for (const { value } of changes) {
           const head = parseRow('head', value);
           if (!head || head.status === 'deleted' || head.epoch > active.epoch) {
             this.#stop(ref, active);
           }
         }
-      },
+      }),
       { signal: active.controller.signal },
     );
   }

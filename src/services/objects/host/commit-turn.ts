@@ -109,7 +109,7 @@ export class TurnCommit {
       if (head.status === 'live') await workspace.enliven(ref, info);
     } catch (error) {
       if (!hasCode(error, 'migration-failed')) throw error;
-      if (last) effects.push(() => this.#tab.onError(error));
+      if (last) effects.push(() => this.#tab.reportError(error));
       return false;
     }
     workspace.change(ref, { head: { hostVersion: info.version } });

@@ -1,5 +1,6 @@
 import { TabringError, type PeerId } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
+import { Deferred } from '../../../kit/waiting.ts';
 import { toErrorData } from '../errors.ts';
 import { refusal, type Answer, type Reason } from '../messages.ts';
 import { locationOf, type Head, type Reply } from '../rows.ts';
@@ -18,7 +19,8 @@ const METHOD_MS_MAX = 250;
  * from stored rows, and changes the job only through `afterCommit`.
  */
 export abstract class Job {
-  readonly answer: Promise<Answer>;
+  readonly #answer = new Deferred<Answer>();
+  readonly answer: Promise<Answer> = this.#answer.reached;
   /** Some of its calls are in a commit that succeeded, or whose outcome is unknown. */
   mayHaveRun = false;
   isDone = false;
@@ -28,18 +30,16 @@ export abstract class Job {
   readonly callCount: number;
   readonly from: PeerId;
   readonly deadlineMs: number;
-  #resolve: (answer: Answer) => void = () => undefined;
 
   constructor(from: PeerId, deadlineMs: number, callCount: number) {
     this.from = from;
     this.deadlineMs = deadlineMs;
     this.callCount = callCount;
-    this.answer = new Promise(resolve => (this.#resolve = resolve));
   }
 
   finish(answer: Answer): void {
     this.isDone = true;
-    this.#resolve(answer);
+    this.#answer.reach(answer);
   }
 
   refuse(reason: Reason): void {

@@ -160,7 +160,7 @@ export class WakeJob extends Job {
     }
     if (bind !== null) {
       const error = await bindIn(workspace.tx, bind, reply);
-      if (error) turn.effects.push(() => workspace.tab.onError(error));
+      if (error) turn.effects.push(() => workspace.tab.reportError(error));
       turn.count(1, 0);
     }
     return reply;

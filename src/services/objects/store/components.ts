@@ -1,5 +1,6 @@
+import { describe } from '../../../kit/checks.ts';
 import { checkName, keyOf, refOf } from '../refs.ts';
-import { describe, invalid, ObjectsError } from '../errors.ts';
+import { checks, invalid, ObjectsError } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { isWaiting, type Head } from '../rows.ts';
 import type { Reconfiguration } from '../space-types.ts';
@@ -140,9 +141,7 @@ type Step = (assembly: Assembly) => Promise<unknown>;
 
 /** Calls `describeSteps`, and returns the validated steps. They can be run more than once. */
 export function collectSteps(tab: Tab, describeSteps: (steps: Reconfiguration) => unknown): Step[] {
-  if (typeof describeSteps !== 'function') {
-    throw invalid(`reconfigure needs a function, got ${describe(describeSteps)}`);
-  }
+  checks.type('the argument of reconfigure', describeSteps, 'function');
   const steps: Step[] = [];
   const add = (target: Target, step: (assembly: Assembly, ref: Ref) => Promise<unknown>): void => {
     const ref = refOf(target);

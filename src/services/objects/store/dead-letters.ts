@@ -5,7 +5,7 @@ import type { ErrorData } from '../errors.ts';
 import { checkName } from '../refs.ts';
 import { padded, parseRow, PLACES, segmentId, type DeadRow, type Post } from '../rows.ts';
 import type { DeadLetters, WaitOptions } from '../space-types.ts';
-import { checkWritable, type Tab } from '../tab.ts';
+import { checkOpen, checkWritable, type Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
 import { writeSegment } from './write-object.ts';
 
@@ -26,6 +26,7 @@ export function deadLetters(tab: Tab, type: string): DeadLetters {
   const { ring, environment } = tab;
   const remove = async (id: string, options: WaitOptions, isRetried: boolean): Promise<boolean> => {
     checkName(id, 'id');
+    checkOpen(tab);
     checkWritable(tab);
     return ring.transaction(async tx => {
       const row = parseRow('dead', await tx.partition(PLACES.dead(type)).get(id));
@@ -41,6 +42,7 @@ export function deadLetters(tab: Tab, type: string): DeadLetters {
   };
   return {
     async list(options = {}) {
+      checkOpen(tab);
       const { entries } = await ring.partition(PLACES.dead(type)).range(checkPage(options));
       return entries.map(([id, value]) => {
         const { name, post, error, atMs } = parseRow('dead', value) as DeadRow;

@@ -1,7 +1,7 @@
 import type { Transaction, Value } from '../../../index.ts';
-import { checkObject, packArguments } from '../arguments.ts';
+import { packArguments } from '../arguments.ts';
 import type { ClassInfo } from '../classes.ts';
-import { describe, invalid, ObjectsError } from '../errors.ts';
+import { checks, invalid, ObjectsError } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { methodProxy } from '../proxy.ts';
 import { byName, checkName, keyOf, refOf } from '../refs.ts';
@@ -122,7 +122,7 @@ export class Frame implements MethodContext {
 
   post(to: Target, options: PostOptions): object {
     const target = refOf(to);
-    const { bind: variable } = checkObject(options, 'options');
+    const { bind: variable } = checks.object('options', options);
     const bind = variable === undefined ? null : checkName(variable, 'bind');
     const info = this.#tab.classes.find(target.type);
     return methodProxy(target, info, (method, args) => {
@@ -142,9 +142,7 @@ export class Frame implements MethodContext {
     const { hasAlarm, type } = this.#subject.info;
     if (!hasAlarm) throw invalid(`${type} must have a method alarm() to set an alarm`);
     if (atMs !== null && !Number.isFinite(atMs)) {
-      throw invalid(
-        `the time of an alarm must be ms since the epoch, or null, got ${describe(atMs)}`,
-      );
+      throw checks.refusal('the time of an alarm', 'ms since the epoch, or null', atMs);
     }
     this.alarmMs = atMs;
   }

@@ -43,7 +43,7 @@ export async function reunite(tab: Tab, ref: Ref): Promise<boolean> {
       },
       { signal },
     );
-    for (const error of errors) tab.onError(error);
+    for (const error of errors) tab.reportError(error);
     if (outcome !== 'changed') return outcome === 'none';
     tab.copies.forget(ref);
   }

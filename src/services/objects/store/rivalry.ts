@@ -26,9 +26,10 @@ export class Rivalry {
   async beforeRead(ref: Ref): Promise<void> {
     const host = this.#recent(ref)?.busyHost;
     const { environment, send } = this.#tab;
-    if (host) {
-      await send(host, { kind: 'pause', ...byName(ref) }, environment.timeout(REQUEST_TIMEOUT_MS));
-    }
+    if (!host) return;
+    const late = new AbortController();
+    const cancel = environment.after(REQUEST_TIMEOUT_MS, () => late.abort());
+    await send(host, { kind: 'pause', ...byName(ref) }, late.signal).finally(cancel);
   }
 
   afterRead(ref: Ref, head: Head | null): void {

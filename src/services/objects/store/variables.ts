@@ -1,11 +1,12 @@
 import type { Transaction, Value } from '../../../index.ts';
-import { aborted, checkWait } from '../arguments.ts';
-import { fromErrorData, ObjectsError } from '../errors.ts';
+import { Deferred } from '../../../kit/waiting.ts';
+import { checkWait } from '../arguments.ts';
+import { checks, fromErrorData, ObjectsError } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { checkName } from '../refs.ts';
 import { parseRow, PLACES, type Reply } from '../rows.ts';
 import type { Variable, WaitOptions } from '../space-types.ts';
-import { checkWritable, closed, type Tab } from '../tab.ts';
+import { checkOpen, checkWritable, whileOpen, type Tab } from '../tab.ts';
 import { isSame, pack } from '../values.ts';
 
 /** Binds the variable unless it is bound. Resolves to an error if it has another value. */
@@ -30,6 +31,7 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
         data === undefined
           ? {}
           : { value: pack(data, 'the value of a variable', LIMITS.valueBytes).value };
+      checkOpen(tab);
       checkWritable(tab);
       const error = await tab.ring.transaction(tx => bindIn(tx, name, reply), checkWait(options));
       if (error) throw error;
@@ -40,6 +42,7 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
       return value as T;
     },
     async delete(options = {}) {
+      checkOpen(tab);
       checkWritable(tab);
       await tab.ring.delete(key, checkWait(options));
     },
@@ -47,22 +50,9 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
 }
 
 async function untilBound(tab: Tab, key: string, options: WaitOptions): Promise<Value> {
-  const { signal, timeoutMs } = checkWait(options);
-  if (signal?.aborted) throw aborted(signal);
-  if (tab.signal.aborted) throw closed();
-  const stops: (() => void)[] = [];
-  try {
-    return await new Promise<Value>((resolve, reject) => {
-      stops.push(tab.ring.observe(key, value => value !== undefined && resolve(value)));
-      stops.push(tab.onClose(() => reject(closed())));
-      const abort = (): void => reject(aborted(signal));
-      signal?.addEventListener('abort', abort);
-      stops.push(() => signal?.removeEventListener('abort', abort));
-      if (options.timeoutMs === undefined) return;
-      const late = new ObjectsError('timeout', `the variable was not bound within ${timeoutMs} ms`);
-      stops.push(tab.environment.after(timeoutMs, () => reject(late)));
-    });
-  } finally {
-    for (const stop of stops) stop();
-  }
+  checks.wait(options);
+  checkOpen(tab);
+  const bound = new Deferred<Value>();
+  const stop = tab.ring.observe(key, value => value !== undefined && bound.reach(value));
+  return whileOpen(tab, options, () => bound.reached).finally(stop);
 }

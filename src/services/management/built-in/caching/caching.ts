@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { CallOptions, Value, Versioned } from '../../../../index.ts';
-import { ManagementError } from '../../errors.ts';
+import { checks } from '../../errors.ts';
 import type { Kit } from '../../kit.ts';
 import { numberField, whenStopped } from '../shared.ts';
 import { CachedKey, type KeyPorts } from './cached-key.ts';
@@ -119,16 +119,13 @@ class CachedKeys {
       if (known !== JSON.stringify(settings())) this.clear();
       known = JSON.stringify(settings());
     });
-    kit.ring.addEventListener('lineagechange', () => this.clear(), { signal: kit.signal });
+    kit.onClose(kit.ring.on('lineagechange', () => this.clear()));
   }
 
   async get(key: string, given: CacheGetOptions): Promise<Value | undefined> {
     const { staleMsMax, ...options } = given ?? {};
     if (typeof staleMsMax !== 'number' || !(staleMsMax >= 0)) {
-      throw new ManagementError(
-        'invalid-argument',
-        `staleMsMax must be a number of at least 0, got ${String(staleMsMax)}`,
-      );
+      throw checks.refusal('staleMsMax', 'a number of at least 0', staleMsMax);
     }
     const isCached = !this.#kit.signal.aborted && this.#kit.modeOf('caching') !== 'off';
     // The ring rejects an aborted call and an invalid key with its usual errors.

@@ -82,7 +82,7 @@ class Shedder {
     this.#kit = kit;
     this.#parts = parts;
     this.#settings = settings;
-    kit.signal.addEventListener('abort', () => this.#removeInterceptor?.());
+    kit.onClose(() => this.#removeInterceptor?.());
   }
 
   async sample(): Promise<Sample<Detail>> {

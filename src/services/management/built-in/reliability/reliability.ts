@@ -3,13 +3,13 @@ import type { PeerId, Role, Value } from '../../../../index.ts';
 import type { Attributes } from '../../aggregation/query-result.ts';
 import type { Kit } from '../../kit.ts';
 import type { DetectContext, Order, Sample } from '../../loop/definition.ts';
+import { quantitySchema } from '../../schemas.ts';
 import type { Interruptions } from '../interruptions.ts';
 import {
   isOnRing,
   numberField,
   numberIn,
   position,
-  quantity,
   repeat,
   shortId,
   validReports,
@@ -49,9 +49,9 @@ const REPORT = v.pipe(
     v.string(),
     position,
     v.boolean(),
-    quantity,
+    quantitySchema,
     v.picklist(['no', 'demoted', 'ready', 'new']),
-    v.record(v.string(), quantity),
+    v.record(v.string(), quantitySchema),
   ]),
   v.transform(([browser, role, at, isNewcomer, pauses, standby, incidents]) => ({
     browser,

@@ -72,7 +72,8 @@ export type Replacement = { readonly seat: string; readonly object: string; read
 export async function assemble(
   space: Space,
   stored: Stored,
-  { replacement, ...options }: WaitOptions & { readonly replacement?: Replacement },
+  options: WaitOptions,
+  replacement?: Replacement,
 ): Promise<void> {
   const { instances: found, surplus } = await readArchitecture(space, stored, options);
   const old = found.find(

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { Tabring, Value } from '../../../../index.ts';
+import { sharedDeadline, withTimeout } from '../../../../kit/waiting.ts';
 import {
   ObjectsError,
   refTo,
@@ -8,7 +9,7 @@ import {
   type Space,
   type WaitOptions,
 } from '../../../objects/index.ts';
-import { ManagementError } from '../../errors.ts';
+import { checkOpen, checks, invalid, ManagementError } from '../../errors.ts';
 import { assemble, Assembly } from './assembly.ts';
 import {
   checkDescription,
@@ -19,6 +20,7 @@ import {
   type Stored,
 } from './description.ts';
 import { isPrescribed, type Examiner } from './examine.ts';
+import type { Fault } from './ladder.ts';
 
 /** The key of the list of all descriptions. */
 export const DEPLOYMENTS_KEY = 'tabring/management/deployments';
@@ -29,9 +31,9 @@ const DEPLOYMENT_COUNT_MAX = 8;
 export interface Deployment {
   readonly name: string;
   /** The present instance of a part. A replacement changes it; ports follow by themselves. */
-  part<T = AnyObject>(name: string, index?: number): Promise<Ref<T>>;
+  part<T = AnyObject>(name: string, index?: number, options?: WaitOptions): Promise<Ref<T>>;
   /** The differences from the description, in words. Empty if there are none. */
-  faults(): Promise<string[]>;
+  faults(options?: WaitOptions): Promise<string[]>;
   /** Ends the repair of this deployment. Its objects and bindings stay. */
   remove(options?: WaitOptions): Promise<void>;
 }
@@ -57,15 +59,19 @@ export class Deployments {
   readonly #ring: Tabring;
   readonly #space: Space;
   readonly #examiner: Examiner;
+  readonly #closing: AbortSignal;
 
-  constructor(space: Space, examiner: Examiner) {
+  constructor(space: Space, examiner: Examiner, closing: AbortSignal) {
+    this.#closing = closing;
     this.#ring = space.ring;
     this.#space = space;
     this.#examiner = examiner;
     space.register(Assembly, { host: true });
   }
 
-  async deploy(description: DeploymentDescription, options: WaitOptions = {}): Promise<Deployment> {
+  async deploy(description: DeploymentDescription, given: WaitOptions = {}): Promise<Deployment> {
+    checkOpen(this.#closing);
+    const options = sharedDeadline(this.#ring.environment, checks.wait(given));
     const stored = checkDescription(description);
     for (const part of Object.values(description.parts)) {
       for (const Class of [part.class, part.fallback]) {
@@ -125,19 +131,24 @@ export class Deployments {
     const { name } = stored;
     return {
       name,
-      part: async <T>(partName: string, index = 0) => {
+      part: async <T>(partName: string, index = 0, options: WaitOptions = {}) => {
         const seat = seatsOf(stored).find(one => one.partName === partName && one.index === index);
         if (!seat) {
-          throw new ManagementError(
-            'invalid-argument',
-            `${name} has no instance ${index} of a part ${partName}`,
-          );
+          throw invalid(`${name} has no instance ${index} of a part ${partName}`);
         }
-        const { parts } = await this.#space.inspect(refTo(Assembly, name));
+        const { parts } = await this.#space.inspect(refTo(Assembly, name), options);
         return (parts[seat.name] ?? seat.first) as Ref<T>;
       },
-      faults: async () => {
-        const faults = await this.#examiner.examine((await this.read(name)) ?? stored, 0);
+      faults: async (options = {}) => {
+        const examine = async (): Promise<Fault[]> =>
+          this.#examiner.examine((await this.read(name)) ?? stored, 0);
+        const { environment } = this.#ring;
+        const faults = await withTimeout(
+          environment,
+          checks.wait(options),
+          ManagementError,
+          examine,
+        );
         return faults.map(({ seat, text }) => `${seat} ${text}`);
       },
       remove: options =>

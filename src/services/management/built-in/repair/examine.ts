@@ -101,19 +101,14 @@ async function audit(
       return [{ ...finding, ...where, ladder: ladderOf(stored, instance), freeHost }];
     }),
   );
-  const extra = surplus.map((seat): Fault => {
-    const text = 'is not in the description';
-    return {
-      deployment: stored.name,
-      seat,
-      object: '',
-      kind: 'structure',
-      text,
-      ladder: [],
-      freeHost: null,
-    };
-  });
+  const text = 'is not in the description';
+  const extra = surplus.map(seat => faultOf(stored, { seat, kind: 'structure', text }));
   return [...faults.flat(), ...extra];
+}
+
+/** A fault that belongs to no object, and so has no remedy of the ladder. */
+export function faultOf({ name }: Stored, found: Finding & Pick<Fault, 'seat'>): Fault {
+  return { ...found, deployment: name, object: '', ladder: [], freeHost: null };
 }
 
 /** Whether the description says where the part's instances must run. */

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { quantity } from '../shared.ts';
+import { quantitySchema } from '../../schemas.ts';
 import { REMEDIES, type Remedy } from './description.ts';
 
 /** A difference between a deployment and its description. */
@@ -21,7 +21,9 @@ export const FAULT = v.object({
 export type Fault = v.InferOutput<typeof FAULT>;
 
 /** The last step for each seat: the number of rungs used, and when. */
-export const CLIMBS = v.array(v.object({ key: v.string(), rungs: quantity, atMs: quantity }));
+export const CLIMBS = v.array(
+  v.object({ key: v.string(), rungs: quantitySchema, atMs: quantitySchema }),
+);
 export type Climbs = v.InferOutput<typeof CLIMBS>;
 
 /** So many fit into a loop's memory. */

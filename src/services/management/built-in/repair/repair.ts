@@ -13,7 +13,7 @@ import { numberField } from '../shared.ts';
 import { assemble, readArchitecture } from './assembly.ts';
 import { DEPLOYMENTS_KEY, descriptionsIn, type Deployments } from './deployments.ts';
 import { REMEDIES, STORED, typesOf, type Stored } from './description.ts';
-import type { Examiner } from './examine.ts';
+import { faultOf, type Examiner } from './examine.ts';
 import { CLIMBS, FAULT, nextRepair, type Fault, type Repair } from './ladder.ts';
 
 export interface RepairSettings {
@@ -84,7 +84,7 @@ export function startRepair(kit: Kit, parts: Parts): void {
   const remove = kit.ring.handle(HANDLER, stored =>
     examiner.examine(v.parse(STORED, stored), settings().auditMs),
   );
-  kit.signal.addEventListener('abort', remove);
+  kit.onClose(remove);
 }
 
 function knows(space: Space, types: readonly string[]): boolean {
@@ -136,17 +136,7 @@ class Detector {
     const mechanic = known ?? (await context.collect(typesOf(stored))).reports[0]?.tab;
     if (!mechanic) {
       const text = 'has classes that no open tab knows';
-      return [
-        {
-          deployment: stored.name,
-          seat: '',
-          object: '',
-          kind: 'misplaced',
-          text,
-          ladder: [],
-          freeHost: null,
-        },
-      ];
+      return [faultOf(stored, { seat: '', kind: 'misplaced', text })];
     }
     const reply = await this.#kit.ring.request(mechanic, stored, {
       handler: HANDLER,
@@ -193,5 +183,5 @@ async function apply(
   }
   const type = (step === 'fallback' && seat.part.fallback) || seat.part.type;
   const by = { type, name: `${seat.first.name}/${idOf(action.id).toString(36)}` };
-  return assemble(space, stored, { replacement: { seat: seat.name, object: ref.name, by } });
+  return assemble(space, stored, {}, { seat: seat.name, object: ref.name, by });
 }
