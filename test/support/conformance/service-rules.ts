@@ -45,8 +45,8 @@ const SETTLE_MS = 5_000;
 
 /** One tab on a simulated ring. It records what the service leaves behind, and what it reports. */
 class Probe implements Context {
-  readonly timers = new Map<object, string>();
-  readonly listeners = new Map<unknown, string>();
+  readonly timers = new Map<object, Error>();
+  readonly listeners = new Map<unknown, Error>();
   readonly reported: unknown[] = [];
   readonly ring: Tabring;
   readonly sim: Simulation;
@@ -60,7 +60,7 @@ class Probe implements Context {
     environment.reportError = error => void this.reported.push(error);
     environment.after = (delayMs, callback) => {
       const key = {};
-      this.timers.set(key, `${delayMs} ms ${new Error().stack}`);
+      this.timers.set(key, new Error(`${delayMs} ms`));
       const cancel = after(delayMs, () => (this.timers.delete(key), callback()));
       return () => (this.timers.delete(key), cancel());
     };
@@ -71,7 +71,7 @@ class Probe implements Context {
     };
     const [add, remove] = [ring.addEventListener.bind(ring), ring.removeEventListener.bind(ring)];
     ring.addEventListener = (...values: Parameters<typeof add>) => {
-      this.listeners.set(values[1], `${values[0]} ${new Error().stack}`);
+      this.listeners.set(values[1], new Error(values[0]));
       add(...values);
     };
     ring.removeEventListener = (...values: Parameters<typeof remove>) => {
@@ -117,6 +117,11 @@ async function expectRefusals(subject: Subject, handle: object, probe: Probe): P
   }
 }
 
+/** Where each leftover was created. Formatting a stack is slow, so it waits until here. */
+function stacksOf(origins: Map<unknown, Error>): string {
+  return [...origins.values()].map(({ stack }) => stack).join('\n');
+}
+
 function methodsOf(handle: object): string[] {
   const isBase = (of: unknown) => !of || of === Object.prototype || of === EventTarget.prototype;
   const names = new Set<string>();
@@ -156,8 +161,8 @@ export const RULES = {
       await subject.write(handle, probe);
       await probe.ring.leave();
       await probe.sim.sleep(0);
-      expect([...probe.timers.values()].join('\n'), 'timers').to.equal('');
-      expect([...probe.listeners.values()].join('\n'), 'listeners').to.equal('');
+      expect(stacksOf(probe.timers), 'timers').to.equal('');
+      expect(stacksOf(probe.listeners), 'listeners').to.equal('');
       await expectRefusals(subject, handle, probe);
     }),
 
