@@ -24,6 +24,8 @@ export interface SignalingProcessOptions {
   readonly host: string;
   /** Further options of `signaling/cli.ts`. */
   readonly args?: readonly string[];
+  /** A build of `signaling/cli.ts`, which starts faster than the sources. */
+  readonly script?: string | undefined;
   /** Takes the lines the server prints; those of a server that failed to start are in the error. */
   readonly onLine?: (line: string) => void;
 }
@@ -48,9 +50,10 @@ export class SignalingProcess {
 
   /** Resolves when the server accepts connections; rejects with what it said if it never does. */
   static async start(options: SignalingProcessOptions): Promise<SignalingProcess> {
-    const { port, host, args = [], onLine } = options;
-    const listen = ['signaling/cli.ts', '--port', String(port), '--host', host, ...args];
-    const child = spawn(process.execPath, ['--import', 'tsx', '--import', LEASH, ...listen], {
+    const { port, host, args = [], script, onLine } = options;
+    const command = script === undefined ? ['--import', 'tsx', 'signaling/cli.ts'] : [script];
+    const listen = ['--port', String(port), '--host', host, ...args];
+    const child = spawn(process.execPath, ['--import', LEASH, ...command, ...listen], {
       cwd: ROOT,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });

@@ -1,23 +1,24 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { whenParentEnds } from '../member/parent.ts';
 import { parseArguments, UsageError } from '../scripts/arguments.ts';
-import { findChromium } from '../scripts/chromium.ts';
+import { temporaryFolder } from './support/runner/built.ts';
+import { describeSlowest, saveDurations } from './support/runner/durations.ts';
 import { isSystemTest, ROOT, testFiles, type RunnerName } from './support/runner/files.ts';
-import { inWords, readSummary, type Summary } from './support/runner/summary.ts';
+import { inWords, readResults, sum, type Results } from './support/runner/summary.ts';
 
-const USAGE = `npm test -- [--only core|page|node] [--system] [--long] [FILTER …]
+const USAGE = `npm test -- [--only core|page|node] [--system] [--long] [--save-durations] [FILTER …]
 
 Runs the tests that need no page, those that run inside one, then those that run in Node, and adds up.
   FILTER        only test files with this text in their path, system tests too; several: with any of them
-  --only core   only tests of the protocols, most of them simulated
+  --only core   only tests that Mocha runs in Node, most of them simulated
   --only page   only tests inside a page
-  --only node   only tests driven from Node
-  --system      the system tests instead: several browsers, servers, commands, the package
+  --only node   only tests that node:test runs
+  --system      the system tests instead: most simulations, several browsers, servers, commands, the package
   --long        all tests, with all seeds of every scenario and real tabs at full size: 1,000 keys,
                 a bank that is busy for two minutes
+  --save-durations
+                write the durations of the files that passed to .ci/durations.json
   --help        this text
 The last line is "N passed, N failed"; the exit code is 0 only if something ran and nothing failed.`;
 
@@ -25,7 +26,7 @@ const RUNNERS: readonly RunnerName[] = ['core', 'page', 'node'];
 /** A runner has deadlines of its own for every file; this is for a runner that is itself stuck. */
 const RUNNER_TIMEOUT_MS = 30 * 60_000;
 /** The same with `--long`. */
-const LONG_TIMEOUT_MS = 90 * 60_000;
+const LONG_TIMEOUT_MS = 12 * 60 * 60_000;
 /** How long a stopped runner may take to close its browser. */
 const STOP_TIMEOUT_MS = 10_000;
 
@@ -36,6 +37,7 @@ interface Options {
   readonly help: boolean;
   readonly isLong: boolean;
   readonly isSystem: boolean;
+  readonly savesDurations: boolean;
   readonly runners: readonly RunnerName[];
   readonly filters: readonly string[];
 }
@@ -47,6 +49,7 @@ function parseOptions(args: readonly string[]): Options {
       only: { type: 'string' },
       long: { type: 'boolean' },
       system: { type: 'boolean' },
+      'save-durations': { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
     allowPositionals: true,
@@ -54,13 +57,15 @@ function parseOptions(args: readonly string[]): Options {
   const { help = false, long: isLong = false, system: isSystem = false, only } = values;
   const runners = RUNNERS.filter(runner => only === undefined || runner === only);
   if (runners.length === 0) throw new UsageError(`--only is core, page or node, not "${only}"`);
-  return { help, isLong, isSystem, runners, filters: positionals };
+  const savesDurations = values['save-durations'] === true;
+  if (savesDurations && isLong) throw new UsageError('--save-durations cannot be used with --long');
+  return { help, isLong, isSystem, savesDurations, runners, filters: positionals };
 }
 
 /** The runner that is at work, to be stopped with us. */
 let current: ChildProcess | undefined;
 
-async function main({ isLong, isSystem, runners, filters }: Options): Promise<Summary> {
+async function main({ isLong, isSystem, runners, filters }: Options): Promise<Results> {
   const isWanted = (file: string): boolean =>
     isSystemTest(file) ? isSystem || isLong || filters.length > 0 : !isSystem;
   const plan = runners.map(runner => ({
@@ -71,45 +76,38 @@ async function main({ isLong, isSystem, runners, filters }: Options): Promise<Su
     console.log(
       `No test file has ${filters.map(filter => `"${filter}"`).join(' or ')} in its path.`,
     );
-    return { passed: 0, failed: 0, skipped: 0 };
+    return {};
   }
   if (plan.some(({ runner, files }) => runner !== 'core' && files.length > 0)) {
+    const { findChromium } = await import('../scripts/chromium.ts'); // Playwright is slow to load.
     // Found once; the runners and the tests take it from the environment.
     process.env['CHROME_PATH'] = await findChromium();
   }
   if (isLong) process.env['TABRING_LONG'] = '1';
   const timeoutMs = isLong ? LONG_TIMEOUT_MS : RUNNER_TIMEOUT_MS;
-  let total: Summary = { passed: 0, failed: 0, skipped: 0 };
+  const results: Results = {};
   for (const { runner, files } of plan) {
-    if (files.length > 0) total = add(total, await runRunner(runner, files, timeoutMs));
+    if (files.length > 0) Object.assign(results, await runRunner(runner, files, timeoutMs));
   }
-  return total;
+  return results;
 }
 
-async function runRunner(
-  runner: RunnerName,
-  files: readonly string[],
-  timeoutMs: number,
-): Promise<Summary> {
+async function runRunner(runner: RunnerName, files: string[], timeoutMs: number): Promise<Results> {
   console.log(`\n${runner} runner, ${files.length} file${files.length === 1 ? '' : 's'}`);
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-test-'));
-  const summaryPath = join(folder, 'summary.json');
-  try {
-    const args = [`test/support/runner/${runner}.ts`, summaryPath, ...files];
-    const end = await runProcess(args, timeoutMs);
-    const summary = readSummary(summaryPath);
-    if (summary === undefined) {
-      console.log(`FAIL the ${runner} runner did not finish (${end})`);
-      return { passed: 0, failed: 1, skipped: 0 };
-    }
-    if (end !== 'code 0' && summary.failed === 0) {
-      console.log(`FAIL the ${runner} runner ended with ${end}`);
-      return { ...summary, failed: 1 };
-    }
-    return summary;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  const path = join(temporaryFolder(), 'results.json');
+  const end = await runProcess([`test/support/runner/${runner}.ts`, path, ...files], timeoutMs);
+  const results = readResults(path);
+  if (results === undefined) return failure(`the ${runner} runner did not finish (${end})`);
+  const isExplained = end === 'code 0' || sum(Object.values(results)).failed > 0;
+  return isExplained
+    ? results
+    : { ...results, ...failure(`the ${runner} runner ended with ${end}`) };
+}
+
+/** Reports a failure that belongs to no file. */
+function failure(message: string): Results {
+  console.log(`FAIL ${message}`);
+  return { [message]: { passed: 0, failed: 1, skipped: 0, ms: 0 } };
 }
 
 /** Runs one of our scripts to its end; tells how it ended. */
@@ -140,14 +138,6 @@ function stop(child: ChildProcess): void {
   setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS).unref();
 }
 
-function add(a: Summary, b: Summary): Summary {
-  return {
-    passed: a.passed + b.passed,
-    failed: a.failed + b.failed,
-    skipped: a.skipped + b.skipped,
-  };
-}
-
 /** Ends the runner that is at work, and then this process. */
 function abort(code: number): void {
   if (current === undefined || current.exitCode !== null) process.exit(code);
@@ -163,10 +153,12 @@ try {
   const options = parseOptions(process.argv.slice(2));
   if (options.help) console.log(USAGE);
   else {
-    const total = await main(options).catch((error: unknown) => {
-      console.log(`FAIL ${error instanceof Error ? error.message : String(error)}`);
-      return { passed: 0, failed: 1, skipped: 0 };
-    });
+    const results = await main(options).catch((error: unknown) =>
+      failure(error instanceof Error ? error.message : String(error)),
+    );
+    if (options.savesDurations) saveDurations(results);
+    if (Object.keys(results).length > 1) console.log(`\n${describeSlowest(results)}`);
+    const total = sum(Object.values(results));
     process.exitCode = total.failed > 0 || total.passed === 0 ? 1 : 0;
     if (total.skipped > 0) console.log(`\n${inWords(total)}`);
     console.log(`\n${total.passed} passed, ${total.failed} failed`);

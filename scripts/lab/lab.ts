@@ -16,6 +16,8 @@ export interface LabOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Start a signaling server. With an array: with these options of its command. */
   readonly signaling?: boolean | readonly string[];
+  /** A build of the signaling server; by default it runs from its sources. */
+  readonly signalingScript?: string;
   /** Address of all servers: this machine alone by default. */
   readonly host?: string;
   /** Whether uncaught errors in pages fail the test; they do by default. */
@@ -69,6 +71,7 @@ export class Lab {
       port: this.#signalingPort,
       host: this.#host,
       args: typeof signaling === 'object' ? signaling : [],
+      script: this.#options.signalingScript,
     });
     this.#signalingPort = this.#signaling.port;
     return this.#signaling;

@@ -1,29 +1,20 @@
 import { expect } from 'chai';
 import { Tabring } from '../../src/index.ts';
 import { persistSilently } from '../../src/runtime/store/persistence.ts';
+import { Stubs } from '../runtime/store/stubs.ts';
 import { codeOf, join, leaveAll } from './rings.ts';
 
-const undo: (() => void)[] = [];
-
-function replace(owner: object, name: string, value: unknown): void {
-  const original = Object.getOwnPropertyDescriptor(owner, name)!;
-  Object.defineProperty(owner, name, { configurable: true, value });
-  undo.push(() => Object.defineProperty(owner, name, original));
-}
-
-function restore(): void {
-  for (const step of undo.splice(0).reverse()) step();
-}
+const stubs = new Stubs();
 
 describe('a browser that is too old', () => {
-  afterEach(restore);
+  afterEach(() => stubs.restore());
 
   for (const [owner, name] of [
     [AbortSignal, 'any'],
     [String.prototype, 'isWellFormed'],
   ] as const) {
     it(`gets unsupported without ${name}`, async () => {
-      replace(owner, name, undefined);
+      stubs.replace(owner, name, undefined);
       const options = { network: 'old' };
       expect(await codeOf(Tabring.join(options))).to.equal('unsupported');
       expect(await codeOf(Tabring.forget(options))).to.equal('unsupported');
@@ -35,15 +26,19 @@ describe('a browser that is too old', () => {
 describe('persistent storage in a browser that prompts for it', () => {
   let askedCount = 0;
   const setPermission = (state: PermissionState): void =>
-    replace(Permissions.prototype, 'query', () => Promise.resolve({ state }));
+    stubs.replace(Permissions.prototype, 'query', () => Promise.resolve({ state }));
 
   beforeEach(() => {
     askedCount = 0;
-    replace(Navigator.prototype, 'userAgent', 'Mozilla/5.0 (X11) Gecko/20100101 Firefox/140.0');
-    replace(StorageManager.prototype, 'persist', () => Promise.resolve(++askedCount > 0));
-    replace(StorageManager.prototype, 'persisted', () => Promise.resolve(askedCount > 0));
+    stubs.replace(
+      Navigator.prototype,
+      'userAgent',
+      'Mozilla/5.0 (X11) Gecko/20100101 Firefox/140.0',
+    );
+    stubs.replace(StorageManager.prototype, 'persist', () => Promise.resolve(++askedCount > 0));
+    stubs.replace(StorageManager.prototype, 'persisted', () => Promise.resolve(askedCount > 0));
   });
-  afterEach(restore);
+  afterEach(() => stubs.restore());
   afterEach(leaveAll);
 
   it('is requested by persist(), and not by joining', async () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Tabring, type Value } from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 function nested(depth: number, innermost: Value): Value {
   let value = innermost;
@@ -10,8 +10,7 @@ function nested(depth: number, innermost: Value): Value {
 
 /** Each way to hand a value from one peer to the other, by name. Resolves to what arrives. */
 async function routes(key: string): Promise<Record<string, (value: Value) => Promise<unknown>>> {
-  const one = await join();
-  const two = await join({ network: one.network });
+  const [one, two] = await pair();
   two.handle(payload => payload);
   for (const ring of [one, two]) ring.handle('echo', payload => payload, { merge: first => first });
   const heard = (type: 'message' | 'broadcast'): Promise<Value> =>

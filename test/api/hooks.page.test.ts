@@ -1,11 +1,6 @@
 import { expect } from 'chai';
-import type { MembersChangeEvent, PeerState, Tabring, TabringError } from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
-
-async function pair(): Promise<[Tabring, Tabring]> {
-  const first = await join();
-  return [first, await join({ network: first.network })];
-}
+import type { MembersChangeEvent, PeerState, TabringError } from '../../src/index.ts';
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 /** The hooks in a real page. `test/core/scenario/hooks.sim.test.ts` has the cases that need faults or time. */
 describe('the hooks for layers', function () {

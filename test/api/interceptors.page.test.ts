@@ -3,16 +3,10 @@ import {
   type InterceptedMessage,
   type InterceptedRequest,
   type Interceptor,
-  type Tabring,
   TabringError,
   type Value,
 } from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
-
-async function pair(): Promise<[Tabring, Tabring]> {
-  const first = await join();
-  return [first, await join({ network: first.network })];
-}
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 describe('interceptors', function () {
   this.timeout(30_000);

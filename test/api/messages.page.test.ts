@@ -1,27 +1,7 @@
 import { expect } from 'chai';
-import {
-  type Tabring,
-  TabringError,
-  type PeerId,
-  type PeerMessageEvent,
-  type Value,
-} from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
-
-async function pair(): Promise<[Tabring, Tabring]> {
-  const first = await join();
-  return [first, await join({ network: first.network })];
-}
-
-async function errorOf(promise: Promise<unknown>): Promise<TabringError> {
-  try {
-    await promise;
-  } catch (error) {
-    if (error instanceof TabringError) return error;
-    throw error;
-  }
-  throw new Error('it did not reject');
-}
+import { TabringError, type PeerId, type PeerMessageEvent, type Value } from '../../src/index.ts';
+import { errorOf } from '../support/promises.ts';
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 describe('messages in one page', function () {
   this.timeout(30_000);

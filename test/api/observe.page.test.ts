@@ -3,7 +3,8 @@ import { type Tabring, TabringError, type Value } from '../../src/index.ts';
 import { Observations } from '../../src/api/data/observation.ts';
 import { encode } from '../../src/core/kernel/codec.ts';
 import type { PeerId } from '../../src/core/kernel/machine.ts';
-import { join, leaveAll } from './rings.ts';
+import { sleep } from '../support/promises.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 function codeOf(act: () => unknown): string {
   try {
@@ -34,17 +35,12 @@ function watch(ring: Tabring, key: string, options: { signal?: AbortSignal } = {
   return { seen, stop, until, values: () => seen.map(({ value }) => value) };
 }
 
-function aMoment(): Promise<void> {
-  return new Promise(resolve => void setTimeout(resolve, 10));
-}
-
 describe('observing in one page', function () {
   this.timeout(30_000);
   afterEach(leaveAll);
 
   it('tells what is there, then every change in order, whoever wrote it', async () => {
-    const a = await join();
-    const b = await join({ network: a.network });
+    const [a, b] = await pair();
     await a.put('greeting', { text: 'hello' });
     const byA = watch(a, 'greeting');
     const byB = watch(b, 'greeting');
@@ -116,7 +112,7 @@ describe('observing in one page', function () {
       for (const count of [1, 2]) {
         await ring.put('key', new Uint8Array([count]));
         // Either observer may be told first.
-        while (seen.length < count || thrown.length < count) await aMoment();
+        while (seen.length < count || thrown.length < count) await sleep(10);
       }
       expect(values()).to.deep.equal([new Uint8Array([1]), new Uint8Array([2])]);
       expect(thrown).to.deep.equal([mistake, mistake]);
@@ -140,8 +136,7 @@ describe('observing in one page', function () {
   });
 
   it('tells what one transaction has changed of several keys at once', async () => {
-    const a = await join();
-    const b = await join({ network: a.network });
+    const [a, b] = await pair();
     for (const key of ['x', 'y', 'z']) await a.put(key, 0);
     const calls: Record<string, Value | undefined>[] = [];
     const gaps: string[] = [];
@@ -239,7 +234,7 @@ describe('observing while too few others are there', () => {
     const all = observations();
     all.observe('known', (...change) => void told.push(change), { localFirst: true });
     all.observe('known', () => void told.push('not asked for'), {});
-    await aMoment();
+    await sleep(10);
     expect(told).to.deep.equal([['old', 3, { isGap: false, isLocal: true }]]);
   });
 
@@ -254,7 +249,7 @@ describe('observing while too few others are there', () => {
       isGap: false,
     } as const;
     all.onEvent({ ...changed, version: { ...version, counter: 4 }, value: encode('new') });
-    await aMoment();
+    await sleep(10);
     expect(told).to.deep.equal(['new']);
   });
 });

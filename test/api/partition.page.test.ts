@@ -6,7 +6,8 @@ import type {
   TransactionPartition,
   Value,
 } from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
+import { until } from '../support/promises.ts';
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 /** Chosen so that UTF-16 would order the last two the other way round. */
 const SORT_KEYS = ['a', 'a.b', 'a/', 'a/b', 'a0', 'b', 'ü', '\uffff', '😀'];
@@ -14,10 +15,6 @@ const SORT_KEYS = ['a', 'a.b', 'a/', 'a/b', 'a0', 'b', 'ü', '\uffff', '😀'];
 /** As the comments of an example have it. */
 function inWords(value: unknown): string {
   return Array.isArray(value) ? `[${value.map(one => `'${one}'`).join(', ')}]` : String(value);
-}
-
-async function waitFor(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await new Promise(resolve => void setTimeout(resolve, 10));
 }
 
 async function fill(ring: Tabring, name = 'room'): Promise<void> {
@@ -38,9 +35,9 @@ describe('partitions in one page', function () {
     const rows = Array.from({ length: 600 }, (_, i) => [`row/${1_000 + i}`, i] as const);
     const reports: number[] = [];
     const stop = a.partition('room').observe({}, changes => reports.push(changes.length));
-    await waitFor(() => reports.length > 0);
+    await until(() => reports.length > 0);
     await a.transaction(tx => tx.partition('room').insertAll(rows));
-    await waitFor(() => reports.length > 1);
+    await until(() => reports.length > 1);
     stop();
     expect(reports).to.deep.equal([0, 600]);
     expect((await a.partition('room').range({ limit: 1_000 })).entries).to.deep.equal(rows);
@@ -79,8 +76,7 @@ describe('partitions in one page', function () {
   });
 
   it('keep values by their sort keys, apart from keys and other partitions', async () => {
-    const a = await join();
-    const b = await join({ network: a.network });
+    const [a, b] = await pair();
     const room = a.partition('room');
     expect(room.name).to.equal('room');
     expect(await room.get('x')).to.equal(undefined);
@@ -182,7 +178,7 @@ describe('partitions in one page', function () {
     const room = ring.partition<number>('room');
     const calls: unknown[] = [];
     const stopping = new AbortController();
-    const told = (count: number): Promise<void> => waitFor(() => calls.length >= count);
+    const told = (count: number): Promise<void> => until(() => calls.length >= count);
     const stop = room.observe({ prefix: 'a/' }, changes => calls.push(changes));
     room.observe({ from: 'x' }, () => undefined, { signal: stopping.signal });
     await told(1);

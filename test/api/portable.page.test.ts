@@ -1,13 +1,9 @@
 import { expect } from 'chai';
-import {
-  Tabring,
-  TabringError,
-  type JoinOptions,
-  type PeerId,
-  type PeerStore,
-} from '../../src/index.ts';
+import { Tabring, type JoinOptions, type PeerId, type PeerStore } from '../../src/index.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { peerOfStoreName } from '../../src/runtime/store/store-name.ts';
+import { codeOf } from '../support/promises.ts';
+import { deleteStores } from '../runtime/pages.ts';
 
 describe('a peer as a file', function () {
   this.timeout(30_000);
@@ -20,9 +16,7 @@ describe('a peer as a file', function () {
 
   afterEach(async () => {
     await Promise.all(open.splice(0).map(ring => ring.leave({ timeoutMs: 2_000 })));
-    for (const { name = '' } of await indexedDB.databases()) {
-      if (peerOfStoreName(name, network) !== null) indexedDB.deleteDatabase(name);
-    }
+    await deleteStores(network);
   });
 
   async function join(options: Partial<JoinOptions> = {}): Promise<Tabring> {
@@ -215,10 +209,3 @@ describe('the store of a peer', function () {
     expect(peers).to.deep.equal([ring.id]);
   });
 });
-
-async function codeOf(promise: Promise<unknown>): Promise<string> {
-  return promise.then(
-    () => 'it did not reject',
-    (error: unknown) => (error instanceof TabringError ? error.code : String(error)),
-  );
-}

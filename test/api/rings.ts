@@ -10,6 +10,12 @@ export async function join(options: Partial<JoinOptions> = {}): Promise<Tabring>
   return ring;
 }
 
+/** Two peers of a network of their own. */
+export async function pair(): Promise<[Tabring, Tabring]> {
+  const first = await join();
+  return [first, await join({ network: first.network })];
+}
+
 /** For `afterEach`: all that `join` gave leave. */
 export async function leaveAll(): Promise<void> {
   await Promise.all(open.splice(0).map(ring => ring.leave({ timeoutMs: 2_000 })));

@@ -1,14 +1,13 @@
 import { expect } from 'chai';
 import { type Tabring, type Value } from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 describe('sets in one page', function () {
   this.timeout(30_000);
   afterEach(leaveAll);
 
   it('hold what several peers add and remove at once, each value once', async () => {
-    const a = await join();
-    const b = await join({ network: a.network });
+    const [a, b] = await pair();
     expect(await a.set('tags').values()).to.deep.equal([]);
     await Promise.all([
       ...[1, 2, 3].map(value => a.set('tags').add(value)),
@@ -34,8 +33,7 @@ describe('sets in one page', function () {
   });
 
   it('are read and changed in transactions, all at one moment', async () => {
-    const a = await join();
-    const b = await join({ network: a.network });
+    const [a, b] = await pair();
     await a.set('open').add('task');
     const seen: Value[][] = [];
     await a.transaction(async tx => {

@@ -8,7 +8,7 @@ import {
 } from '../../src/index.ts';
 import { MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { createPeerId, storeNameOf } from '../../src/runtime/store/store-name.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 /** A disk with a switch: as long as it is full, it takes nothing. */
 class FullStore extends MemoryStore {
@@ -89,8 +89,7 @@ describe('Tabring in one page', function () {
   });
 
   it('is a ring of two with another peer of the same page', async () => {
-    const first = await join();
-    const second = await join({ network: first.network });
+    const [first, second] = await pair();
     await first.put('greeting', 'hello');
     expect(await second.get('greeting')).to.equal('hello');
     expect(second.snapshot().succ?.peer).to.equal(first.id);
@@ -152,8 +151,7 @@ describe('Tabring in one page', function () {
   });
 
   it('merges with a peer that is on its ring already, and with nobody that is not there', async () => {
-    const ring = await join();
-    const other = await join({ network: ring.network });
+    const [ring, other] = await pair();
     const ref = (await ring.find(other.id))!;
     await ring.merge(ref);
     await ring.merge({ peer: ring.id, incarnation: 1, position: ring.position });

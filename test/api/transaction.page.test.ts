@@ -1,11 +1,8 @@
 import { expect } from 'chai';
 import { type Tabring, TabringError, type Transaction, type Value } from '../../src/index.ts';
 import { nameOfTransaction } from '../../src/api/data/transaction-name.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
-
-function aMoment(forMs: number): Promise<void> {
-  return new Promise(resolve => void setTimeout(resolve, forMs));
-}
+import { sleep } from '../support/promises.ts';
+import { codeOf, join, leaveAll, pair } from './rings.ts';
 
 describe('transactions in one page', function () {
   this.timeout(30_000);
@@ -41,8 +38,7 @@ describe('transactions in one page', function () {
   });
 
   it('runs again when others have written what it had read', async () => {
-    const a = await join();
-    const b = await join({ network: a.network });
+    const [a, b] = await pair();
     const add = (ring: Tabring): Promise<void> =>
       ring.transaction(async tx => tx.put('count', Number((await tx.get('count')) ?? 0) + 1));
     await Promise.all(Array.from({ length: 12 }, (_, i) => add(i % 2 === 0 ? a : b)));
@@ -106,7 +102,7 @@ describe('transactions in one page', function () {
     const slow = ring.transaction(
       async tx => {
         tx.put('a', 1);
-        await aMoment(700);
+        await sleep(700);
       },
       { timeoutMs: 100 },
     );
@@ -114,7 +110,7 @@ describe('transactions in one page', function () {
     const never = ring.transaction(() => new Promise(() => undefined), { timeoutMs: 100 });
     expect(await Promise.all([codeOf(slow), codeOf(never)])).to.deep.equal(['timeout', 'timeout']);
     expect(performance.now() - sinceMs, 'before the function was done').to.be.below(700);
-    await aMoment(700);
+    await sleep(700);
     expect(await ring.get('a')).to.equal(undefined);
   });
 
@@ -132,7 +128,7 @@ describe('transactions in one page', function () {
     abort.abort();
     expect(await codeOf(running)).to.equal('aborted');
     goOn();
-    await aMoment(50);
+    await sleep(50);
     expect(await ring.get('a')).to.equal(undefined);
     let hasRun = false;
     const late = ring.transaction(() => void (hasRun = true), { signal: abort.signal });

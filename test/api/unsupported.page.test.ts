@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { Tabring, TabringError, type JoinOptions } from '../../src/index.ts';
+import { Tabring, type JoinOptions } from '../../src/index.ts';
+import { codeOf } from '../support/promises.ts';
 
 const SOURCE = `
   import { Tabring } from '${location.origin}/src/index.ts';
@@ -25,15 +26,6 @@ async function joinInWorker(options: JoinOptions): Promise<unknown> {
   }
 }
 
-async function codeOf(options: JoinOptions): Promise<string> {
-  const error = await Tabring.join(options).then(
-    () => null,
-    (reason: unknown) => reason,
-  );
-  expect(error).to.be.instanceOf(TabringError);
-  return (error as TabringError).code;
-}
-
 describe('Tabring.join without WebRTC', () => {
   const network = `unsupported ${Date.now()}`;
   const original = globalThis.RTCPeerConnection;
@@ -48,8 +40,10 @@ describe('Tabring.join without WebRTC', () => {
 
   it('is refused in a page whose network may have members elsewhere, or no local links', async () => {
     Reflect.deleteProperty(globalThis, 'RTCPeerConnection');
-    expect(await codeOf({ network, signaling: location.origin })).to.equal('unsupported');
-    expect(await codeOf({ network, localLinks: 'never' })).to.equal('unsupported');
+    expect(await codeOf(Tabring.join({ network, signaling: location.origin }))).to.equal(
+      'unsupported',
+    );
+    expect(await codeOf(Tabring.join({ network, localLinks: 'never' }))).to.equal('unsupported');
     const iceServers = [{ urls: 'stun:127.0.0.1:9' }];
     const ring = await Tabring.join({ network, store: 'memory', iceServers });
     await ring.leave();
@@ -57,6 +51,6 @@ describe('Tabring.join without WebRTC', () => {
 
   it('knows three ways to use local links', async () => {
     const localLinks = 'sometimes' as 'always';
-    expect(await codeOf({ network, localLinks })).to.equal('invalid-argument');
+    expect(await codeOf(Tabring.join({ network, localLinks }))).to.equal('invalid-argument');
   });
 });

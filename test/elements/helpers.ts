@@ -16,13 +16,16 @@ export async function frames(): Promise<void> {
   for (let i = 0; i < 2; i++) await new Promise(resolve => requestAnimationFrame(resolve));
 }
 
-/** A place in the page that is emptied by `clear`. */
+/** A place in the page that is empty at the start of each test of the suite that creates it. */
 export class Playground {
-  readonly #box = document.createElement('div');
+  #box = document.createElement('div');
 
   constructor(widthPx = 900) {
-    this.#box.style.width = `${widthPx}px`;
-    document.body.append(this.#box);
+    beforeEach(() => {
+      this.#box = document.body.appendChild(document.createElement('div'));
+      this.widthPx = widthPx;
+    });
+    afterEach(() => this.clear());
   }
 
   add<T extends Element>(element: T): T {

@@ -7,17 +7,15 @@ import { randomRing } from './fixtures.ts';
 import { all, one, Playground, textOf, until } from './helpers.ts';
 
 describe('<ring-log>', () => {
-  let page: Playground;
+  const page = new Playground(600);
   let ring: FakeRing;
   let log: RingLog;
 
   beforeEach(async () => {
-    page = new Playground(600);
     ring = new FakeRing();
     log = page.add(Object.assign(new RingLog(), { ring: ring.asTabring }));
     await log.updateComplete;
   });
-  afterEach(() => page.clear());
 
   const texts = (): string[] => all(log, '.text').map(textOf);
 
@@ -127,11 +125,7 @@ describe('<ring-log>', () => {
 });
 
 describe('<ring-status>', () => {
-  let page: Playground;
-  beforeEach(() => {
-    page = new Playground(300);
-  });
-  afterEach(() => page.clear());
+  const page = new Playground(300);
 
   it('names the peers that keys wait for as text, as long as they do', async () => {
     const ring = new FakeRing(randomRing(1));

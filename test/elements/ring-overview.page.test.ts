@@ -44,11 +44,7 @@ class FakeSource implements RingSource {
 }
 
 describe('<ring-overview>', () => {
-  let page: Playground;
-  beforeEach(() => {
-    page = new Playground(1000);
-  });
-  afterEach(() => page.clear());
+  const page = new Playground(1000);
 
   async function draw(overview: RingOverview) {
     const source = new FakeSource(overview);
@@ -248,11 +244,7 @@ describe('<ring-overview>', () => {
 });
 
 describe('<ring-view> with a source', () => {
-  let page: Playground;
-  beforeEach(() => {
-    page = new Playground(1000);
-  });
-  afterEach(() => page.clear());
+  const page = new Playground(1000);
 
   it('draws a whole simulated ring, and hands on who is chosen', async () => {
     const simulation = new Simulation({ seed: 1, degree: 1, slotCount: 16 });

@@ -6,17 +6,15 @@ import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, press, textOf, until } from './helpers.ts';
 
 describe('<ring-store>', () => {
-  let page: Playground;
+  const page = new Playground(360);
   let ring: FakeRing;
   let element: RingStore;
 
   beforeEach(async () => {
-    page = new Playground(360);
     ring = new FakeRing();
     element = page.add(Object.assign(new RingStore(), { ring: ring.asTabring }));
     await element.updateComplete;
   });
-  afterEach(() => page.clear());
 
   function fill(key: string, value = ''): void {
     one<HTMLInputElement>(element, '[name=key]').value = key;

@@ -59,12 +59,11 @@ describe('the story of a commit', () => {
 });
 
 describe('<ring-transaction>', () => {
-  let page: Playground;
+  const page = new Playground(900);
   let ring: FakeRing;
   let view: RingTransaction;
 
   beforeEach(async () => {
-    page = new Playground(900);
     ring = new FakeRing(ringOf(REFS));
     view = new RingTransaction();
     view.phaseMs = 20;
@@ -72,7 +71,6 @@ describe('<ring-transaction>', () => {
     page.add(view);
     await view.updateComplete;
   });
-  afterEach(() => page.clear());
 
   /** Empty before there is a commit. */
   const shownPhase = (): string => all(view, '.phase.shown .title').map(textOf).join();

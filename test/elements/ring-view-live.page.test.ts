@@ -5,11 +5,7 @@ import { randomRefs, randomRing, ringOf } from './fixtures.ts';
 import { all, frames, one, Playground, textOf, until } from './helpers.ts';
 
 describe('<ring-view> following a ring', () => {
-  let page: Playground;
-  beforeEach(() => {
-    page = new Playground();
-  });
-  afterEach(() => page.clear());
+  const page = new Playground();
 
   async function follow(ring: FakeRing): Promise<RingView> {
     const view = page.add(Object.assign(new RingView(), { ring: ring.asTabring }));

@@ -16,11 +16,7 @@ function overlap(a: Rect, b: Rect): boolean {
 }
 
 describe('<ring-view> drawing a snapshot', () => {
-  let page: Playground;
-  beforeEach(() => {
-    page = new Playground();
-  });
-  afterEach(() => page.clear());
+  const page = new Playground();
 
   async function draw(snapshot: RingSnapshot, properties: Partial<RingView> = {}) {
     const view = Object.assign(new RingView(), { snapshot, ...properties });

@@ -13,7 +13,7 @@ const SPLIT_MS = 30_000;
 const MERGE_MS = 60_000;
 
 describe('the page of the simulation, with time in our hands', () => {
-  let place: Playground;
+  const place = new Playground(900);
   let page: Page;
 
   const find = <T extends Element>(id: string, type: new () => T): T => {
@@ -34,7 +34,6 @@ describe('the page of the simulation, with time in our hands', () => {
   beforeEach(async () => {
     const response = await fetch('/demo/simulation/index.html');
     const markup = new DOMParser().parseFromString(await response.text(), 'text/html');
-    place = new Playground(900);
     place.add(document.adoptNode(markup.querySelector('.page')!));
     find('peer-count', HTMLInputElement).value = '60';
     // Former neighbours that hear each other first close the ring without a merge; not with this seed.
@@ -46,7 +45,6 @@ describe('the page of the simulation, with time in our hands', () => {
     });
     page.advance(GROWN_MS);
   });
-  afterEach(() => place.clear());
 
   it('grows one ring of as many peers as were asked for', () => {
     expect(figure('peers')).to.equal('60');

@@ -30,14 +30,12 @@ class Joins {
 }
 
 describe('<tab-ring>', () => {
-  let page: Playground;
+  const page = new Playground();
   let joins: Joins;
 
   beforeEach(() => {
-    page = new Playground();
     joins = new Joins();
   });
-  afterEach(() => page.clear());
 
   function make(attributes: Record<string, string> = { network: 'demo' }): TabRing {
     const element = document.createElement('tab-ring');

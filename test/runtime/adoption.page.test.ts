@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Tabring, type AdoptionPhase, type JoinOptions } from '../../src/index.ts';
 import { peerOfStoreName } from '../../src/runtime/store/store-name.ts';
-import { Page, type RingPage } from './pages.ts';
+import { deleteStores, Page, storeNames, type RingPage } from './pages.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
@@ -25,9 +25,7 @@ describe('adoption', function () {
     await Promise.all(rings.map(ring => ring.leave({ timeoutMs: 100 }).catch(() => undefined)));
     for (const page of pages) page.close();
     sessionStorage.clear();
-    for (const { name = '' } of await indexedDB.databases()) {
-      if (peerOfStoreName(name, network) !== null) indexedDB.deleteDatabase(name);
-    }
+    await deleteStores(network);
   });
 
   async function openPage(options: Partial<JoinOptions> = {}): Promise<RingPage> {
@@ -76,11 +74,6 @@ describe('adoption', function () {
     for (const key of KEYS) expect(await ring.get(key), key).to.equal(`value of ${key}`);
   }
 
-  async function storeCount(): Promise<number> {
-    const databases = await indexedDB.databases();
-    return databases.filter(({ name = '' }) => peerOfStoreName(name, network) !== null).length;
-  }
-
   for (const how of ['close', 'crash'] as const) {
     it(`runs the peer of a page that ends by a ${how}, where it stood, until its data is at others`, async () => {
       const ring = await join();
@@ -94,7 +87,7 @@ describe('adoption', function () {
       await readAll(ring);
       expect(await handedOver).to.deep.equal([id]);
       expect(ring.snapshot().hosted).to.deep.equal([]);
-      expect(await storeCount()).to.equal(1);
+      expect(await storeNames(network)).to.have.length(1);
       await readAll(ring);
     });
   }
@@ -141,7 +134,7 @@ describe('adoption', function () {
     await readAll(ring);
     await untilPhase(ring, 'handedOver', others.length);
     expect(ring.snapshot().hosted).to.deep.equal([]);
-    expect(await storeCount()).to.equal(1);
+    expect(await storeNames(network)).to.have.length(1);
     await readAll(ring);
   });
 
@@ -208,7 +201,7 @@ describe('adoption', function () {
     await adopted;
     const { ring: heir } = await joinIn(page);
     expect(heir.id).to.equal(id);
-    expect(await storeCount()).to.equal(2);
+    expect(await storeNames(network)).to.have.length(2);
   });
 
   it('gives one peer to one page only, when several ask at once', async () => {
@@ -240,7 +233,7 @@ describe('adoption', function () {
     document.dispatchEvent(new Event('resume'));
     await readAll(ring);
     expect(ring.id).not.to.equal(id);
-    expect(await storeCount()).to.equal(2);
+    expect(await storeNames(network)).to.have.length(2);
   });
 
   it('leaves nothing of a peer that has left with all its data at others', async () => {
@@ -248,7 +241,7 @@ describe('adoption', function () {
     const other = await openPage();
     await putAll(other.ring);
     await other.ring.leave();
-    expect(await storeCount()).to.equal(1);
+    expect(await storeNames(network)).to.have.length(1);
     await readAll(ring);
   });
 
@@ -257,7 +250,7 @@ describe('adoption', function () {
     await putAll(ring);
     const { id } = ring;
     await ring.leave();
-    expect(await storeCount()).to.equal(1);
+    expect(await storeNames(network)).to.have.length(1);
     const next = await join();
     expect(next.id).to.equal(id);
     await readAll(next);
@@ -273,7 +266,7 @@ describe('adoption', function () {
     const host = ring.snapshot().hosted.length > 0 ? ring : two.ring;
     const rest = host === ring ? two.ring : ring;
     await host.leave();
-    expect(await storeCount()).to.equal(1);
+    expect(await storeNames(network)).to.have.length(1);
     expect(rest.snapshot().hosted).to.deep.equal([]);
     await readAll(rest);
   });

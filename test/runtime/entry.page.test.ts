@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Tabring } from '../../src/index.ts';
-import { peerOfStoreName } from '../../src/runtime/store/store-name.ts';
-import { Page } from './pages.ts';
+import { until } from '../support/promises.ts';
+import { deleteStores, Page, storeNames } from './pages.ts';
 
 /**
  * Goal: a browser that holds a network never gets a second one of that name by itself, and two that there
@@ -22,18 +22,13 @@ describe('the way into a network', function () {
   afterEach(async () => {
     for (const page of pages) page.close();
     sessionStorage.clear();
-    for (const name of await storeNames()) indexedDB.deleteDatabase(name);
+    await deleteStores(network);
   });
 
   async function openPage(): Promise<Page> {
     const page = await Page.open();
     pages.push(page);
     return page;
-  }
-
-  async function storeNames(): Promise<string[]> {
-    const names = (await indexedDB.databases()).map(({ name = '' }) => name);
-    return names.filter(name => peerOfStoreName(name, network) !== null);
   }
 
   /** What a page stored that is closed by now, as the peer that is returned. */
@@ -61,10 +56,6 @@ describe('the way into a network', function () {
     return lines;
   }
 
-  async function until(isDone: () => Promise<boolean> | boolean): Promise<void> {
-    while (!(await isDone())) await new Promise(resolve => setTimeout(resolve, 50));
-  }
-
   // The second one finds the first while it starts, while it is there, and while it leaves.
   for (const stayMs of [0, 30, 150]) {
     it(`is that of the browser's store when a page joins, leaves after ${stayMs} ms, and joins meanwhile`, async () => {
@@ -82,7 +73,9 @@ describe('the way into a network', function () {
       await ring.put('note', 'saved today');
       expect((await ring.survey()).map(({ ref }) => ref.peer)).to.include(ring.id);
       // Nobody knew another one yet, so there is none: unless it had joined through the first.
-      if (stayMs === 0) expect([ring.id, await storeNames()]).to.deep.equal([id, [storeOf(id)]]);
+      if (stayMs === 0) {
+        expect([ring.id, await storeNames(network)]).to.deep.equal([id, [storeOf(id)]]);
+      }
     });
   }
 
@@ -98,7 +91,7 @@ describe('the way into a network', function () {
       expect([ring.id, await ring.get('note')]).to.deep.equal([id, 'saved yesterday']);
       await ring.leave();
     }
-    expect(await storeNames()).to.deep.equal([storeOf(id)]);
+    expect(await storeNames(network)).to.deep.equal([storeOf(id)]);
   });
 
   it('leads over the page itself when that joins again and again and never leaves, as with hot reloads', async () => {
@@ -137,7 +130,7 @@ describe('the way into a network', function () {
         ring.on('adoption', ({ phase }) => phase === 'handedOver' && resolve());
       });
       await Tabring.import(file, { network });
-      await until(async () => (await ring.get('theirs')) === 'imported');
+      await until(async () => (await ring.get('theirs')) === 'imported', 50);
       for (const key of ['ours', 'theirs']) {
         expect(await ring.get(key), key).to.equal(key === 'ours' ? 'ours' : 'imported');
       }
@@ -145,7 +138,7 @@ describe('the way into a network', function () {
       expect(await ring.get('ours')).to.equal('ours');
       expect(await ring.get('theirs')).to.equal('imported');
       expect(lines, 'founds nothing anew').to.deep.equal([]);
-      expect([ring.id, await storeNames()], 'the page is who it was').to.deep.equal([
+      expect([ring.id, await storeNames(network)], 'the page is who it was').to.deep.equal([
         id,
         [storeOf(id)],
       ]);

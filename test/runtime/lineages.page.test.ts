@@ -10,6 +10,7 @@ import { createMemoryLinks } from '../../src/runtime/link/memory-link.ts';
 import type { Link } from '../../src/runtime/link/link.ts';
 import { PageSession } from '../../src/runtime/session.ts';
 import { OwnStore } from '../../src/runtime/store/own-store.ts';
+import { until } from '../support/promises.ts';
 
 /** Meets whom it may meet, and founds where it meets nobody: as a server that forgets its pages. */
 class ForgetfulBootstrap implements Bootstrap {
@@ -136,10 +137,6 @@ class Tab {
     await session?.endKeepingStore();
     if (!this.#isOver) await this.begin();
   }
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await new Promise(resolve => setTimeout(resolve, 50));
 }
 
 /**

@@ -1,5 +1,6 @@
 import type * as tabring from '../../src/index.ts';
 import type { Tabring } from '../../src/index.ts';
+import { peerOfStoreName } from '../../src/runtime/store/store-name.ts';
 
 type TabringModule = typeof tabring;
 const MODULE_URL = new URL('/src/index.ts', location.href).href;
@@ -40,3 +41,13 @@ export class Page {
 
 /** A page and its ring. */
 export type RingPage = { readonly page: Page; readonly ring: Tabring };
+
+/** The names of the databases in which this profile keeps peers of a network. */
+export async function storeNames(network: string): Promise<string[]> {
+  const names = (await indexedDB.databases()).map(({ name = '' }) => name);
+  return names.filter(name => peerOfStoreName(name, network) !== null);
+}
+
+export async function deleteStores(network: string): Promise<void> {
+  for (const name of await storeNames(network)) indexedDB.deleteDatabase(name);
+}

@@ -1,27 +1,17 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { expect } from 'chai';
 import { ROOT } from '../../support/runner/files.ts';
 import { Page } from '../../system/signaling/clients.ts';
 import { withLab } from '../../system/tabs/harness.ts';
 import { COLLECTIONS, REACT, RELEASED, TYPED } from './consumers.ts';
 import { overBudget, type EntryName, type Size } from '../../../scripts/build/sizes.ts';
+import { buildPackage, DIST } from '../../support/runner/package.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 
 const BUILD_MS = 5 * 60_000;
 
@@ -45,13 +35,8 @@ function binaryOf(name: string, path: string): string {
 }
 
 describe('the build', () => {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'tabring-build-')));
-  const clone = join(folder, 'clone');
-  const dist = join(clone, 'dist');
-
-  /** What npm runs after `npm install`, called in this folder. */
-  const prepare = (calledIn: string) =>
-    run(['scripts/build/prepare.mjs'], clone, { INIT_CWD: calledIn });
+  const folder = temporaryFolder();
+  before(buildPackage);
 
   /** An application that has installed the package, and the types of one version of React or none. */
   function makeConsumer(name: string, react: string | null): string {
@@ -68,7 +53,7 @@ describe('the build', () => {
       symlinkSync(join(ROOT, 'node_modules/@types', each), target);
     }
     // Not linked: TypeScript would look for React beside the original.
-    cpSync(join(dist, 'types'), join(modules, 'tabring/dist/types'), { recursive: true });
+    cpSync(join(DIST, 'types'), join(modules, 'tabring/dist/types'), { recursive: true });
     cpSync(join(ROOT, 'package.json'), join(modules, 'tabring/package.json'));
     writeFileSync(join(consumer, 'package.json'), '{ "type": "module" }');
     writeFileSync(join(consumer, 'released.ts'), RELEASED);
@@ -78,25 +63,20 @@ describe('the build', () => {
     return consumer;
   }
 
-  before(() => {
-    mkdirSync(clone);
-    for (const name of readdirSync(ROOT)) {
-      if (name === 'node_modules') symlinkSync(join(ROOT, name), join(clone, name), 'dir');
-      else if (name !== 'dist' && name !== '.git') {
-        cpSync(join(ROOT, name), join(clone, name), { recursive: true });
-      }
-    }
-    expect(prepare(clone).status).to.equal(0);
-    expect(existsSync(dist), 'built by `npm install` in a clone').to.equal(false);
-    // As when an application installs the package from a git address.
-    const { status, stderr, stdout } = prepare(folder);
-    expect(status, `${stdout}\n${stderr}`).to.equal(0);
+  it('runs when an application installs the package from git, but not for `npm install` in a clone', () => {
+    const clone = join(folder, 'clone');
+    cpSync(join(ROOT, 'scripts/build/prepare.mjs'), join(clone, 'scripts/build/prepare.mjs'));
+    symlinkSync(join(ROOT, 'node_modules'), join(clone, 'node_modules'), 'dir');
+    // The other tests check what the real script builds.
+    writeFileSync(join(clone, 'scripts/build/build.ts'), 'console.log(...process.argv.slice(2));');
+    const prepare = (calledIn: string) =>
+      run(['scripts/build/prepare.mjs'], clone, { INIT_CWD: calledIn });
+    expect(prepare(clone)).to.include({ status: 0, stdout: '' });
+    expect(prepare(folder)).to.include({ status: 0, stdout: '--any-size\n' });
   });
 
-  after(() => rmSync(folder, { recursive: true, force: true }));
-
   it('writes the sizes of its entry points, within their budgets', () => {
-    const text = readFileSync(join(dist, 'sizes.json'), 'utf8');
+    const text = readFileSync(join(DIST, 'sizes.json'), 'utf8');
     const sizes = JSON.parse(text) as Record<EntryName, Size>;
     expect(overBudget(sizes)).to.deep.equal([]);
     expect(sizes.elements.brotli).to.be.above(sizes.library.brotli);
@@ -108,12 +88,12 @@ describe('the build', () => {
       'dependencies' | 'peerDependencies',
       Record<string, string>
     >;
-    const files = readdirSync(dist, { recursive: true, encoding: 'utf8' });
+    const files = readdirSync(DIST, { recursive: true, encoding: 'utf8' });
     const code = files.filter(name => /^(?!tabring-)([\w-]+|chunks.*)\.js$/.test(name));
     expect(code).to.have.length.above(3);
     const imports = code.flatMap(name =>
       [
-        ...readFileSync(join(dist, name), 'utf8').matchAll(/^import\b.*["']([^."'][^"']*)["'];$/gm),
+        ...readFileSync(join(DIST, name), 'utf8').matchAll(/^import\b.*["']([^."'][^"']*)["'];$/gm),
       ].map(([, from]) => from ?? ''),
     );
     const names = new Set(imports.map(name => name.split('/', name[0] === '@' ? 2 : 1).join('/')));
@@ -124,7 +104,7 @@ describe('the build', () => {
     const files = new Set(['collections.js']);
     const names = new Set<string>();
     for (const file of files) {
-      const code = readFileSync(join(dist, file), 'utf8');
+      const code = readFileSync(join(DIST, file), 'utf8');
       for (const [, from = ''] of code.matchAll(/^import\b.*["']([^"']+)["'];$/gm)) {
         if (from.startsWith('.')) files.add(posix.join(posix.dirname(file), from));
         else names.add(from);
@@ -135,13 +115,13 @@ describe('the build', () => {
 
   describe('the package', () => {
     let files: string[];
-    const read = (file: string): string => readFileSync(join(clone, file), 'utf8');
+    const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
     before(() => {
       const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
       const shell = process.platform === 'win32';
       const { status, stdout, stderr } = spawnSync('npm', args, {
-        cwd: clone,
+        cwd: ROOT,
         encoding: 'utf8',
         shell,
       });
@@ -177,7 +157,7 @@ describe('the build', () => {
       expect(files).to.include.members([
         ...reachable(),
         ...pictures.map(([, path]) => path),
-        ...readdirSync(join(dist, 'member'))
+        ...readdirSync(join(DIST, 'member'))
           .filter(name => name.includes('.'))
           .map(name => `dist/member/${name}`),
         ...READY_FILES,
@@ -225,7 +205,7 @@ describe('the build', () => {
 
   it('has the signaling server as a command that needs nothing but Node', async () => {
     const command = join(folder, 'tabring-signaling.mjs');
-    cpSync(join(dist, 'tabring-signaling.js'), command);
+    cpSync(join(DIST, 'tabring-signaling.js'), command);
     const child = spawn(process.execPath, [command, '--port', '0'], { cwd: folder });
     try {
       const [line] = (await once(child.stdout, 'data')) as [Buffer];
@@ -240,7 +220,7 @@ describe('the build', () => {
   });
 
   it('has a demo that needs no address of its own', () =>
-    withLab({ folder: clone }, async lab => {
+    withLab({ folder: ROOT }, async lab => {
       const browser = await lab.launch();
       const tab = await browser.openTab('/dist/demo/');
       await tab.waitFor(() => customElements.get('tab-ring') !== undefined);

@@ -48,3 +48,7 @@ export const BLOCKS: readonly Block[] = PAGES.flatMap(page => {
 /** Whether `examples.node.test.ts` runs the block as a module. */
 export const isModule = ({ language, testedBy }: Block): boolean =>
   /^[jt]sx?$/.test(language) && testedBy === undefined;
+
+/** The blocks of a page that name this file as their test. */
+export const blocksOf = (page: string): string[] =>
+  BLOCKS.filter(block => block.page === page && block.testedBy).map(block => block.code);

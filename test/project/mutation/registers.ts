@@ -263,7 +263,7 @@ export const registersArea: Area = {
     'test/core/replication/content/item-table.test.ts',
     'test/core/replication/content/holes.sim.test.ts',
     'test/core/peer/write-gate.test.ts',
-    'test/runtime/driver.page.test.ts',
+    'test/runtime/driver.test.ts',
     'test/runtime/store/memory-store.page.test.ts',
   ],
   mutants: [...answers, ...quorums, ...deletions, ...runs],

@@ -4,9 +4,9 @@ import type {
   BroadcastBootstrap,
   BroadcastBootstrapOptions,
 } from '../../../src/runtime/bootstrap/broadcast-bootstrap.ts';
+import { codeOf, until } from '../../support/promises.ts';
 import {
   Cleanup,
-  codeOf,
   connect,
   contactsOf,
   expectToCarry,
@@ -17,7 +17,6 @@ import {
   newNetwork,
   nextLink,
   openTab,
-  until,
 } from './pages.ts';
 
 const ELECTIONS: readonly [string, Partial<BroadcastBootstrapOptions>][] = [
@@ -27,15 +26,12 @@ const ELECTIONS: readonly [string, Partial<BroadcastBootstrapOptions>][] = [
 
 for (const [title, options] of ELECTIONS) {
   describe(`BroadcastBootstrap ${title}`, () => {
-    let cleanup: Cleanup;
+    const cleanup = new Cleanup();
     let network: string;
     const open = (further: Partial<BroadcastBootstrapOptions> = {}): BroadcastBootstrap =>
       openTab(cleanup, network, { ...options, ...further });
 
-    beforeEach(() => {
-      cleanup = new Cleanup();
-      network = newNetwork();
-    });
+    beforeEach(() => void (network = newNetwork()));
     afterEach(() => cleanup.run());
 
     it('names a page that is alone founder', async () => {
@@ -270,13 +266,10 @@ for (const [title, options] of ELECTIONS) {
 }
 
 describe('BroadcastBootstrap', () => {
-  let cleanup: Cleanup;
+  const cleanup = new Cleanup();
   let network: string;
 
-  beforeEach(() => {
-    cleanup = new Cleanup();
-    network = newNetwork();
-  });
+  beforeEach(() => void (network = newNetwork()));
   afterEach(() => cleanup.run());
 
   it('replaces a founder that has fallen silent, without Web Locks', async () => {

@@ -5,9 +5,9 @@ import { CombinedBootstrap } from '../../../src/runtime/bootstrap/combined-boots
 import type { PageBootstrap, PageContact } from '../../../src/runtime/bootstrap/page-bootstrap.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
 import { createMemoryLinks } from '../../../src/runtime/link/memory-link.ts';
+import { codeOf } from '../../support/promises.ts';
 import {
   Cleanup,
-  codeOf,
   connect,
   contactsOf,
   expectToCarry,
@@ -59,7 +59,7 @@ function contact(page: string, link: () => Promise<Link>): PageContact {
 }
 
 describe('CombinedBootstrap', () => {
-  let cleanup: Cleanup;
+  const cleanup = new Cleanup();
   let network: string;
 
   function open(page?: string) {
@@ -68,10 +68,7 @@ describe('CombinedBootstrap', () => {
     return { bootstrap: cleanup.add(new CombinedBootstrap({ tabs, server })), server };
   }
 
-  beforeEach(() => {
-    cleanup = new Cleanup();
-    network = newNetwork();
-  });
+  beforeEach(() => void (network = newNetwork()));
   afterEach(() => cleanup.run());
 
   it('names founder whom both name, and makes its siblings wait for it', async () => {

@@ -5,7 +5,6 @@ import {
   type BroadcastBootstrapOptions,
 } from '../../../src/runtime/bootstrap/broadcast-bootstrap.ts';
 import type { Clock } from '../../../src/runtime/clock.ts';
-import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
 
 let networkCount = 0;
@@ -93,22 +92,6 @@ export async function expectToCarry(a: Link, b: Link): Promise<void> {
     expect(from.send(message)).to.equal(true);
     expect(await received).to.deep.equal(message);
   }
-}
-
-/** The code of the `TabringError` that a promise must be rejected with. */
-export async function codeOf(promise: Promise<unknown>): Promise<string> {
-  try {
-    await promise;
-  } catch (error) {
-    if (error instanceof TabringError) return error.code;
-    throw error;
-  }
-  throw new Error('it was not rejected');
-}
-
-/** Resolves when the condition holds; the test's own time-out says when it never does. */
-export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise(resolve => setTimeout(resolve, 5));
 }
 
 /** Whether a promise has been settled by now. */

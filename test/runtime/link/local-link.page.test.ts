@@ -13,7 +13,8 @@ import {
 } from '../../support/conformance/link.ts';
 import { portExchange, type PortExchange } from '../../../src/runtime/link/port-exchange.ts';
 import { StillClock } from '../still-clock.ts';
-import { newNetwork, openInbox, openLocalPair } from './local-pages.ts';
+import { newNetwork } from '../bootstrap/pages.ts';
+import { openInbox, openLocalPair } from './local-pages.ts';
 
 /** So many beats without a word end a link. */
 const BEATS_MAX = 6;

@@ -9,7 +9,7 @@ import {
   nextTasks,
   watchEnd,
 } from '../../support/conformance/link.ts';
-import { newNetwork } from './local-pages.ts';
+import { newNetwork } from '../bootstrap/pages.ts';
 
 const TIMEOUT_MS = 20_000;
 

@@ -2,15 +2,9 @@ import type { Clock } from '../../../src/runtime/clock.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
 import { LocalInbox } from '../../../src/runtime/link/local-inbox.ts';
 import type { PortExchange } from '../../../src/runtime/link/port-exchange.ts';
+import { newNetwork } from '../bootstrap/pages.ts';
 
 const NEVER = new AbortController().signal;
-
-let networkCount = 0;
-
-/** A network that no other test has. */
-export function newNetwork(): string {
-  return `local ${Date.now()} ${networkCount++}`;
-}
 
 /** Keeps the channels that are opened until `stop`, in order. */
 export function recordChannels(): { readonly channels: BroadcastChannel[]; stop(): void } {

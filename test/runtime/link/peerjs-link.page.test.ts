@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { Peer, type DataConnection, type PeerConnectOption } from 'peerjs';
-import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
 import {
   linkFromDataConnection,
@@ -14,6 +13,7 @@ import {
   watchEnd,
   type LinkPair,
 } from '../../support/conformance/link.ts';
+import { codeOf } from '../../support/promises.ts';
 import { failConnection, recordConnections } from './connections.ts';
 import { FakePeerServer } from './fake-peer-server.ts';
 
@@ -60,15 +60,6 @@ describe('peerjs links', () => {
       sendRaw: data => (channels[0] as { send(data: unknown): void }).send(data),
       break: () => failConnection(connections[0]!),
     };
-  }
-
-  async function codeOf(promise: Promise<unknown>): Promise<string> {
-    const error = await promise.then(
-      () => expect.fail('it was fulfilled'),
-      (reason: unknown) => reason,
-    );
-    expect(error).to.be.instanceOf(TabringError);
-    return (error as TabringError).code;
   }
 
   runLinkConformance('PeerjsLink', makePair);

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { TabringError } from '../../../src/core/kernel/errors.ts';
 import {
   SIGNAL_CHARS_MAX,
   type Link,
@@ -19,6 +18,7 @@ import {
   watchEnd,
   type LinkPair,
 } from '../../support/conformance/link.ts';
+import { errorOf } from '../../support/promises.ts';
 import { failConnection, recordConnections, setConnectionState } from './connections.ts';
 
 const TIMEOUT_MS = 20_000;
@@ -54,16 +54,6 @@ async function makePair(): Promise<LinkPair & { connections: RTCPeerConnection[]
     break: () => failConnection(connections[0]!),
     connections,
   };
-}
-
-/** The error of a promise that must be rejected. */
-async function errorOf(promise: Promise<unknown>): Promise<TabringError> {
-  const error = await promise.then(
-    () => expect.fail('it was fulfilled'),
-    (reason: unknown) => reason,
-  );
-  expect(error).to.be.instanceOf(TabringError);
-  return error as TabringError;
 }
 
 async function expectWorks([a, b]: readonly [Link, Link]): Promise<void> {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { LinkNegotiation } from '../../../src/runtime/link/link.ts';
 import { Switchboard } from '../../../src/runtime/link/switchboard.ts';
+import { codeOf } from '../../support/promises.ts';
 
 type Side = { readonly negotiation: LinkNegotiation; readonly signals: string[] };
 
@@ -10,11 +10,6 @@ function side(board: Switchboard, isInitiator: boolean, timeoutMs = 5_000): Side
   const onSignal = (data: string): void => void signals.push(data);
   const negotiation = board.negotiate({ isInitiator, iceServers: [], timeoutMs, onSignal });
   return { negotiation, signals };
-}
-
-async function codeOf({ negotiation }: Side): Promise<string> {
-  const error = await negotiation.link.catch((thrown: unknown) => thrown);
-  return error instanceof TabringError ? error.code : 'it did not reject';
 }
 
 describe('Switchboard', () => {
@@ -41,7 +36,7 @@ describe('Switchboard', () => {
     side(board, false).negotiation.signal(one.signals[0]!);
     const second = side(board, false);
     second.negotiation.signal(one.signals[0]!);
-    expect(await codeOf(second)).to.equal('unreachable');
+    expect(await codeOf(second.negotiation.link)).to.equal('unreachable');
   });
 
   for (const [what, data] of Object.entries({
@@ -52,7 +47,7 @@ describe('Switchboard', () => {
     it(`fails on ${what}`, async () => {
       const other = side(new Switchboard(), false);
       other.negotiation.signal(data);
-      expect(await codeOf(other)).to.equal('unreachable');
+      expect(await codeOf(other.negotiation.link)).to.equal('unreachable');
     });
   }
 
@@ -61,7 +56,7 @@ describe('Switchboard', () => {
     const [one, two] = [side(board, true), side(board, true)];
     await Promise.resolve();
     two.negotiation.signal(one.signals[0]!);
-    expect(await codeOf(two)).to.equal('unreachable');
+    expect(await codeOf(two.negotiation.link)).to.equal('unreachable');
     expect(board.offerCount, 'the other offer stands').to.equal(1);
   });
 
@@ -69,7 +64,7 @@ describe('Switchboard', () => {
     const board = new Switchboard();
     const one = side(board, true);
     one.negotiation.cancel();
-    expect(await codeOf(one)).to.equal('aborted');
+    expect(await codeOf(one.negotiation.link)).to.equal('aborted');
     await Promise.resolve();
     expect(one.signals).to.deep.equal([]);
     expect(board.offerCount).to.equal(0);
@@ -78,7 +73,7 @@ describe('Switchboard', () => {
   it('gives up when nobody answers', async () => {
     const board = new Switchboard();
     const one = side(board, true, 1);
-    expect(await codeOf(one)).to.equal('unreachable');
+    expect(await codeOf(one.negotiation.link)).to.equal('unreachable');
     expect(board.offerCount).to.equal(0);
   });
 });

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { createPeerId } from '../../../src/runtime/store/store-name.ts';
-import { asMap, codeOf, put } from '../../support/conformance/store.ts';
+import { asMap, put } from '../../support/conformance/store.ts';
+import { codeOf } from '../../support/promises.ts';
 import { Stubs } from './stubs.ts';
 
 describe('the store of a page that was suspended', () => {

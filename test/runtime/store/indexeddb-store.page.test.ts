@@ -6,13 +6,8 @@ import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { seal, unseal } from '../../../src/runtime/store/sealed-record.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 import { interruptWrites } from '../../../src/runtime/store/write-group.ts';
-import {
-  asMap,
-  codeOf,
-  put,
-  remove,
-  runStoreConformance,
-} from '../../support/conformance/store.ts';
+import { asMap, put, remove, runStoreConformance } from '../../support/conformance/store.ts';
+import { codeOf } from '../../support/promises.ts';
 import {
   damageRaw,
   damageRecord,

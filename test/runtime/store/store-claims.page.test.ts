@@ -8,8 +8,10 @@ import {
   peerOfStoreName,
   storeNameOf,
 } from '../../../src/runtime/store/store-name.ts';
-import { asMap, codeOf, put } from '../../support/conformance/store.ts';
+import { asMap, put } from '../../support/conformance/store.ts';
 import type * as claimsModule from '../../../src/runtime/store/store-claims.ts';
+import { codeOf } from '../../support/promises.ts';
+import { deleteStores } from '../pages.ts';
 import { Stubs } from './stubs.ts';
 
 type ClaimsModule = typeof claimsModule;
@@ -34,9 +36,7 @@ describe('claims of stores', () => {
       await store.close();
       release();
     }
-    for (const { name = '' } of await indexedDB.databases()) {
-      if (peerOfStoreName(name, network) !== null) indexedDB.deleteDatabase(name);
-    }
+    await deleteStores(network);
     localStorage.clear();
   });
 

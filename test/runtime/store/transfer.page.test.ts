@@ -8,8 +8,9 @@ import type { PortableStore } from '../../../src/runtime/store/peer-store.ts';
 import { readStoreFile, writeStoreFile } from '../../../src/runtime/store/store-file.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 import { exportStore, importStore } from '../../../src/runtime/store/transfer.ts';
-import { asMap, codeOf, put, remove } from '../../support/conformance/store-place.ts';
+import { asMap, put, remove } from '../../support/conformance/store-place.ts';
 import { crc32c } from '../../../src/runtime/store/crc32c.ts';
+import { codeOf } from '../../support/promises.ts';
 import { damageRecord } from './raw-database.ts';
 
 const NETWORK = 'moving house';

@@ -1,5 +1,3 @@
-import { expect } from 'chai';
-import { TabringError, type TabringErrorCode } from '../../../src/core/kernel/errors.ts';
 import type { Change, StoreTable } from '../../../src/core/kernel/machine.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
 import type { PeerStore, StoreImage } from '../../../src/runtime/store/peer-store.ts';
@@ -34,14 +32,4 @@ export function asMap(image: StoreImage): Record<string, Value> {
   return Object.fromEntries(
     image.records.map(({ table, key, value }) => [`${table}/${key}`, value]),
   );
-}
-
-/** The code with which a promise is rejected. */
-export async function codeOf(promise: Promise<unknown>): Promise<TabringErrorCode> {
-  const error: unknown = await promise.then(
-    () => expect.fail('it was fulfilled'),
-    (reason: unknown) => reason,
-  );
-  expect(error).to.be.instanceOf(TabringError);
-  return (error as TabringError).code;
 }

@@ -2,10 +2,11 @@ import { expect } from 'chai';
 import type { TabringError, TabringErrorCode } from '../../../src/core/kernel/errors.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
 import type { PeerStore, StoreImage } from '../../../src/runtime/store/peer-store.ts';
+import { codeOf } from '../promises.ts';
 import { runStoreFaults } from './store-faults.ts';
-import { asMap, codeOf, put, remove, type StorePlace } from './store-place.ts';
+import { asMap, put, remove, type StorePlace } from './store-place.ts';
 
-export { asMap, codeOf, put, remove, type StorePlace } from './store-place.ts';
+export { asMap, put, remove, type StorePlace } from './store-place.ts';
 
 /** What every `PeerStore` promises. A store of your own is fit for tabring if it passes this. */
 export function runStoreConformance(name: string, makePlace: () => Promise<StorePlace>): void {

@@ -1,9 +1,8 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve, sep } from 'node:path';
 import type { Middleware } from '@web/dev-server-core';
-import { build, mergeConfig, type InlineConfig, type Plugin } from 'vite';
-import shared from '../../../vite.config.ts';
+import type { InlineConfig, Plugin } from 'vite';
 import { ROOT } from './files.ts';
 
 /*
@@ -11,43 +10,67 @@ import { ROOT } from './files.ts';
  * tests open hundreds of pages. So what they load is built first.
  */
 
-/** Where `npm test` has put the pages, for all test files. */
-const PAGES = 'TABRING_BUILT_PAGES';
+const builds = new Map<string, Promise<string>>();
 
-let pages: Promise<string> | undefined;
-
-/** The folder with the pages that tabs open, the demo's and the tests'. */
-export function builtPages(): Promise<string> {
-  const folder = process.env[PAGES];
-  if (folder !== undefined && existsSync(folder)) return Promise.resolve(folder);
-  pages ??= buildPages();
-  return pages;
+/** Builds something once for this process and those that it starts. Resolves to its path. */
+function builtOnce(name: string, build: () => Promise<string>): Promise<string> {
+  const variable = `TABRING_BUILT_${name.replaceAll(/\W/g, '_').toUpperCase()}`;
+  const find = async (): Promise<string> => (process.env[variable] ??= await build());
+  const path = builds.get(name) ?? find();
+  builds.set(name, path);
+  return path;
 }
 
-/** Builds them for this process and those that it starts; the folder goes with this process. */
-export async function buildPages(): Promise<string> {
-  const folders = ['demo', 'test'].flatMap(folder =>
-    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map(name =>
-      join(ROOT, folder, name),
-    ),
-  );
-  const input = [join(ROOT, 'index.html'), ...folders.filter(name => name.endsWith('.html'))];
-  const folder = await buildForTests({ build: { rolldownOptions: { input } } });
-  process.env[PAGES] = folder;
+/** A new folder that is removed when this process ends. */
+export function temporaryFolder(): string {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'tabring-test-')));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
   return folder;
 }
 
+/** The folder with the pages that tabs open, the demo's and the tests'. */
+export function builtPages(): Promise<string> {
+  return builtOnce('pages', () => {
+    const files = ['demo', 'test'].flatMap(folder =>
+      readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map(name =>
+        join(ROOT, folder, name),
+      ),
+    );
+    const scripts = files.filter(name => /[\\/]pages[\\/][\w-]+(?<!-worker)\.ts$/.test(name));
+    const pages = [...files, ...scripts.map(name => name.replace(/ts$/, 'html'))];
+    const input = [
+      join(ROOT, 'index.html'),
+      ...new Set(pages.filter(name => name.endsWith('.html'))),
+    ];
+    return buildForTests({ plugins: [BLANK_PAGES], build: { rolldownOptions: { input } } });
+  });
+}
+
+/** A script `pages/x.ts` without a document of its own gets a blank `pages/x.html`. */
+const BLANK_PAGES: Plugin = {
+  name: 'tabring:blank-pages',
+  enforce: 'pre',
+  resolveId: id => (id.endsWith('.html') ? id : undefined),
+  load(id) {
+    if (!id.endsWith('.html') || existsSync(id)) return undefined;
+    const head = '<meta charset="utf-8"><title>Test</title><link rel="icon" href="data:,">';
+    const script = `<script type="module" src="./${basename(id, '.html')}.ts"></script>`;
+    return `<!doctype html><html lang="en"><head>${head}${script}</head><body></body></html>`;
+  },
+};
+
 /**
  * One of our commands as a single file of JavaScript, for tests that start it again and again: its
- * sources take a second to compile each time. The file goes with this process.
+ * sources take a second to compile each time.
  */
-export async function builtCommand(source: string): Promise<string> {
-  const folder = await buildForTests({
-    ssr: { noExternal: true },
-    build: { ssr: source, target: 'node20' },
+export function builtCommand(source: string): Promise<string> {
+  return builtOnce(source, async () => {
+    const config = { ssr: { noExternal: true }, build: { ssr: source, target: 'node20' } } as const;
+    return join(await buildForTests(config), `${basename(source, '.ts')}.js`);
   });
-  return join(folder, `${basename(source, '.ts')}.js`);
 }
+
+export const builtSignaling = (): Promise<string> => builtCommand('signaling/cli.ts');
 
 /** What tests import by its address: the code of the README, and further pages of theirs. */
 const SOURCES = [
@@ -96,8 +119,10 @@ const RUNNER_IMPORTS: Plugin = {
 };
 
 async function buildForTests(config: InlineConfig): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-built-'));
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  // Vite takes two seconds to load, and most test files find everything built.
+  const { build, mergeConfig } = await import('vite');
+  const { default: shared } = await import('../../../vite.config.ts');
+  const folder = temporaryFolder();
   const common: InlineConfig = {
     configFile: false,
     logLevel: 'warn',

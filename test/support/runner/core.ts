@@ -1,21 +1,17 @@
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import Mocha from 'mocha';
+import { isLong } from '../scale.ts';
+import { longestFirst } from './durations.ts';
 import { describeError, describeFile, newFileReport, type FileReport } from './file-report.ts';
-import { fromRoot, longestFirst, ROOT } from './files.ts';
-import { writeSummary } from './summary.ts';
+import { fromRoot, ROOT } from './files.ts';
+import { runnerArguments, sum, writeResults, type Results } from './summary.ts';
 
-/**
- * `core.ts SUMMARY FILE …`: runs test files that need no page by Mocha, on all cores, and writes what it
- * counted to SUMMARY.
- */
-const [summaryPath, ...files] = process.argv.slice(2);
-if (summaryPath === undefined || files.length === 0) {
-  throw new Error('usage: core.ts SUMMARY FILE …');
-}
+// Runs the test files that need no page by Mocha, on all cores.
+const { resultsPath, files } = runnerArguments();
 
-/** Simulations of many seeds in one test are long; nothing else comes near a minute. */
-const TEST_TIMEOUT_MS = 60_000;
+/** With `--long`, one test may run many seeds, or a thousand peers. */
+const TEST_TIMEOUT_MS = isLong ? 30 * 60_000 : 60_000;
 
 const { EVENT_TEST_PASS, EVENT_TEST_FAIL, EVENT_TEST_PENDING, EVENT_RUN_END } =
   Mocha.Runner.constants;
@@ -25,8 +21,7 @@ type Failure = Error & { readonly file?: string };
 
 /** Hears of the tests file by file: of all in one when they have run. */
 class CoreReporter extends Mocha.reporters.Base {
-  readonly #left = new Set(files);
-  readonly #total = { passed: 0, failed: 0, skipped: 0 };
+  readonly #results: Results = {};
   #report: FileReport = newFileReport();
   #file: string | undefined;
 
@@ -52,10 +47,9 @@ class CoreReporter extends Mocha.reporters.Base {
   }
 
   #tell(file: string): void {
-    this.#left.delete(file);
-    for (const key of ['passed', 'failed', 'skipped'] as const) {
-      this.#total[key] += this.#report[key];
-    }
+    // A file is told again when a test of it fails late.
+    const told = this.#results[file] ?? newFileReport();
+    this.#results[file] = { ...sum([told, this.#report]), ms: told.ms + this.#report.ms };
     console.log(describeFile(file, this.#report));
     this.#report = newFileReport();
     this.#file = undefined;
@@ -63,12 +57,12 @@ class CoreReporter extends Mocha.reporters.Base {
 
   #end(): void {
     if (this.#file !== undefined) this.#tell(this.#file);
-    for (const file of this.#left) {
+    for (const file of files.filter(each => !(each in this.#results))) {
       this.#report.failed += 1;
       this.#report.problems.push('the file has no test');
       this.#tell(file);
     }
-    writeSummary(summaryPath as string, this.#total);
+    writeResults(resultsPath, this.#results);
   }
 }
 

@@ -1,4 +1,4 @@
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
 import { ROOT } from '../../../scripts/root.ts';
 
@@ -6,16 +6,32 @@ export { ROOT };
 
 export type RunnerName = 'core' | 'page' | 'node';
 
-/** Files that drive whole browsers, servers, commands or packages. `.ci/run` runs them after the others. */
+/** Files that drive whole browsers, servers, commands or packages; simulations, storms and explorers. */
 const SYSTEM = [
-  /^test\/(system\/(tabs|application)|project\/(bench|build|mutation)|services\/collections\/simulated)\//,
+  /^test\/(system\/(?!signaling\/)|project\/(bench|build|mutation)\/)/,
   /^test\/system\/signaling\/(bad-servers|cli|.*-bootstrap)\./,
   /^test\/(simulation\/cli|runtime\/store\/disk|project\/documentation\/commands).*\.node\./,
+  /\.sim\.test\.ts$|\/simulated\/|storm|view-explorer|simulation-page/,
 ];
+
+/** One short simulation for each module stays in `npm test`. Other modules have theirs among their ordinary tests. */
+export const SHORT_SIMULATIONS = [
+  'api/pipes/pipe',
+  'core/messaging/request',
+  'core/peer/tuning',
+  'core/ring/upkeep',
+  'core/routing/routing',
+  'core/scenario/register',
+  'core/transaction/hot-key',
+  'services/files/files',
+  'services/streams/tree/faults',
+  'simulation/join',
+  'system/signaling/rendezvous',
+].map(name => `test/${name}.sim.test.ts`);
 
 /** Whether a test file runs with `npm test -- --system` rather than with `npm test`. */
 export function isSystemTest(file: string): boolean {
-  return SYSTEM.some(pattern => pattern.test(file));
+  return SYSTEM.some(pattern => pattern.test(file)) && !SHORT_SIMULATIONS.includes(file);
 }
 
 /** The runner of a test file (path from the root, with `/`), by its name. */
@@ -31,12 +47,6 @@ export function testFiles(runner: RunnerName, filters: readonly string[]): strin
     .filter(file => file.endsWith('.test.ts') && runnerOf(file) === runner)
     .filter(file => filters.length === 0 || filters.some(filter => file.includes(filter)))
     .sort();
-}
-
-/** In an order that leaves no long one over at the end: judged by their size. */
-export function longestFirst(files: readonly string[]): string[] {
-  const size = (file: string): number => statSync(resolve(ROOT, file)).size;
-  return files.toSorted((a, b) => size(b) - size(a));
 }
 
 /** Path from the root, the way test files are named everywhere here. */

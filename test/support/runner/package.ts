@@ -1,11 +1,13 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from './built.ts';
 import { ROOT } from './files.ts';
 
 /** Where `npm run build` puts the package. */
 export const DIST = join(ROOT, 'dist');
 
+const SOURCES = ['src', 'signaling', 'member', 'demo', 'scripts/build', 'package.json'];
 const BUILD_MS = 5 * 60_000;
 
 /**
@@ -14,7 +16,7 @@ const BUILD_MS = 5 * 60_000;
  */
 export function buildPackage(): void {
   const built = statSync(join(DIST, 'sizes.json'), { throwIfNoEntry: false });
-  const isFresh = ['src', 'signaling', 'member', 'package.json'].every(path => {
+  const isFresh = SOURCES.every(path => {
     const modifiedMs = lastModifiedMs(join(ROOT, path));
     return built !== undefined && modifiedMs < built.mtimeMs;
   });
@@ -26,6 +28,20 @@ export function buildPackage(): void {
     shell: process.platform === 'win32',
   });
   if (status !== 0) throw new Error(`npm run build: ${stdout}\n${stderr}`);
+}
+
+/** The folder with what `npm pack` makes of the built package, unpacked. */
+export function packedPackage(): string {
+  return (process.env['TABRING_PACKAGE'] ??= pack()); // Once for this process and those that it starts.
+}
+
+function pack(): string {
+  buildPackage();
+  const folder = temporaryFolder();
+  const args = ['pack', '--ignore-scripts', '--pack-destination', folder];
+  execFileSync('npm', args, { cwd: ROOT, stdio: 'pipe' });
+  execFileSync('tar', ['-xf', ...readdirSync(folder)], { cwd: folder, stdio: 'pipe' });
+  return join(folder, 'package');
 }
 
 /** Of a file, or of the file in a folder that was changed last. */

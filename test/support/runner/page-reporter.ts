@@ -8,7 +8,7 @@ import {
   type FileReport,
 } from './file-report.ts';
 import { fromRoot } from './files.ts';
-import type { Summary } from './summary.ts';
+import type { Results } from './summary.ts';
 
 /** Errors of pages outside any test, by test session. */
 export class PageErrors {
@@ -28,21 +28,19 @@ export class PageErrors {
  * outside any test (a module that does not load, a hook, a page that never answers), a file that
  * did not pass without saying why, a file without tests.
  */
-export function pageReporter(errors: PageErrors, done: (summary: Summary) => void): Reporter {
-  const total = { passed: 0, failed: 0, skipped: 0 };
+export function pageReporter(errors: PageErrors, done: (results: Results) => void): Reporter {
+  const results: Results = {};
   return {
     reportTestFileResults({ sessionsForTestFile, testFile }) {
       for (const session of sessionsForTestFile) {
         const counted = count(session, errors.of(session.id));
-        total.passed += counted.passed;
-        total.failed += counted.failed;
-        total.skipped += counted.skipped;
+        results[fromRoot(testFile)] = counted;
         // Not `console.log`: the test runner's terminal intercepts it and adds cursor movements.
         process.stdout.write(`${report(fromRoot(testFile), counted, session)}\n`);
       }
     },
     onTestRunFinished() {
-      done(total);
+      done(results);
     },
   };
 }

@@ -2,17 +2,14 @@ import { resolve } from 'node:path';
 import { startTestRunner } from '@web/test-runner';
 import { findChromium } from '../../../scripts/chromium.ts';
 import { servedTests } from './built.ts';
-import { longestFirst, ROOT } from './files.ts';
+import { longestFirst } from './durations.ts';
+import { ROOT } from './files.ts';
 import { pageTests } from './page-config.ts';
 import { PageErrors, pageReporter } from './page-reporter.ts';
-import { writeSummary } from './summary.ts';
+import { runnerArguments, writeResults } from './summary.ts';
 
-/** `page.ts SUMMARY FILE …`: runs the test files inside pages and writes what it counted to SUMMARY. */
-const [summaryPath, ...files] = process.argv.slice(2);
-if (summaryPath === undefined || files.length === 0) {
-  throw new Error('usage: page.ts SUMMARY FILE …');
-}
-
+// Runs the test files inside pages.
+const { resultsPath, files } = runnerArguments();
 const pageErrors = new PageErrors();
 const executablePath = await findChromium({ report: () => {} });
 const runner = await startTestRunner({
@@ -20,7 +17,7 @@ const runner = await startTestRunner({
     ...(await pageTests({ executablePath, onPageError: pageErrors.add })),
     files: longestFirst(files).map(file => resolve(ROOT, file)),
     middleware: [await servedTests(files)],
-    reporters: [pageReporter(pageErrors, summary => writeSummary(summaryPath, summary))],
+    reporters: [pageReporter(pageErrors, results => writeResults(resultsPath, results))],
   },
   readCliArgs: false,
   readFileConfig: false,

@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
-import { isSystemTest, ROOT, runnerOf, testFiles } from './files.ts';
+import { temporaryFolder } from './built.ts';
+import { longestFirst, saveDurations } from './durations.ts';
+import { isSystemTest, ROOT, runnerOf, SHORT_SIMULATIONS, testFiles } from './files.ts';
 
 /** Runs `npm test -- …` without npm. */
 function runTests(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
@@ -36,7 +37,7 @@ describe('npm test', () => {
   });
 
   it('fails when the browser it is told to use does not exist', () => {
-    const { status, lastLine } = runTests(['documentation.test'], {
+    const { status, lastLine } = runTests(['api/tabring.page'], {
       CHROME_PATH: '/nowhere/chromium',
     });
     expect(lastLine).to.equal('0 passed, 1 failed');
@@ -44,35 +45,56 @@ describe('npm test', () => {
   });
 });
 
-/** Runs a test file with this text in the core runner, and returns the output. */
-function runCoreFile(text: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-core-'));
-  try {
-    const file = join(folder, 'example.test.ts');
-    writeFileSync(file, text);
-    const runner = [
-      '--import',
-      './test/support/runner/strip-types.mjs',
-      'test/support/runner/core.ts',
-    ];
-    const args = [...runner, join(folder, 'summary.json'), file];
-    return spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', timeout: 60_000 })
-      .stdout;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+/** Runs a test file with this text in one runner, and returns the output. */
+function runFile(runner: 'core' | 'node', text: string, isLong = false): string {
+  const folder = temporaryFolder();
+  const file = join(folder, runner === 'core' ? 'example.test.ts' : 'example.test.mjs');
+  writeFileSync(file, text);
+  const loader = runner === 'core' ? './test/support/runner/strip-types.mjs' : 'tsx';
+  const args = ['--import', loader, `test/support/runner/${runner}.ts`, join(folder, 'out'), file];
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TABRING_LONG: isLong ? '1' : '' };
+  return spawnSync(process.execPath, args, { cwd: ROOT, env, encoding: 'utf8', timeout: 60_000 })
+    .stdout;
 }
+
+describe('the node runner', () => {
+  it('reports long tests and suites as skipped, and runs them with --long', () => {
+    const text = `import { describe, it } from 'node:test';
+      import { long } from ${JSON.stringify(import.meta.resolve('../scale.ts'))};
+      long(it)('test', { skip: false }, () => {});
+      long(describe)('suite', () => it('inner', () => { throw new Error('ran'); }));`;
+    expect(runFile('node', text)).to.match(/^skip .*: test\nskip .*: suite\n$/);
+    expect(runFile('node', text, true)).to.match(/^ok .*: test .*\nFAIL .*: suite > inner\n/);
+  });
+
+  it('fails a file that has no test', () => {
+    expect(runFile('node', '')).to.match(/^FAIL .*: the file has no test/);
+  });
+});
+
+describe('durations', () => {
+  it('are saved for files that passed and exist, and put unknown files first', () => {
+    const path = join(temporaryFolder(), 'durations.json');
+    writeFileSync(path, JSON.stringify({ gone: 9, LICENSE: 5, 'README.md': 1 }));
+    const took = (ms: number, failed = 0) => ({ passed: 1, failed, skipped: 0, ms });
+    saveDurations({ LICENSE: took(10, 1), 'README.md': took(7_240) }, path);
+    expect(JSON.parse(readFileSync(path, 'utf8'))).to.eql({ LICENSE: 5, 'README.md': 7.2 });
+    const order = longestFirst(['LICENSE', 'README.md', 'new'], path);
+    expect(order).to.eql(['new', 'README.md', 'LICENSE']);
+  });
+});
 
 describe('the core runner', () => {
   it('shows why a test file cannot be imported', () => {
-    const output = runCoreFile(`import './missing.ts';\nconst typed: number = 1;`);
+    const output = runFile('core', `import './missing.ts';\nconst typed: number = 1;`);
     expect(output).to.match(/^FAIL .*example\.test\.ts: 0 passed, 1 failed/);
     expect(output).to.match(/Cannot find module .*missing\.ts/);
     expect(output).not.to.include('SyntaxError');
   });
 
   it('resolves the names of the package to its sources', () => {
-    const output = runCoreFile(
+    const output = runFile(
+      'core',
       `it('prints', () => console.log(import.meta.resolve('tabring/objects')));`,
     );
     expect(output).to.include('/src/services/objects/index.ts');
@@ -91,6 +113,11 @@ describe('test files', () => {
   it('that drive whole browsers are system tests', () => {
     const files = ['test/system/tabs/ring.test.ts', 'test/api/store.test.ts'];
     expect(files.map(isSystemTest)).to.deep.equal([true, false]);
+  });
+
+  it('that simulate are system tests, except one for each module', () => {
+    const simulations = [...testFiles('core', ['.sim.']), ...testFiles('node', ['.sim.'])];
+    expect(simulations.filter(file => !isSystemTest(file))).to.have.members(SHORT_SIMULATIONS);
   });
 
   it('are found by any of several filters', () => {

@@ -1,26 +1,35 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
-/** What a runner counted. A file that does not load, or has no test, is one failure. */
+/** Counts of tests. A file that does not load, or has no test, is one failure. */
 export interface Summary {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
 }
 
-/** A runner is a process of its own, so that not even its crash can pass for success. */
-export function writeSummary(path: string, summary: Summary): void {
-  writeFileSync(path, JSON.stringify(summary));
+/** The counts and the duration of each test file, by its path from the root. */
+export type Results = Record<string, Summary & { readonly ms: number }>;
+
+/** The arguments of every runner: the file to write its results to, and the test files. */
+export function runnerArguments(): { resultsPath: string; files: string[] } {
+  const [resultsPath, ...files] = process.argv.slice(2);
+  if (resultsPath !== undefined && files.length > 0) return { resultsPath, files };
+  throw new Error(`usage: ${process.argv[1]} RESULTS FILE …`);
 }
 
-/** Undefined if the runner never got to the end, or wrote something else. */
-export function readSummary(path: string): Summary | undefined {
-  try {
-    const { passed, failed, skipped } = JSON.parse(readFileSync(path, 'utf8')) as Partial<Summary>;
-    if (![passed, failed, skipped].every(Number.isSafeInteger)) return undefined;
-    return { passed: passed ?? 0, failed: failed ?? 0, skipped: skipped ?? 0 };
-  } catch {
-    return undefined;
-  }
+/** A runner is a process of its own, so that not even its crash can pass for success. */
+export function writeResults(path: string, results: Results): void {
+  writeFileSync(path, JSON.stringify(results));
+}
+
+/** Undefined if the runner never got to the end. */
+export function readResults(path: string): Results | undefined {
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Results) : undefined;
+}
+
+export function sum(summaries: readonly Summary[]): Summary {
+  const of = (key: keyof Summary): number => summaries.reduce((all, one) => all + one[key], 0);
+  return { passed: of('passed'), failed: of('failed'), skipped: of('skipped') };
 }
 
 /** `12 passed, 1 failed`: `N skipped` is said only if there is something to say. */

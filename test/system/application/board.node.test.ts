@@ -4,7 +4,19 @@ import { after, before, describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { withLab, type TabBrowser } from '../tabs/harness.ts';
-import { InstalledBoard } from './installed-board.ts';
+import { createProject } from './install-package.ts';
+import { serveProject, type ServedProject } from './served-project.ts';
+
+const FILES = {
+  'index.html': `<!doctype html>
+<html lang="en">
+  <head><meta charset="utf-8" /><title>Tasks</title></head>
+  <body><script type="module" src="/main.tsx"></script></body>
+</html>
+`,
+  'package.json': JSON.stringify({ private: true, type: 'module' }),
+  'tsconfig.json': JSON.stringify({ compilerOptions: { jsx: 'react-jsx' } }),
+};
 
 /** A key whose owners are just changing is there again within seconds; the machine may be busy. */
 const PATIENCE = { timeout: 30_000 };
@@ -61,8 +73,10 @@ class BoardTab {
 }
 
 describe('a task board with React, StrictMode and Vite', () => {
-  let installed: InstalledBoard;
-  before(async () => (installed = await InstalledBoard.start()));
+  let installed: ServedProject;
+  before(async () => {
+    installed = await serveProject(createProject(FILES, 'test/system/application/board'));
+  });
   after(() => installed.close());
 
   async function open(browser: TabBrowser, board: string, context?: BrowserContext) {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { build } from 'vite';
-import { BLOCKS } from '../../project/documentation/pages.ts';
+import { blocksOf } from '../../project/documentation/pages.ts';
 import { DIST } from '../../support/runner/package.ts';
 import { long } from '../../support/scale.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
 import { inChromium, WITH_FIREFOX, withFirefox, type InTab } from '../tabs/served/world.ts';
-import { createProject } from './documentation/project.ts';
+import { createProject } from './install-package.ts';
 
 /*
  * Goal: the disk's worker and the service worker work from the built package, with a bundler and without one. Method:
@@ -19,9 +19,6 @@ const POLICY = [
   ...["default-src 'none'", "script-src 'self' 'unsafe-inline'", "worker-src 'self' blob: data:"],
   ...["media-src 'self'", "img-src 'self'", "connect-src 'self'"],
 ].join('; ');
-
-const blocksOf = (page: string): string[] =>
-  BLOCKS.filter(block => block.page === page && block.testedBy).map(block => block.code);
 
 /** In a page: resolves to the number of files in the folders of OPFS. */
 async function countBlobs(): Promise<number> {
@@ -68,7 +65,6 @@ async function checkPicture(inTab: InTab): Promise<void> {
 }
 
 describe('files from the built package', () => {
-  let project: string;
   let lab: Lab;
   let browser: TabBrowser;
 
@@ -77,7 +73,6 @@ describe('files from the built package', () => {
   }
 
   before(async () => {
-    project = createProject();
     const [player = '', worker = '', plain = ''] = blocksOf('docs/playback.md');
     const [tiles = '', route = ''] = blocksOf('docs/cache.md');
     const page = (name: string): string =>
@@ -93,10 +88,7 @@ describe('files from the built package', () => {
       'public/plain.html': plain,
       'public/tiles/7/64/42.json': '{ "name": "Brussels" }',
     };
-    for (const [name, text] of Object.entries(sources)) {
-      mkdirSync(dirname(join(project, name)), { recursive: true });
-      writeFileSync(join(project, name), text);
-    }
+    const project = createProject(sources);
     for (const name of ['tabring-worker.js', 'tabring-files.js']) {
       cpSync(join(DIST, name), join(project, 'public', name));
     }
@@ -114,10 +106,7 @@ describe('files from the built package', () => {
     lab = await Lab.start({ folder: join(project, 'dist'), headers });
     browser = await lab.launch();
   });
-  after(async () => {
-    await lab.close();
-    rmSync(project, { recursive: true, force: true });
-  });
+  after(() => lab.close());
 
   it('plays under a bundler, with the ready service worker', async () =>
     checkPlayer(await open('/player.html')));

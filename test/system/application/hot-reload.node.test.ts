@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { createServer } from 'vite';
 import { ROOT } from '../../../scripts/root.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { withLab } from '../tabs/harness.ts';
-import { installPackage } from './install-package.ts';
+import { createProject } from './install-package.ts';
 
 declare const rings: Tabring[];
 
@@ -21,15 +20,11 @@ const MAIN = `import { ring } from './ring.js';
 import.meta.hot.accept();`;
 
 it('a hot reload in Vite warns of the old peer, unless the page leaves it as the tutorial says', async t => {
-  const root = realpathSync(mkdtempSync(join(tmpdir(), 'tabring-hot-')));
-  const write = (name: string, text: string): void => writeFileSync(join(root, name), text);
-  write('index.html', '<script type="module" src="/main.js"></script>');
-  write('main.js', MAIN);
-  write('ring.js', REMEDY);
-  installPackage(root);
+  const page = '<script type="module" src="/main.js"></script>';
+  const root = createProject({ 'index.html': page, 'main.js': MAIN, 'ring.js': REMEDY });
   const address = { host: '127.0.0.1', port: 0, watch: null };
   const server = await createServer({ root, configFile: false, logLevel: 'warn', server: address });
-  t.after(() => server.close().then(() => rmSync(root, { recursive: true, maxRetries: 5 })));
+  t.after(() => server.close());
   await server.listen();
   await withLab({}, async lab => {
     const tab = await (await lab.launch()).openTab(server.resolvedUrls!.local[0]!);
@@ -40,7 +35,7 @@ it('a hot reload in Vite warns of the old peer, unless the page leaves it as the
       return tab.evaluate(() => rings.map(({ status }) => status !== 'left'));
     };
     const edit = (text: string): void => {
-      write('ring.js', text);
+      writeFileSync(join(root, 'ring.js'), text);
       server.watcher.emit('change', join(root, 'ring.js'));
     };
     await openRings(1);

@@ -1,21 +1,26 @@
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, renameSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { ROOT } from '../../support/runner/files.ts';
-import { buildPackage } from '../../support/runner/package.ts';
+import { packedPackage } from '../../support/runner/package.ts';
 
-/** Packs the package and installs it in an application's folder, without a registry. */
-export function installPackage(folder: string): void {
+/** The folder of an application with these files and the installed package. It is removed when this process ends. */
+export function createProject(
+  files: Readonly<Record<string, string>> = {},
+  copyOf?: string,
+): string {
+  const folder = temporaryFolder();
+  if (copyOf !== undefined) cpSync(resolve(ROOT, copyOf), folder, { recursive: true });
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
   const modules = join(folder, 'node_modules');
   mkdirSync(modules);
   for (const name of readdirSync(join(ROOT, 'node_modules'))) {
     if (!name.startsWith('.')) symlinkSync(join(ROOT, 'node_modules', name), join(modules, name));
   }
-  buildPackage();
-  const pack = ['pack', '--ignore-scripts', '--pack-destination', folder];
-  execFileSync('npm', pack, { cwd: ROOT, stdio: 'pipe' });
-  const packed = readdirSync(folder).find(name => name.endsWith('.tgz'));
-  if (packed === undefined) throw new Error('npm has packed nothing');
-  execFileSync('tar', ['-xf', packed], { cwd: folder, stdio: 'pipe' });
-  renameSync(join(folder, 'package'), join(modules, 'tabring'));
+  // A copy, because Vite treats a linked package as source code and not as a dependency.
+  cpSync(packedPackage(), join(modules, 'tabring'), { recursive: true });
+  return folder;
 }

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { build } from 'vite';
 import { withLab, type Tab } from '../tabs/harness.ts';
-import { installPackage } from './install-package.ts';
+import { createProject } from './install-package.ts';
 
 const PAGE = '<!doctype html><title>Tickets</title><script type="module" src="/main.js"></script>';
 
@@ -41,15 +39,8 @@ declare const app: {
 declare const killHost: () => Promise<void>;
 
 describe('objects from the packed package, in a production build', () => {
-  let folder: string;
-  before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'tabring-objects-'));
-    writeFileSync(join(folder, 'index.html'), PAGE);
-    writeFileSync(join(folder, 'main.js'), MAIN);
-    installPackage(folder);
-    await build({ root: folder, configFile: false, logLevel: 'error' });
-  });
-  after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+  const folder = createProject({ 'index.html': PAGE, 'main.js': MAIN });
+  before(() => build({ root: folder, configFile: false, logLevel: 'error' }));
 
   it('count each call of one browser once, while the host in another is killed', () =>
     withLab({ folder: join(folder, 'dist'), signaling: ['--grace-ms', '0'] }, async lab => {

@@ -1,10 +1,57 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { ROOT } from '../../support/runner/files.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
-import { InstalledTaskBoard } from './installed-task-board.ts';
+import { createProject } from './install-package.ts';
+import { serveProject, type ServedProject } from './served-project.ts';
+
+const FILES = {
+  'index.html': `<!doctype html>
+<html lang="en">
+  <head>
+    <meta charset="utf-8" />
+    <title>Tasks</title>
+    <link rel="stylesheet" href="/style.css" />
+  </head>
+  <body><main id="board"></main><script type="module" src="/main.tsx"></script></body>
+</html>
+`,
+  // The demo's own entry also starts the header that all demo pages share.
+  'main.tsx': `import { StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
+import { useRing } from 'tabring/react';
+import { Board } from './board.tsx';
+
+function App() {
+  const { ring, error } = useRing({ network: 'tasks', signaling: import.meta.env.VITE_SIGNALING });
+  const name = new URLSearchParams(location.search).get('name') ?? 'Guest';
+  if (error) return <p role="alert">{String(error)}</p>;
+  return ring && <Board ring={ring} name={name} />;
+}
+
+createRoot(document.querySelector('main')!).render(<StrictMode><App /></StrictMode>);
+`,
+  'package.json': JSON.stringify({ private: true, type: 'module' }),
+  // As Vite's template for React and TypeScript has it.
+  'tsconfig.json': JSON.stringify({
+    compilerOptions: {
+      target: 'ES2023',
+      lib: ['ES2023', 'DOM', 'DOM.Iterable'],
+      module: 'ESNext',
+      moduleResolution: 'bundler',
+      allowImportingTsExtensions: true,
+      verbatimModuleSyntax: true,
+      jsx: 'react-jsx',
+      types: ['vite/client'],
+      skipLibCheck: true,
+      strict: true,
+      noEmit: true,
+    },
+  }),
+};
 
 /** The machine may be busy. */
 const PATIENCE = { timeout: 20_000 };
@@ -58,7 +105,8 @@ class BoardTab {
 
 /** The tests follow each other on one board: to meet takes two browsers longer than all that they do then. */
 describe('a task board on collections with React, StrictMode and Vite', () => {
-  let installed: InstalledTaskBoard;
+  const project = createProject(FILES, 'demo/tasks');
+  let installed: ServedProject;
   let lab: Lab;
   let browser: TabBrowser;
   /** Two people, each with a browser. */
@@ -66,7 +114,7 @@ describe('a task board on collections with React, StrictMode and Vite', () => {
   let bob: BoardTab;
 
   before(async () => {
-    installed = await InstalledTaskBoard.start();
+    installed = await serveProject(project);
     lab = await Lab.start();
     const open = async (name: string): Promise<BoardTab> => {
       browser = await lab.launch({ profile: true });
@@ -85,7 +133,9 @@ describe('a task board on collections with React, StrictMode and Vite', () => {
   });
 
   it('compiles with the declarations of the package', () => {
-    assert.equal(installed.compile(), '');
+    const compiler = join(project, 'node_modules/typescript/bin/tsc');
+    const { stdout } = spawnSync(process.execPath, [compiler], { cwd: project, encoding: 'utf8' });
+    assert.equal(stdout, '');
   });
 
   it('has cards that two people drag, move by keys, and put back', async () => {

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { build } from 'vite';
 import { ROOT } from '../../../scripts/root.ts';
-import { installPackage } from '../application/install-package.ts';
+import { createProject } from '../application/install-package.ts';
 import { withLab, type Tab } from '../tabs/harness.ts';
 import type { open } from './849a641/data.ts';
 import type { show } from './849a641/view.tsx';
@@ -45,14 +44,11 @@ const WRITTEN = {
 };
 
 describe('a program for release 849a641', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-released-'));
+  const page = '<script type="module" src="/main.js"></script>';
+  const folder = createProject({ 'main.js': MAIN, 'index.html': page }, PROGRAM);
   let oldPage: string;
 
   before(async () => {
-    cpSync(PROGRAM, folder, { recursive: true });
-    writeFileSync(join(folder, 'main.js'), MAIN);
-    writeFileSync(join(folder, 'index.html'), '<script type="module" src="/main.js"></script>');
-    installPackage(folder);
     const common = { root: folder, configFile: false, logLevel: 'error' } as const;
     await build({ ...common, build: { minify: false } });
     // The same file again, with the kept build of that release in place of the package.
@@ -62,7 +58,6 @@ describe('a program for release 849a641', () => {
     await build({ ...common, build: { lib, rolldownOptions, emptyOutDir: false } });
     oldPage = `${releasedPage('849a641')}<script src="/old.iife.js"></script>`;
   });
-  after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
 
   it('type-checks, and finds every name that each entry exported', () => {
     const lines = ENTRIES.map(([entry, names], i) => {

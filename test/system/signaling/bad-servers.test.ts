@@ -2,23 +2,20 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { RequestListener } from 'node:http';
 import { describe, it } from 'node:test';
-import { serveHttp, serveTcp, unusedUrl, type BadServer } from './bad-servers.ts';
+import {
+  afterHello,
+  endless,
+  serveHttp,
+  serveTcp,
+  unusedUrl,
+  type BadServer,
+} from './bad-servers.ts';
 import { newNetwork, withScene, type BootstrapTab } from './bootstrap-tabs.ts';
 
 const TEST = { timeout: 90_000 };
 
 /** What is promised, on a machine that is busy with tests. */
 const REJECTED_MS_MAX = 6_000;
-
-const HELLO = JSON.stringify({ protocol: 1, iceServers: [] });
-
-/** Says hello like a real one. */
-function helloThen(listener: RequestListener): RequestListener {
-  return (request, response) => {
-    if (request.url?.endsWith('/rendezvous') && request.method === 'GET') response.end(HELLO);
-    else listener(request, response);
-  };
-}
 
 const INVALID: readonly [string, RequestListener][] = [
   ['HTML', (_, response) => response.end('<!doctype html><title>Welcome</title>')],
@@ -30,16 +27,7 @@ const INVALID: readonly [string, RequestListener][] = [
   ['500 and a page', (_, response) => response.writeHead(500).end('<h1>Oops</h1>')],
   ['ICE servers that are none', (_, response) => response.end(hello([{ urls: 'http://x' }]))],
   ['a redirection to itself', (_, response) => response.writeHead(302, { location: '' }).end()],
-  [
-    'an answer without end',
-    (_, response) => {
-      const send = (): void => {
-        while (!response.destroyed && response.write('x'.repeat(10_000)));
-      };
-      response.on('drain', send);
-      send();
-    },
-  ],
+  ['an answer without end', endless],
 ];
 
 function hello(iceServers: unknown): string {
@@ -55,9 +43,9 @@ const UNREACHABLE: readonly [string, () => Promise<BadServer>][] = [
   ['a proxy’s empty 500', () => serveHttp((_, response) => response.writeHead(500).end())],
   [
     'a hello and no websocket',
-    () => serveHttp(helloThen((_, response) => response.writeHead(404).end())),
+    () => serveHttp(afterHello((_, response) => response.writeHead(404).end())),
   ],
-  ['a hello and silence', () => serveHttp(helloThen(() => {}))],
+  ['a hello and silence', () => serveHttp(afterHello(() => {}))],
 ];
 
 describe('ServerBootstrap', () => {

@@ -76,3 +76,22 @@ function listen(server: Server): Promise<BadServer> {
     });
   });
 }
+
+const HELLO = JSON.stringify({ protocol: 1, iceServers: [] });
+
+/** A server that says hello like a real one, and does something else with every other request. */
+export function afterHello(listener: RequestListener): RequestListener {
+  return (request, response) => {
+    const isHello = request.url?.endsWith('/rendezvous') && request.method === 'GET';
+    if (isHello) response.end(HELLO);
+    else listener(request, response);
+  };
+}
+
+export const endless: RequestListener = (_, response) => {
+  const send = (): void => {
+    while (!response.destroyed && response.write('x'.repeat(10_000)));
+  };
+  response.on('drain', send);
+  send();
+};

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { builtSignaling } from '../../support/runner/built.ts';
 import { Page, request, until, withServer } from './clients.ts';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const COMMAND = await builtSignaling();
 const TEST = { timeout: 30_000 };
 
 type End = { readonly code: number | null; readonly out: string; readonly err: string };
@@ -14,9 +14,9 @@ function run(
   args: readonly string[],
   options: { env?: NodeJS.ProcessEnv; onLine?: (line: string, kill: Kill) => void } = {},
 ): Promise<End> {
-  const command = ['--import', 'tsx', 'signaling/cli.ts', ...args];
+  const command = [COMMAND, ...args];
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, ...options.env };
-  const child = spawn(process.execPath, command, { cwd: ROOT, env });
+  const child = spawn(process.execPath, command, { env });
   let [out, err] = ['', ''];
   child.stderr.on('data', (data: Buffer) => (err += data.toString()));
   child.stdout.on('data', (data: Buffer) => {

@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { iceIssuerFrom, type IceEnvironment } from '../../../signaling/ice.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 
 const SECRET = 'north-wind';
 const TURN_URLS = 'turn:c.example';
 const NOW_MS = 1_700_000_000_000;
 
 describe('the ICE configuration', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-ice-'));
-  after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
   let fileCount = 0;
   const fileWith = (content: string | Buffer): string => {
     const path = join(folder, `secret-${fileCount++}`);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { startSignaling, type SignalingServer } from '../../../signaling/server.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { Page, withServer } from './clients.ts';
 
 const TEST = { timeout: 20_000 };
@@ -26,8 +26,7 @@ async function assertUnmarked(server: SignalingServer, network = 'net'): Promise
 }
 
 describe('the mark of a network with an always-on peer', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-marks-'));
-  after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder();
 
   it('makes new devices wait together until the always-on peer has founded', TEST, () =>
     withServer({ alwaysOn: ['net'] }, async server => {

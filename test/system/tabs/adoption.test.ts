@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { KEY_COUNT, long } from '../../support/scale.ts';
+import { KEY_COUNT } from '../../support/scale.ts';
+import { seeded } from '../../elements/fixtures.ts';
 import { withLab, type Tab } from './harness.ts';
 import { putAll, readAll } from './many-keys.ts';
 import { openRing, untilPerfect } from './rings.ts';
@@ -14,25 +15,14 @@ function untilAloneInTab(tab: Tab): Promise<unknown> {
   });
 }
 
-/** A number in `[0, 1)` from a seed, so that a failure can be repeated. (Mulberry32.) */
-function dice(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
-
 describe('tabs of one profile', () => {
-  long(it)('lose nothing when eight of nine are closed or killed at random moments', () =>
+  it('lose nothing when eight of nine are closed or killed at random moments', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const tabs = await openRing(browser, 9);
       await untilPerfect(tabs, 60_000);
       await putAll(tabs[0]!);
-      const random = dice(1);
+      const random = seeded(1);
       const last = tabs.splice(Math.floor(random() * tabs.length), 1)[0]!;
       let killedCount = 0;
       await Promise.all(
@@ -50,8 +40,7 @@ describe('tabs of one profile', () => {
       assert.deepEqual(wrong, []);
       await untilAloneInTab(last);
       assert.deepEqual((await readAll(last)).wrong, []);
-    }),
-  );
+    }));
 
   it('bring everything back when all of them were closed, and one is opened', () =>
     withLab({}, async lab => {

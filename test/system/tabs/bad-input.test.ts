@@ -2,9 +2,16 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { RequestListener } from 'node:http';
 import { describe, it } from 'node:test';
-import { serveHttp, serveTcp, unusedUrl, type BadServer } from '../signaling/bad-servers.ts';
-import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
-import { get, openRing, put, ringPath, untilPerfect } from './rings.ts';
+import {
+  afterHello,
+  endless,
+  serveHttp,
+  serveTcp,
+  unusedUrl,
+  type BadServer,
+} from '../signaling/bad-servers.ts';
+import { withLab, type Tab } from './harness.ts';
+import { get, openRing, put, putCode, quotaOf, ringPath, untilPerfect, withRing } from './rings.ts';
 import type {} from './pages/stranger.ts';
 import { long } from '../../support/scale.ts';
 
@@ -37,25 +44,6 @@ function joinThrough(tab: Tab, signaling: string): Promise<Ending> {
 
 /** A rejection by the server itself comes within seconds, by the documented deadline in any case. */
 const JOIN_MS_MAX = 15_000;
-
-const HELLO = JSON.stringify({ protocol: 1, iceServers: [] });
-
-/** A server that says hello like a real one, and does something else with every other request. */
-function afterHello(listener: RequestListener): RequestListener {
-  return (request, response) => {
-    const isHello = request.url?.endsWith('/rendezvous') && request.method === 'GET';
-    if (isHello) response.end(HELLO);
-    else listener(request, response);
-  };
-}
-
-const endless: RequestListener = (_, response) => {
-  const send = (): void => {
-    while (!response.destroyed && response.write('x'.repeat(10_000)));
-  };
-  response.on('drain', send);
-  send();
-};
 
 type Serve = () => Promise<BadServer>;
 
@@ -126,27 +114,6 @@ describe('joining through a signaling address', () => {
   );
 });
 
-/** The code of the error that the call ends with, or `done`. */
-function putCode(tab: Tab, key: string, bytes: number): Promise<string> {
-  return tab.evaluate(
-    async ([k, length]) => {
-      const value = new Uint8Array(length);
-      // Random, so that nothing can pack it; in portions, for no more is given at once.
-      for (let start = 0; start < length; start += 65_536) {
-        crypto.getRandomValues(value.subarray(start, Math.min(start + 65_536, length)));
-      }
-      try {
-        // Others could confirm it yet, so a refusal comes when the time is up.
-        await window.ring?.put(k, value, { timeoutMs: 5_000 });
-        return 'done';
-      } catch (error) {
-        return error instanceof window.TabringError ? error.code : String(error);
-      }
-    },
-    [key, bytes] as const,
-  );
-}
-
 /** The number of bytes stored under each key, or what the read ended with. */
 function lengths(tab: Tab, keys: readonly string[]): Promise<(number | string)[]> {
   return tab.evaluate(
@@ -163,23 +130,6 @@ function lengths(tab: Tab, keys: readonly string[]): Promise<(number | string)[]
       ),
     keys,
   );
-}
-
-/** Sets how many bytes all tabs of the browser may store together; no number: as many as they want. */
-type SetQuota = (quotaSize?: number) => Promise<void>;
-
-/**
- * Of a browser without tabs yet: an open database notices a lower limit only half a minute later. The
- * limit is lifted by itself when the session that has set it ends, and that with its page.
- */
-async function quotaOf(lab: Lab, browser: TabBrowser): Promise<SetQuota> {
-  const { page } = await browser.openTab('/test/system/tabs/pages/plain.html');
-  const session = await browser.context.newCDPSession(page);
-  const { origin } = new URL(lab.url);
-  return async quotaSize => {
-    const limit = quotaSize === undefined ? {} : { quotaSize };
-    await session.send('Storage.overrideQuotaForOrigin', { origin, ...limit });
-  };
 }
 
 /** Bytes of one value: large enough that a few fill the disk, small enough to cross at once. */
@@ -312,10 +262,7 @@ async function untilCounted(
 
 describe('a stranger that opens a link to a tab of the ring', () => {
   it('as a peer, and floods it with garbage, does no harm, and is counted', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await openRing(browser, 3);
-      await untilPerfect(tabs);
+    withRing(3, {}, async (tabs, browser) => {
       await put(tabs[0]!, 'before', 'here');
       const stranger = await browser.openTab(STRANGER);
       const link = await stranger.evaluate(() => window.stranger.connect('test'));
@@ -351,10 +298,7 @@ describe('a stranger that opens a link to a tab of the ring', () => {
     ['in no run', { incarnation: -1 }],
   ];
   long(it)('and says hello as somebody who has no business there, or never, is hung up on', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await openRing(browser, 2);
-      await untilPerfect(tabs);
+    withRing(2, {}, async (tabs, browser) => {
       const stranger = await browser.openTab(STRANGER);
       const mute = await stranger.evaluate(() => window.stranger.connect('test'));
       for (const [name, changes] of strange) {
@@ -380,10 +324,7 @@ describe('a stranger that opens a link to a tab of the ring', () => {
   );
 
   it('and says hello as a tab of the ring is no danger to it', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await openRing(browser, 3);
-      await untilPerfect(tabs);
+    withRing(3, {}, async (tabs, browser) => {
       const stranger = await browser.openTab(STRANGER);
       const ids = await Promise.all(tabs.map(tab => tab.evaluate(() => window.ring!.id)));
       for (const peer of ids) {

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import type { Locator } from 'playwright-core';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
+import { untilShown } from './rings.ts';
 
 /** The demo as a user meets it: through its form, its picture and the keyboard. */
 const DEMO = '/index.html?network=demo-test';
@@ -12,21 +13,6 @@ async function openDemo(browser: TabBrowser, peerCount: number, query = ''): Pro
   const tab = await browser.openTab(DEMO + query);
   await untilShown(tab, peerCount);
   return tab;
-}
-
-async function untilShown(tab: Tab, peerCount: number): Promise<void> {
-  await tab.waitFor(
-    count => {
-      const root = document.querySelector('ring-view')?.shadowRoot;
-      return root?.querySelectorAll('[role=option]:not(.unconfirmed)').length === count;
-    },
-    {
-      arg: peerCount,
-      timeoutMs: 30_000,
-      what: `${tab.name} shows ${peerCount} peers`,
-      state: () => document.querySelector('ring-view')?.shadowRoot?.textContent,
-    },
-  );
 }
 
 function form(tab: Tab): { key: Locator; value: Locator; button(name: string): Locator } {

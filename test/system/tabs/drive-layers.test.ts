@@ -19,8 +19,14 @@ const executable = findFirefox();
 function isOnDisk(profile: string, text: string): boolean {
   const entries = readdirSync(join(profile, 'Default'), { recursive: true, withFileTypes: true });
   return entries.some(entry => {
-    const bytes = entry.isFile() && readFileSync(join(entry.parentPath, entry.name));
-    return bytes && (bytes.includes(text) || bytes.includes(text, 0, 'utf16le'));
+    try {
+      const bytes = entry.isFile() && readFileSync(join(entry.parentPath, entry.name));
+      return bytes && (bytes.includes(text) || bytes.includes(text, 0, 'utf16le'));
+    } catch (error) {
+      // The browser is running, and has removed a temporary file since the folder was listed.
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+      throw error;
+    }
   });
 }
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { unzip } from '../../apps/drive/world.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { assertAccessible } from './accessible.ts';
 import { Lab, type TabBrowser } from './harness.ts';
 
@@ -38,7 +38,7 @@ async function drop(target: Locator, files: string[]): Promise<void> {
 }
 
 describe('the demo', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-drive-'));
+  const folder = temporaryFolder();
   let lab: Lab;
   let browser: TabBrowser;
   let ann: Page;
@@ -74,10 +74,7 @@ describe('the demo', () => {
       if (alerts !== '') console.log(`${name} shows: ${alerts}`);
     }
   });
-  after(async () => {
-    await lab.close();
-    rmSync(folder, { recursive: true });
-  });
+  after(() => lab.close());
 
   it('takes a dropped folder, and another browser shows its names as text and zips it', async () => {
     await drop(ann.getByText('This folder is empty'), [join(folder, 'Trip')]);

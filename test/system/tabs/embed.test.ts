@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import type * as Elements from '../../../src/elements/index.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { withLab, type Tab } from './harness.ts';
+import { untilShown } from './rings.ts';
 
 /** The page of the README, to the letter: nothing but the one file and two elements. */
 const PAGE = `<script type="module" src="/tabring-elements.js"></script>
@@ -43,23 +44,6 @@ function shown(tab: Tab): Promise<{ words: string; peers: string[]; count: numbe
       count: options.filter(option => !option.classList.contains('unconfirmed')).length,
     };
   });
-}
-
-async function untilShown(tab: Tab, peerCount: number): Promise<void> {
-  await tab.waitFor(
-    count => {
-      const root = document.querySelector('ring-view')?.shadowRoot;
-      const options = [...(root?.querySelectorAll('[role=option]:not(.unconfirmed)') ?? [])];
-      const succ = root?.querySelectorAll('[part=successor]').length ?? 0;
-      return options.length === count && (count === 1 || succ > 0);
-    },
-    {
-      arg: peerCount,
-      timeoutMs: 30_000,
-      what: `${tab.name} shows ${peerCount} peers`,
-      state: () => document.querySelector('ring-view')?.shadowRoot?.textContent,
-    },
-  );
 }
 
 describe('the built elements', () => {
@@ -125,16 +109,12 @@ describe('the built elements', () => {
   it('work on a page opened from disk that has them inside itself', () =>
     withLab({ folder: DIST }, async lab => {
       const browser = await lab.launch();
-      const folder = mkdtempSync(join(tmpdir(), 'tabring-disk-'));
-      try {
-        writeFileSync(join(folder, 'page.html'), '<tab-ring network="disk"></tab-ring>');
-        const tabs = await browser.openTabs(2, pathToFileURL(join(folder, 'page.html')).href);
-        for (const tab of tabs) await tab.page.addScriptTag({ path: FILE, type: 'module' });
-        for (const tab of tabs) {
-          await tab.waitFor(() => document.querySelector('tab-ring')?.ring?.status === 'joined');
-        }
-      } finally {
-        rmSync(folder, { recursive: true });
+      const folder = temporaryFolder();
+      writeFileSync(join(folder, 'page.html'), '<tab-ring network="disk"></tab-ring>');
+      const tabs = await browser.openTabs(2, pathToFileURL(join(folder, 'page.html')).href);
+      for (const tab of tabs) await tab.page.addScriptTag({ path: FILE, type: 'module' });
+      for (const tab of tabs) {
+        await tab.waitFor(() => document.querySelector('tab-ring')?.ring?.status === 'joined');
       }
     }));
 

@@ -1,5 +1,5 @@
 import * as lab from '../../../scripts/lab/lab.ts';
-import { builtPages } from '../../support/runner/built.ts';
+import { builtPages, builtSignaling } from '../../support/runner/built.ts';
 
 export {
   Tab,
@@ -16,7 +16,8 @@ export {
 export type LabOptions = Partial<lab.LabOptions>;
 
 async function withPages(options: LabOptions): Promise<lab.LabOptions> {
-  return { ...options, folder: options.folder ?? (await builtPages()) };
+  const folder = options.folder ?? (await builtPages());
+  return { ...options, folder, signalingScript: await builtSignaling() };
 }
 
 export type Lab = lab.Lab;

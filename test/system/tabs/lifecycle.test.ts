@@ -2,24 +2,24 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
-import { get, openRing, put, ringPath, untilJoined, untilPerfect, withServer } from './rings.ts';
+import {
+  get,
+  openRing,
+  put,
+  ringPath,
+  runOf,
+  untilJoined,
+  untilPerfect,
+  withRing,
+  withServer,
+  type Run,
+} from './rings.ts';
 
 /**
  * What browsers do to tabs: freeze them, put them into the back/forward cache, reload, hide and
  * close them. In browsers that do it as a user's does.
  */
 const PLAIN = '/test/system/tabs/pages/plain.html';
-
-/** Which run of which peer a tab is. */
-type Run = { readonly id: string; readonly incarnation: number };
-
-function runOf(tab: Tab): Promise<Run> {
-  return tab.evaluate(() => {
-    const self = window.ring?.snapshot().self;
-    if (!self) throw new Error('it has no place');
-    return { id: self.peer, incarnation: self.incarnation };
-  });
-}
 
 /** Waits until the tab is on a ring again, in a later run of the same peer. */
 function untilBack(tab: Tab, before: Run): Promise<void> {
@@ -114,6 +114,17 @@ async function hideAll(browser: TabBrowser, tabs: readonly Tab[]): Promise<Tab> 
   return front;
 }
 
+/** Runs a test with a perfect ring of hidden tabs. */
+function withHiddenRing(count: number, test: (tabs: Tab[], browser: TabBrowser) => Promise<void>) {
+  return withLab({}, async lab => {
+    const browser = await lab.launch({ lifecycle: true });
+    const tabs = await openRing(browser, count);
+    await hideAll(browser, tabs);
+    await untilPerfect(tabs);
+    await test(tabs, browser);
+  });
+}
+
 /** Freezes a tab: its own status is read from its log once it is back, for now it stands still. */
 async function freeze(tab: Tab): Promise<void> {
   await tab.evaluate(() => {
@@ -125,11 +136,7 @@ async function freeze(tab: Tab): Promise<void> {
 
 describe('a tab that is frozen', () => {
   it('leaves its peer to the others at once, and begins anew when it is back', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 4);
-      await hideAll(browser, tabs);
-      await untilPerfect(tabs);
+    withHiddenRing(4, async tabs => {
       await put(tabs[0]!, 'greeting', 'old');
       const [frozen, ...others] = tabs;
       const before = await runOf(frozen!);
@@ -150,11 +157,7 @@ describe('a tab that is frozen', () => {
     }));
 
   long(it)('lets go of its store, and takes another one if somebody has it now', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 2);
-      await hideAll(browser, tabs);
-      await untilPerfect(tabs);
+    withHiddenRing(2, async (tabs, browser) => {
       await put(tabs[0]!, 'greeting', 'hello');
       const [frozen, other] = tabs;
       const before = await runOf(frozen!);
@@ -175,11 +178,7 @@ describe('a tab that is frozen', () => {
   );
 
   long(it)('answers calls that were made before when it is back', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 2);
-      await hideAll(browser, tabs);
-      await untilPerfect(tabs);
+    withHiddenRing(2, async tabs => {
       await put(tabs[0]!, 'greeting', 'hello');
       const before = await runOf(tabs[0]!);
       await tabs[0]!.evaluate(() => {
@@ -204,11 +203,7 @@ describe('a tab that is frozen', () => {
   );
 
   it('in the middle of writing keeps what it confirmed', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 3);
-      await hideAll(browser, tabs);
-      await untilPerfect(tabs);
+    withHiddenRing(3, async tabs => {
       const before = await runOf(tabs[0]!);
       await tabs[0]!.evaluate(() => {
         const outcomes: string[] = [];
@@ -286,10 +281,7 @@ describe('a tab that is frozen', () => {
 
 describe('a tab that goes to another page', () => {
   it('and back is on the ring again, with the value that was written meanwhile', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 3);
-      await untilPerfect(tabs);
+    withRing(3, { lifecycle: true }, async (tabs, _, lab) => {
       await put(tabs[0]!, 'greeting', 'old');
       const [gone, ...others] = tabs;
       const before = await runOf(gone!);
@@ -329,10 +321,7 @@ describe('a tab that goes to another page', () => {
   );
 
   it('or is loaded again, is the same peer in a later run', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 3);
-      await untilPerfect(tabs);
+    withRing(3, { lifecycle: true }, async tabs => {
       await put(tabs[0]!, 'greeting', 'hello');
       for (const tab of tabs) {
         const before = await runOf(tab);
@@ -346,11 +335,7 @@ describe('a tab that goes to another page', () => {
 
 describe('a tab that is hidden', () => {
   it('stays on the ring, answers and is not suspected', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 3);
-      await hideAll(browser, tabs);
-      await untilPerfect(tabs);
+    withHiddenRing(3, async tabs => {
       await put(tabs[0]!, 'greeting', 'hello');
       await noteLines(tabs);
       const before = await Promise.all(tabs.map(runOf));
@@ -377,10 +362,7 @@ describe('a tab that is hidden', () => {
 
 describe('a tab that is closed', () => {
   it('says goodbye: the others need no failure detector to close the ring behind it', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 4);
-      await untilPerfect(tabs);
+    withRing(4, { lifecycle: true }, async tabs => {
       const closing = tabs.shift()!;
       const before = await runOf(closing);
       await noteLines(tabs);
@@ -392,10 +374,7 @@ describe('a tab that is closed', () => {
 
 describe('leaving', () => {
   it('hands everything over before it is done, and ends the peer for good', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const tabs = await openRing(browser, 4);
-      await untilPerfect(tabs);
+    withRing(4, { lifecycle: true }, async tabs => {
       const keys = Array.from({ length: 12 }, (_, i) => `key ${i}`);
       for (const [i, key] of keys.entries()) await put(tabs[i % 4]!, key, `value of ${key}`);
       // One after the other, down to one: what is left of the ring has everything, each time.

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { DataFolder } from '../../../member/data-folder.ts';
 import { Member } from '../../../member/member.ts';
 import { Site } from '../../../member/site.ts';
@@ -35,6 +34,7 @@ const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 /** An application's module: it uses the entries that the command provides, and a file of its own. */
 const MODULE = `import { Tabring } from 'tabring';
 import * as collections from 'tabring/collections';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import 'tabring/objects';
 import 'tabring/queues';
 import 'tabring/streams';
@@ -160,7 +160,7 @@ async function assertKeys(tab: Tab): Promise<void> {
 }
 
 describe('tabring-member', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-member-'));
+  const folder = temporaryFolder();
   let bin = '';
   const command = (...args: string[]): string[] => [bin, '--network', 'test', ...args];
 
@@ -177,7 +177,6 @@ describe('tabring-member', () => {
     writeFileSync(join(folder, 'app/my module.js'), MODULE);
     writeFileSync(join(folder, 'app/lib/greeting.js'), `export const greeting = 'hello';`);
   });
-  after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 200 }));
 
   long(it)('with --leave-ms, hands its data to a member only, and then founds no network', () =>
     withLab(SIGNALING, async lab => {

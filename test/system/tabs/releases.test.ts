@@ -5,7 +5,7 @@ import { program } from '../releases/program.ts';
 import { withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import type {} from './pages/stranger.ts';
-import { get, openRing, put, ringPath, untilJoined, untilPerfect } from './rings.ts';
+import { get, openRing, put, ringPath, untilJoined, untilPerfect, withRing } from './rings.ts';
 import { long } from '../../support/scale.ts';
 
 const OLD = '/protocol-1.html';
@@ -133,10 +133,7 @@ describe('a question to all, in a ring with a tab of the first release that spea
 
 describe('a tab of a release to come', () => {
   it('is served by those of this one, and what only it knows is passed on and answered with so much', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await openRing(browser, 3);
-      await untilPerfect(tabs);
+    withRing(3, {}, async (tabs, browser) => {
       const places = await Promise.all(
         tabs.map(tab => tab.evaluate(() => ({ id: window.ring!.id, key: window.ring!.position }))),
       );

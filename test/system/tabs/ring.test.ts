@@ -2,14 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long, TAB_COUNT } from '../../support/scale.ts';
 import { withLab } from './harness.ts';
-import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
+import { get, openRing, put, untilPerfect, withRing, withServer } from './rings.ts';
 
 describe('a ring of real tabs', () => {
   it('forms among tabs of one browser without a server, and values cross, one of a MiB among them', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await openRing(browser, 5);
-      await untilPerfect(tabs);
+    withRing(5, {}, async tabs => {
       await put(tabs[0]!, 'greeting', 'hello');
       for (const tab of tabs) assert.equal(await get(tab, 'greeting'), 'hello');
       // As large as a value may be, nearly.
@@ -64,10 +61,7 @@ describe('a ring of real tabs', () => {
   );
 
   long(it)('closes behind tabs that say goodbye, down to the last one', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await openRing(browser, 4);
-      await untilPerfect(tabs);
+    withRing(4, {}, async tabs => {
       for (let i = 0; i < 8; i++) await put(tabs[i % 4]!, `key ${i}`, `value ${i}`);
       while (tabs.length > 1) {
         await tabs.shift()!.close();
@@ -136,10 +130,7 @@ describe('a ring of real tabs', () => {
     }));
 
   long(it)('survives the death of the whole browser in its profile folder', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
-      const tabs = await openRing(browser, 3);
-      await untilPerfect(tabs);
+    withRing(3, { profile: true }, async (tabs, browser, lab) => {
       for (let i = 0; i < 9; i++) await put(tabs[i % 3]!, `key ${i}`, `value ${i}`);
       await browser.kill();
       const again = await lab.launch({ profile: browser.profile! });

@@ -1,5 +1,5 @@
 import type { BrowserContext } from 'playwright-core';
-import type { Lab, Tab, TabBrowser } from './harness.ts';
+import { withLab, type BrowserOptions, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/ring.ts';
 
 /** Where a ring page is, with its options. */
@@ -22,6 +22,20 @@ export async function openRing(
   const tabs = await browser.openTabs(count, ringPath(options), context);
   await Promise.all(tabs.map(tab => untilJoined(tab)));
   return tabs;
+}
+
+/** Runs a test with a perfect ring of tabs in one new browser. */
+export function withRing(
+  count: number,
+  options: BrowserOptions,
+  test: (tabs: Tab[], browser: TabBrowser, lab: Lab) => Promise<void>,
+): Promise<void> {
+  return withLab({}, async lab => {
+    const browser = await lab.launch(options);
+    const tabs = await openRing(browser, count);
+    await untilPerfect(tabs);
+    await test(tabs, browser, lab);
+  });
 }
 
 export async function untilJoined(tab: Tab): Promise<void> {
@@ -92,4 +106,71 @@ export function put(tab: Tab, key: string, value: string): Promise<void> {
 
 export function get(tab: Tab, key: string): Promise<unknown> {
   return tab.evaluate(k => window.ring?.get(k), key);
+}
+
+/** Which run of which peer a tab is. */
+export type Run = { readonly id: string; readonly incarnation: number };
+
+export function runOf(tab: Tab): Promise<Run> {
+  return tab.evaluate(() => {
+    const self = window.ring?.snapshot().self;
+    if (!self) throw new Error('it has no place');
+    return { id: self.peer, incarnation: self.incarnation };
+  });
+}
+
+/** Sets how many bytes all tabs of the browser may store together; no number: as many as they want. */
+type SetQuota = (quotaSize?: number) => Promise<void>;
+
+/**
+ * Of a browser without tabs yet: an open database notices a lower limit only half a minute later. The
+ * limit is lifted by itself when the session that has set it ends, and that with its page.
+ */
+export async function quotaOf(lab: Lab, browser: TabBrowser): Promise<SetQuota> {
+  const { page } = await browser.openTab('/test/system/tabs/pages/plain.html');
+  const session = await browser.context.newCDPSession(page);
+  const { origin } = new URL(lab.url);
+  return async quotaSize => {
+    const limit = quotaSize === undefined ? {} : { quotaSize };
+    await session.send('Storage.overrideQuotaForOrigin', { origin, ...limit });
+  };
+}
+
+/** Stores random bytes. Resolves to the code of the error that the call ends with, or `done`. */
+export function putCode(tab: Tab, key: string, bytes: number, timeoutMs = 5_000): Promise<string> {
+  return tab.evaluate(
+    async ([k, length, ms]) => {
+      const value = new Uint8Array(length);
+      // Random, so that nothing can pack it; in portions, for no more is given at once.
+      for (let start = 0; start < length; start += 65_536) {
+        crypto.getRandomValues(value.subarray(start, Math.min(start + 65_536, length)));
+      }
+      try {
+        // Others could confirm it yet, so a refusal comes when the time is up.
+        await window.ring?.put(k, value, { timeoutMs: ms });
+        return 'done';
+      } catch (error) {
+        return error instanceof window.TabringError ? error.code : String(error);
+      }
+    },
+    [key, bytes, timeoutMs] as const,
+  );
+}
+
+/** Waits until the page's `<ring-view>` shows this many peers, and their successors. */
+export async function untilShown(tab: Tab, peerCount: number): Promise<void> {
+  await tab.waitFor(
+    count => {
+      const root = document.querySelector('ring-view')?.shadowRoot;
+      const options = [...(root?.querySelectorAll('[role=option]:not(.unconfirmed)') ?? [])];
+      const succ = root?.querySelectorAll('[part=successor]').length ?? 0;
+      return options.length === count && (count === 1 || succ > 0);
+    },
+    {
+      arg: peerCount,
+      timeoutMs: 30_000,
+      what: `${tab.name} shows ${peerCount} peers`,
+      state: () => document.querySelector('ring-view')?.shadowRoot?.textContent,
+    },
+  );
 }

@@ -3,29 +3,15 @@ import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
-import { openRing, untilJoined, untilPerfect, withServer } from './rings.ts';
+import { openRing, putCode, quotaOf, untilJoined, untilPerfect, withServer } from './rings.ts';
 
 const VALUE_BYTES = 300_000;
-
-function putCode(tab: Tab, key: string): Promise<string> {
-  return tab.evaluate(
-    ([name, length]) => {
-      const value = Uint8Array.from({ length }, () => Math.random() * 256);
-      return window.ring!.put(name, value, { timeoutMs: 4_000 }).then(
-        () => 'done',
-        (error: { code: string }) => error.code,
-      );
-    },
-    [key, VALUE_BYTES] as const,
-  );
-}
+const WRITE_MS = 4_000;
 
 async function openWithQuota(lab: Lab, options: Record<string, string> = {}): Promise<Tab> {
   const browser = await lab.launch({ profile: true });
-  const blank = await browser.openTab('/test/system/tabs/pages/plain.html');
-  const session = await browser.context.newCDPSession(blank.page);
-  const { origin } = new URL(lab.url);
-  await session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 3_000_000 });
+  const setQuota = await quotaOf(lab, browser);
+  await setQuota(3_000_000);
   return (await openRing(browser, 1, options))[0]!;
 }
 
@@ -34,7 +20,7 @@ async function fill(tab: Tab, refusedCountMax: number): Promise<string[]> {
   const keys: string[] = [];
   for (let i = 0, refusedCount = 0; refusedCount < refusedCountMax; i++) {
     assert.ok(i < 40, 'the disk becomes full');
-    if ((await putCode(tab, `value ${i}`)) !== 'done') refusedCount += 1;
+    if ((await putCode(tab, `value ${i}`, VALUE_BYTES, WRITE_MS)) !== 'done') refusedCount += 1;
     else [refusedCount] = [0, keys.push(`value ${i}`)];
   }
   return keys;
@@ -43,7 +29,7 @@ async function fill(tab: Tab, refusedCountMax: number): Promise<string[]> {
 async function deleteAndWrite(tab: Tab, full: Tab, keys: readonly string[]): Promise<void> {
   await tab.evaluate(all => Promise.all(all.map(key => window.ring!.delete(key))), keys);
   await full.waitFor(() => window.ring?.snapshot().store.isFull === false);
-  assert.equal(await putCode(tab, 'afterwards'), 'done');
+  assert.equal(await putCode(tab, 'afterwards', VALUE_BYTES, WRITE_MS), 'done');
   assert.equal(await tab.evaluate(key => window.ring!.get(key), keys[0]!), undefined);
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
-import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
+import { get, openRing, put, runOf, untilPerfect, withServer } from './rings.ts';
 
 /**
  * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. It stops between
@@ -41,13 +41,6 @@ async function block(tab: Tab): Promise<() => Promise<void>> {
   });
   await paused;
   return async () => void (await session.send('Debugger.resume'));
-}
-
-function runOf(tab: Tab) {
-  return tab.evaluate(() => {
-    const { peer, incarnation } = window.ring!.snapshot().self!;
-    return { peer: String(peer), incarnation };
-  });
 }
 
 function untilServing(tab: Tab, peer: string): Promise<unknown> {
@@ -92,13 +85,13 @@ describe('a suspended tab that keeps its locks', () => {
       const written = front.evaluate(() =>
         window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
       );
-      await untilServing(front, before.peer);
+      await untilServing(front, before.id);
       await written;
 
       await wake();
       assert.equal(await get(back, 'greeting'), 'new');
       const after = await runOf(back);
-      assert.equal(after.peer, before.peer);
+      assert.equal(after.id, before.id);
       assert.ok(after.incarnation > before.incarnation, 'the former run has ended');
       await untilPerfect([front, back]);
       assert.deepEqual(await front.evaluate(() => window.ring!.snapshot().hosted), []);

@@ -2,14 +2,13 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { iceIssuerFrom } from '../../../signaling/ice.ts';
 import { long } from '../../support/scale.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { get, put, ringPath } from './rings.ts';
 import type {} from './pages/ring.ts';
 
@@ -96,7 +95,7 @@ describe('tabs that meet through coturn', NEEDS_COTURN, () => {
   let stop = async (): Promise<void> => {};
 
   before(async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'tabring-coturn-'));
+    const folder = temporaryFolder();
     const port = await freeUdpPort();
     const flags = [
       '-n --listening-ip=127.0.0.1 --relay-ip=127.0.0.1 --allow-loopback-peers --realm=test',
@@ -111,7 +110,6 @@ describe('tabs that meet through coturn', NEEDS_COTURN, () => {
     stop = async () => {
       coturn.kill('SIGKILL');
       await exited;
-      rmSync(folder, { recursive: true });
     };
   });
   after(() => stop());

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { build, createServer } from 'vite';
 import { DIST } from '../../../support/runner/package.ts';
 import { Lab, withLab, type Tab } from '../../tabs/harness.ts';
-import { BLOCKS, isModule, type Block } from '../../../project/documentation/pages.ts';
-import { createProject } from './project.ts';
+import { BLOCKS, blocksOf, isModule, type Block } from '../../../project/documentation/pages.ts';
+import { createProject } from '../install-package.ts';
 
 /*
  * Goal: the code in the documentation works as printed. Method: its blocks become the files of an application that
@@ -65,9 +65,7 @@ function toExample({ place, language, code }: Block, index: number) {
   return { place, name: `${index}.${language}`, source, expected, shows: setting?.shows };
 }
 
-let project: string;
-before(() => void (project = createProject()));
-after(() => rmSync(project, { recursive: true, force: true }));
+const project = createProject();
 
 describe('the example at', () => {
   const examples = BLOCKS.filter(isModule).map(toExample);
@@ -104,10 +102,6 @@ describe('the example at', () => {
     });
   }
 });
-
-/** The blocks of a page that name this file as their test. */
-const blocksOf = (page: string): string[] =>
-  BLOCKS.filter(block => block.page === page && block.testedBy).map(block => block.code);
 
 describe('the page without a build step', () => {
   it('draws its ring', () => {

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { Change, Durability } from '../../../src/core/kernel/machine.ts';
 import { WriteQueue } from '../../../src/runtime/store/write-queue.ts';
-import { codeOf, put } from '../../support/conformance/store.ts';
+import { put } from '../../support/conformance/store.ts';
+import { codeOf } from '../../support/promises.ts';
 
 /** A disk whose commits end when the test says so. */
 function slowDisk() {

@@ -7,7 +7,7 @@ import type { Clock } from '../../src/runtime/clock.ts';
 import type { LifeLocks } from '../../src/runtime/lifecycle/life-locks.ts';
 import { createMemoryLinks } from '../../src/runtime/link/memory-link.ts';
 import { PeerLinks } from '../../src/runtime/peer-links.ts';
-import { until } from './bootstrap/pages.ts';
+import { until } from '../support/promises.ts';
 import { StillClock } from './still-clock.ts';
 
 type Life = Pick<LifeLocks, 'watch' | 'unwatch'>;
@@ -28,6 +28,15 @@ function linksOf(digit: string, clock: Clock, life = NOBODY_WATCHES) {
     count: () => {},
   });
   return { links, steps, peer };
+}
+
+/** Two peers with one link between them. */
+async function linkedPair(life = NOBODY_WATCHES) {
+  const clock = new StillClock();
+  const [one, other] = [linksOf('1', clock, life), linksOf('2', clock)];
+  const [a, b] = createMemoryLinks();
+  await Promise.all([one.links.add(a), other.links.add(b)]);
+  return { clock, one, other };
 }
 
 describe('the links of a peer', () => {
@@ -71,10 +80,7 @@ describe('the links of a peer', () => {
   });
 
   it('carry what is said in one task together, in order', async () => {
-    const clock = new StillClock();
-    const [one, other] = [linksOf('1', clock), linksOf('2', clock)];
-    const [a, b] = createMemoryLinks();
-    await Promise.all([one.links.add(a), other.links.add(b)]);
+    const { one, other } = await linkedPair();
     for (let i = 0; i < 50; i++) one.links.send(other.peer, { type: 'detector.ping', sentMs: i });
     await until(() => other.steps.some(({ type }) => type === 'messages'));
     const { framesOut, messagesOut } = one.links.traffic;
@@ -91,10 +97,7 @@ describe('the links of a peer', () => {
   });
 
   it('send replies at the end of the task, unless they can wait for a question', async () => {
-    const clock = new StillClock();
-    const [one, other] = [linksOf('1', clock), linksOf('2', clock)];
-    const [a, b] = createMemoryLinks();
-    await Promise.all([one.links.add(a), other.links.add(b)]);
+    const { one, other } = await linkedPair();
     const payload = { type: 'transaction.forgetOk' } as const;
     const reply = (request: number): void =>
       one.links.send(other.peer, { type: 'route.answer', request, trail: [other.peer], payload });
@@ -114,10 +117,7 @@ describe('the links of a peer', () => {
   });
 
   it('bring what was said last before they are closed', async () => {
-    const clock = new StillClock();
-    const [one, other] = [linksOf('1', clock), linksOf('2', clock)];
-    const [a, b] = createMemoryLinks();
-    await Promise.all([one.links.add(a), other.links.add(b)]);
+    const { one, other } = await linkedPair();
     one.links.send(other.peer, { type: 'link.goodbye' });
     one.links.close();
     await until(() => other.steps.length === 3);
@@ -127,12 +127,9 @@ describe('the links of a peer', () => {
 
   describe('to a tab whose lock is free', () => {
     async function freed() {
-      const clock = new StillClock();
       let onOver = (): void => {};
       const life: Life = { watch: (_run, callback) => (onOver = callback), unwatch: () => {} };
-      const [one, other] = [linksOf('1', clock, life), linksOf('2', clock)];
-      const [a, b] = createMemoryLinks();
-      await Promise.all([one.links.add(a), other.links.add(b)]);
+      const { clock, one, other } = await linkedPair(life);
       onOver();
       expect(one.steps.map(({ type }) => type)).to.deep.equal(['linkUp']);
       return { clock, one, other };

@@ -1,0 +1,25 @@
+import { join } from 'node:path';
+import { createServer } from 'vite';
+import { SignalingProcess } from '../../../scripts/signaling-process.ts';
+
+export interface ServedProject {
+  /** `http://127.0.0.1:PORT/` */
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+/**
+ * Serves an application as its developer does: by Vite for development, so that React's StrictMode mounts everything
+ * twice, and with the signaling server that comes with the package.
+ */
+export async function serveProject(root: string): Promise<ServedProject> {
+  const script = join(root, 'node_modules/tabring/dist/tabring-signaling.js');
+  const signaling = await SignalingProcess.start({ port: 0, host: '127.0.0.1', script });
+  process.env['VITE_SIGNALING'] = signaling.url;
+  const server = { host: '127.0.0.1', port: 0, watch: null };
+  const vite = await createServer({ root, configFile: false, logLevel: 'warn', server });
+  await vite.listen();
+  const close = async (): Promise<void> =>
+    void (await Promise.all([signaling.stop(), vite.close()]));
+  return { url: vite.resolvedUrls!.local[0]!, close };
+}
