@@ -1,6 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Tab } from '../scripts/lab/lab.ts';
-
-export type Row = readonly [what: string, figure: string, relation: string];
+import { median, sum } from './quantile.ts';
+import type { Row } from './table.ts';
 
 /** Clients in all tabs together, how long they work, and how often that is measured. */
 const CLIENT_COUNTS = [1, 8, 64, 256];
@@ -10,10 +11,6 @@ const RUN_COUNT = 5;
 const IMPORT_COUNT = 10_000;
 /** What it is like at rest is measured for so long. */
 const REST_MS = 5_000;
-
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? NaN;
-}
 
 /** Writes a second by so many clients: medians of several runs, in each with all counts. */
 export async function measureWrites(tabs: readonly Tab[]): Promise<Row[]> {
@@ -29,8 +26,8 @@ export async function measureWrites(tabs: readonly Tab[]): Promise<Row[]> {
           return tab.evaluate(write, [own, LOAD_MS] as const);
         }),
       );
-      rates[at]?.push(loads.reduce((sum, { committed }) => sum + committed, 0) / (LOAD_MS / 1_000));
-      failed[at] = (failed[at] ?? 0) + loads.reduce((sum, load) => sum + load.failed, 0);
+      rates[at]?.push(sum(loads.map(load => load.committed)) / (LOAD_MS / 1_000));
+      failed[at] = (failed[at] ?? 0) + sum(loads.map(load => load.failed));
     }
   }
   return CLIENT_COUNTS.map((clientCount, at) => [
@@ -46,7 +43,7 @@ export async function measureHotKey(tabs: readonly Tab[]): Promise<Row> {
   const rates: number[] = [];
   for (let i = 0; i < RUN_COUNT; i++) {
     const counts = await Promise.all(tabs.map(tab => tab.evaluate(run, ['hot', LOAD_MS] as const)));
-    rates.push(counts.reduce((sum, count) => sum + count, 0) / (LOAD_MS / 1_000));
+    rates.push(sum(counts) / (LOAD_MS / 1_000));
   }
   const relation = `one client in each of ${tabs.length} tabs, median of ${RUN_COUNT} runs`;
   return ['writes of one key', `${Math.round(median(rates))}/s`, relation];
@@ -62,9 +59,7 @@ export async function measureImport(tabs: readonly Tab[]): Promise<Row[]> {
     const times = await Promise.all(others.map(tab => tab.evaluate(() => window.stopUse())));
     return [times.flatMap(({ read }) => read), times.flatMap(({ written }) => written)].map(median);
   };
-  const [readMs = NaN, writeMs = NaN] = await use(
-    () => new Promise(resolve => setTimeout(resolve, REST_MS)),
-  );
+  const [readMs = NaN, writeMs = NaN] = await use(() => sleep(REST_MS));
   let tookMs = NaN;
   const [busyReadMs = NaN, busyWriteMs = NaN] = await use(async () => {
     tookMs = await importer.evaluate(count => window.bench.importAll(count), IMPORT_COUNT);

@@ -1,15 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { build } from 'vite';
-import viteConfig from '../vite.config.ts';
-import { withLab, type Tab } from '../scripts/lab/lab.ts';
+import type { Tab } from '../scripts/lab/lab.ts';
+import { inLab, openTabs } from './lab.ts';
 import type {} from './pages/collections.ts';
 import { ms, quantile, spread } from './quantile.ts';
-import { table } from './tables.ts';
+import { table } from './table.ts';
 
-const ROOT = new URL('..', import.meta.url);
 const PAGE = 'bench/pages/collections.html';
 
 const SAMPLES = 200;
@@ -71,27 +65,8 @@ async function measure(tabs: readonly Tab[], rowCount: number): Promise<string[]
 
 /** Measures a collection in `tabCount` real tabs of one browser; the table in Markdown. */
 export async function measureCollections(tabCount: number, rowCount: number): Promise<string> {
-  const outDir = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  const input = fileURLToPath(new URL(PAGE, ROOT));
-  await build({
-    ...viteConfig,
-    configFile: false,
-    logLevel: 'warn',
-    build: { outDir, emptyOutDir: true, target: 'es2022', rollupOptions: { input } },
-  });
-  try {
-    const rows = await withLab({ folder: outDir }, async lab => {
-      const browser = await lab.launch({ profile: true });
-      const tabs: Tab[] = [];
-      for (let i = 0; i < tabCount; i++) {
-        const tab = await browser.openTab(`/${PAGE}`);
-        await tab.waitFor(() => window.rows !== undefined, { timeoutMs: 30_000 });
-        tabs.push(tab);
-      }
-      return measure(tabs, rowCount);
-    });
-    return table(['What', 'Measured', 'In relation'], rows);
-  } finally {
-    rmSync(outDir, { recursive: true, force: true });
-  }
+  const rows = await inLab(PAGE, async lab =>
+    measure(await openTabs(lab, PAGE, tabCount, () => window.rows !== undefined), rowCount),
+  );
+  return table(['What', 'Measured', 'In relation'], rows);
 }

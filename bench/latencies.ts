@@ -1,5 +1,5 @@
 import type { Tab } from '../scripts/lab/lab.ts';
-import type { Row } from './busy-tabs.ts';
+import type { Row } from './table.ts';
 import { median, ms, spread } from './quantile.ts';
 
 /** Runs of all calls and their floors, by turns: the speed of a machine drifts, and a browser compiles as it goes. */

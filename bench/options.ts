@@ -1,55 +1,14 @@
 import { FINGER_CONFIG } from '../src/core/routing/finger-table.ts';
 import { ARITY_MAX, ARITY_MIN } from '../src/core/routing/ideals.ts';
-import { chosen, integer, integers, parseArguments } from '../scripts/arguments.ts';
+import { chosen, integer, integers, parseArguments, UsageError } from '../scripts/arguments.ts';
 
-/** Each has a folder whose `run.ts` exports `measure`. */
-export const LAYERS = [
-  'objects',
-  'queues',
-  'pipes',
-  'streams',
-  'files',
-  'playback',
-  'management',
-  'offline',
-  'store',
-  'bulk',
-  'nine-tabs',
-] as const;
+/** The benchmarks that run when none is named, and that `--only` chooses from. */
+const STANDARD =
+  `tabs collections objects queues pipes streams files playback management offline store bulk
+  nine-tabs overlay claims balance moves commits`.split(/\s+/);
 
-export const PARTS = [
-  'tabs',
-  'collections',
-  ...LAYERS,
-  'overlay',
-  'claims',
-  'balance',
-  'moves',
-  'commits',
-] as const;
-
-export type Part = (typeof PARTS)[number];
-
-export type BenchOptions = {
-  readonly parts: readonly Part[];
-  /** Of the part `tabs`, only what is measured while nobody uses the ring. */
-  readonly isRestOnly: boolean;
-  readonly tabs: number;
-  readonly samples: number;
-  readonly rows: number;
-  readonly nodes: readonly number[];
-  readonly arity: number;
-  readonly seed: number;
-  readonly linearMax: number;
-  readonly claimNodes: readonly number[];
-  readonly claimSeeds: number;
-  readonly balanceNodes: readonly number[];
-  readonly balanceRuns: number;
-  readonly moveNodes: readonly number[];
-  readonly commitNodes: readonly number[];
-  readonly isWritten: boolean;
-  readonly isJson: boolean;
-};
+/** The benchmarks that take further words after their name. */
+const WITH_WORDS = new Set(['streams', 'playback', 'management', 'priority', 'import']);
 
 const SIZES = [16, 64, 256, 1_000, 4_000, 10_000];
 
@@ -59,72 +18,74 @@ const MOVE_SIZES = [4, 8, 16, 64];
 
 const COMMIT_SIZES = [16];
 
-export const USAGE = `npm run bench -- [options]
+export const USAGE = `npm run bench -- [NAME] [options]
 
-Measures tabring, and prints tables.
-  --only LIST     some of these, with commas (default: all)
-                  tabs     real tabs of one browser, next to what they stand on in the same run: a
-                           bare data channel and a bare IndexedDB put (some minutes)
-                  collections  a collection of rows in real tabs, next to put and get of the same run
-                           (some minutes)
-                  objects, queues, pipes, streams, files, playback, management, offline, store, bulk
-                           each layer against its targets (some minutes each; pipes needs root)
-                  nine-tabs  the demo's first page, opened in nine tabs at once over WebRTC (a minute)
-                  overlay  simulated rings of growing size: hops, tables, messages, joins, churn,
-                           broadcasts, crashes, merges (minutes: a ring of 10,000 takes most of them)
-                  claims   instants with two claimants of an identifier, next to Chord on the same
-                           schedule (some minutes)
-                  balance  how evenly peers share the cells, however they came to their places
-                           (some minutes)
-                  moves    what joins, leaves and crashes cost the replicas, and what items take of
-                           memory (some minutes)
-                  commits  what transactions cost, next to two-phase commit: delays, messages,
-                           processor time, conflicts, takeovers (some minutes)
-  --write         put the tables where they belong, between their markers: into
-                  BENCHMARKS.md (of simulated rings the rows of the sizes that were measured)
-  --json          print one JSON object as the last line: overlay, claims, balance, moves,
-                  commits
-  --help          this text
+Measures tabring, and prints tables. Without a name, it runs all from tabs to commits. Most take minutes.
 
-tabs
-  --tabs N        tabs of the ring, 4 to 16 (default 8)
-  --rest          only what they cost at rest, and how long one more takes to join (two minutes)
-  --samples N     operations measured of each kind, 10 to 10,000 (default 200)
+Real tabs
+  tabs                one browser, next to a bare data channel and a bare IndexedDB put
+    --tabs N            tabs of the ring, 4 to 16 (default 8)
+    --rest              only what they cost at rest, and how long one more takes to join
+    --samples N         operations of each kind, 10 to 10,000 (default 200)
+  collections         a collection, next to put and get; also takes --tabs
+    --rows N            rows with two indexes, 2,000 to 100,000 (default 10,000)
+  objects, queues, pipes, files, offline, store, bulk
+                      each layer against its targets; a part of pipes needs root
+  streams [PART …], playback [PART …], management [PART …]
+                      the same; an unknown PART lists the parts
+  nine-tabs           the demo's first page, opened in nine tabs at once over WebRTC
 
-collections
-  --tabs N        as above
-  --rows N        rows with two indexes, 2,000 to 100,000 (default 10,000)
+Simulated rings
+  overlay             hops, tables, messages, joins, churn, broadcasts, crashes and merges
+    --nodes LIST        sizes, 8 to 20,000 each, with commas (default ${SIZES.join()})
+    --arity K           of the fingers, ${ARITY_MIN} to ${ARITY_MAX} (default ${FINGER_CONFIG.arity})
+    --seed N            0 to 4294967295 (default 1)
+    --linear-max N      leave out the slow linear merge above this size, 0 to 20,000 (default 4,000)
+  claims              instants with two claimants of an identifier, next to Chord
+    --claim-nodes LIST  sizes, 8 to 1,000 each (default 64,256)
+    --claim-seeds N     schedules of each kind, 1 to 100 (default 5)
+  balance             how evenly peers share the cells
+    --balance-nodes LIST  sizes, 2 to 2,000 each (default ${BALANCE_SIZES.join()})
+    --balance-runs N    runs of each, of which the worst counts, 1 to 100 (default 5); one above 64 peers
+  moves               what joins, leaves and crashes cost the replicas, and the memory of items
+    --move-nodes LIST   sizes, 4 to 256 each (default ${MOVE_SIZES.join()})
+  commits             what transactions cost, next to two-phase commit; also takes --seed
+    --commit-nodes LIST sizes, 8 to 64 each (default ${COMMIT_SIZES.join()})
 
-overlay
-  --nodes LIST    sizes, 8 to 20,000 each, with commas (default ${SIZES.join()})
-  --arity K       of the fingers, ${ARITY_MIN} to ${ARITY_MAX} (default ${FINGER_CONFIG.arity})
-  --seed N        0 to 4294967295 (default 1)
-  --linear-max N  the linear merge is left out above this size, 0 to 20,000 (default 4,000): its time
-                  grows with the size, and so does the work of every moment of it
+Only by name
+  others              next to other libraries; \`others --help\` lists its options
+  priority [RECORDS]  a put during an import of the same tab (default 3,000 records)
+  import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
+  free-riders         a swarm of 200 simulated readers, a quarter of which never upload
+  relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed
+    --count N           how many seeds (default 1); the exit code is 1 when one misses a target
+    --viewers N         20 to 1,000 (default 1,000)
+    --steady            no viewer leaves; prints the moves and changes of level in each 30 s
 
-claims
-  --claim-nodes LIST  sizes, 8 to 1,000 each (default 64,256)
-  --claim-seeds N     schedules of each kind, 1 to 100 (default 5)
-
-balance
-  --balance-nodes LIST  sizes, 2 to 2,000 each (default ${BALANCE_SIZES.join()})
-  --balance-runs N      runs of each, of which the worst is told, 1 to 100 (default 5); one above
-                        64 peers
-
-moves
-  --move-nodes LIST     sizes, 4 to 256 each (default ${MOVE_SIZES.join()})
-
-commits
-  --commit-nodes LIST   sizes, 8 to 64 each (default ${COMMIT_SIZES.join()})
+Options
+  --only LIST         several names, with commas
+  --write             put the tables of tabs and of simulated rings into BENCHMARKS.md
+  --json              print the figures of simulated rings as the last line
+  --help              this text
 
 The exit code is 2 when an option is wrong.`;
 
+export type BenchOptions = NonNullable<ReturnType<typeof readOptions>>;
+
 /** Null when help is asked for. Throws `UsageError`. */
-export function readOptions(args: readonly string[]): BenchOptions | null {
-  const values = parse(args);
+export function readOptions(args: readonly string[]) {
+  const { values, positionals } = parse(args);
   if (values.help) return null;
+  const [name, ...words] = positionals;
+  if (name !== undefined && values.only !== undefined) {
+    throw new UsageError(`give either a name or --only, got '${name}' and --only`);
+  }
+  if (words.length > 0 && !WITH_WORDS.has(name ?? '')) {
+    throw new UsageError(`only options may follow ${name}, got '${words[0]}'`);
+  }
   return {
-    parts: chosen(PARTS, values.only),
+    names: name === undefined ? chosen(STANDARD, values.only) : [name],
+    words,
     isRestOnly: values.rest ?? false,
     tabs: integer('tabs', values.tabs, [4, 16]) ?? 8,
     samples: integer('samples', values.samples, [10, 10_000]) ?? 200,
@@ -139,6 +100,9 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     balanceRuns: integer('balance-runs', values['balance-runs'], [1, 100]) ?? 5,
     moveNodes: integers('move-nodes', values['move-nodes'], [4, 256]) ?? MOVE_SIZES,
     commitNodes: integers('commit-nodes', values['commit-nodes'], [8, 64]) ?? COMMIT_SIZES,
+    count: integer('count', values.count, [1, 1_000_000]) ?? 1,
+    viewers: integer('viewers', values.viewers, [20, 1_000]) ?? 1_000,
+    isSteady: values.steady ?? false,
     isWritten: values.write ?? false,
     isJson: values.json ?? false,
   };
@@ -149,6 +113,7 @@ function parse(args: readonly string[]) {
   const flag = { type: 'boolean' } as const;
   return parseArguments({
     args: [...args],
+    allowPositionals: true,
     options: {
       only: text,
       tabs: text,
@@ -165,9 +130,12 @@ function parse(args: readonly string[]) {
       'balance-runs': text,
       'move-nodes': text,
       'commit-nodes': text,
+      count: text,
+      viewers: text,
+      steady: flag,
       write: flag,
       json: flag,
       help: { type: 'boolean', short: 'h' },
     },
-  }).values;
+  });
 }

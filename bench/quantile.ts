@@ -16,3 +16,7 @@ export const ms = (value: number): string =>
 /** The median of some times, and what nearly all are below, for a table. */
 export const spread = (times: readonly number[]): string =>
   `${ms(median(times))} (99 %: ${ms(quantile(times, 0.99))})`;
+
+/** The median of some times, and the longest, for a table. */
+export const medianAndMost = (times: readonly number[]): string =>
+  `${ms(median(times))} (most: ${ms(Math.max(...times))})`;

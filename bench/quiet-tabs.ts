@@ -1,5 +1,6 @@
+import { setTimeout as wait } from 'node:timers/promises';
 import type { Tab, TabBrowser } from '../scripts/lab/lab.ts';
-import type { Row } from './busy-tabs.ts';
+import type { Row } from './table.ts';
 import { processorMs } from './processor-time.ts';
 import { median, ms } from './quantile.ts';
 
@@ -8,8 +9,6 @@ const JOIN_COUNT = 7;
 /** What starting leaves behind in a browser is over by then: compiling, collecting, handing over. */
 const SETTLE_MS = 120_000;
 const REST_MS = 30_000;
-
-const wait = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
 export type QuietRing = {
   readonly browser: TabBrowser;

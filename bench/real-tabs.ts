@@ -1,20 +1,17 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { build } from 'vite';
-import viteConfig from '../vite.config.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerId, PeerRef } from '../src/core/kernel/machine.ts';
 import { ADOPTION_CONFIG } from '../src/runtime/adoption/adoption.ts';
 import { growStoreCrash } from '../src/simulation/verify/workloads/grow-store-crash.ts';
-import { withLab, type Lab, type Tab, type TabBrowser } from '../scripts/lab/lab.ts';
-import { measureHotKey, measureImport, measureWrites, type Row } from './busy-tabs.ts';
+import type { Lab, Tab, TabBrowser } from '../scripts/lab/lab.ts';
+import { table, type Row } from './table.ts';
+import { measureHotKey, measureImport, measureWrites } from './busy-tabs.ts';
+import { inLabs, openTab, type Part } from './lab.ts';
 import { measureQuiet } from './quiet-tabs.ts';
+import type { BenchOptions } from './options.ts';
 import type { Load } from './pages/bench.ts';
 import { measureLatencies } from './latencies.ts';
-import { median, ms, spread } from './quantile.ts';
+import { median, medianAndMost, spread, sum } from './quantile.ts';
 
-const ROOT = new URL('..', import.meta.url);
 const PAGE = 'bench/pages/bench.html';
 const BARE_PAGE = 'bench/pages/bare.html';
 
@@ -28,29 +25,22 @@ const LOAD_MS = 5_000;
 /** What a tab is at when it is killed, and how long it has been. */
 const KILLED = { tabs: 2, clients: 16, afterMs: 1_000 };
 
-async function buildPage(): Promise<string> {
-  const outDir = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  const input = [PAGE, BARE_PAGE].map(page => fileURLToPath(new URL(page, ROOT)));
-  await build({
-    ...viteConfig,
-    configFile: false,
-    logLevel: 'warn',
-    build: { outDir, emptyOutDir: true, target: 'es2022', rollupOptions: { input } },
-  });
-  return outDir;
-}
-
-async function openTab(lab: Lab, browser: TabBrowser, network = 'bench'): Promise<Tab> {
+function openMember(lab: Lab, browser: TabBrowser, network = 'bench'): Promise<Tab> {
   const query = new URLSearchParams({ signaling: lab.signaling.url, network });
-  const tab = await browser.openTab(`/${PAGE}?${query}`);
-  await tab.waitFor(() => window.openedMs !== undefined, { timeoutMs: 30_000 });
-  return tab;
+  return openTab(browser, `${PAGE}?${query}`, () => window.openedMs !== undefined);
 }
 
-async function openBareTab(browser: TabBrowser): Promise<Tab> {
-  const tab = await browser.openTab(`/${BARE_PAGE}`);
-  await tab.waitFor(() => window.storedMs !== undefined, { timeoutMs: 30_000 });
-  return tab;
+/** Opens tabs one after the other, and waits until their ring is perfect. */
+async function openRing(
+  lab: Lab,
+  browser: TabBrowser,
+  count: number,
+  network?: string,
+): Promise<Tab[]> {
+  const tabs: Tab[] = [];
+  while (tabs.length < count) tabs.push(await openMember(lab, browser, network));
+  await untilPerfect(tabs);
+  return tabs;
 }
 
 /** Until the ring of these tabs is perfect; milliseconds since the call. */
@@ -123,8 +113,8 @@ async function measureLoad(tabs: readonly Tab[], clientCount: number): Promise<R
       return tab.evaluate(run, [own, LOAD_MS] as const);
     }),
   );
-  const sum = (count: (load: Load) => number) => loads.reduce((all, one) => all + count(one), 0);
-  const [committed, runs, failed] = [sum(l => l.committed), sum(l => l.runs), sum(l => l.failed)];
+  const total = (name: keyof Load): number => sum(loads.map(load => load[name]));
+  const [committed, runs, failed] = [total('committed'), total('runs'), total('failed')];
   const aborted = `${((100 * (runs - committed)) / Math.max(1, runs)).toFixed(1)} %`;
   return [
     `transfers between two of 1,000 accounts, ${clientCount === 1 ? 'one client' : `${clientCount} clients`}`,
@@ -139,7 +129,7 @@ async function measureTakeover(victim: Tab, other: Tab): Promise<number[]> {
   const run = ([some, forMs]: readonly [readonly string[], number]) =>
     window.bench.keepWriting(some, forMs);
   await victim.evaluate(run, [keys, 10 * KILLED.afterMs] as const);
-  await new Promise(resolve => setTimeout(resolve, KILLED.afterMs));
+  await sleep(KILLED.afterMs);
   await victim.kill();
   return other.evaluate(some => window.bench.writeOnce(some), keys);
 }
@@ -151,7 +141,7 @@ async function measure(lab: Lab, tabCount: number, samples: number): Promise<Row
   const joins: number[] = [];
   const traffic: { messages: number; bytes: number }[] = [];
   for (let i = 0; i < tabCount; i++) {
-    const tab = await openTab(lab, browser);
+    const tab = await openMember(lab, browser);
     tabs.push(tab);
     const figures = await tab.evaluate(() => {
       const counters: Readonly<Record<string, number>> =
@@ -214,7 +204,7 @@ async function measure(lab: Lab, tabCount: number, samples: number): Promise<Row
     ],
     [
       '`put` of a key that a tab was writing when it was killed',
-      `${ms(median(takeovers))} (most: ${ms(Math.max(...takeovers))})`,
+      medianAndMost(takeovers),
       `${KILLED.tabs} tabs killed, each in the middle of ${KILLED.clients} commits`,
     ],
     ...latencies,
@@ -227,10 +217,7 @@ async function measureOpening(lab: Lab): Promise<Row[]> {
   const browser = await lab.launch({ profile: true });
   const rows: Row[] = [];
   for (const count of [OPENED.tabs, 1]) {
-    const network = `of ${count}`;
-    const tabs: Tab[] = [];
-    for (let i = 0; i < count; i++) tabs.push(await openTab(lab, browser, network));
-    await untilPerfect(tabs);
+    const tabs = await openRing(lab, browser, count, `of ${count}`);
     const [tab] = tabs as [Tab];
     await tab.evaluate(([items, lanes]) => window.bench.fill(items, lanes), [
       OPENED.items,
@@ -257,7 +244,7 @@ async function measureOpening(lab: Lab): Promise<Row[]> {
     }
     rows.push([
       'tab loaded again until all its cells answer',
-      `${ms(median(times))} (most: ${ms(Math.max(...times))})`,
+      medianAndMost(times),
       `${OPENED.items.toLocaleString('en')} items in its store, ${count === 1 ? 'no other tab' : `${count} tabs`}`,
     ]);
     await Promise.all(tabs.map(one => one.close()));
@@ -267,25 +254,19 @@ async function measureOpening(lab: Lab): Promise<Row[]> {
 
 async function measureRest(lab: Lab, tabCount: number): Promise<Row[]> {
   const browser = await lab.launch({ profile: true });
-  const tabs: Tab[] = [];
-  for (let i = 0; i < tabCount; i++) tabs.push(await openTab(lab, browser));
-  const settled = () => untilPerfect(tabs);
-  await settled();
+  const tabs = await openRing(lab, browser, tabCount);
   return measureQuiet({
     browser,
     tabs,
-    open: () => openTab(lab, browser),
-    openBare: () => openBareTab(browser),
-    settled,
+    open: () => openMember(lab, browser),
+    openBare: () => openTab(browser, BARE_PAGE, () => window.storedMs !== undefined),
+    settled: () => untilPerfect(tabs),
   });
 }
 
 /** More work than the tabs can carry: a ring of its own, for it leaves much behind. */
 async function measureBusy(lab: Lab, tabCount: number): Promise<Row[]> {
-  const browser = await lab.launch({ profile: true });
-  const tabs: Tab[] = [];
-  for (let i = 0; i < tabCount; i++) tabs.push(await openTab(lab, browser));
-  await untilPerfect(tabs);
+  const tabs = await openRing(lab, await lab.launch({ profile: true }), tabCount);
   return [
     ...(await measureWrites(tabs)),
     await measureHotKey(tabs),
@@ -314,36 +295,14 @@ function simulated(): Row[] {
   ];
 }
 
-const HEAD: readonly Row[] = [
-  ['What', 'Measured', 'In relation'],
-  ['---', '---', '---'],
-];
-
-const inMarkdown = (rows: readonly Row[]): string =>
-  [...HEAD, ...rows].map(row => `| ${row.join(' | ')} |`).join('\n');
-
-/** Measures `tabCount` real tabs of one browser that are left alone, and what one more waits for. */
-export async function measureTabsAtRest(tabCount: number): Promise<string> {
-  const folder = await buildPage();
-  try {
-    const lab = { folder, signaling: true };
-    return inMarkdown(await withLab(lab, one => measureRest(one, tabCount)));
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}
-
-/** Measures `tabCount` real tabs of one browser; the table in Markdown. */
-export async function measureTabs(tabCount: number, samples: number): Promise<string> {
-  const folder = await buildPage();
-  try {
-    const lab = { folder, signaling: true };
-    const rows = await withLab(lab, one => measureRest(one, tabCount));
-    rows.push(...(await withLab(lab, one => measure(one, tabCount, samples))));
-    rows.push(...(await withLab(lab, one => measureBusy(one, tabCount))));
-    rows.push(...(await withLab(lab, measureOpening)));
-    return inMarkdown([...rows, ...simulated()]);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+/** Measures real tabs of one browser. Returns a Markdown table. `isRestOnly` leaves out all that puts load on them. */
+export async function measureTabs({ tabs, samples, isRestOnly }: BenchOptions): Promise<string> {
+  const loaded: Part[] = [
+    lab => measure(lab, tabs, samples),
+    lab => measureBusy(lab, tabs),
+    measureOpening,
+  ];
+  const parts: Part[] = [lab => measureRest(lab, tabs), ...(isRestOnly ? [] : loaded)];
+  const rows = await inLabs([PAGE, BARE_PAGE], parts, { signaling: true });
+  return table(['What', 'Measured', 'In relation'], isRestOnly ? rows : [...rows, ...simulated()]);
 }

@@ -3,21 +3,9 @@ import type { ClaimFigures } from './claims.ts';
 import type { CommitFigures } from './commits.ts';
 import { MOVES, type MovesRow } from './moves.ts';
 import type { ClaimsRow, OverlayRow } from './rows.ts';
+import { table, whole } from './table.ts';
 import type { Scenario } from './two-claimants.ts';
 
-type Cell = string | number;
-
-/** A table in Markdown, as the formatter writes it: columns of equal width. */
-export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
-  const lines = [head, ...rows.map(row => row.map(String))];
-  const widths = head.map((_, i) => Math.max(3, ...lines.map(line => (line[i] ?? '').length)));
-  const write = (line: readonly string[]): string =>
-    `| ${widths.map((width, i) => (line[i] ?? '').padEnd(width)).join(' | ')} |`;
-  const rule = `| ${widths.map(width => '-'.repeat(width)).join(' | ')} |`;
-  return [write(head), rule, ...lines.slice(1).map(write)].join('\n');
-}
-
-const whole = (value: number): string => Math.round(value).toLocaleString('en-US');
 const tenths = (value: number): string => value.toFixed(1);
 const hundredths = (value: number): string => value.toFixed(2);
 

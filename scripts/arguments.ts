@@ -25,13 +25,6 @@ export async function runCommand(usage: string, main: () => Promise<void>): Prom
   }
 }
 
-/** The seeds that `--seed` and `--count` ask for. Both default to 1. */
-export function seedsOf(values: { seed?: string; count?: string }): number[] {
-  const first = integer('seed', values.seed, [0, 2 ** 31]) ?? 1;
-  const length = integer('count', values.count, [1, 1_000_000]) ?? 1;
-  return Array.from({ length }, (_, i) => first + i);
-}
-
 type Range = readonly [least: number, most: number];
 
 export function integer(name: string, text: string | undefined, [least, most]: Range) {
@@ -39,7 +32,9 @@ export function integer(name: string, text: string | undefined, [least, most]: R
   // Number('') is 0.
   const value = text.trim() === '' ? NaN : Number(text);
   if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw new UsageError(`--${name} must be an integer from ${least} to ${most}, got '${text}'`);
+  // A positional argument has a name in capitals.
+  const shown = name === name.toUpperCase() ? name : `--${name}`;
+  throw new UsageError(`${shown} must be an integer from ${least} to ${most}, got '${text}'`);
 }
 
 /** Parses a comma-separated list into ascending, distinct integers. */

@@ -1,12 +1,5 @@
 // `npm run sim`: runs the storm of a layer, or passes its arguments to the simulator's own command.
-import {
-  integer,
-  named,
-  parseArguments,
-  runCommand,
-  seedsOf,
-  UsageError,
-} from '../scripts/arguments.ts';
+import { integer, named, parseArguments, runCommand, UsageError } from '../scripts/arguments.ts';
 import type { StormReport } from './support/storm.ts';
 
 const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
@@ -84,11 +77,12 @@ const LAYERS: Readonly<Record<string, Layer>> = {
 };
 
 async function runSeeds(name: string, layer: Layer, values: Values): Promise<void> {
-  const seeds = seedsOf(values);
+  const first = integer('seed', values.seed, [0, 2 ** 31]) ?? 1;
+  const runs = integer('count', values.count, [1, 1_000_000]) ?? 1;
   const flags = Object.keys(FLAGS).flatMap(option => (option in values ? `--${option}` : []));
   const failedSeeds: number[] = [];
   const sums: Record<string, number> = {};
-  for (const seed of seeds) {
+  for (let seed = first; seed < first + runs; seed++) {
     const { violations, counts, traceHash } = await layer.run(seed, values);
     for (const [what, count] of Object.entries(counts)) sums[what] = (sums[what] ?? 0) + count;
     const outcome = violations.slice(0, 3).join('; ') || 'no violation';
@@ -98,7 +92,7 @@ async function runSeeds(name: string, layer: Layer, values: Values): Promise<voi
     failedSeeds.push(seed);
     process.exitCode = 1;
   }
-  console.log(JSON.stringify({ runs: seeds.length, ...sums, failedSeeds }));
+  console.log(JSON.stringify({ runs, ...sums, failedSeeds }));
 }
 
 async function runRows(rows: number): Promise<void> {
@@ -137,8 +131,8 @@ async function runLayer(name: string, args: string[]): Promise<void> {
   else await runSeeds(name, layer, values);
 }
 
-const [first = '-', ...others] = process.argv.slice(2);
-if (first.startsWith('-')) {
+const [head = '-', ...others] = process.argv.slice(2);
+if (head.startsWith('-')) {
   await import('../src/simulation/verify/cli.ts');
-  if ([first, ...others].some(word => /^(--help|-h)$/.test(word))) console.log(`\n${USAGE}`);
-} else await runCommand(USAGE, () => runLayer(first, others));
+  if ([head, ...others].some(word => /^(--help|-h)$/.test(word))) console.log(`\n${USAGE}`);
+} else await runCommand(USAGE, () => runLayer(head, others));

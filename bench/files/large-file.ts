@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import type { Lab, TabBrowser } from '../../scripts/lab/lab.ts';
+import type { Row } from '../table.ts';
 import { addTo, hasContent, killHalfWay, MIB, openSwarm, untilSettled } from './tabs.ts';
-import type { Row } from './row.ts';
 
 const SAMPLE_MS = 250;
 

@@ -8,7 +8,7 @@ import type { Server } from '../others/servers/server.ts';
 import { version } from '../others/versions.ts';
 import { joined, pageUrl } from '../pipes/tabs.ts';
 import { median } from '../quantile.ts';
-import type { Row } from './row.ts';
+import type { Row } from '../table.ts';
 
 declare const torrents: {
   seed(file: { size: number; seed: number; tracker: string }): Promise<number[]>;

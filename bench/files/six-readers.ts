@@ -1,6 +1,6 @@
 import type { Lab, Tab } from '../../scripts/lab/lab.ts';
+import type { Row } from '../table.ts';
 import { addTo, MIB, openSwarm, untilSettled } from './tabs.ts';
-import type { Row } from './row.ts';
 
 const READER_COUNT = 6;
 /** Low enough that seven tabs on two cores are limited by their uplinks. */

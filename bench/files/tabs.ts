@@ -1,6 +1,6 @@
 import type { BrowserContext } from 'playwright-core';
 import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
-import { withBuilt } from '../with-built.ts';
+import { withBuilt } from '../lab.ts';
 import type { Content } from './page.ts';
 
 const SWARM_PAGE = 'bench/files/page.html';

@@ -1,6 +1,7 @@
-import { withLab, type Tab } from '../../scripts/lab/lab.ts';
+import type { Tab } from '../../scripts/lab/lab.ts';
+import { timeImport } from '../imports.ts';
+import { inLab } from '../lab.ts';
 import { mean, median, ms } from '../quantile.ts';
-import { withBuilt } from '../with-built.ts';
 import type { Mode } from './policy.ts';
 import {
   importSlowly,
@@ -9,7 +10,6 @@ import {
   runRealBalance,
   runRealRejuvenation,
   setPolicy,
-  timeImport,
   timePuts,
 } from './real-tabs.ts';
 import { ratioRow, times, type Row } from './row.ts';
@@ -19,10 +19,8 @@ const RECORD_COUNT = 3_000;
 const LOAD_MS = 15_000;
 
 async function inTabs(count: number, measure: (tabs: Tab[]) => Promise<Row[]>): Promise<Row[]> {
-  return withBuilt([PAGE], folder =>
-    withLab({ folder }, async lab =>
-      measure(await openManaged(await lab.launch({ profile: true }), `/${PAGE}`, count)),
-    ),
+  return inLab(PAGE, async lab =>
+    measure(await openManaged(await lab.launch({ profile: true }), `/${PAGE}`, count)),
   );
 }
 

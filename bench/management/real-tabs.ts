@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Tab, TabBrowser } from '../../scripts/lab/lab.ts';
-import type { Priority } from '../../src/index.ts';
 import type { PolicyPatch } from '../../src/services/management/index.ts';
 import type {} from './pages/managed.ts';
 import { spreadOf } from './policy.ts';
@@ -137,29 +136,6 @@ export async function runRealRejuvenation([first, ...others]: readonly Tab[]) {
     );
   });
   return { tookMs: performance.now() - startMs, ...calls };
-}
-
-/** Imports records, and meanwhile times one `put` after another in the same tab. */
-export function timeImport(tab: Tab, run: { readonly count: number; readonly priority: Priority }) {
-  return tab.evaluate(async ({ count, priority }) => {
-    const { ring } = window.managed!;
-    const startMs = performance.now();
-    const times = { putsMs: [] as number[], importMs: 0 };
-    const records = Array.from({ length: count }, (_, i) =>
-      ring.put(`${startMs} ${i}`, 'x'.repeat(100), { priority }),
-    );
-    const importing = Promise.all(records).finally(
-      () => (times.importMs = performance.now() - startMs),
-    );
-    while (times.importMs === 0) {
-      const putMs = performance.now();
-      await ring.put('typed', putMs);
-      times.putsMs.push(performance.now() - putMs);
-      await new Promise<void>(resolve => ring.after(200, resolve));
-    }
-    await importing;
-    return times;
-  }, run);
 }
 
 /** Three callers in `client` keep a slow handler of `server` busy, until the returned function is called. */

@@ -8,7 +8,7 @@ const ROUND_COUNT_MAX = 50;
 const namesOf = ({ libraries }: Comparison): readonly string[] => Object.keys(libraries);
 const othersOf = (comparison: Comparison): string => namesOf(comparison).slice(1).join(', ');
 
-export const USAGE = `npm run bench:others -- [options]
+export const USAGE = `npm run bench -- others [options]
 
 Measures tabring next to ${othersOf(RECORDS)}, in real tabs of this machine, and prints a table in
 Markdown. Nothing leaves the machine, except that the first run installs the others with npm. A round

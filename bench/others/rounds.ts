@@ -3,22 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { withLab } from '../../scripts/lab/lab.ts';
+import { tell, writeTable } from '../table.ts';
 import { buildPage } from './build-page.ts';
 import type { Comparison, Figures } from './comparison.ts';
 import { installOthers } from './install.ts';
+import type { OthersOptions } from './options.ts';
 import { othersTable } from './table.ts';
 
-type Report = (text: string) => void;
-
 /** Builds the page of a library as `⟨name⟩.js`; where the others are installed. */
-async function prepare(
-  pages: string,
-  name: string,
-  folder: string,
-  report: Report,
-): Promise<string> {
+async function prepare(pages: string, name: string, folder: string): Promise<string> {
   const isOurs = name === 'tabring';
-  const installed = isOurs ? '' : await installOthers(report);
+  const installed = isOurs ? '' : await installOthers(tell);
   const ours = fileURLToPath(new URL(`${pages}/tabring.ts`, import.meta.url));
   await buildPage(isOurs ? ours : join(installed, `${pages}/${name}.js`), name, folder);
   return installed;
@@ -31,11 +26,10 @@ async function measure(
   { pages, libraries, measureRound }: Comparison,
   name: string,
   folder: string,
-  report: Report,
 ): Promise<Figures> {
   const library = libraries[name];
   if (!library) throw new Error(`no library is called ${name}`);
-  const installed = await prepare(pages, name, folder, report);
+  const installed = await prepare(pages, name, folder);
   const server = await library.serve?.(installed);
   try {
     // What a library throws where nobody listens is its own affair.
@@ -54,28 +48,29 @@ function reasonOf(error: unknown): string {
   return text.replaceAll(/\n.* said:\n {2}nothing/g, '');
 }
 
-/** The table of all that could be measured, and why the rest could not. */
-export async function measureRounds(
-  comparison: Comparison,
-  libraries: readonly string[],
-  count: number,
-  report: Report,
-): Promise<{ table: string; failures: readonly string[] }> {
+/** Prints the table of all that could be measured, and why the rest could not. */
+export async function measureRounds(options: OthersOptions): Promise<void> {
+  const { comparison, libraries, rounds, isWritten } = options;
   const figures = new Map(libraries.map(name => [name, [] as Figures[]]));
   const failures: string[] = [];
   const folder = mkdtempSync(join(tmpdir(), 'tabring-others-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   // By turns, so that what changes on the machine meanwhile changes all of them alike.
-  for (let round = 1; round <= count; round++) {
+  for (let round = 1; round <= rounds; round++) {
     for (const [name, ofLibrary] of figures) {
-      report(`round ${round} of ${count}: ${name}`);
+      tell(`round ${round} of ${rounds}: ${name}`);
       try {
-        ofLibrary.push(await measure(comparison, name, folder, report));
+        ofLibrary.push(await measure(comparison, name, folder));
       } catch (error) {
         failures.push(`${name} in round ${round}: ${reasonOf(error)}`);
-        report('that failed; the others go on');
+        tell('that failed; the others go on');
       }
     }
   }
-  return { table: othersTable(comparison, figures), failures };
+  const table = othersTable(comparison, figures);
+  console.log(table);
+  for (const failure of failures) console.error(`\nNot measured: ${failure}`);
+  if (failures.length > 0) process.exitCode = 1;
+  if (isWritten && failures.length === 0) writeTable(comparison.marker, table);
+  else if (isWritten) console.error('\nBENCHMARKS.md is left as it was.');
 }

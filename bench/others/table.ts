@@ -1,5 +1,5 @@
-import { table } from '../tables.ts';
 import { quantile } from '../quantile.ts';
+import { table } from '../table.ts';
 import type { Comparison, Figures } from './comparison.ts';
 import { LATE_MS } from './in-time.ts';
 

@@ -2,10 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BroadcastSettings } from '../../src/services/streams/index.ts';
 import { median, ms, quantile } from '../quantile.ts';
+import type { Row } from '../table.ts';
 import type { Recording } from './page/recorder.ts';
 import { delayMsOf, isWrong, type Picture } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
-import { percent, SETTLE_MS, travelsMs, type Row, type Span, type Studio } from './studio.ts';
+import { percent, SETTLE_MS, travelsMs, type Span, type Studio } from './studio.ts';
 
 interface Audience {
   readonly viewerCount: number;

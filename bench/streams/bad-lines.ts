@@ -1,10 +1,11 @@
 /* One viewer behind a line that loses packets or is too slow, next to others on good lines. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ms } from '../quantile.ts';
+import type { Row } from '../table.ts';
 import { Line } from './line.ts';
 import { heardShare, isWrong, longestGapMs, type Records } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
-import { percent, SETTLE_MS, type Row, type Studio } from './studio.ts';
+import { percent, SETTLE_MS, type Studio } from './studio.ts';
 
 const LOSSY_MS = 60_000;
 const SLOW_MS = 25_000;

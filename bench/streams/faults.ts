@@ -1,9 +1,10 @@
 /* Relays that fail, and a source that changes its tracks and reloads. The source has two places. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ms } from '../quantile.ts';
+import type { Row } from '../table.ts';
 import { longestGapMs, type Picture } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
-import { SETTLE_MS, type Row, type Span, type Studio } from './studio.ts';
+import { SETTLE_MS, type Span, type Studio } from './studio.ts';
 
 const SETTINGS = { uploadKbps: 1_500 };
 const FAULT_MS = 2_500;

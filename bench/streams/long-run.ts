@@ -1,9 +1,10 @@
 /* One viewer for ten minutes: sound against picture, and memory. */
 import { readFileSync } from 'node:fs';
 import { median, ms, quantile } from '../quantile.ts';
+import type { Row } from '../table.ts';
 import { delayMsOf, heardShare, skewsMs } from './records.ts';
 import type { StreamTab } from './stream-tab.ts';
-import { percent, type Row, type Studio } from './studio.ts';
+import { percent, type Studio } from './studio.ts';
 
 const MINUTES = 10;
 /** Drift and leaks do not depend on the size, and a small stream leaves the machine usable. */

@@ -1,8 +1,9 @@
 /* The source's processor time for one viewer and for twelve, against mesh WebRTC for four. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median, ms, quantile } from '../quantile.ts';
+import type { Row } from '../table.ts';
 import type { StreamTab } from './stream-tab.ts';
-import { percent, SPAN_MS, travelsMs, type Row, type Span, type Studio } from './studio.ts';
+import { percent, SPAN_MS, travelsMs, type Span, type Studio } from './studio.ts';
 
 const VIEWER_COUNT = 12;
 const MESH_COUNT = 4;

@@ -14,8 +14,6 @@ export const PAGE = '/bench/streams/page/index.html';
 export const SETTLE_MS = 2_500;
 export const SPAN_MS = 10_000;
 
-export type Row = readonly [figure: string, measured: string, target: string];
-
 export const percent = (share: number): string => `${(100 * share).toFixed(1)} %`;
 
 /** What the source and some viewers have done in one span of time. */

@@ -28,6 +28,7 @@ const REPORT_MS = 80;
 
 const version = localStorage.getItem('version') ?? '1';
 const ring = await Tabring.join({ network: 'managed', role: 'member', version });
+window.benchRing = ring;
 const space = objects(ring, { classes: [Counter] });
 const manager = manage(ring, {
   space,

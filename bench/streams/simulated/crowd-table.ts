@@ -1,12 +1,37 @@
+import type { BenchOptions } from '../../options.ts';
 import { median } from '../../quantile.ts';
-import { table } from '../../tables.ts';
-import type { CrowdResult } from './crowd.ts';
+import { table } from '../../table.ts';
+import { missedTargets, runCrowd, runSteady, type CrowdResult } from './crowd.ts';
 
 const percent = (share: number): string => `${(100 * share).toFixed(2)} %`;
 const ratio = (value: number): string => value.toFixed(2);
 
+const STEADY_PERIODS_MS = [30_000, 30_000, 30_000, 30_000];
+
+/** Prints a line of JSON for each seed, and returns the table. A missed target sets the exit code. */
+export function measureRelayTree({
+  seed: first,
+  count,
+  viewers,
+  isSteady,
+}: BenchOptions): string | null {
+  const results: CrowdResult[] = [];
+  for (let seed = first; seed < first + count; seed++) {
+    if (isSteady) {
+      console.log(JSON.stringify({ seed, changes: runSteady(seed, viewers, STEADY_PERIODS_MS) }));
+      continue;
+    }
+    const result = runCrowd(seed, viewers);
+    const missed = missedTargets(result);
+    if (missed.length > 0) process.exitCode = 1;
+    console.log(JSON.stringify({ seed, ...result, missed }));
+    results.push(result);
+  }
+  return isSteady ? null : crowdTable(results);
+}
+
 /** A row for each figure of the runs, with its target. */
-export function crowdTable(results: readonly CrowdResult[]): string {
+function crowdTable(results: readonly CrowdResult[]): string {
   const row = (name: string, key: keyof CrowdResult, write: (value: number) => string) => {
     const values = results.map(result => result[key]);
     return [name, ...[Math.min(...values), median(values), Math.max(...values)].map(write)];

@@ -38,7 +38,7 @@ const id = (value: number): Id => value as Id;
 
 describe('npm run bench', () => {
   long(it)('measures a ring of 16, and prints the row', () => {
-    const { status, stdout, stderr } = bench('--only', 'overlay', '--nodes', '16', '--json');
+    const { status, stdout, stderr } = bench('overlay', '--nodes', '16', '--json');
     assert.equal(status, 0, stderr);
     const { overlay, claims } = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '') as Figures;
     assert.deepEqual(claims, []);
@@ -81,6 +81,8 @@ describe('npm run bench', () => {
       ['--commit-nodes 65', /--commit-nodes must be an integer from 8 to 64, got '65'/],
       ['--balance-nodes 1', /--balance-nodes must be an integer from 2 to 2000, got '1'/],
       ['--tabs 3', /--tabs must be an integer from 4 to 16, got '3'/],
+      ['overlay --only claims', /give either a name or --only, got 'overlay' and --only/],
+      ['overlay claims', /only options may follow overlay, got 'claims'/],
       ['--unknown', /unknown/i],
     ];
     for (const [args, message] of wrong) {
@@ -92,7 +94,7 @@ describe('npm run bench', () => {
       stderr,
       /--only must be a comma-separated list of tabs,collections,objects,queues,pipes,streams,files,playback,management,offline,store,bulk,nine-tabs,overlay,claims,balance,moves,commits, got 'ring'/,
     );
-    assert.match(stderr, /npm run bench -- \[options\]/);
+    assert.match(stderr, /npm run bench -- \[NAME\] \[options\]/);
     const help = bench('--help');
     assert.equal(help.status, 0);
     assert.match(help.stdout, /--linear-max N/);

@@ -1,5 +1,5 @@
 import { describe, it } from 'node:test';
-import { openNineTabs } from '../../../bench/nine-tabs/run.ts';
+import { openNineTabs } from '../../../bench/nine-tabs/measure.ts';
 import { withLab } from './harness.ts';
 
 describe('the demo’s first page, opened in nine tabs at once over WebRTC', () => {

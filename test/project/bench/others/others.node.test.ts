@@ -20,11 +20,11 @@ const FIGURES: Figures = {
 
 /** Runs the command; its output, and its exit code. */
 function run(...args: readonly string[]) {
-  const command = ['--import', 'tsx', 'bench/others/run.ts', ...args];
+  const command = ['--import', 'tsx', 'bench/run.ts', 'others', ...args];
   return spawnSync(process.execPath, command, { cwd: ROOT, encoding: 'utf8' });
 }
 
-describe('npm run bench:others', () => {
+describe('npm run bench -- others', () => {
   it('says what is wrong with its options', () => {
     const wrong: readonly (readonly [args: string, message: RegExp])[] = [
       ['--rounds 0', /--rounds must be an integer from 1 to 50, got '0'/],
@@ -45,7 +45,7 @@ describe('npm run bench:others', () => {
     }
     const { status, stderr } = run('--rounds', 'x');
     assert.equal(status, 2);
-    assert.match(stderr, /^--rounds must be an integer.*\n\nnpm run bench:others -- \[options\]/);
+    assert.match(stderr, /^--rounds must be an integer.*\n\nnpm run bench -- others \[options\]/);
   });
 
   it('takes all libraries unless told otherwise, and those it is told in its own order', () => {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { missedTargets, runCrowd, runSteady } from '../../../../bench/streams/simulated/crowd.ts';
 import { isLong } from '../../../support/scale.ts';
 
-/* Crowds on the model of pipes. `bench/streams/simulated/run.ts` runs many seeds of 1,000 viewers. */
+/* Crowds on the model of pipes. `npm run bench -- relay-tree` runs many seeds of 1,000 viewers. */
 
 describe('a crowd of viewers', () => {
   it('joins at once, keeps playing under churn, and recovers when half leave', () => {

@@ -1,10 +1,10 @@
 // Durable objects in eight real tabs, beside plain transactions and Comlink.
 import assert from 'node:assert/strict';
-import { withLab, type Tab, type TabBrowser } from '../../scripts/lab/lab.ts';
+import type { Tab, TabBrowser } from '../../scripts/lab/lab.ts';
 import { rest } from '../others/pages/clock.ts';
-import { median, ms } from '../quantile.ts';
-import { table } from '../tables.ts';
-import { withBuilt } from '../with-built.ts';
+import { median, ms, sum } from '../quantile.ts';
+import { inLab, openTab } from '../lab.ts';
+import { whole, table } from '../table.ts';
 import type { Load, Single } from './page.ts';
 
 const PAGE = 'bench/objects/page.html';
@@ -34,11 +34,8 @@ const FULL: Size = { roundCount: 3, sampleCount: 100, loadMs: 2_500, killCount: 
 /** Opens tabs until there are eight, and waits until their replicas are in place. */
 async function fill(browser: TabBrowser, tabs: Tab[]): Promise<void> {
   const timeoutMs = 60_000;
-  while (tabs.length < TAB_COUNT) {
-    const tab = await browser.openTab(`/${PAGE}`);
-    await tab.waitFor(() => 'objectsBench' in window, { timeoutMs });
-    tabs.push(tab);
-  }
+  const isReady = (): boolean => 'objectsBench' in window;
+  while (tabs.length < TAB_COUNT) tabs.push(await openTab(browser, PAGE, isReady));
   for (const tab of tabs) {
     await tab.waitFor(count => window.objectsBench.isSettled(count), { arg: TAB_COUNT, timeoutMs });
   }
@@ -72,7 +69,7 @@ async function measureLoad(tabs: readonly Tab[], kind: Load, forMs: number): Pro
   const counts = await Promise.all(
     tabs.map(tab => tab.evaluate(all => window.objectsBench.load(...all), given)),
   );
-  return (1_000 * counts.reduce((sum, count) => sum + count)) / forMs;
+  return (1_000 * sum(counts)) / forMs;
 }
 
 /** The rates of 64 objects, with and without shared transactions. */
@@ -114,7 +111,12 @@ async function measureKill(tabs: Tab[], name: string): Promise<{ callMs: number;
 }
 
 const times = (ratio: number): string => `${ratio.toFixed(ratio < 10 ? 2 : 0)} ×`;
-const rate = (count: number): string => `${Math.round(count).toLocaleString('en')}/s`;
+const rate = (count: number): string => `${whole(count)}/s`;
+
+/** Returns the figures as Markdown tables. */
+export function measure(size: Size = FULL): Promise<string> {
+  return inLab(PAGE, async lab => measureIn(await lab.launch({ profile: true }), size));
+}
 
 async function measureIn(browser: TabBrowser, size: Size): Promise<string> {
   const tabs: Tab[] = [];
@@ -153,11 +155,4 @@ async function measureIn(browser: TabBrowser, size: Size): Promise<string> {
     ),
     table(['host killed under 40 calls', 'longest call', '`put` after the kill', 'target'], kills),
   ].join('\n\n');
-}
-
-/** Returns the figures as Markdown tables. */
-export async function measure(size: Size = FULL): Promise<string> {
-  return withBuilt([PAGE], folder =>
-    withLab({ folder }, async lab => measureIn(await lab.launch({ profile: true }), size)),
-  );
 }

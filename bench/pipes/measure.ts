@@ -4,7 +4,8 @@ import { promisify } from 'node:util';
 import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { median, ms, quantile } from '../quantile.ts';
-import { withBuilt } from '../with-built.ts';
+import { withBuilt } from '../lab.ts';
+import { table, type Row } from '../table.ts';
 import type { SlowLineFigures } from './slow-line.ts';
 import { joined, PAGE, pageUrl, settled, type Member } from './tabs.ts';
 
@@ -16,18 +17,12 @@ export type Size = {
 
 const FULL: Size = { transferBytes: 32 * 2 ** 20, roundCount: 5, slowLineMs: 60_000 };
 
-type Row = readonly [what: string, result: string, target: string];
-
 /** Measures pipes between real browsers. Resolves to a Markdown table. */
 export async function measure(size: Size = FULL): Promise<string> {
   return withBuilt([PAGE], async folder => {
-    const rows = [
-      ['pipes', 'result', 'target'],
-      ['---', '---', '---'],
-      ...(await withLab({ folder, signaling: true }, lab => betweenBrowsers(lab, size))),
-      ...(await throughSlowLine(folder, size)),
-    ];
-    return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
+    const rows = await withLab({ folder, signaling: true }, lab => betweenBrowsers(lab, size));
+    rows.push(...(await throughSlowLine(folder, size)));
+    return table(['pipes', 'result', 'target'], rows);
   });
 }
 

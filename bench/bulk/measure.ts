@@ -1,8 +1,8 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
+import type { Lab, Tab } from '../../scripts/lab/lab.ts';
 import { median, ms } from '../quantile.ts';
-import { table } from '../tables.ts';
-import { withBuilt } from '../with-built.ts';
+import { inLab } from '../lab.ts';
+import { tell, table, type Row } from '../table.ts';
 import type {} from './page.ts';
 
 const PAGE = 'bench/bulk/page.html';
@@ -12,23 +12,20 @@ const IDLE_MS = 4_000;
 /** `largeCount`: the rows of the second import, ten times those of the first. 0 leaves it out. */
 export type Size = { readonly rowCount: number; readonly largeCount: number };
 
-type Row = [what: string, result: string, target: string];
 type Tabs = readonly [importer: Tab, bystander: Tab, ...others: Tab[]];
 
 /** Measures imports in eight tabs with a profile on disk. Resolves to a Markdown table. */
 export async function measure(
   size: Size = { rowCount: 10_000, largeCount: 100_000 },
 ): Promise<string> {
-  return withBuilt([PAGE], async folder => {
-    const rows = await withLab({ folder }, async lab => {
-      const tabs = await openTabs(lab);
-      await importRows(tabs, 'warm', size.rowCount / 10);
-      const small = await importRows(tabs, 'small', size.rowCount);
-      const bystanding = await bystand(tabs, size.rowCount);
-      return [...small.rows, ...bystanding, ...(await importMore(tabs, size, small.tookMs))];
-    });
-    return table(['bulk work', 'result', 'target'], rows);
+  const rows = await inLab(PAGE, async lab => {
+    const tabs = await openTabs(lab);
+    await importRows(tabs, 'warm', size.rowCount / 10);
+    const small = await importRows(tabs, 'small', size.rowCount);
+    const bystanding = await bystand(tabs, size.rowCount);
+    return [...small.rows, ...bystanding, ...(await importMore(tabs, size, small.tookMs))];
   });
+  return table(['bulk work', 'result', 'target'], rows);
 }
 
 async function openTabs(lab: Lab): Promise<Tabs> {
@@ -58,7 +55,7 @@ async function importRows(
   const found = await tabs[1].evaluate(of => window.bulkBench.countRows(of), name);
   if (found !== count) throw new Error(`another tab finds ${found} rows instead of ${count}`);
   const longest = (taskMs: number): string => (taskMs === 0 ? 'under 50 ms' : ms(taskMs));
-  console.error(`${count} rows: ${ms(tookMs)}`); // Progress: the large import takes minutes.
+  tell(`${count} rows: ${ms(tookMs)}`); // Progress: the large import takes minutes.
   const tasks = `${longest(own)}; ${longest(Math.max(...others))}`;
   const rows: Row[] = [
     [`${count.toLocaleString('en')} rows with two indexes`, ms(tookMs), ''],

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { withLab, type Lab, type Tab, type TabBrowser } from '../../scripts/lab/lab.ts';
+import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
 import { median, ms } from '../quantile.ts';
-import { withBuilt } from '../with-built.ts';
+import { inLabs, type Part } from '../lab.ts';
+import { table, type Row } from '../table.ts';
 import { withTasks, type Timing } from './longest-task.ts';
 import type {} from './page.ts';
 
@@ -13,19 +14,13 @@ export type Size = { readonly smallCount: number; readonly largeCount: number };
 
 const FULL: Size = { smallCount: 50_000, largeCount: 500 };
 
-type Row = readonly [what: string, result: string, target: string];
-
 /** Measures the start of tabs with large stores, in a profile on disk. Resolves to a Markdown table. Linux only. */
 export async function measure(size: Size = FULL): Promise<string> {
-  return withBuilt([PAGE], async folder => {
-    const rows = [
-      ['a large store', 'result', 'target'],
-      ['---', '---', '---'],
-      ...(await withLab({ folder }, lab => manyItems(lab, size.smallCount))),
-      ...(await withLab({ folder }, lab => largeValues(lab, size.largeCount))),
-    ];
-    return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
-  });
+  const parts: Part[] = [
+    lab => manyItems(lab, size.smallCount),
+    lab => largeValues(lab, size.largeCount),
+  ];
+  return table(['a large store', 'result', 'target'], await inLabs([PAGE], parts));
 }
 
 async function manyItems(lab: Lab, count: number): Promise<Row[]> {

@@ -1,6 +1,7 @@
-import { pathToFileURL } from 'node:url';
-import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
-import { withBuilt } from '../with-built.ts';
+import { named } from '../../scripts/arguments.ts';
+import type { Lab, Tab } from '../../scripts/lab/lab.ts';
+import { inLabs } from '../lab.ts';
+import { table, type Row } from '../table.ts';
 import { openBrowser, openFilesIn, untilSettled } from './browsers.ts';
 import { fetchInCrowd, publicResource } from './crowd.ts';
 import { withOrigin } from './origin.ts';
@@ -9,8 +10,6 @@ const PAGE = '/bench/playback/page.html';
 const FILM = { seconds: 120, height: 360, kbps: 3000 };
 const ROUNDS = 3;
 const CROWD = { browserCount: 8, urlCount: 50, patiencesMs: [300, 300, 2_000] };
-
-type Row = readonly [figure: string, measured: string, target: string];
 
 const inMs = (times: readonly number[]): string => `${times.map(Math.round).join(', ')} ms`;
 
@@ -133,21 +132,7 @@ const PARTS = { film: measureFilm, death: measureDeath, cache: measureCache };
 
 /** Measures playback and the web cache in real browsers. Returns a Markdown table. */
 export async function measure(names: readonly string[] = Object.keys(PARTS)): Promise<string> {
-  const lines = ['| Figure | Measured | Target |', '| --- | --- | --- |'];
-  await withBuilt([PAGE], async folder => {
-    for (const [, part] of Object.entries(PARTS).filter(([name]) => names.includes(name))) {
-      await withLab({ folder, signaling: ['--grace-ms', '0'] }, async lab => {
-        for await (const row of part(lab)) {
-          lines.push(`| ${row.join(' | ')} |`);
-          console.error(lines.at(-1));
-        }
-      });
-    }
-  });
-  return lines.join('\n');
-}
-
-// As a program it takes the names of parts.
-if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  console.log(await measure(process.argv.length > 2 ? process.argv.slice(2) : undefined));
+  const parts = names.map(name => named('PART', PARTS, name));
+  const rows = await inLabs([PAGE], parts, { signaling: ['--grace-ms', '0'] });
+  return table(['Figure', 'Measured', 'Target'], rows);
 }

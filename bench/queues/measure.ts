@@ -1,10 +1,10 @@
 // Queues in eight real tabs: their rate beside that of `put`, a lone message, kills, and overload.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withLab, type Tab, type TabBrowser } from '../../scripts/lab/lab.ts';
-import { median, ms } from '../quantile.ts';
-import { table } from '../tables.ts';
-import { withBuilt } from '../with-built.ts';
+import type { Tab, TabBrowser } from '../../scripts/lab/lab.ts';
+import { median, ms, sum } from '../quantile.ts';
+import { inLab, openTab } from '../lab.ts';
+import { whole, table, type Row } from '../table.ts';
 import type {} from './page.ts';
 
 const PAGE = 'bench/queues/page.html';
@@ -29,7 +29,6 @@ const FULL: Size = {
 };
 
 type Bench = NonNullable<Window['queuesBench']>;
-type Row = [what: string, measured: string, target: string];
 
 /** Calls a function of the page. */
 function call<K extends keyof Bench>(tab: Tab, name: K, ...args: Parameters<Bench[K]>) {
@@ -38,16 +37,11 @@ function call<K extends keyof Bench>(tab: Tab, name: K, ...args: Parameters<Benc
   return tab.evaluate(run, [name, args] as const) as Promise<Awaited<ReturnType<Bench[K]>>>;
 }
 
-const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
-const perSecond = (rate: number): string => `${Math.round(rate).toLocaleString('en')}/s`;
+const perSecond = (rate: number): string => `${whole(rate)}/s`;
 const times = (ratio: number): string => `${ratio.toFixed(1)} ×`;
 const percent = (ratio: number): string => `${Math.round(100 * ratio)} %`;
 
-async function openTab(browser: TabBrowser): Promise<Tab> {
-  const tab = await browser.openTab(`/${PAGE}`);
-  await tab.waitFor(() => window.queuesBench !== undefined, WAIT);
-  return tab;
-}
+const isReady = (): boolean => window.queuesBench !== undefined;
 
 async function settle(tabs: readonly Tab[]): Promise<void> {
   for (const tab of tabs) await tab.waitFor(() => window.queuesBench!.isSettled(), WAIT);
@@ -150,7 +144,7 @@ async function runStream(
     const [victim] = tabs.splice(Math.max(0, holds.indexOf(true)), 1) as [Tab];
     reports.push(await call(victim, 'streamed'));
     await victim.kill();
-    tabs.push(await openTab(browser));
+    tabs.push(await openTab(browser, PAGE, isReady));
     await start(tabs.at(-1)!);
   }
   await sleep(Math.max(0, startMs + run.ms - performance.now()));
@@ -188,21 +182,19 @@ async function measureKills(browser: TabBrowser, tabs: Tab[], { killCount }: Siz
 }
 
 export async function measure(size: Size = FULL): Promise<string> {
-  return withBuilt([PAGE], folder =>
-    withLab({ folder }, async lab => {
-      const browser = await lab.launch({ profile: true });
-      const tabs: Tab[] = [];
-      while (tabs.length < TAB_COUNT) {
-        tabs.push(await openTab(browser));
-        await settle(tabs.slice(-1));
-      }
-      await settle(tabs);
-      const rows = [
-        ...(await measureSpeed(tabs, size)),
-        ...(await measureOverload(tabs, size)),
-        ...(await measureKills(browser, tabs, size)),
-      ];
-      return table(['queues in eight tabs', 'measured', 'target'], rows);
-    }),
-  );
+  const rows = await inLab(PAGE, async lab => {
+    const browser = await lab.launch({ profile: true });
+    const tabs: Tab[] = [];
+    while (tabs.length < TAB_COUNT) {
+      tabs.push(await openTab(browser, PAGE, isReady));
+      await settle(tabs.slice(-1));
+    }
+    await settle(tabs);
+    return [
+      ...(await measureSpeed(tabs, size)),
+      ...(await measureOverload(tabs, size)),
+      ...(await measureKills(browser, tabs, size)),
+    ];
+  });
+  return table(['queues in eight tabs', 'measured', 'target'], rows);
 }

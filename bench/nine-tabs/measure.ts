@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { withLab, type Lab } from '../../scripts/lab/lab.ts';
 import type {} from '../../src/elements/index.ts';
 import type { Tabring } from '../../src/index.ts';
-import { median, ms } from '../quantile.ts';
-import { table } from '../tables.ts';
-import { withBuilt } from '../with-built.ts';
+import { medianAndMost } from '../quantile.ts';
+import { withBuilt } from '../lab.ts';
+import { table } from '../table.ts';
 
 const KEYS = Array.from({ length: 9 }, (_, i) => `tab ${i + 1}`);
 const RUN_COUNT = 5;
@@ -71,7 +71,6 @@ export function measure(): Promise<string> {
       times.push(await withLab({ folder, signaling: true }, openNineTabs));
     }
     const what = `nine tabs opened at once until one ring has a value of each, ${RUN_COUNT} runs`;
-    const measured = `${ms(median(times))} (most: ${ms(Math.max(...times))})`;
-    return table(['What', 'Measured', 'Target'], [[what, measured, '10 s']]);
+    return table(['What', 'Measured', 'Target'], [[what, medianAndMost(times), '10 s']]);
   });
 }

@@ -1,6 +1,7 @@
-import { withLab, type Lab, type Tab } from '../../scripts/lab/lab.ts';
+import type { Lab, Tab } from '../../scripts/lab/lab.ts';
 import { median, ms, quantile } from '../quantile.ts';
-import { withBuilt } from '../with-built.ts';
+import { inLabs } from '../lab.ts';
+import { table, whole, type Row } from '../table.ts';
 import type { Edit } from './page.ts';
 
 const PAGE = 'bench/offline/page.html';
@@ -13,18 +14,10 @@ export type Size = {
 
 const FULL: Size = { rowCount: 5_000, openCount: 5, editCount: 30 };
 
-type Row = readonly [what: string, result: string, target: string];
-
 /** Measures an offline collection in a browser with a profile on disk. Resolves to a Markdown table. */
 export async function measure(size: Size = FULL): Promise<string> {
-  return withBuilt([PAGE], async folder => {
-    const rows = [
-      [`offline, ${size.rowCount.toLocaleString('en')} rows`, 'result', 'target'],
-      ['---', '---', '---'],
-      ...(await withLab({ folder, signaling: true }, lab => measureIn(lab, size))),
-    ];
-    return rows.map(row => `| ${row.join(' | ')} |`).join('\n');
-  });
+  const rows = await inLabs([PAGE], [lab => measureIn(lab, size)], { signaling: true });
+  return table([`offline, ${whole(size.rowCount)} rows`, 'result', 'target'], rows);
 }
 
 async function measureIn(lab: Lab, { rowCount, openCount, editCount }: Size): Promise<Row[]> {
@@ -41,6 +34,7 @@ async function measureIn(lab: Lab, { rowCount, openCount, editCount }: Size): Pr
     opens.push(await tab.evaluate(signaling => window.offlineBench.open(signaling), url));
   }
   const times = (values: number[]): string => `${ms(median(values))}, ${ms(quantile(values, 1))}`;
+  const ids = Array.from({ length: editCount }, (_, at) => rowCount + at);
   return [
     [
       '`join` resolves without a server: median, slowest',
@@ -51,13 +45,9 @@ async function measureIn(lab: Lab, { rowCount, openCount, editCount }: Size): Pr
     await edits(
       tab,
       'patch',
-      Array.from({ length: editCount }, () => rowCount - 1),
+      ids.map(() => rowCount - 1),
     ),
-    await edits(
-      tab,
-      'insert',
-      Array.from({ length: editCount }, (_, at) => rowCount + at),
-    ),
+    await edits(tab, 'insert', ids),
   ];
 }
 

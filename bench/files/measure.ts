@@ -1,8 +1,8 @@
 import { withLab } from '../../scripts/lab/lab.ts';
 import { PAGE as PIPES_PAGE } from '../pipes/tabs.ts';
+import { table, tell, type Row } from '../table.ts';
 import { largeFile } from './large-file.ts';
 import { rates, startWebTorrent, TORRENT_PAGES } from './rates.ts';
-import type { Row } from './row.ts';
 import { sixReaders } from './six-readers.ts';
 import { MIB, withPages } from './tabs.ts';
 
@@ -19,21 +19,15 @@ const FULL: Parts = {
   sharedBytes: 12 * MIB,
 };
 
-const tableOf = (rows: readonly Row[]): string =>
-  rows.map(row => `| ${row.join(' | ')} |`).join('\n');
-
 /** Measures files between real browsers. Resolves to a Markdown table. */
 export function measure(parts: Parts = FULL): Promise<string> {
   return withPages([PIPES_PAGE], async folder => {
     const { rates: compared, largeFile: sizes, sharedBytes } = parts;
     const options = { folder, signaling: true, pages: TORRENT_PAGES };
-    const rows: Row[] = [
-      ['files', 'result', 'target'],
-      ['---', '---', '---'],
-    ];
+    const rows: Row[] = [];
     const add = (measured: readonly Row[]): void => {
       rows.push(...measured);
-      console.error(tableOf(measured)); // Progress: the parts take minutes.
+      for (const row of measured) tell(row.join(' | '));
     };
     if (compared) {
       const server = await startWebTorrent(folder);
@@ -46,6 +40,6 @@ export function measure(parts: Parts = FULL): Promise<string> {
     }
     if (sizes) add(await withLab(options, lab => largeFile(lab, sizes)));
     if (sharedBytes) add(await withLab(options, lab => sixReaders(lab, sharedBytes)));
-    return tableOf(rows);
+    return table(['files', 'result', 'target'], rows);
   });
 }

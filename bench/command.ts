@@ -1,0 +1,74 @@
+import { integer, named, runCommand, UsageError } from '../scripts/arguments.ts';
+import { readOptions, USAGE, type BenchOptions } from './options.ts';
+import * as others from './others/options.ts';
+import { SimulatedRings } from './simulated-rings.ts';
+import { writeTable } from './table.ts';
+
+/** Resolves to the tables. */
+type Benchmark = () => Promise<string | null> | string;
+
+/** Benchmarks of real tabs bring the browser and the bundler with them, so each is imported on demand. */
+function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<string, Benchmark> {
+  const { words, tabs, rows } = options;
+  const parts = words.length > 0 ? words : undefined;
+  const countOf = (name: string) => integer(name, words[0], [1, 10_000_000]);
+  return {
+    tabs: () => measureTabs(options),
+    collections: async () => (await import('./collections.ts')).measureCollections(tabs, rows),
+    objects: async () => (await import('./objects/measure.ts')).measure(),
+    queues: async () => (await import('./queues/measure.ts')).measure(),
+    pipes: async () => (await import('./pipes/measure.ts')).measure(),
+    streams: async () => (await import('./streams/measure.ts')).measure(parts),
+    files: async () => (await import('./files/measure.ts')).measure(),
+    playback: async () => (await import('./playback/measure.ts')).measure(parts),
+    management: async () => (await import('./management/measure.ts')).measure(parts),
+    offline: async () => (await import('./offline/measure.ts')).measure(),
+    store: async () => (await import('./store/measure.ts')).measure(),
+    bulk: async () => (await import('./bulk/measure.ts')).measure(),
+    'nine-tabs': async () => (await import('./nine-tabs/measure.ts')).measure(),
+    overlay: () => rings.overlay(),
+    claims: () => rings.claims(),
+    balance: () => rings.balance(),
+    moves: () => rings.moves(),
+    commits: () => rings.commits(),
+    priority: async () =>
+      (await import('./imports.ts')).measurePriority(countOf('RECORDS') ?? 3_000),
+    import: async () => (await import('./imports.ts')).measureBlocking(countOf('LINES') ?? 100_000),
+    'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
+    'relay-tree': async () =>
+      (await import('./streams/simulated/crowd-table.ts')).measureRelayTree(options),
+  };
+}
+
+async function measureTabs(options: BenchOptions): Promise<string> {
+  const { isRestOnly, isWritten } = options;
+  if (isRestOnly && isWritten) throw new UsageError('--write needs the whole table, not --rest');
+  const table = await (await import('./real-tabs.ts')).measureTabs(options);
+  if (isWritten) writeTable('bench', table);
+  return table;
+}
+
+async function runOwn(args: readonly string[]): Promise<void> {
+  const options = readOptions(args);
+  if (!options) return console.log(USAGE);
+  const rings = new SimulatedRings(options);
+  for (const name of options.names) {
+    const tables = await named('NAME', benchmarksOf(options, rings), name)();
+    if (tables) console.log(tables);
+  }
+  if (options.isJson) console.log(JSON.stringify(rings.measured));
+}
+
+async function runOthers(args: readonly string[]): Promise<void> {
+  const options = others.readOptions(args);
+  if (!options) return console.log(others.USAGE);
+  await import('../scripts/node-guard.ts'); // Ends the servers of the other libraries with this process.
+  await (await import('./others/rounds.ts')).measureRounds(options);
+}
+
+/** `npm run bench`. The comparison with other libraries has options of its own. */
+export function main(args: readonly string[]): Promise<void> {
+  return args[0] === 'others'
+    ? runCommand(others.USAGE, () => runOthers(args.slice(1)))
+    : runCommand(USAGE, () => runOwn(args));
+}

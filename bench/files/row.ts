@@ -1,1 +1,0 @@
-export type Row = readonly [what: string, result: string, target: string];
