@@ -19,7 +19,6 @@ import {
 import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.ts';
 import { queue } from '../../src/services/queues/index.ts';
 import { testPicture } from '../../src/services/streams/index.ts';
-import { managerOf } from '../../src/services/management/index.ts';
 import { MemoryStore } from '../services/collections/memory-store.ts';
 import { task, tasksOf, until } from '../services/collections/tasks.ts';
 
@@ -99,6 +98,7 @@ describe('the hooks for React', () => {
   });
 
   it('run one manager until its last component is unmounted', async () => {
+    const { managerOf } = await import('../../src/services/management/index.ts');
     const ring = await Tabring.join({ network: `hook-${crypto.randomUUID()}`, store: 'memory' });
     const Zone = ({ zone }: { zone: string }): string => {
       const { value, error } = useManager(ring, { zone, builtIns: false, attributes: () => ({}) });

@@ -12,17 +12,15 @@ function onRing(
   count: number,
   work: (tabs: Tabs & { host: Manager; others: Manager[] }) => Promise<void>,
 ) {
-  return () =>
-    withTabs({ count }, async tabs => {
-      await tabs.simulation.sleep(3_000);
-      const host = tabs.managers.find(({ isHost }) => isHost)!;
-      await work({ ...tabs, host, others: tabs.managers.filter(each => each !== host) });
-    });
+  return withTabs({ count }, async tabs => {
+    await tabs.simulation.sleep(3_000);
+    const host = tabs.managers.find(({ isHost }) => isHost)!;
+    await work({ ...tabs, host, others: tabs.managers.filter(each => each !== host) });
+  });
 }
 
 describe('a ring loop', () => {
-  it(
-    'runs in one tab, commits an action before it applies it, and shows it in every tab',
+  it('runs in one tab, commits an action before it applies it, and shows it in every tab', () =>
     onRing(3, async ({ simulation, managers, host, others }) => {
       const knob = new Knob(({ setting }) => (setting === 0 ? 20 : 7));
       const found: boolean[] = [];
@@ -41,11 +39,9 @@ describe('a ring loop', () => {
       const { journal, samples, state } = statusOf(others[1]!);
       expect(journal.map(({ text }) => text)).to.deep.equal(['knob from 0 to 1: test']);
       expect([state, samples.at(-1)!.value]).to.deep.equal(['resting', 7]);
-    }),
-  );
+    }));
 
-  it(
-    'has an action finished by the next host, with the same id and a later epoch',
+  it('has an action finished by the next host, with the same id and a later epoch', () =>
     onRing(5, async ({ simulation, managers, host }) => {
       const calls: { id: string; epoch: number; memory: Value }[] = [];
       let memory: Value = null;
@@ -74,11 +70,9 @@ describe('a ring loop', () => {
       await simulation.sleep(10_000);
       expect(calls.map(({ id }) => id)).to.deep.equal([calls[0]!.id, calls[0]!.id]);
       expect(calls[1]!.epoch).to.be.above(calls[0]!.epoch);
-    }),
-  );
+    }));
 
-  long(it)(
-    'stays suspended when its host closes its manager',
+  long(it)('stays suspended when its host closes its manager', () =>
     onRing(3, async ({ simulation, managers, host, others }) => {
       const knob = new Knob(({ setting }) => 20 + setting);
       for (const manager of managers) knob.add(manager, { scope: 'ring' });
@@ -92,8 +86,7 @@ describe('a ring loop', () => {
     }),
   );
 
-  it(
-    'sends a command to one tab, which applies it once and refuses an older epoch',
+  it('sends a command to one tab, which applies it once and refuses an older epoch', () =>
     onRing(3, async ({ simulation, managers, host, others }) => {
       const [target, applied] = [others[0]!.ring, [] as string[]];
       let sent: { term: { birth: string; epoch: number }; action: { id: string } } | undefined;
@@ -130,11 +123,9 @@ describe('a ring loop', () => {
       await send(sent!.action.id, epoch + 1);
       expect(await send('other', epoch).catch(String)).to.contain('was replaced by epoch');
       expect(applied).to.deep.equal([target.id]);
-    }),
-  );
+    }));
 
-  it(
-    'applies nothing once a later host has opened the ledger',
+  it('applies nothing once a later host has opened the ledger', () =>
     onRing(2, async ({ simulation, host }) => {
       await objects(host.ring).get(LoopLedger, 'manager').open(1_000, 'unused');
       const knob = new Knob();
@@ -143,11 +134,9 @@ describe('a ring loop', () => {
         statusOf(host).reason.includes('another tab runs the ring loops'),
       );
       expect(knob.settings).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'sets the goal of a tab loop in every tab',
+  it('sets the goal of a tab loop in every tab', () =>
     onRing(3, async ({ simulation, managers }) => {
       for (const manager of managers) {
         new Knob(() => 9).add(manager);
@@ -166,11 +155,9 @@ describe('a ring loop', () => {
       for (const manager of managers) {
         expect(statusOf(manager).goal).to.deep.equal({ min: 7, max: 12 });
       }
-    }),
-  );
+    }));
 
-  it(
-    'shares its domain with the tab loops of every tab (rule 4)',
+  it('shares its domain with the tab loops of every tab (rule 4)', () =>
     onRing(3, async ({ simulation, managers, host, others }) => {
       const [local, global] = [new Knob(({ setting }) => (setting < 2 ? 20 : 7)), new Knob()];
       local.add(others[0]!, { name: 'local', domain: 'load', actuator: { settleMs: 6_000 } });
@@ -187,8 +174,7 @@ describe('a ring loop', () => {
       await until(simulation, () => local.sets.length === 2);
       expect(global.sets[0]!.atMs - local.sets[0]!.atMs).to.be.at.least(6_000);
       expect(local.sets[1]!.atMs - global.sets[0]!.atMs).to.be.within(8_000, 10_000);
-    }),
-  );
+    }));
 });
 
 describe('rule 5, poor data', () => {
@@ -200,8 +186,7 @@ describe('rule 5, poor data', () => {
     });
 
   for (const handler of ['round', 'collect', 'claim'] as const) {
-    it(
-      `holds all but repair while under 90 % of the tabs answer ${handler}`,
+    it(`holds all but repair while under 90 % of the tabs answer ${handler}`, () =>
       onRing(4, async ({ simulation, managers, host, others }) => {
         const unmute = mute(others[0]!, [HANDLERS[handler]]);
         const [knob, repair] = [new Knob(), new Knob()];
@@ -220,19 +205,16 @@ describe('rule 5, poor data', () => {
         expect(repair.setting).to.be.above(0);
         unmute();
         await until(simulation, () => knob.setting === 1, 10_000);
-      }),
-    );
+      }));
   }
 
-  it(
-    'does not count tabs that have no manager',
+  it('does not count tabs that have no manager', () =>
     onRing(2, async ({ simulation, managers }) => {
       await simulation.join(JOIN);
       const knob = new Knob();
       for (const manager of managers) knob.add(manager, { scope: 'ring' });
       await until(simulation, () => knob.setting === 1, 5_000);
-    }),
-  );
+    }));
 
   const states: [string, (ring: Manager['ring']) => void][] = [
     ['some keys have no majority', ring => Object.defineProperty(ring, 'missing', { value: {} })],
@@ -245,8 +227,7 @@ describe('rule 5, poor data', () => {
     ],
   ];
   for (const [reason, pretend] of states) {
-    it(
-      `holds a loop while one tab reports that ${reason}`,
+    it(`holds a loop while one tab reports that ${reason}`, () =>
       onRing(3, async ({ simulation, host, others }) => {
         pretend(others[0]!.ring);
         new Knob().add(host, { scope: 'ring' });
@@ -254,12 +235,10 @@ describe('rule 5, poor data', () => {
         await simulation.sleep(5_500);
         expect(statusOf(host)).to.include({ state: 'held', reason });
         expect(decisions).to.deep.equal([]);
-      }),
-    );
+      }));
   }
 
-  long(it)(
-    'lets a tab loop act in a tab that is cut off, and no ring loop',
+  long(it)('lets a tab loop act in a tab that is cut off, and no ring loop', () =>
     onRing(5, async ({ simulation, host }) => {
       const [local, global] = [new Knob(), new Knob()];
       simulation.partition([[host.ring.id]]);

@@ -5,7 +5,7 @@ import type { Simulation } from '../../../src/simulation/index.ts';
 import { decisionsOf, Knob, refusal, statusOf } from './knob.ts';
 
 function inTab(work: (manager: Manager, simulation: Simulation) => Promise<void>) {
-  return () => withTabs({ count: 1 }, ({ managers, simulation }) => work(managers[0], simulation));
+  return withTabs({ count: 1 }, ({ managers, simulation }) => work(managers[0], simulation));
 }
 
 /** Plays these values, one for each sample, and then stays inside the band. */
@@ -24,8 +24,7 @@ describe('rule 1, hysteresis', () => {
     ['counts again after a gap in the data', [20, 20, null, 20, 20], []],
   ];
   for (const [name, values, settings] of cases) {
-    it(
-      name,
+    it(name, () =>
       inTab(async (manager, simulation) => {
         const knob = play(...values);
         knob.add(manager);
@@ -37,8 +36,7 @@ describe('rule 1, hysteresis', () => {
 });
 
 describe('rule 2, damping', () => {
-  it(
-    'bounds each step, and stops at the limit',
+  it('bounds each step, and stops at the limit', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob();
       const analyse = () => ({ change: 1e6, why: 'much' });
@@ -46,11 +44,9 @@ describe('rule 2, damping', () => {
       await simulation.sleep(20_000);
       expect(knob.settings).to.deep.equal([4, 8, 10]);
       expect(statusOf(manager)).to.include({ state: 'held', reason: 'knob is at its limit' });
-    }),
-  );
+    }));
 
-  it(
-    'needs three new samples after a step has settled',
+  it('needs three new samples after a step has settled', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob();
       knob.add(manager, { actuator: { settleMs: 4_500 } });
@@ -58,24 +54,20 @@ describe('rule 2, damping', () => {
       expect(statusOf(manager).state).to.equal('settling');
       await until(simulation, () => knob.sets.length === 2);
       expect(knob.sets[1]!.atMs - knob.sets[0]!.atMs).to.be.closeTo(7_000, 100);
-    }),
-  );
+    }));
 
-  it(
-    'keeps the limits of the policy, which cannot widen those of the actuator',
+  it('keeps the limits of the policy, which cannot widen those of the actuator', () =>
     inTab(async (manager, simulation) => {
       await manager.policy.update({ knob: { limits: { max: 3, stepMax: 99 } } });
       const knob = new Knob();
       knob.add(manager, { analyse: () => ({ change: 50, why: '' }), actuator: { stepMax: 2 } });
       await simulation.sleep(20_000);
       expect(knob.settings).to.deep.equal([2, 3]);
-    }),
-  );
+    }));
 });
 
 describe('rule 3, one owner', () => {
-  it(
-    'refuses a second loop for an actuator until the first is removed',
+  it('refuses a second loop for an actuator until the first is removed', () =>
     inTab(async manager => {
       const remove = new Knob().add(manager);
       const second = () => new Knob().add(manager, { name: 'b', actuator: { name: 'knob' } });
@@ -84,11 +76,9 @@ describe('rule 3, one owner', () => {
       expect(error.message).to.contain(`goalOf('knob'`);
       remove();
       second();
-    }),
-  );
+    }));
 
-  it(
-    'lets a loop that is five times slower move the goal, while its mode is on',
+  it('lets a loop that is five times slower move the goal, while its mode is on', () =>
     inTab(async (manager, simulation) => {
       new Knob(() => 7).add(manager);
       const outer = (everyMs: number) => () =>
@@ -108,13 +98,11 @@ describe('rule 3, one owner', () => {
       expect(statusOf(manager).goal).to.deep.equal({ min: 6, max: 11 });
       await manager.policy.update({ outer: { mode: 'off' } });
       expect(statusOf(manager).goal).to.deep.equal({ min: 5, max: 10 });
-    }),
-  );
+    }));
 });
 
 describe('rule 4, one action at a time in a domain', () => {
-  it(
-    'serves waiting loops by rank, each after the last has settled, and leaves other domains alone',
+  it('serves waiting loops by rank, each after the last has settled, and leaves other domains alone', () =>
     inTab(async (manager, simulation) => {
       const ranks = ['other', 'balance', 'overload', 'protection', 'repair'] as const;
       const knobs = ranks.map(rank => {
@@ -135,13 +123,11 @@ describe('rule 4, one action at a time in a domain', () => {
       for (const [at, atMs] of times.slice(1).entries()) {
         expect(atMs - times[at]!).to.be.at.least(5_000);
       }
-    }),
-  );
+    }));
 });
 
 describe('rule 6, the watchdog', () => {
-  it(
-    'suspends after three harmful steps, restores the setting, and doubles the pause',
+  it('suspends after three harmful steps, restores the setting, and doubles the pause', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob(({ setting }) => 20 + setting);
       knob.add(manager);
@@ -160,32 +146,26 @@ describe('rule 6, the watchdog', () => {
         kind: 'suspension',
         text: 'suspended for 60 s, because three steps made things worse; knob back to 0',
       });
-    }),
-  );
+    }));
 
-  it(
-    'does not count harmful steps that are not in a row',
+  it('does not count harmful steps that are not in a row', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob(({ setting }) => 20 + (setting % 3));
       knob.add(manager);
       await simulation.sleep(29_500);
       expect(knob.settings).to.deep.equal([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-    }),
-  );
+    }));
 
-  it(
-    'suspends a loop that swings, at the better of its settings',
+  it('suspends a loop that swings, at the better of its settings', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob(({ setting }) => (setting === 0 ? 12 : -20));
       knob.add(manager);
       await simulation.sleep(30_000);
       expect(knob.settings).to.deep.equal([1, 0, 1, 0]);
       expect(statusOf(manager).reason).to.equal('it reversed three times within twenty periods');
-    }),
-  );
+    }));
 
-  it(
-    'lets a loop follow a load that changes slowly',
+  it('lets a loop follow a load that changes slowly', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob(({ setting, sampleCount }) => {
         const wanted = Math.floor(sampleCount / 11) % 2;
@@ -196,11 +176,9 @@ describe('rule 6, the watchdog', () => {
       await simulation.sleep(100_000);
       expect(knob.sets.length).to.be.above(6);
       expect(decisions.filter(({ kind }) => kind !== 'action')).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'ends a suspension when the loop is turned off and on',
+  it('ends a suspension when the loop is turned off and on', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob(({ setting }) => 20 + setting);
       knob.add(manager);
@@ -209,8 +187,7 @@ describe('rule 6, the watchdog', () => {
       await simulation.sleep(2_000);
       await manager.policy.update({ knob: { mode: null } });
       await until(simulation, () => knob.setting === 1, 5_000);
-    }),
-  );
+    }));
 });
 
 describe('rule 7, placement', () => {
@@ -232,8 +209,7 @@ describe('rule 7, placement', () => {
     return moves;
   };
 
-  it(
-    'moves only while the gain exceeds the price',
+  it('moves only while the gain exceeds the price', () =>
     inTab(async (manager, simulation) => {
       const moves = place(manager, count => ({
         before: 64 / 2 ** count,
@@ -243,23 +219,19 @@ describe('rule 7, placement', () => {
       await simulation.sleep(30_000);
       expect(moves).to.deep.equal([0, 1]);
       expect(statusOf(manager).reason).to.equal('the best move gains no more than it costs');
-    }),
-  );
+    }));
 
-  it(
-    'refuses a move without a cost',
+  it('refuses a move without a cost', () =>
     inTab(async (manager, simulation) => {
       const moves = place(manager, () => undefined);
       await simulation.sleep(2_500);
       expect(moves).to.deep.equal([]);
       expect(statusOf(manager).reason).to.contain('needs a cost');
-    }),
-  );
+    }));
 });
 
 describe('a loop', () => {
-  it(
-    'only records its step in the mode advise, and takes no samples when it is off',
+  it('only records its step in the mode advise, and takes no samples when it is off', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob();
       knob.add(manager, { mode: 'advise' });
@@ -271,11 +243,9 @@ describe('a loop', () => {
       const { sampleCount } = knob;
       await simulation.sleep(5_000);
       expect(knob.sampleCount).to.equal(sampleCount);
-    }),
-  );
+    }));
 
-  it(
-    'says that its detector or actuator has failed, and goes on',
+  it('says that its detector or actuator has failed, and goes on', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob(() => Number.NaN);
       const problems: string[] = [];
@@ -292,21 +262,17 @@ describe('a loop', () => {
       expect(errors).to.deep.equal(['Error: stuck', 'Error: stuck']);
       const kinds = statusOf(manager).journal.map(({ kind }) => kind);
       expect(kinds).to.deep.equal(['action', 'failure', 'action', 'failure']);
-    }),
-  );
+    }));
 
-  it(
-    'survives a detector that hangs',
+  it('survives a detector that hangs', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob();
       let count = 0;
       knob.add(manager, { detect: () => (count++ === 0 ? new Promise(() => {}) : 20) });
       await until(simulation, () => knob.setting === 1, 65_000);
-    }),
-  );
+    }));
 
-  it(
-    'is refused with the path of a wrong field',
+  it('is refused with the path of a wrong field', () =>
     inTab(async manager => {
       const messageOf = async (changes: object) =>
         (await refusal(() => new Knob().add(manager, changes))).message;
@@ -319,11 +285,9 @@ describe('a loop', () => {
       expect(await messageOf({ actuator: { get: undefined } })).to.contain('loop.actuator.get');
       expect(await messageOf({ query: 'SELECT 1 FROM tabs' })).to.contain(`the scope 'ring'`);
       expect(manager.loops()).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'stops with its manager, which a new one can replace',
+  it('stops with its manager, which a new one can replace', () =>
     inTab(async (manager, simulation) => {
       const knob = new Knob();
       knob.add(manager);
@@ -340,6 +304,5 @@ describe('a loop', () => {
       await until(simulation, () => knob.setting === 1);
       await next.ring.leave();
       expect(next.isClosed).to.equal(true);
-    }),
-  );
+    }));
 });

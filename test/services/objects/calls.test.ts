@@ -9,13 +9,12 @@ import {
   RingObject,
 } from '../../../src/services/objects/index.ts';
 import { CALLING, Counter, HOSTING, Log } from './classes.ts';
-import { codeOf, countCommits, failureOf, inWorld, REPLICATED } from './world.ts';
+import { codeOf, countCommits, failureOf, inWorld, replicated } from './world.ts';
 
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
 
 describe('calls of objects', () => {
-  it(
-    'run in order, and many share a commit',
+  it('run in order, and many share a commit', () =>
     inWorld([HOSTING, CALLING], async ([host, caller]) => {
       const counter = caller.get(Counter, 'a');
       expect(await counter.value()).to.equal(0);
@@ -28,11 +27,9 @@ describe('calls of objects', () => {
       expect(await Promise.all(mixed)).to.deep.equal([600, 601, 601]);
       expect(host.hosted()).to.have.length(1);
       expect(host.hosted()[0]!.calls[caller.ring.id]).to.be.at.least(601);
-    }),
-  );
+    }));
 
-  it(
-    'share a transaction among the objects of a host',
+  it('share a transaction among the objects of a host', () =>
     inWorld([HOSTING], async ([space]) => {
       const counters = range(40).map(i => space.get(Counter, `c${i}`));
       await Promise.all(counters.map(counter => counter.add(1)));
@@ -45,11 +42,9 @@ describe('calls of objects', () => {
         counters.map(() => 3),
       );
       expect(commits.count).to.equal(40);
-    }),
-  );
+    }));
 
-  it(
-    'change nothing when they fail, and say why',
+  it('change nothing when they fail, and say why', () =>
     inWorld([HOSTING, CALLING], async ([, space]) => {
       const counter = space.get(Counter, 'a');
       const loose = counter as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>;
@@ -82,11 +77,9 @@ describe('calls of objects', () => {
       expect(errors[1]).to.be.instanceOf(ObjectsError);
       expect(await space.inspect(counter)).to.deep.include({ exists: false, state: { count: 0 } });
       expect(await space.list(Counter)).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'carry values up to the limits',
+  it('carry values up to the limits', () =>
     inWorld([HOSTING, CALLING], async ([, space]) => {
       const counter = space.get(Counter, 'ä/\u{1F600}');
       const bytes = new Uint8Array([1, 2]);
@@ -100,21 +93,17 @@ describe('calls of objects', () => {
       expect(texts.map(text => text.length)).to.deep.equal(range(7).map(() => 32_000));
       await Promise.all(range(4).map(() => counter.echo('x'.repeat(32_000))));
       expect(await counter.value()).to.equal(8);
-    }),
-  );
+    }));
 
-  it(
-    'are refused at once above 4,096',
+  it('are refused at once above 4,096', () =>
     inWorld([HOSTING], async ([space]) => {
       const counter = space.get(Counter, 'a');
       const accepted = range(4_096).map(() => counter.add(1));
       expect(await codeOf(counter.add(1))).to.equal('busy');
       expect((await Promise.all(accepted)).at(-1)).to.equal(4_096);
-    }),
-  );
+    }));
 
-  it(
-    'with an id run once, from any tab',
+  it('with an id run once, from any tab', () =>
     inWorld([HOSTING, CALLING], async spaces => {
       const once = spaces.map(space => space.with(refTo(Counter, 'a'), { id: 'click' }));
       expect(await Promise.all([...once, ...once].map(counter => counter.add(5)))).to.deep.equal([
@@ -124,11 +113,9 @@ describe('calls of objects', () => {
         /already used for a call of add/,
       );
       expect(await once[1]!.value()).to.equal(5);
-    }),
-  );
+    }));
 
-  it(
-    'take pending replies as arguments',
+  it('take pending replies as arguments', () =>
     inWorld([HOSTING, CALLING], async ([host, space]) => {
       const [a, b] = [space.get(Counter, 'a'), space.get(Counter, 'b')];
       await a.add(1);
@@ -139,11 +126,9 @@ describe('calls of objects', () => {
       const codes = await Promise.all([codeOf(a.add(a.take(99))), codeOf(b.add(a.take(99)))]);
       expect(codes).to.deep.equal(['short', 'short']);
       expect([await a.value(), await b.value()]).to.deep.equal([5, 4]);
-    }),
-  );
+    }));
 
-  it(
-    'reach other objects in their transaction',
+  it('reach other objects in their transaction', () =>
     inWorld([HOSTING, HOSTING], async ([one, two]) => {
       const [a, b] = [one.get(Counter, 'a'), two.get(Counter, 'b')];
       await Promise.all([a.add(50), b.add(50)]);
@@ -157,11 +142,9 @@ describe('calls of objects', () => {
       expect(await one.list(Counter, { prefix: 'link' })).to.deep.equal([]);
       await a.relay(chain.slice(1));
       expect(await one.list(Counter, { prefix: 'link' })).to.have.length(31);
-    }),
-  );
+    }));
 
-  it(
-    'write keys and collections together with their state',
+  it('write keys and collections together with their state', () =>
     inWorld([HOSTING], async ([space]) => {
       const notes = collection(space.ring, 'notes', { row: v.object({ id: v.string() }) });
       class Writer extends RingObject {
@@ -200,11 +183,9 @@ describe('calls of objects', () => {
       await Promise.all([writer.fill(254), a.add(1), b.add(1)]);
       expect(await notes.where({}).all()).to.deep.equal([{ id: 'n' }]);
       notes.close();
-    }),
-  );
+    }));
 
-  it(
-    'join a transaction of the ring',
+  it('join a transaction of the ring', () =>
     inWorld([HOSTING, CALLING], async ([host, space]) => {
       const [a, log] = [space.get(Counter, 'a'), space.get(Log, 'log')];
       await a.add(1);
@@ -221,40 +202,32 @@ describe('calls of objects', () => {
         ['in'],
         2,
       ]);
-    }),
-  );
+    }));
 
-  it(
-    'let transactions past a host that is never idle',
-    inWorld(
-      [HOSTING, CALLING, CALLING],
-      async ([host, other, space], { sim }) => {
-        await host.get(Counter, 'hot').add(0);
-        const run = { isOver: false, count: 0 };
-        const load = [host, other].map(async tab => {
-          for (; !run.isOver; run.count++) await tab.get(Counter, 'hot').add(1);
+  it('let transactions past a host that is never idle', () =>
+    replicated([HOSTING, CALLING, CALLING], async ([host, other, space], { sim }) => {
+      await host.get(Counter, 'hot').add(0);
+      const run = { isOver: false, count: 0 };
+      const load = [host, other].map(async tab => {
+        for (; !run.isOver; run.count++) await tab.get(Counter, 'hot').add(1);
+      });
+      const hot = space.get(Counter, 'hot');
+      let runs = 0;
+      for (let i = 0; i < 2; i++) {
+        await sim.sleep(500);
+        await space.ring.transaction(tx => {
+          runs += 1;
+          return space.in(tx, hot).add(500);
         });
-        const hot = space.get(Counter, 'hot');
-        let runs = 0;
-        for (let i = 0; i < 2; i++) {
-          await sim.sleep(500);
-          await space.ring.transaction(tx => {
-            runs += 1;
-            return space.in(tx, hot).add(500);
-          });
-        }
-        expect(runs).to.be.within(3, 8);
-        await space.move(hot, host.ring.id);
-        run.isOver = true;
-        await Promise.all(load);
-        expect(await hot.value()).to.equal(run.count + 1_000);
-      },
-      REPLICATED,
-    ),
-  );
+      }
+      expect(runs).to.be.within(3, 8);
+      await space.move(hot, host.ring.id);
+      run.isOver = true;
+      await Promise.all(load);
+      expect(await hot.value()).to.equal(run.count + 1_000);
+    }));
 
-  it(
-    'recreate a deleted name, but not through a ticket',
+  it('recreate a deleted name, but not through a ticket', () =>
     inWorld([HOSTING, CALLING], async ([host, space]) => {
       const counter = host.get(Counter, 'größe:1');
       const ticket = await host.ticket(counter);
@@ -275,11 +248,9 @@ describe('calls of objects', () => {
         /expected a ticket of a log, got one of a counter/,
       );
       expect(() => space.take(Counter, ticket.slice(0, 30))).to.throw(/expected a ticket/);
-    }),
-  );
+    }));
 
-  it(
-    'are listed by name, page by page',
+  it('are listed by name, page by page', () =>
     inWorld([HOSTING], async ([space]) => {
       const names = ['a', 'a b', 'a/b', 'ab', 'b', '\uFFFD', '\u{1F600}'];
       await space.reconfigure(steps => names.forEach(name => steps.create(refTo(Counter, name))));
@@ -291,11 +262,9 @@ describe('calls of objects', () => {
         after = listed.at(-1)!;
       }
       expect(listed).to.deep.equal(names);
-    }),
-  );
+    }));
 
-  it(
-    'have proxies that are stable and harmless to probe',
+  it('have proxies that are stable and harmless to probe', () =>
     inWorld([HOSTING], async ([space]) => {
       const counter = space.get(Counter, 'a');
       expect(await Promise.resolve(counter)).to.equal(space.get(refOf(counter)));
@@ -309,11 +278,9 @@ describe('calls of objects', () => {
       await failureOf(counter.give(space.get(Log, 'a'), 1));
       // @ts-expect-error Hooks cannot be called.
       await failureOf(space.get(Log, 'a').alarm());
-    }),
-  );
+    }));
 
-  it(
-    'refuse bad classes and options',
+  it('refuse bad classes and options', () =>
     inWorld([HOSTING], async ([space]) => {
       const withStatics = (statics: object) => Object.assign(class extends Counter {}, statics);
       const counter = space.get(Counter, 'a');
@@ -356,6 +323,5 @@ describe('calls of objects', () => {
       ];
       for (const [act, message] of cases) expect(act).to.throw(ObjectsError, message);
       expect(await counter.add(1)).to.equal(1);
-    }),
-  );
+    }));
 });

@@ -22,8 +22,7 @@ const TAB = { classes: [Till, Counter, Spare, Log] };
 const [TILL, OTHER, TOTAL] = [refTo(Till, 'till'), refTo(Till, 'other'), refTo(Counter, 'total')];
 
 describe('components', () => {
-  it(
-    'are bound and rebound in one commit',
+  it('are bound and rebound in one commit', () =>
     inWorld([TAB], async ([space]) => {
       const till = space.get(TILL);
       expect(await codeOf(till.sell(1))).to.equal('unbound');
@@ -51,11 +50,9 @@ describe('components', () => {
         ports: { total: refTo(Spare, 's') },
         parts: {},
       });
-    }),
-  );
+    }));
 
-  it(
-    'wait while a composite is frozen',
+  it('wait while a composite is frozen', () =>
     inWorld([TAB, TAB], async ([one, two], world) => {
       const [outer, log] = [refTo(Till, 'outer'), two.get(Log, 'log')];
       await one.reconfigure(steps => {
@@ -76,11 +73,9 @@ describe('components', () => {
       await two.reconfigure(steps => steps.thaw(outer));
       expect(await waiting).to.have.members([2, 3]);
       await world.until(async () => (await log.lines()).length === 1);
-    }),
-  );
+    }));
 
-  it(
-    'are deleted with their last composite',
+  it('are deleted with their last composite', () =>
     inWorld([TAB], async ([space]) => {
       const removed = refTo(Counter, 'removed');
       await space.reconfigure(steps => {
@@ -98,6 +93,5 @@ describe('components', () => {
       ]);
       await space.delete(OTHER);
       expect(await space.list(Counter)).to.deep.equal([removed]);
-    }),
-  );
+    }));
 });

@@ -7,13 +7,12 @@ import {
 } from '../../../src/services/objects/index.ts';
 import { PLACES } from '../../../src/services/objects/rows.ts';
 import { CALLING, Counter, HOSTING, Log } from './classes.ts';
-import { codeOf, countCommits, failureOf, inWorld, REPLICATED } from './world.ts';
+import { codeOf, countCommits, failureOf, inWorld, replicated } from './world.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
 describe('posts', () => {
-  it(
-    'run once and in order, or become dead letters',
+  it('run once and in order, or become dead letters', () =>
     inWorld([HOSTING, HOSTING], async ([one, two], world) => {
       const [a, b, desk] = [one.get(Log, 'a'), two.get(Log, 'b'), two.get(Log, 'desk')];
       const lines = (name: string): string[] =>
@@ -44,11 +43,9 @@ describe('posts', () => {
       await world.until(async () => (await letters.list()).length === 1);
       await letters.discard((await letters.list())[0]!.id);
       expect(await letters.list()).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'do not reach a later birth',
+  it('do not reach a later birth', () =>
     inWorld([HOSTING], async ([space], world) => {
       const old = space.take(Log, await space.ticket(refTo(Log, 'desk')));
       await space.delete(old);
@@ -56,11 +53,9 @@ describe('posts', () => {
       await world.until(async () => (await space.deadLetters(Log).list()).length === 1);
       expect((await space.deadLetters(Log).list())[0]!.error.code).to.equal('deleted');
       expect(await space.list(Log)).to.deep.equal([refTo(Log, 'a')]);
-    }),
-  );
+    }));
 
-  it(
-    'are limited for a call and for an object',
+  it('are limited for a call and for an object', () =>
     inWorld([HOSTING], async ([space]) => {
       const [a, desk] = [space.get(Log, 'a'), space.get(Log, 'desk')];
       await space.reconfigure(steps => steps.freeze(desk));
@@ -69,11 +64,9 @@ describe('posts', () => {
       for (let i = 0; i < 5; i++) await a.tell(desk, lines);
       expect(await codeOf(a.tell(desk, ['one more']))).to.equal('busy');
       expect((await space.inspect(desk)).backlog).to.equal(5_000);
-    }),
-  );
+    }));
 
-  it(
-    'bind variables',
+  it('bind variables', () =>
     inWorld([HOSTING, CALLING], async ([one, two], world) => {
       const waiting = two.variable<number>('reply').value();
       await one.get(Log, 'a').tell(refTo(Log, 'desk'), ['line'], 'reply');
@@ -85,11 +78,9 @@ describe('posts', () => {
       await one.variable('reply').delete();
       await world.sim.sleep(200);
       expect(await codeOf(two.variable('reply').value({ timeoutMs: 500 }))).to.equal('timeout');
-    }),
-  );
+    }));
 
-  it(
-    'that keep ending their hosts become dead letters',
+  it('that keep ending their hosts become dead letters', () =>
     inWorld([CALLING], async ([space], world) => {
       let host: Space;
       let endings = 0;
@@ -128,13 +119,11 @@ describe('posts', () => {
         'host-lost',
       ]);
       expect(endings).to.equal(5);
-    }),
-  );
+    }));
 });
 
 describe('alarms', () => {
-  it(
-    'ring once, at the time that was set last',
+  it('ring once, at the time that was set last', () =>
     inWorld([HOSTING], async ([space], { sim }) => {
       const [moved, removed, spoiled] = ['moved', 'removed', 'spoiled'].map(name =>
         space.get(Log, name),
@@ -158,11 +147,9 @@ describe('alarms', () => {
       expect(
         (await space.ring.partition(PLACES.due('log')).range({ prefix: 'work' })).entries,
       ).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'ring late if no tab could run them',
+  it('ring late if no tab could run them', () =>
     inWorld([HOSTING, CALLING], async ([host, space], world) => {
       const log = space.get(Log, 'a');
       await log.remind(500);
@@ -171,8 +158,7 @@ describe('alarms', () => {
       expect(await log.lines()).to.deep.equal([]);
       world.spaceOn(host.ring, HOSTING);
       await world.until(async () => (await log.lines()).length === 1, 2_000);
-    }),
-  );
+    }));
 });
 
 describe('leases and tombstones', () => {
@@ -181,8 +167,7 @@ describe('leases and tombstones', () => {
     static leaseMs = 2_000;
   }
 
-  it(
-    'delete an object that no tab changes, watches or keeps',
+  it('delete an object that no tab changes, watches or keeps', () =>
     inWorld([{ classes: [Seat] }], async ([space], world) => {
       const [idle, kept, watched, used] = ['idle', 'kept', 'watched', 'used'].map(name =>
         space.get(Seat, name),
@@ -198,11 +183,9 @@ describe('leases and tombstones', () => {
       for (const stop of stops) stop();
       await world.sim.sleep(3_000);
       expect(await space.list(Seat)).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'leave no row after a week',
+  it('leave no row after a week', () =>
     inWorld([{ classes: [Counter] }], async ([space], world) => {
       const rowsOf = async (name: string): Promise<number> =>
         (await space.ring.partition(PLACES.object(refTo(Counter, name))).size()).rows;
@@ -216,8 +199,7 @@ describe('leases and tombstones', () => {
       world.skippedMs = 8 * DAY_MS;
       await world.sim.sleep(62_000);
       expect([await rowsOf('old'), await rowsOf('young')]).to.deep.equal([0, 3]);
-    }),
-  );
+    }));
 });
 
 describe('standing objects', () => {
@@ -236,37 +218,31 @@ describe('standing objects', () => {
   }
   const tab = { classes: [Daemon] };
 
-  it(
-    'have a host whenever a tab can run them',
-    inWorld(
-      [tab, tab, tab, tab],
-      async ([a, b, c, d], world) => {
-        const daemon = refTo(Daemon, 'd');
-        const untilOnlyIn = (...spaces: Space[]): Promise<void> =>
-          world.until(() => active.size === 1 && spaces.some(space => active.has(space)), 8_000);
-        await b.create(daemon);
-        await untilOnlyIn(b);
-        await b.move(daemon, a.ring.id);
-        await untilOnlyIn(a);
-        expect(active.get(a)).to.equal(2);
-        await world.sim.sleep(1_500);
-        world.sim.crash(a.ring);
-        active.delete(a);
-        await untilOnlyIn(b, c, d);
-        await d.move(daemon, b.ring.id);
-        await untilOnlyIn(b);
-        await b.close();
-        await untilOnlyIn(c, d);
-        c.register(Daemon, { host: false });
-        await untilOnlyIn(d);
-        await world.sim.sleep(2_000);
-        const commits = countCommits(d);
-        await world.sim.sleep(16_000);
-        expect(commits.count).to.equal(0);
-        await d.delete(daemon);
-        await world.until(() => active.size === 0, 1_000);
-      },
-      REPLICATED,
-    ),
-  );
+  it('have a host whenever a tab can run them', () =>
+    replicated([tab, tab, tab, tab], async ([a, b, c, d], world) => {
+      const daemon = refTo(Daemon, 'd');
+      const untilOnlyIn = (...spaces: Space[]): Promise<void> =>
+        world.until(() => active.size === 1 && spaces.some(space => active.has(space)), 8_000);
+      await b.create(daemon);
+      await untilOnlyIn(b);
+      await b.move(daemon, a.ring.id);
+      await untilOnlyIn(a);
+      expect(active.get(a)).to.equal(2);
+      await world.sim.sleep(1_500);
+      world.sim.crash(a.ring);
+      active.delete(a);
+      await untilOnlyIn(b, c, d);
+      await d.move(daemon, b.ring.id);
+      await untilOnlyIn(b);
+      await b.close();
+      await untilOnlyIn(c, d);
+      c.register(Daemon, { host: false });
+      await untilOnlyIn(d);
+      await world.sim.sleep(2_000);
+      const commits = countCommits(d);
+      await world.sim.sleep(16_000);
+      expect(commits.count).to.equal(0);
+      await d.delete(daemon);
+      await world.until(() => active.size === 0, 1_000);
+    }));
 });

@@ -9,9 +9,10 @@ import {
 import { PLACES } from '../../../src/services/objects/rows.ts';
 import { long } from '../../support/scale.ts';
 import { CALLING, Counter, HOSTING, Log } from './classes.ts';
-import { codeOf, countCommits, failureOf, inWorld, REPLICATED } from './world.ts';
+import { codeOf, countCommits, failureOf, inWorld, replicated } from './world.ts';
 
 const A = refTo(Counter, 'a');
+const inZone = (zone: string) => ({ ...HOSTING, offer: { zone } });
 const hostOf = async (space: Space, ref = A): Promise<unknown> => (await space.inspect(ref)).host;
 
 /** Wraps the next batch that the tab sends. */
@@ -31,8 +32,7 @@ function onNextBatch(
 const lost = (): Promise<never> => Promise.reject(new TabringError('outcome-unknown', 'lost'));
 
 describe('hosts', () => {
-  it(
-    'that were deposed commit nothing, and give no stale error',
+  it('that were deposed commit nothing, and give no stale error', () =>
     inWorld([HOSTING, HOSTING, CALLING], async ([old, next, caller]) => {
       await old.get(A).add(1);
       await caller.get(A).add(1);
@@ -43,21 +43,17 @@ describe('hosts', () => {
       await caller.ring.transaction(tx => caller.in(tx, A).add(1));
       expect(await old.get(A).add(1)).to.equal(10);
       expect(old.hosted()).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  it(
-    'answer only after the commit',
+  it('answer only after the commit', () =>
     inWorld([HOSTING, CALLING], async ([host, caller]) => {
       await host.get(A).add(1);
       await caller.get(A).add(1);
       await caller.ring.transaction(tx => caller.in(tx, A).add(10));
       expect(await caller.get(A).add(1)).to.equal(13);
-    }),
-  );
+    }));
 
-  it(
-    'run a batch once although its commit seemed to fail',
+  it('run a batch once although its commit seemed to fail', () =>
     inWorld([HOSTING, CALLING], async ([{ ring }, caller]) => {
       await caller.get(A).add(1);
       const commit = ring.commit.bind(ring);
@@ -67,29 +63,21 @@ describe('hosts', () => {
       };
       expect(await Promise.all([caller.get(A).add(1), caller.get(A).add(1)])).to.deep.equal([2, 3]);
       expect(await caller.get(A).value()).to.equal(3);
-    }),
-  );
+    }));
 
-  it(
-    'run a batch once although its caller was frozen',
-    inWorld(
-      [HOSTING, CALLING, CALLING],
-      async ([, caller], { sim }) => {
-        await caller.get(A).add(1);
-        onNextBatch(caller, async send => {
-          await send();
-          sim.freeze(caller.ring, 1_000);
-          await sim.sleep(3_000);
-          return lost();
-        });
-        expect(await caller.get(A).add(1)).to.equal(2);
-      },
-      REPLICATED,
-    ),
-  );
+  it('run a batch once although its caller was frozen', () =>
+    replicated([HOSTING, CALLING, CALLING], async ([, caller], { sim }) => {
+      await caller.get(A).add(1);
+      onNextBatch(caller, async send => {
+        await send();
+        sim.freeze(caller.ring, 1_000);
+        await sim.sleep(3_000);
+        return lost();
+      });
+      expect(await caller.get(A).add(1)).to.equal(2);
+    }));
 
-  it(
-    'refuse a batch whose row they have forgotten',
+  it('refuse a batch whose row they have forgotten', () =>
     inWorld([HOSTING, CALLING, CALLING], async ([host, caller, idle], world) => {
       await idle.get(A).add(1);
       onNextBatch(caller, async send => {
@@ -105,11 +93,9 @@ describe('hosts', () => {
         { status: 'unknown' },
       ]);
       expect([await idle.get(A).add(1), await caller.get(A).add(1)]).to.deep.equal([3, 4]);
-    }),
-  );
+    }));
 
-  it(
-    'fail only the call that finds a partition full',
+  it('fail only the call that finds a partition full', () =>
     inWorld([HOSTING], async ([space]) => {
       const commit = space.ring.commit.bind(space.ring);
       space.ring.commit = (work, options) =>
@@ -127,11 +113,9 @@ describe('hosts', () => {
         space.get(A).add(1),
       ];
       expect(await Promise.all(replies)).to.deep.equal([1, 'busy', 2, 1]);
-    }),
-  );
+    }));
 
-  it(
-    'run a method again that the ring has failed outside its transaction',
+  it('run a method again that the ring has failed outside its transaction', () =>
     inWorld([{}], async ([space]) => {
       let failures = 2;
       class Unlucky extends Counter {
@@ -145,11 +129,9 @@ describe('hosts', () => {
       failures = Infinity;
       expect(await codeOf(space.get(A).add(1))).to.equal('timeout');
       expect(await space.get(A).take(1)).to.equal(1);
-    }),
-  );
+    }));
 
-  long(it)(
-    'keep the replies of the last 2,000 ids',
+  long(it)('keep the replies of the last 2,000 ids', () =>
     inWorld([HOSTING], async ([space], world) => {
       const add = (i: number): Promise<number> => space.with(A, { id: `id ${i}` }).add(1);
       await Promise.all(Array.from({ length: 2_520 }, (_, i) => add(i)));
@@ -159,8 +141,7 @@ describe('hosts', () => {
     }),
   );
 
-  it(
-    'settle calls whose outcome is unknown',
+  it('settle calls whose outcome is unknown', () =>
     inWorld([HOSTING, CALLING], async ([, caller], { sim }) => {
       const hasty = caller.with(A, { timeoutMs: 1_000 });
       await caller.get(A).add(1);
@@ -189,11 +170,9 @@ describe('hosts', () => {
       expect(await codeOf(caller.with(A, { signal: AbortSignal.abort() }).add(1))).to.equal(
         'aborted',
       );
-    }),
-  );
+    }));
 
-  it(
-    'refuse a batch that arrives after it was cancelled or overtaken',
+  it('refuse a batch that arrives after it was cancelled or overtaken', () =>
     inWorld([HOSTING, CALLING], async ([host, caller], { sim }) => {
       await caller.get(A).add(1);
       const held: unknown[] = [];
@@ -209,12 +188,10 @@ describe('hosts', () => {
         await sim.sleep(100);
         expect(await caller.get(A).add(1)).to.equal(expected);
       }
-    }),
-  );
+    }));
 
-  it(
-    'are replaced when they crash or stall',
-    inWorld(
+  it('are replaced when they crash or stall', () =>
+    replicated(
       [HOSTING, HOSTING, HOSTING, CALLING],
       async ([first, second, third, caller], { sim }) => {
         await first.get(A).add(0);
@@ -229,12 +206,9 @@ describe('hosts', () => {
         expect(sim.nowMs - startMs).to.be.within(6_000, 8_000);
         expect(await hostOf(caller)).to.equal(third.ring.id);
       },
-      REPLICATED,
-    ),
-  );
+    ));
 
-  it(
-    'lose mobile objects to callers, unless they are pinned',
+  it('lose mobile objects to callers, unless they are pinned', () =>
     inWorld([HOSTING, HOSTING], async ([one, two]) => {
       await one.get(A).add(1);
       await one.setPlacement(A, 'mobile');
@@ -254,45 +228,52 @@ describe('hosts', () => {
       await one.unpin(A);
       await one.move(A, one.ring.id);
       expect(await hostOf(two)).to.equal(one.ring.id);
-    }),
-  );
+    }));
 
-  it(
-    'are found by their offers',
-    inWorld(
-      [{ ...HOSTING, offer: { zone: 'a' } }, { ...HOSTING, offer: { zone: 'b' } }, CALLING],
-      async ([a, b, caller], { sim }) => {
-        class Picky extends Counter {
-          static override type = 'picky';
-          static needs = { zone: ['b', 'c'] };
-        }
-        for (const space of [a, b, caller]) space.register(Picky);
-        await a.get(Picky, 'p').add(1);
-        expect(await hostOf(a, refTo(Picky, 'p'))).to.equal(b.ring.id);
-        expect(await codeOf(a.move(refTo(Picky, 'p'), a.ring.id))).to.equal('no-host');
-        expect((await caller.find(Counter)).map(({ peer, load }) => [peer, load])).to.deep.equal([
-          [a.ring.id, 0],
-          [b.ring.id, 1],
-        ]);
-        expect(await caller.find(Counter, { zone: 'b' })).to.deep.equal([
-          { peer: b.ring.id, attributes: { zone: 'b' }, version: 1, load: 1 },
-        ]);
-        await b.create(A, { balance: true });
-        expect(await hostOf(b)).to.equal(a.ring.id);
-        await sim.sleep(1_000);
-        expect(await b.withdraw()).to.deep.equal({ moved: 0, kept: 1 });
-        b.restore();
-        expect(await a.withdraw()).to.deep.equal({ moved: 1, kept: 0 });
-        await a.get(Counter, 'new').add(1);
-        expect([a.hosted().length, b.hosted().length]).to.deep.equal([0, 3]);
-      },
-    ),
-  );
+  it('are found by their offers', () =>
+    inWorld([inZone('a'), inZone('b'), CALLING], async ([a, b, caller], { sim }) => {
+      class Picky extends Counter {
+        static override type = 'picky';
+        static needs = { zone: ['b', 'c'] };
+      }
+      for (const space of [a, b, caller]) space.register(Picky);
+      await a.get(Picky, 'p').add(1);
+      expect(await hostOf(a, refTo(Picky, 'p'))).to.equal(b.ring.id);
+      expect(await codeOf(a.move(refTo(Picky, 'p'), a.ring.id))).to.equal('no-host');
+      expect((await caller.find(Counter)).map(({ peer, load }) => [peer, load])).to.deep.equal([
+        [a.ring.id, 0],
+        [b.ring.id, 1],
+      ]);
+      expect(await caller.find(Counter, { zone: 'b' })).to.deep.equal([
+        { peer: b.ring.id, attributes: { zone: 'b' }, version: 1, load: 1 },
+      ]);
+      await b.create(A, { balance: true });
+      expect(await hostOf(b)).to.equal(a.ring.id);
+      await sim.sleep(1_000);
+      expect(await b.withdraw()).to.deep.equal({ moved: 0, kept: 1 });
+      b.restore();
+      expect(await a.withdraw()).to.deep.equal({ moved: 1, kept: 0 });
+      await a.get(Counter, 'new').add(1);
+      expect([a.hosted().length, b.hosted().length]).to.deep.equal([0, 3]);
+    }));
+});
+
+describe('closing a space', () => {
+  it('ends its waiting calls at once, and those of its variables and dead letters', () =>
+    inWorld([CALLING], async ([space], { sim }) => {
+      const [variable, letters] = [space.variable('a'), space.deadLetters(Log)];
+      const waiting = [space.create(A), variable.value()].map(codeOf);
+      await sim.sleep(10_000);
+      const closedMs = sim.nowMs;
+      void space.close();
+      const later = [variable.bind(1), letters.list()].map(codeOf);
+      expect([...new Set(await Promise.all([...waiting, ...later]))]).to.deep.equal(['closed']);
+      expect(sim.nowMs).to.equal(closedMs);
+    }));
 });
 
 describe('watching', () => {
-  it(
-    'reports states, events and faults',
+  it('reports states, events and faults', () =>
     inWorld([HOSTING, CALLING], async ([host, space], world) => {
       const [counts, events, faults]: [number[], unknown[], Fault[]] = [[], [], []];
       const counter = space.get(A);
@@ -333,6 +314,5 @@ describe('watching', () => {
       watch();
       await world.sim.sleep(0);
       expect(last.slice(-2)).to.deep.equal(['unreachable', 'unreachable']);
-    }),
-  );
+    }));
 });

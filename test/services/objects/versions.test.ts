@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../src/index.ts';
 import { refTo, type Space } from '../../../src/services/objects/index.ts';
 import { Counter, HOSTING, Log } from './classes.ts';
-import { codeOf, inWorld, Spaces } from './world.ts';
+import { codeOf, inWorld, replicated, Spaces } from './world.ts';
 
 class Cents extends Counter {
   static version = 2;
@@ -20,8 +20,7 @@ class Broken extends Counter {
 const A = refTo(Counter, 'a');
 
 describe('versions side by side', () => {
-  it(
-    'give an object to the newer tab, and leave older ones as callers',
+  it('give an object to the newer tab, and leave older ones as callers', () =>
     inWorld([HOSTING, { classes: [Cents] }], async ([old, newer]) => {
       await old.get(A).add(1);
       expect(await newer.get(A).value()).to.equal(100);
@@ -38,11 +37,9 @@ describe('versions side by side', () => {
       expect(await codeOf(old.with(A, { timeoutMs: 3_000 }).add(1))).to.equal('no-host');
       old.register(Cents);
       expect(await old.get(A).add(1)).to.equal(103);
-    }),
-  );
+    }));
 
-  it(
-    'allow a rollback with compatibleFrom',
+  it('allow a rollback with compatibleFrom', () =>
     inWorld([HOSTING, { classes: [Compatible] }], async ([old, newer], world) => {
       await old.get(A).add(1);
       await newer.get(A).add(1);
@@ -54,11 +51,9 @@ describe('versions side by side', () => {
           .get(A)
           .add(1),
       ).to.equal(103);
-    }),
-  );
+    }));
 
-  it(
-    'keep the old host if the migration fails',
+  it('keep the old host if the migration fails', () =>
     inWorld([HOSTING, { classes: [Broken] }], async ([old, newer], world) => {
       await old.get(A).add(1);
       expect([await newer.get(A).add(1), await newer.get(A).value()]).to.deep.equal([2, 2]);
@@ -66,11 +61,9 @@ describe('versions side by side', () => {
       expect(world.errors.splice(0).map(String)).to.deep.equal([
         'ObjectsError: counter cannot migrate from version 1: static migrate has no function for version 1',
       ]);
-    }),
-  );
+    }));
 
-  it(
-    'follow a class that is replaced in the host',
+  it('follow a class that is replaced in the host', () =>
     inWorld([HOSTING, HOSTING], async ([host, other], world) => {
       await host.get(A).add(1);
       host.register(Compatible);
@@ -83,11 +76,9 @@ describe('versions side by side', () => {
       expect(await b.add(1)).to.equal(2);
       expect(await other.inspect(b)).to.include({ host: other.ring.id, version: 1 });
       expect(world.errors.splice(0)).to.have.length(1);
-    }),
-  );
+    }));
 
-  it(
-    'keep a post until a host has its version',
+  it('keep a post until a host has its version', () =>
     inWorld([HOSTING, { host: false }], async ([old, newer], world) => {
       class NewLog extends Log {
         static version = 2;
@@ -101,8 +92,7 @@ describe('versions side by side', () => {
       expect(await old.inspect(desk)).to.deep.include({ backlog: 1, state: { lines: ['first'] } });
       newer.register(NewLog, { host: true });
       await world.until(async () => (await desk.lines()).length === 2);
-    }),
-  );
+    }));
 });
 
 describe('two networks', () => {
@@ -128,7 +118,7 @@ describe('two networks', () => {
       const ticket = await second.ticket(summed);
       await second.get(log).remind(20_000);
       let conflicts = 0;
-      first.watch(A, { conflict: () => (conflicts += 1) });
+      first.on(A, 'conflict', () => (conflicts += 1));
 
       sim.heal();
       const merging = Promise.allSettled([second.ring.merge(first.ring.snapshot().self!)]);
@@ -149,25 +139,19 @@ describe('two networks', () => {
     expect(world.errors).to.deep.equal([]);
   });
 
-  it(
-    'are read-only in a network that continues without a majority',
-    inWorld(
-      [tab, tab, tab, tab],
-      async ([a, b, c, d], world) => {
-        await d.get(A).add(1);
-        await world.sim.sleep(3_000);
-        world.sim.partition([[a.ring.id, b.ring.id, c.ring.id]]);
-        await world.until(() => d.ring.missing?.canContinue, 30_000);
-        await d.ring.continueWithout();
-        expect(await codeOf(d.get(A).add(1))).to.equal('no-majority');
-        expect(await codeOf(d.ring.transaction(tx => d.in(tx, A).add(1)))).to.equal('no-majority');
-        expect(await d.get(A).value()).to.equal(1);
-        expect(await a.get(A).add(1)).to.equal(2);
-        world.sim.heal();
-        await world.until(() => !d.ring.lineage.isContinuation, 60_000);
-        expect(await d.get(A).add(1)).to.equal(3);
-      },
-      { isReplicated: true },
-    ),
-  );
+  it('are read-only in a network that continues without a majority', () =>
+    replicated([tab, tab, tab, tab], async ([a, b, c, d], world) => {
+      await d.get(A).add(1);
+      await world.sim.sleep(3_000);
+      world.sim.partition([[a.ring.id, b.ring.id, c.ring.id]]);
+      await world.until(() => d.ring.missing?.canContinue, 30_000);
+      await d.ring.continueWithout();
+      expect(await codeOf(d.get(A).add(1))).to.equal('no-majority');
+      expect(await codeOf(d.ring.transaction(tx => d.in(tx, A).add(1)))).to.equal('no-majority');
+      expect(await d.get(A).value()).to.equal(1);
+      expect(await a.get(A).add(1)).to.equal(2);
+      world.sim.heal();
+      await world.until(() => !d.ring.lineage.isContinuation, 60_000);
+      expect(await d.get(A).add(1)).to.equal(3);
+    }));
 });

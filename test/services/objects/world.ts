@@ -24,25 +24,25 @@ export class Spaces extends World {
   }
 }
 
-/** A test on one tab for each of the options. With `isReplicated`, it starts when any one tab may fail. */
-export function inWorld<const T extends readonly SpaceOptions[]>(
+type SpacesOf<T> = { readonly [I in keyof T]: Space };
+
+/** Runs a test on one tab for each of the options. */
+export async function inWorld<const T extends readonly SpaceOptions[]>(
   tabs: T,
-  test: (spaces: { readonly [I in keyof T]: Space }, world: Spaces) => Promise<unknown>,
-  { isReplicated = false, seed = 1 } = {},
-): () => Promise<void> {
-  return async () => {
-    const world = new Spaces({ seed });
-    await world.sim.drive(async () => {
-      const spaces: Space[] = [];
-      for (const options of tabs) spaces.push(await world.open(options));
-      if (isReplicated) await world.sim.sleep(3_000);
-      await test(spaces as { readonly [I in keyof T]: Space }, world);
-    });
-    expect(world.errors).to.deep.equal([]);
-  };
+  test: (spaces: SpacesOf<T>, world: Spaces) => Promise<unknown>,
+): Promise<void> {
+  const world = new Spaces({ seed: 1 });
+  await world.sim.drive(async () => {
+    const spaces: Space[] = [];
+    for (const options of tabs) spaces.push(await world.open(options));
+    await test(spaces as SpacesOf<T>, world);
+  });
+  expect(world.errors).to.deep.equal([]);
 }
 
-export const REPLICATED = { isReplicated: true } as const;
+/** Like `inWorld`, but the test starts when any one tab may fail. */
+export const replicated: typeof inWorld = (tabs, test) =>
+  inWorld(tabs, (spaces, world) => world.sim.sleep(3_000).then(() => test(spaces, world)));
 
 export async function codeOf(promise: Promise<unknown>): Promise<unknown> {
   return (await errorOf(promise)).code;

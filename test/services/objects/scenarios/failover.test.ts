@@ -24,8 +24,7 @@ async function addFromEach(tabs: readonly Tab[], round: string): Promise<void> {
 }
 
 describe('a host that is killed', () => {
-  it(
-    'before the commit: the next host runs the calls',
+  it('before the commit: the next host runs the calls', () =>
     scenario(async world => {
       const [host, caller] = await world.openFour();
       host.inMethod = () => world.sim.crash(host.ring);
@@ -33,11 +32,9 @@ describe('a host that is killed', () => {
       expect([host.runs.includes('a'), caller.runs.includes('a')]).to.deep.equal([true, true]);
       expect(await caller.log.words()).to.deep.equal(['first', 'a', 'b']);
       expect(await hostOf(caller)).to.equal(caller.ring.id);
-    }),
-  );
+    }));
 
-  it(
-    'after the commit: the caller gets the stored reply, and the call does not run again',
+  it('after the commit: the caller gets the stored reply, and the call does not run again', () =>
     scenario(async world => {
       const [host, caller] = await world.openFour();
       loseReplyTo(host, 'a', () => world.sim.crash(host.ring));
@@ -45,11 +42,9 @@ describe('a host that is killed', () => {
       expect(world.sim.isOpen(host.ring)).to.equal(false);
       expect(caller.runs).not.to.include('a');
       expect(await caller.log.words()).to.deep.equal(['first', 'a', 'b']);
-    }),
-  );
+    }));
 
-  it(
-    'after the reply: the call is durable, and a repeat of its id gets the same reply',
+  it('after the reply: the call is durable, and a repeat of its id gets the same reply', () =>
     scenario(async world => {
       const [host, caller, other] = await world.openFour();
       expect(await caller.space.with(LOG, { id: 'click' }).add('a')).to.equal(2);
@@ -57,11 +52,9 @@ describe('a host that is killed', () => {
       expect(await other.log.words()).to.deep.equal(['first', 'a']);
       expect(await other.space.with(LOG, { id: 'click' }).add('a')).to.equal(2);
       expect(await caller.log.add('b')).to.equal(3);
-    }),
-  );
+    }));
 
-  it(
-    'after each message of its commit: the calls take effect once',
+  it('after each message of its commit: the calls take effect once', () =>
     scenario(async world => {
       const { sim } = world;
       const [first, ...callers] = await world.openFour('member');
@@ -79,14 +72,12 @@ describe('a host that is killed', () => {
         await sim.sleep(1_000);
         expect(sim.isOpen(ring), `killed after ${messageCount} messages`).to.equal(false);
       }
-    }),
-  );
+    }));
 });
 
 describe('a host that stops inside a method, is replaced, and continues', () => {
   for (const fault of ['pause', 'freeze'] as const) {
-    it(
-      `commits nothing stale, and its own call takes effect once (${fault})`,
+    it(`commits nothing stale, and its own call takes effect once (${fault})`, () =>
       scenario(async world => {
         const { sim } = world;
         const [host, caller] = await world.openFour();
@@ -104,15 +95,13 @@ describe('a host that stops inside a method, is replaced, and continues', () => 
         await sim.sleep(2_000);
         expect(await host.log.words()).to.deep.equal(['first', 'a', 'b', 'own']);
         expect(host.space.hosted()).to.deep.equal([]);
-      }),
-    );
+      }));
   }
 });
 
 describe('changes of the host that cross', () => {
   for (const seed of seedsTo(isLong ? 20 : 1)) {
-    it(
-      `leave one host and lose no call (seed ${seed})`,
+    it(`leave one host and lose no call (seed ${seed})`, () =>
       scenario(
         async world => {
           const { sim } = world;
@@ -141,7 +130,6 @@ describe('changes of the host that cross', () => {
           expect(hosts.map(({ ring }) => ring.id)).to.deep.equal([await hostOf(b)]);
         },
         { seed },
-      ),
-    );
+      ));
   }
 });

@@ -41,8 +41,7 @@ async function sleepAfterCommit(
 }
 
 describe('a caller that sleeps until its row is removed', () => {
-  it(
-    'gets outcome-unknown for a call under way, and the calls behind it do not run',
+  it('gets outcome-unknown for a call under way, and the calls behind it do not run', () =>
     scenario(async world => {
       const tabs = await world.openFour();
       const [host, caller, other] = tabs;
@@ -58,11 +57,9 @@ describe('a caller that sleeps until its row is removed', () => {
       expect(await behind).to.equal('not-run');
       expect(await caller.log.add('d')).to.equal(5);
       expect(await other.log.words()).to.deep.equal(['first', 'a', 'b', 'c', 'd']);
-    }),
-  );
+    }));
 
-  it(
-    'notices nothing if it had no call under way',
+  it('notices nothing if it had no call under way', () =>
     scenario(async world => {
       const tabs = await world.openFour();
       const [, caller, other] = tabs;
@@ -71,13 +68,11 @@ describe('a caller that sleeps until its row is removed', () => {
       await other.log.add('b');
       await other.log.add('c');
       expect(await caller.log.add('d')).to.equal(5);
-    }),
-  );
+    }));
 });
 
 describe('an object that is deleted under a retry', () => {
-  it(
-    'answers a call that has run and refuses one that has not; neither reaches its successor',
+  it('answers a call that has run and refuses one that has not; neither reaches its successor', () =>
     scenario(async world => {
       const [host, caller, late, other] = await world.openFour();
       const ticket = await other.space.ticket(LOG);
@@ -101,6 +96,5 @@ describe('an object that is deleted under a retry', () => {
       expect(await codeOf(caller.space.take(Log, ticket).words())).to.equal('deleted');
       expect(await caller.log.add('by name')).to.equal(2);
       expect(await host.log.words()).to.deep.equal(['reborn', 'by name']);
-    }),
-  );
+    }));
 });

@@ -14,8 +14,7 @@ class MergingLog extends Log {
 }
 
 describe('a network that continues without a majority', () => {
-  it(
-    'only reads its objects, and has the calls of the majority after the merge',
+  it('only reads its objects, and has the calls of the majority after the merge', () =>
     scenario(async world => {
       const { sim } = world;
       const [alone, other] = await world.openFour('member');
@@ -31,13 +30,11 @@ describe('a network that continues without a majority', () => {
       await new Promise(resolve => alone.ring.on('lineagechange', resolve));
       expect(await alone.log.add('merged')).to.equal(3);
       expect(await other.log.words()).to.deep.equal(['first', 'majority', 'merged']);
-    }),
-  );
+    }));
 });
 
 describe('networks that were founded apart', () => {
-  it(
-    'adopt objects of one side, merge those of both, and keep a state that cannot be merged',
+  it('adopt objects of one side, merge those of both, and keep a state that cannot be merged', () =>
     scenario(
       async world => {
         const { sim } = world;
@@ -78,6 +75,5 @@ describe('networks that were founded apart', () => {
         expect(conflictCount).to.equal(1);
       },
       { hasManyFounders: true },
-    ),
-  );
+    ));
 });

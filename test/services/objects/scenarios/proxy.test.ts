@@ -4,8 +4,7 @@ import { LOG, scenario, tabOn } from './world.ts';
 
 /* React's handling of a proxy is tested in views.page.test.ts. */
 describe('a proxy', () => {
-  it(
-    'can be awaited, logged and serialized without a call',
+  it('can be awaited, logged and serialized without a call', () =>
     scenario(async world => {
       const { space, log, runs } = tabOn(await world.join());
       expect(await Promise.resolve(log)).to.equal(log);
@@ -17,6 +16,5 @@ describe('a proxy', () => {
       await world.sim.sleep(1_000);
       expect(runs).to.deep.equal([]);
       expect((await space.inspect(LOG)).exists).to.equal(false);
-    }),
-  );
+    }));
 });

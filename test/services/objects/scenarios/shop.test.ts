@@ -14,8 +14,7 @@ import { scenario } from './world.ts';
  */
 describe('the shop of the demo', () => {
   for (const seed of seedsTo(isLong ? 10 : 1)) {
-    it(
-      `sells through a kill and an upgrade (seed ${seed})`,
+    it(`sells through a kill and an upgrade (seed ${seed})`, () =>
       scenario(
         async world => {
           const { sim } = world;
@@ -53,7 +52,6 @@ describe('the shop of the demo', () => {
           expect(views.map(({ version }) => version)).to.include(2);
         },
         { seed },
-      ),
-    );
+      ));
   }
 });

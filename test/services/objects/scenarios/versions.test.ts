@@ -60,8 +60,7 @@ async function open(world: Scenario, version: Version, options: SpaceOptions = {
 
 describe('tabs of three versions', () => {
   for (const order of seeds(ORDERS)) {
-    it(
-      `serve while a version is open that can run the object, closed in the order ${order.join(', ')}`,
+    it(`serve while a version is open that can run the object, closed in the order ${order.join(', ')}`, () =>
       scenario(async world => {
         const keeper = objects(await world.join(), { classes: [Version1], host: false });
         const ref = refTo(Version1, 'main');
@@ -90,8 +89,7 @@ describe('tabs of three versions', () => {
         await late.get(ref).add();
         const { state } = await late.inspect(ref);
         expect(state).to.deep.equal({ count: count + 1, migrations: [1, 2] });
-      }),
-    );
+      }));
   }
 });
 
@@ -106,8 +104,7 @@ describe('a migration that throws', () => {
     };
   }
 
-  it(
-    'changes nothing, and the old host serves both versions until the migration is repaired',
+  it('changes nothing, and the old host serves both versions until the migration is repaired', () =>
     scenario(async world => {
       const old = objects(await world.join(), { classes: [Version1] });
       const errors: unknown[] = [];
@@ -125,11 +122,9 @@ describe('a migration that throws', () => {
 
       next.register(Version2);
       expect(await next.get(ref).add()).to.deep.equal({ count: 4, version: 2 });
-    }),
-  );
+    }));
 
-  it(
-    'in the host itself leaves the object to a tab of the old version',
+  it('in the host itself leaves the object to a tab of the old version', () =>
     scenario(async world => {
       const old = objects(await world.join(), { classes: [Version1] });
       const host = await open(world, 1, { onError: () => {} });
@@ -138,6 +133,5 @@ describe('a migration that throws', () => {
       host.register(Broken);
       expect(await old.get(ref).add()).to.deep.equal({ count: 2, version: 1 });
       expect(await host.get(ref).add()).to.deep.equal({ count: 3, version: 1 });
-    }),
-  );
+    }));
 });

@@ -71,11 +71,9 @@ export class Scenario extends World {
 export function scenario(
   run: (world: Scenario) => Promise<void>,
   options: Partial<SimulationOptions> = {},
-): () => Promise<void> {
-  return () => {
-    const world = new Scenario({ slotCount: 16, hasCodec: isLong, ...options });
-    return world.sim.drive(() => run(world));
-  };
+): Promise<void> {
+  const world = new Scenario({ slotCount: 16, hasCodec: isLong, ...options });
+  return world.sim.drive(() => run(world));
 }
 
 export function tabOn(ring: Tabring): Tab {
