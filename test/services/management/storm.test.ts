@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { JOIN, until } from '../../../bench/management/framework/tabs.ts';
 import { manage, type Manager, type QueryResult } from '../../../src/services/management/index.ts';
 import { FAULT_KINDS } from '../../../src/simulation/index.ts';
-import { long, seedsTo } from '../../support/scale.ts';
+import { seedsTo } from '../../support/scale.ts';
 import { Storm } from '../../support/storm.ts';
 
 const TAB_COUNT = 5;
@@ -51,7 +51,7 @@ function count(
  * Goal: hosts that overlap never decide twice on the same state, and management recovers by itself. Method: five tabs
  * run a counting loop and a query under all faults; each number must belong to one action.
  */
-long(describe)('management in a storm', () => {
+describe('management in a storm', () => {
   let replacedCount = 0;
   after(() => void expect(replacedCount, 'runs in which the host was replaced').to.be.above(0));
 
@@ -73,6 +73,11 @@ long(describe)('management in a storm', () => {
       await simulation.drive(async () => {
         await storm.addTabs({ count: TAB_COUNT, gapMs: 0 }, load);
         await until(simulation, () => tabs.length === TAB_COUNT && applied.length > 0);
+        // Until the founder has handed its replicas on, no successor finds a majority without it.
+        const cells = () => open().map(({ manager }) => manager.ring.snapshot().replicas);
+        const isSpread = () =>
+          cells().every(one => one.activeCells <= 16 && one.learningCells === 0);
+        await until(simulation, isSpread, CALM_MS);
         storm.startFaults(STORM_MS, FAULT_KINDS);
         // The host is replaced without knowing it, and then wakes up.
         const host = open().find(({ manager }) => manager.isHost)!.manager;

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import type { MemoryVolume } from '../../../../src/services/files/index.ts';
-import { long } from '../../../support/scale.ts';
+import { seedsTo } from '../../../support/scale.ts';
 import { bytesOf, codeOf, isSame, sample, simulateFiles } from '../world.ts';
 import { runOnRing } from './on-ring.ts';
 
 describe('keeping files (simulated)', () => {
-  for (const seed of [1, 2]) {
-    long(it)(`survives a merge and faults, and leaves no garbage (seed ${seed})`, async () => {
+  for (const seed of seedsTo(2)) {
+    it(`survives a merge and faults, and leaves no garbage (seed ${seed})`, async () => {
       const { violations, counts } = await runOnRing(seed);
       expect(violations).to.eql([]);
       expect(counts).to.include.keys('merges', 'droppedApart', 'survivors', 'deleted');
