@@ -22,13 +22,6 @@ export type { JournalEntry, LoopState, LoopStatus } from './loop/status.ts';
 export type * from './built-in/public.ts';
 export { Hotel, type HotelRemedy } from './hotel.ts';
 export { manage } from './manage.ts';
-export type {
-  LoopPolicy,
-  ManageOptions,
-  Manager,
-  Policy,
-  PolicyPatch,
-  QueryOptions,
-} from './manager-types.ts';
+export type * from './manager-types.ts';
 export type { PolicyVersion } from './policy/policy.ts';
 export { managerOf } from './registry.ts';

@@ -9,7 +9,7 @@ import type { JournalEntry, LoopStatus } from './loop/status.ts';
 import type { PolicyOf } from './policy/policy.ts';
 
 /** A change of nested fields: a missing field stays, and null removes one. */
-export type Patch<T> = T extends readonly unknown[]
+type Patch<T> = T extends readonly unknown[]
   ? T
   : T extends object
     ? { readonly [K in keyof T]?: Patch<T[K]> | null | undefined }

@@ -9,19 +9,4 @@ export { refOf, refTo } from './refs.ts';
 export { RingObject, type Activation, type PostOptions } from './ring-object.ts';
 export { objects } from './space.ts';
 export type * from './space-types.ts';
-export type {
-  AnyObject,
-  Attributes,
-  Handle,
-  InTransaction,
-  MethodName,
-  ObjectClass,
-  Placement,
-  Posts,
-  Ref,
-  Remote,
-  Sendable,
-  StateOf,
-  Target,
-  Where,
-} from './types.ts';
+export type * from './types.ts';

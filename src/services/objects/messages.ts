@@ -1,51 +1,59 @@
 import * as v from 'valibot';
 import { countSchema as count } from '../../kit/claims/index.ts';
 import type { ErrorData } from './errors.ts';
-import { birthSchema, SCHEMAS, valueSchema, type Location, type Reply, type Slot } from './rows.ts';
+import { birthSchema, SCHEMAS, valueSchema, type Location, type Reply } from './rows.ts';
 
 /** The name of the handler for requests to hosts. */
 export const HANDLER = 'tabring/objects/1';
 
+const about = { type: v.string(), name: v.string() };
+const shortText = v.pipe(v.string(), v.nonEmpty(), v.maxLength(256));
+
 /** An argument: a value, or the reply of the call at this index of the same batch. */
-export type Argument = Slot & { readonly reply?: number };
+const argument = v.object({ value: v.exactOptional(valueSchema), reply: v.exactOptional(count) });
+export type Argument = v.InferOutput<typeof argument>;
 
-export type BatchCall = {
-  readonly method: string;
-  readonly args: readonly Argument[];
-  readonly id: string | null;
-};
-
-type About = { readonly type: string; readonly name: string };
+const call = v.object({ method: v.string(), args: v.array(argument), id: v.nullable(shortText) });
+export type BatchCall = v.InferOutput<typeof call>;
 
 /** Calls of one session, to be run in order. */
-export type BatchRequest = About & {
-  readonly kind: 'batch';
-  readonly session: string;
-  readonly number: number;
-  readonly birth: string;
+const batch = v.object({
+  ...about,
+  kind: v.literal('batch'),
+  session: shortText,
+  number: count,
+  birth: birthSchema,
   /** A revision that the caller knew before it first sent the batch. */
-  readonly since: number;
-  readonly calls: readonly BatchCall[];
-};
+  since: count,
+  calls: v.pipe(v.array(call), v.nonEmpty(), v.readonly()),
+});
+export type BatchRequest = v.InferOutput<typeof batch>;
 
 /** Runs what is due: the alarm, the lease, the activation, and each sender's posts up to these. */
-export type WakeRequest = About & { readonly kind: 'wake'; readonly upTo: readonly string[] };
+const wake = v.object({
+  ...about,
+  kind: v.literal('wake'),
+  upTo: v.pipe(v.array(shortText), v.maxLength(64), v.readonly()),
+});
+export type WakeRequest = v.InferOutput<typeof wake>;
 
 /** Asks a tab to become the host, if the epoch is still this one. */
-export type ClaimRequest = About & {
-  readonly kind: 'claim';
-  readonly epoch: number;
-  readonly reason: 'create' | 'failover' | 'upgrade' | 'move';
-};
+const claim = v.object({
+  ...about,
+  kind: v.literal('claim'),
+  epoch: count,
+  reason: v.picklist(['create', 'failover', 'upgrade', 'move']),
+});
+export type ClaimRequest = v.InferOutput<typeof claim>;
 
-export type Request =
-  | BatchRequest
-  | WakeRequest
-  | ClaimRequest
-  /** Asks the host to pause briefly, so that another tab's transaction can commit. */
-  | (About & { readonly kind: 'pause' })
-  /** Asks whether the tab still keeps the `due` partition of a type. */
-  | { readonly kind: 'keeper'; readonly type: string };
+/** Asks the host to pause briefly, so that another tab's transaction can commit. */
+const pause = v.object({ ...about, kind: v.literal('pause') });
+
+/** Asks whether the tab still keeps the `due` partition of a type. */
+const keeper = v.object({ kind: v.literal('keeper'), type: v.string() });
+
+export const requestSchema = v.variant('kind', [batch, wake, claim, pause, keeper]);
+export type Request = v.InferOutput<typeof requestSchema>;
 
 /**
  * - `moved`: the host, the birth or the status is not what the caller believed.
@@ -78,36 +86,6 @@ export type Answer = {
   | { readonly kind: 'refused'; readonly reason: Reason; readonly mayHaveRun: boolean }
   | { readonly kind: 'failed'; readonly error: ErrorData; readonly mayHaveRun: boolean }
 );
-
-const about = { type: v.string(), name: v.string() };
-const shortText = v.pipe(v.string(), v.nonEmpty(), v.maxLength(256));
-const argument = v.object({ value: v.exactOptional(valueSchema), reply: v.exactOptional(count) });
-const call = v.object({ method: v.string(), args: v.array(argument), id: v.nullable(shortText) });
-
-export const requestSchema: v.GenericSchema<Request> = v.variant('kind', [
-  v.object({
-    ...about,
-    kind: v.literal('batch'),
-    session: shortText,
-    number: count,
-    birth: birthSchema,
-    since: count,
-    calls: v.pipe(v.array(call), v.nonEmpty()),
-  }),
-  v.object({
-    ...about,
-    kind: v.literal('wake'),
-    upTo: v.pipe(v.array(shortText), v.maxLength(64)),
-  }),
-  v.object({
-    ...about,
-    kind: v.literal('claim'),
-    epoch: count,
-    reason: v.picklist(['create', 'failover', 'upgrade', 'move']),
-  }),
-  v.object({ ...about, kind: v.literal('pause') }),
-  v.object({ kind: v.literal('keeper'), type: v.string() }),
-]);
 
 const located = { location: v.exactOptional(v.nullable(SCHEMAS.location)) };
 const unfinished = { ...located, mayHaveRun: v.boolean() };

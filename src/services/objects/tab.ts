@@ -5,6 +5,7 @@ import type { Classes } from './classes.ts';
 import { hasCode, ObjectsError } from './errors.ts';
 import type { Answer, Request } from './messages.ts';
 import type { Head } from './rows.ts';
+import type { Backlogs } from './store/backlogs.ts';
 import type { Copies } from './store/copies.ts';
 import type { Ref } from './types.ts';
 
@@ -23,11 +24,7 @@ export interface Tab {
     beforeRead(ref: Ref): Promise<void>;
     afterRead(ref: Ref, head: Head | null): void;
   };
-  /** Limits the posts that wait for an object. */
-  readonly backlogs: {
-    /** Counts a post. Rejects with `busy` if too many wait. */
-    admit(target: Ref, bytes: number): Promise<void>;
-  };
+  readonly backlogs: Backlogs;
   /** Sends a request, also to this tab. Never rejects: a failure is an answer. */
   send(peer: PeerId, request: Request, signal: AbortSignal): Promise<Answer>;
   /** Reports a background error. */

@@ -31,7 +31,7 @@ export interface Handle<T = AnyObject> {
 export type Target<T = AnyObject> = Ref<T> | Handle<T>;
 
 /** The members of `RingObject` and its hooks. They cannot be called from outside. */
-export type ReservedName =
+type ReservedName =
   | 'activate'
   | 'alarm'
   | 'alarmMs'

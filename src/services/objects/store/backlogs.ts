@@ -46,6 +46,7 @@ export class Backlogs {
     this.#report = report;
   }
 
+  /** Counts a post. Rejects with `busy` if too many wait. */
   async admit(target: Ref, bytes: number): Promise<void> {
     const [key, nowMs] = [keyOf(target), this.#ring.environment.now()];
     const fresh = { count: 0, bytes: 0, isFull: false, atMs: -Infinity, reading: null };
