@@ -1,5 +1,6 @@
 'use client';
 
+export { useGrants } from './use-grants.ts';
 export { useManager } from './use-manager.ts';
 export { useObject } from './use-object.ts';
 export { useOutbox } from './use-outbox.ts';

@@ -1,5 +1,5 @@
-import { useCallback, useSyncExternalStore } from 'react';
 import type { Member, Presence } from '../services/collections/index.ts';
+import { useSnapshot } from './use-snapshot.ts';
 
 const NOBODY: readonly never[] = [];
 
@@ -10,10 +10,5 @@ const NOBODY: readonly never[] = [];
 export function usePresence<State, Pointer>(
   presence: Presence<State, Pointer> | null,
 ): readonly Member<State, Pointer>[] {
-  const listen = useCallback(
-    (listener: () => void) => presence?.listen(listener) ?? (() => {}),
-    [presence],
-  );
-  const others = (): readonly Member<State, Pointer>[] => presence?.others ?? NOBODY;
-  return useSyncExternalStore(listen, others, () => NOBODY);
+  return useSnapshot(presence, ({ others }) => others, NOBODY);
 }

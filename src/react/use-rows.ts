@@ -1,4 +1,4 @@
-import { useCallback, useState, useSyncExternalStore } from 'react';
+import { useState } from 'react';
 import {
   RowsSource,
   type Collection,
@@ -6,6 +6,7 @@ import {
   type Query,
   type RowsState,
 } from '../services/collections/index.ts';
+import { useSnapshot } from './use-snapshot.ts';
 
 /**
  * The first rows of a query; renders again when they change. The query may be created on each render. Pass null
@@ -25,12 +26,7 @@ export function useRows<Row>(
     source = query && new RowsSource(query, size, known);
     setKnown(source);
   }
-  const listen = useCallback(
-    (listener: () => void) => source?.listen(listener) ?? (() => {}),
-    [source],
-  );
-  const state = (): RowsState<Row> => source?.state ?? RowsSource.LOADING;
-  return useSyncExternalStore(listen, state, state);
+  return useSnapshot(source, ({ state }) => state, RowsSource.LOADING);
 }
 
 /** The result of `useRow`. */

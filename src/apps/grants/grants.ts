@@ -1,10 +1,12 @@
-import type { StoreCallOptions } from '../../services/collections/index.ts';
+import { type Closing, Resource } from '../../kit/closing.ts';
+import { withTimeout, type WaitOptions } from '../../kit/waiting.ts';
+import type { BackgroundOptions, StoreCallOptions } from '../../services/collections/index.ts';
 import { base64url } from 'jose';
 import * as v from 'valibot';
 import type { Challenge, FileId, SharingOptions } from '../../services/files/index.ts';
 import type { Tabring } from '../../index.ts';
-import { Directory, toGrant } from './directory.ts';
-import { GrantError } from './errors.ts';
+import { GrantStore, toGrant } from './grant-store.ts';
+import { checks, GrantError } from './errors.ts';
 import { storedKeys } from './keys.ts';
 import {
   Action,
@@ -15,7 +17,7 @@ import {
   faultOf,
   Hash,
   ownerOf,
-  Resource,
+  Resource as ResourceName,
   type Denial,
   type Grant,
 } from './rules.ts';
@@ -34,7 +36,7 @@ const ISSUE_FAULTS: Readonly<Record<Denial, string>> = {
 };
 
 /** Options of `openGrants`. */
-export interface GrantsOptions {
+export interface GrantsOptions extends BackgroundOptions, WaitOptions {
   /** An Ed25519 key pair. By default all tabs of a browser share one for the network, in IndexedDB. */
   readonly keys?: CryptoKeyPair;
 }
@@ -60,31 +62,35 @@ export type Decision =
   | { readonly status: 'unknown'; readonly cause: unknown };
 
 /** Opens the grants of a ring with this browser's key. */
-export async function openGrants(ring: Tabring, { keys }: GrantsOptions = {}): Promise<Grants> {
-  if (typeof ring?.transaction !== 'function') {
-    throw new GrantError('invalid-argument', 'the first argument of openGrants must be a ring');
-  }
-  const pair = keys ?? (await ring.environment.external(storedKeys(ring.storagePrefix)));
-  if (pair.privateKey?.algorithm?.name !== 'Ed25519' || !pair.publicKey) {
-    throw new GrantError('invalid-argument', 'keys must be an Ed25519 CryptoKeyPair');
-  }
-  return new Grants(ring, await ring.environment.external(Tokens.create(ring.network, pair)));
+export async function openGrants(ring: Tabring, options: GrantsOptions = {}): Promise<Grants> {
+  const { environment } = checks.ring(ring);
+  const { keys, onError } = checks.wait(options);
+  checks.optional('function', { onError });
+  return withTimeout(environment, options, GrantError, async () => {
+    const pair = keys ?? (await environment.external(storedKeys(ring)));
+    if (pair.privateKey?.algorithm?.name !== 'Ed25519' || !pair.publicKey) {
+      throw checks.refusal('keys', 'an Ed25519 CryptoKeyPair', keys);
+    }
+    return new Grants(ring, await environment.external(Tokens.create(ring.network, pair)), options);
+  });
 }
 
 /** Issues, revokes and checks signed permissions. Created by `openGrants`. */
-export class Grants {
+export class Grants extends Resource {
   /** The hash of the own public key. Others issue grants to it, and own resources start with it. */
   readonly key: string;
   readonly #ring: Tabring;
   readonly #tokens: Tokens;
-  readonly #directory: Directory;
+  readonly #store: GrantStore;
+  #isClosed = false;
 
   /** Use `openGrants`. */
-  constructor(ring: Tabring, tokens: Tokens) {
+  constructor(ring: Tabring, tokens: Tokens, options: BackgroundOptions = {}) {
+    super();
     this.key = tokens.key;
     this.#ring = ring;
     this.#tokens = tokens;
-    this.#directory = new Directory(ring, tokens);
+    this.#store = new GrantStore(ring, tokens, options);
   }
 
   /** Signs and stores a grant. Rejects with `not-allowed` if `check` would not accept it. */
@@ -100,20 +106,20 @@ export class Grants {
     if (decision.status === 'denied') {
       throw new GrantError('not-allowed', ISSUE_FAULTS[decision.reason]);
     }
-    await this.#directory.add(grant, token, options);
+    await this.#open().add(grant, token, options);
     return grant;
   }
 
   /** Revokes a grant, and so all that were delegated from it. Any issuer of its chain may do this. */
   async revoke(grant: Grant | string, options: StoreCallOptions = {}): Promise<void> {
     const id = idOf('grant', grant);
-    const stored = await this.#directory.get(id, options);
+    const stored = await this.#open().get(id, options);
     if (!stored) throw new GrantError('not-found', `no grant has the id ${id}`);
-    const chain = await this.#directory.chainOf(stored, options);
+    const chain = await this.#open().chainOf(stored, options);
     if (!chain.some(({ issuer }) => issuer === this.key)) {
       throw new GrantError('not-allowed', "only an issuer in a grant's chain may revoke it");
     }
-    await this.#directory.revoke(stored, options);
+    await this.#open().revoke(stored, options);
   }
 
   /** Decides whether a key may do this action. It sees every revocation that completed before the call. */
@@ -125,10 +131,11 @@ export class Grants {
   ): Promise<Decision> {
     checkArgument('key', Hash, key);
     checkArgument('action', Action, action);
-    checkArgument('resource', Resource, resource);
-    if (key === ownerOf(resource)) return { status: 'allowed', chain: [] };
+    checkArgument('resource', ResourceName, resource);
     try {
-      const listed = await this.#directory.listFor(key, options);
+      const store = this.#open();
+      if (key === ownerOf(resource)) return { status: 'allowed', chain: [] };
+      const listed = await store.listFor(key, options);
       let reason: Denial = listed.includes(null) ? 'forged' : 'no-grant';
       // The grant that expires last is judged last, and so gives the reason.
       const grants = listed.filter(grant => grant !== null).sort((a, b) => a.expires - b.expires);
@@ -146,13 +153,14 @@ export class Grants {
   /** The grants to a key that are valid now; by default those to the own key. */
   async list(key: string = this.key, options: StoreCallOptions = {}): Promise<Grant[]> {
     checkArgument('key', Hash, key);
-    const grants = (await this.#directory.listFor(key, options)).filter(grant => grant !== null);
+    const grants = (await this.#open().listFor(key, options)).filter(grant => grant !== null);
     const decisions = await Promise.all(grants.map(grant => this.#judge(grant, options)));
     return grants.filter((_, i) => decisions[i]?.status === 'allowed');
   }
 
   /** Signs a challenge, to show its `holder` that this tab has the key. */
   async prove({ id, reader, holder, nonce }: Challenge): Promise<string> {
+    this.#open();
     if (reader !== this.#ring.id) {
       throw new GrantError('invalid-argument', "the challenge's reader must be this tab's peer id");
     }
@@ -162,6 +170,7 @@ export class Grants {
 
   /** Returns the key that signed exactly this challenge, or null. */
   async identify(challenge: Challenge, proof: string | null): Promise<string | null> {
+    this.#open();
     const schema = v.object({
       id: v.literal(challenge.id),
       reader: v.literal(challenge.reader),
@@ -179,10 +188,7 @@ export class Grants {
   guard(
     resourceOf: (id: FileId) => string | null | Promise<string | null>,
   ): Required<Pick<SharingOptions, 'authorize' | 'prove'>> {
-    if (typeof resourceOf !== 'function') {
-      const text = `resourceOf must be a function, got ${typeof resourceOf}`;
-      throw new GrantError('invalid-argument', text);
-    }
+    checks.type('resourceOf', resourceOf, 'function');
     return {
       prove: challenge => this.prove(challenge),
       authorize: async request => {
@@ -195,23 +201,29 @@ export class Grants {
   }
 
   /** Deletes the grants that expired more than a day ago, and returns their number. */
-  prune(options: StoreCallOptions = {}): Promise<number> {
-    return this.#directory.prune(this.#ring.environment.wallMs() - EXPIRED_KEPT_MS, options);
+  async prune(options: StoreCallOptions = {}): Promise<number> {
+    return this.#open().prune(this.#ring.environment.wallMs() - EXPIRED_KEPT_MS, options);
   }
 
-  /** Stops the background work of the collection of grants. */
-  close(): void {
-    this.#directory.close();
+  /** Stops background work. Later calls reject with `closed`, and `check` answers `unknown`. */
+  close(): Closing {
+    this.#isClosed = true;
+    return this.#store.close();
+  }
+
+  #open(): GrantStore {
+    if (this.#isClosed) throw new GrantError('closed', 'the grants are closed');
+    return this.#store;
   }
 
   async #judge(
     grant: Grant,
     options: StoreCallOptions,
   ): Promise<Exclude<Decision, { status: 'unknown' }>> {
-    const chain = await this.#directory.chainOf(grant, options);
+    const chain = await this.#open().chainOf(grant, options);
     const fault = faultOf(chain, this.#ring.environment.wallMs());
     if (fault) return { status: 'denied', reason: fault };
-    const isRevoked = await this.#directory.hasRevoked(chain, options);
+    const isRevoked = await this.#open().hasRevoked(chain, options);
     return isRevoked ? { status: 'denied', reason: 'revoked' } : { status: 'allowed', chain };
   }
 }
@@ -225,7 +237,7 @@ function idOf(name: string, grant: Grant | string): string {
 function claimsOf(terms: GrantTerms, nowMs: number): Parameters<typeof toGrant>[2] {
   checkArgument('to', Hash, terms?.to);
   const { to, resource, actions, expires, parent } = terms;
-  checkArgument('resource', Resource, resource);
+  checkArgument('resource', ResourceName, resource);
   checkArgument('actions', Actions, actions);
   const expiresMs = expires instanceof Date ? expires.getTime() : expires;
   if (!Number.isFinite(expiresMs) || expiresMs <= nowMs) {

@@ -1,4 +1,6 @@
 import { openDB } from 'idb';
+import type { Tabring } from '../../index.ts';
+import { simulatedStorage } from '../../kit/simulated-storage.ts';
 import { GrantError } from './errors.ts';
 
 const [STORE, KEY] = ['keys', 'own'];
@@ -13,11 +15,12 @@ export async function generateKeys(): Promise<CryptoKeyPair> {
   }
 }
 
-/** This browser's key pair for a network, stored by the first call. Without a storage prefix nothing is stored. */
-export async function storedKeys(storagePrefix: string | null): Promise<CryptoKeyPair> {
+/** This browser's key pair for a network, stored by the first call. A ring without a disk stores nothing. */
+export async function storedKeys(ring: Tabring): Promise<CryptoKeyPair> {
+  const { storagePrefix } = ring;
   // A transaction of IndexedDB cannot wait for WebCrypto, so the candidate is generated first.
   const candidate = await generateKeys();
-  if (storagePrefix === null) return candidate;
+  if (storagePrefix === null) return simulatedStorage(ring, 'grants', () => candidate) ?? candidate;
   const database = await openDB(`${storagePrefix}grants`, 1, {
     upgrade: created => void created.createObjectStore(STORE),
   });

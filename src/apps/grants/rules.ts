@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { GrantError } from './errors.ts';
+import { checks } from './errors.ts';
 
 /** The longest chain of grants, from the owner's to the last. */
 export const DEPTH_MAX = 8;
@@ -87,6 +87,5 @@ const EXPECTED = new Map<unknown, string>([
 
 export function checkArgument(name: string, schema: v.GenericSchema, value: unknown): void {
   if (v.safeParse(schema, value).success) return;
-  const given = typeof value === 'string' ? JSON.stringify(value.slice(0, 100)) : typeof value;
-  throw new GrantError('invalid-argument', `${name} must be ${EXPECTED.get(schema)}, got ${given}`);
+  throw checks.refusal(name, EXPECTED.get(schema) ?? 'valid', value);
 }

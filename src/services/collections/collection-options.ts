@@ -1,4 +1,7 @@
-import { CollectionError, invalid, kindOf } from './errors.ts';
+import { isRecord } from '../../kit/checks.ts';
+import type { WaitOptions } from '../../kit/waiting.ts';
+import type { BackgroundOptions } from './environment.ts';
+import { checks, invalid } from './errors.ts';
 import type { Folded } from './indexes/folded.ts';
 import type { IndexDeclaration } from './layout.ts';
 import type { ValueRange } from './queries/query-plan.ts';
@@ -9,7 +12,7 @@ type FieldOf<Row> = keyof Row & string;
 export type IndexField<Row> = FieldOf<Row> | Folded<FieldOf<Row>>;
 
 /** Options of `collection`. */
-export interface CollectionOptions<Schema extends StandardSchema> {
+export interface CollectionOptions<Schema extends StandardSchema> extends BackgroundOptions {
   /** Validates each row before it is stored. Any Standard Schema validator works. */
   readonly row: Schema;
   /** The primary key field, whose values are strings or numbers. Default `id`. */
@@ -46,7 +49,7 @@ export interface CollectionOptions<Schema extends StandardSchema> {
 }
 
 /** `CollectionOptions` without the types of the fields. */
-export interface UntypedOptions extends Versioning {
+export interface UntypedOptions extends Versioning, BackgroundOptions {
   readonly row: StandardSchema;
   readonly key?: string;
   readonly indexes?: Readonly<Record<string, readonly string[]>>;
@@ -70,18 +73,16 @@ export interface WhereOptions {
 }
 
 /** Options of `Collection.search`. */
-export interface SearchOptions {
+export interface SearchOptions extends WaitOptions {
   /** The maximum number of hits. Default 20. */
   readonly limit?: number;
   /** How long to wait for the local copy to be complete, in ms. Default 5,000. */
   readonly waitMs?: number;
-  /** Cancels the search. */
-  readonly signal?: AbortSignal;
 }
 
 /** Options of `Collection.observeSearch`. */
 export interface ObserveSearchOptions extends Pick<SearchOptions, 'limit'> {
-  /** Called when a search fails. The search is retried unless the error is permanent. Default `reportError`. */
+  /** Called when a search fails. The search is retried unless the error is permanent. Default: the collection's. */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -95,27 +96,20 @@ export interface SearchResult<Row> {
 
 /** Throws `invalid-argument` for options of the wrong type. The validator and the indexes are checked where they are read. */
 export function checkOptions(options: UntypedOptions): void {
-  if (typeof options !== 'object' || options === null) {
-    throw invalid(`options must be an object such as { row: validator }, got ${kindOf(options)}`);
-  }
-  const { search = [], onConflict, offline = false } = options;
-  if (!Array.isArray(search)) {
-    throw invalid(`search must be an array of fields such as ['title'], got ${kindOf(search)}`);
-  }
-  if (onConflict !== undefined && typeof onConflict !== 'function') {
-    throw invalid(`onConflict must be a function, got ${kindOf(onConflict)}`);
-  }
-  if (typeof offline !== 'boolean') {
-    throw invalid(`offline must be a boolean, got ${kindOf(offline)}`);
-  }
+  if (!isRecord(options))
+    throw checks.refusal('options', 'an object such as { row: validator }', options);
+  const { search = [], onConflict, offline } = options as UntypedOptions;
+  if (!Array.isArray(search))
+    throw checks.refusal('search', "an array of fields such as ['title']", search);
+  checks.optional('function', { onConflict });
+  checks.optional('boolean', { offline });
 }
 
 export function declarations(indexes: unknown, isUnique: boolean): IndexDeclaration[] {
   if (indexes === undefined) return [];
-  if (typeof indexes !== 'object' || indexes === null || Array.isArray(indexes)) {
-    throw invalid(
-      `${isUnique ? 'unique' : 'indexes'} must be an object such as { agenda: ['owner', 'due'] }, got ${kindOf(indexes)}`,
-    );
+  if (!isRecord(indexes)) {
+    const expected = "an object such as { agenda: ['owner', 'due'] }";
+    throw checks.refusal(isUnique ? 'unique' : 'indexes', expected, indexes);
   }
   return Object.entries(indexes).map(([name, fields]: [string, unknown]) => {
     const isList = Array.isArray(fields) && fields.length > 0;
@@ -124,10 +118,7 @@ export function declarations(indexes: unknown, isUnique: boolean): IndexDeclarat
       !fields.every(field => typeof field === 'string') ||
       new Set(fields).size < fields.length
     ) {
-      throw new CollectionError(
-        'invalid-argument',
-        `the index ${name} must be a non-empty array of distinct field names`,
-      );
+      throw invalid(`the index ${name} must be a non-empty array of distinct field names`);
     }
     return { fields, isUnique };
   });

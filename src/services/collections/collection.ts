@@ -1,3 +1,6 @@
+import { closing, type Closing, Resource } from '../../kit/closing.ts';
+import { guarded } from '../../kit/listeners.ts';
+import { onAbort, type WaitOptions } from '../../kit/waiting.ts';
 import {
   checkOptions,
   declarations,
@@ -10,8 +13,8 @@ import {
   type UntypedOptions,
   type WhereOptions,
 } from './collection-options.ts';
-import { sleep } from './environment.ts';
-import { CollectionError, invalid, kindOf } from './errors.ts';
+import { environmentOf } from './environment.ts';
+import { checks, CollectionError, invalid } from './errors.ts';
 import { contexts } from './import-export/contexts.ts';
 import { rowKey, type RowId, type StoredRow } from './indexes/index-entry.ts';
 import { IndexUpkeep } from './indexes/index-upkeep.ts';
@@ -47,12 +50,15 @@ import { KEY_END, KEY_START } from './runs/sort-key.ts';
 import type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
 import {
   callOptions,
+  checkStore,
+  leftSignal,
+  untilLeft,
   type PartitionStore,
   type StoreCallOptions,
   type StoreTransaction,
 } from './store.ts';
 import { TakeOver, type OnRowConflict } from './schema/take-over.ts';
-import { unlessAborted, within } from './within.ts';
+import { inTime, limited, unlessAborted, within } from './waiting.ts';
 import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
 
 const HITS_MAX = 20;
@@ -70,7 +76,7 @@ export function collection<Schema extends StandardSchema>(
 }
 
 /** A set of rows with indexes, which every tab of the ring can read and write. Created by `collection`. */
-export class Collection<Row, Input = Row> {
+export class Collection<Row, Input = Row> extends Resource {
   /** The name that was passed to `collection`. */
   readonly name: string;
   /** The validator of its rows. */
@@ -90,24 +96,23 @@ export class Collection<Row, Input = Row> {
   readonly #conflicts: RowConflicts;
   readonly #barrier: MergeBarrier;
   readonly #reunion: Reunion;
-  /** Stops observing the stored schema. */
-  #unfollow: (() => void) | undefined;
+  /** Stop observing the stored schema and the ring's end. Empty while the collection holds nothing. */
+  #stops: (() => void)[] = [];
   #copy: LocalCopy | undefined;
   #searching: Promise<SearchIndex> | undefined;
   #opening: Promise<void> | undefined;
   #hasWarned = false;
 
   constructor(ring: PartitionStore, name: string, options: UntypedOptions) {
-    if (typeof ring?.partition !== 'function' || typeof ring.transaction !== 'function') {
-      throw invalid(`the first argument of collection must be a ring, got ${kindOf(ring)}`);
-    }
+    super();
+    checkStore(ring);
     checkOptions(options);
     const { row, key = 'id', indexes, unique, search = [], onConflict } = options;
     this.name = name;
     this.row = row;
     this.key = key;
     this.#searchFields = search;
-    this.#layout = new Layout(ring, name);
+    this.#layout = new Layout(ring, name, options);
     this.#indexes = [...declarations(unique, true), ...declarations(indexes, false)];
     this.#context = {
       name,
@@ -206,11 +211,10 @@ export class Collection<Row, Input = Row> {
    */
   async dropIndex(
     fields: readonly IndexField<Row>[] | readonly string[],
-    { unique = false }: { readonly unique?: boolean } = {},
+    { unique = false, ...options }: WaitOptions & { readonly unique?: boolean } = {},
   ): Promise<boolean> {
     const [index] = declarations({ 'to drop': fields }, unique) as [IndexDeclaration];
-    await this.#open({});
-    return this.#upkeep.drop(index);
+    return this.#maintain(options, () => this.#upkeep.drop(index));
   }
 
   /** Returns the row operations for a transaction: `ring.transaction(tx => tasks.in(tx).insert(row))`. */
@@ -245,11 +249,12 @@ export class Collection<Row, Input = Row> {
    * Takes over the rows of merged networks, builds the declared indexes and upgrades old rows, and resolves when that is
    * done. Rejects with `duplicate` if existing rows violate a new unique index.
    */
-  async ready(): Promise<void> {
-    await this.#open({});
-    this.#barrier.suspect();
-    await this.#barrier.finish();
-    await this.#upkeep.ready();
+  ready(options: WaitOptions = {}): Promise<void> {
+    return this.#maintain(options, async () => {
+      this.#barrier.suspect();
+      await this.#barrier.finish();
+      await this.#upkeep.ready();
+    });
   }
 
   /** Lists the rows that have lost a unique value in a merge of two networks, and are not resolved yet. Unordered. */
@@ -269,12 +274,8 @@ export class Collection<Row, Input = Row> {
    * unsubscribe function.
    */
   on(type: 'conflict', listener: (conflict: RowConflict<Row>) => void): () => void {
-    if (type !== 'conflict') {
-      throw invalid(`the event type must be 'conflict', got ${JSON.stringify(type)}`);
-    }
-    if (typeof listener !== 'function') {
-      throw invalid(`listener must be a function, got ${kindOf(listener)}`);
-    }
+    if (type !== 'conflict') throw checks.refusal('the event type', "'conflict'", type);
+    checks.type('listener', listener, 'function');
     return this.#conflicts.listen(conflict => listener(conflict as RowConflict<Row>));
   }
 
@@ -282,10 +283,11 @@ export class Collection<Row, Input = Row> {
    * Rebuilds all indexes from the rows. Rows reappear gradually while it runs, and writes wait for it. It is not
    * needed after networks merge: indexes are then repaired automatically.
    */
-  async rebuild(): Promise<void> {
-    await this.#open({});
-    await this.#layout.beginAnew();
-    await this.#takeOver.runAll();
+  rebuild(options: WaitOptions = {}): Promise<void> {
+    return this.#maintain(options, async () => {
+      await this.#layout.beginAnew();
+      await this.#takeOver.runAll();
+    });
   }
 
   /**
@@ -293,57 +295,46 @@ export class Collection<Row, Input = Row> {
    * mistyped. It searches a local copy of the collection, which the first call loads.
    */
   async search(text: string, options: SearchOptions = {}): Promise<SearchResult<Row>> {
-    const { limit = HITS_MAX, waitMs = SEARCH_WAIT_MS, signal } = options;
-    if (typeof text !== 'string') {
-      throw invalid(`the search text must be a string, got ${kindOf(text)}`);
-    }
+    const { limit = HITS_MAX, waitMs = SEARCH_WAIT_MS } = options;
+    checks.type('the search text', text, 'string');
     if (this.#searchFields.length === 0) {
       throw invalid(
         `${this.name} has no searchable fields: add an option such as search: ['title']`,
       );
     }
-    const copy = this.#offline ? await this.#offline.use(rows => rows.copy) : this.#openCopy();
-    this.#searching ??= this.#layout.environment
-      .external(loadSearch(copy, this.#searchFields))
-      .catch((error: unknown) => {
-        this.#searching = undefined; // The next search tries again.
-        throw error;
-      });
-    const [index] = await Promise.all([
-      this.#searching,
-      within(this.#layout.environment, copy.refresh(), waitMs, signal),
-    ]);
-    const hits = index.search(text).slice(0, limit);
-    return {
-      hits: hits.map(({ key, score }) => ({ row: copy.get(key) as Row, score })),
-      isComplete: copy.isComplete,
-    };
+    return limited(this.#layout.store, options, async signal => {
+      const copy = this.#offline ? await this.#offline.use(rows => rows.copy) : this.#openCopy();
+      const [index] = await Promise.all([
+        this.#indexOf(copy),
+        within(this.#layout.environment, copy.refresh(), waitMs, signal),
+      ]);
+      const hits = index.search(text).slice(0, limit);
+      return {
+        hits: hits.map(({ key, score }) => ({ row: copy.get(key) as Row, score })),
+        isComplete: copy.isComplete,
+      };
+    });
   }
 
   /** Calls back with the result of `search`, and again when it changes. Returns an unsubscribe function. */
   observeSearch(
     text: string,
     observer: (result: SearchResult<Row>) => void,
-    {
-      onError = error => this.#layout.environment.reportError(error),
-      ...options
-    }: ObserveSearchOptions = {},
+    { onError, ...options }: ObserveSearchOptions = {},
   ): () => void {
-    if (typeof observer !== 'function') {
-      throw invalid(`observer must be a function, got ${kindOf(observer)}`);
-    }
-    const search = new LiveSearch<SearchResult<Row>>({
+    const { environment, store } = this.#layout;
+    const reporter = onError ? environmentOf(store, { onError }) : environment;
+    const search = new LiveSearch<SearchResult<Row>>(environment, {
       search: () => this.search(text, options),
-      tell: observer,
-      sleep: delayMs => sleep(this.#layout.environment, delayMs),
-      onError,
+      tell: guarded(reporter, checks.type('observer', observer, 'function')),
+      onError: error => reporter.reportError(error),
     });
     this.#searches.add(search);
     void search.refresh();
-    return () => {
+    return untilLeft(store, () => {
       this.#searches.delete(search);
       search.stop();
-    };
+    });
   }
 
   /**
@@ -361,15 +352,18 @@ export class Collection<Row, Input = Row> {
   }
 
   /**
-   * Releases the local copy and stops background work. Calls that are reading the copy reject with `aborted`. The next
-   * `search`, `localRows` or `sql` loads it again; until then `observeSearch` does not call back.
+   * Releases the local copy and stops background work. Calls that are reading the copy reject with `aborted`. A later
+   * call opens the collection again; until one loads the copy, `observeSearch` does not call back.
    */
-  close(): void {
+  close(): Closing {
+    this.#release();
+    return closing(this.#layout.environment, this.#offline?.close());
+  }
+
+  #release(): void {
     this.#reunion.stop();
-    this.#unfollow?.();
-    this.#unfollow = undefined;
+    for (const stop of this.#stops.splice(0)) stop();
     this.#opening = undefined;
-    this.#offline?.close();
     this.#copy?.stop();
     this.#copy = undefined;
     this.#searching = undefined;
@@ -378,6 +372,27 @@ export class Collection<Row, Input = Row> {
   #openCopy(): LocalCopy {
     this.#copy ??= new LocalCopy(this.#context, () => this.#refreshSearches());
     return this.#copy;
+  }
+
+  /** Loads MiniSearch with the first search. */
+  #indexOf(copy: RowCopy): Promise<SearchIndex> {
+    this.#searching ??= this.#layout.environment.external(import('./search/search-index.ts')).then(
+      ({ SearchIndex }) => {
+        const index = new SearchIndex(this.#searchFields);
+        copy.listen(changes => index.apply(changes));
+        return index;
+      },
+      (error: unknown) => {
+        this.#searching = undefined; // The next search tries again.
+        throw error;
+      },
+    );
+    return this.#searching;
+  }
+
+  /** Runs work of many steps, which continues if the caller gives up. */
+  #maintain<T>(options: WaitOptions, work: () => Promise<T>): Promise<T> {
+    return limited(this.#layout.store, options, signal => this.#open({ signal }).then(work));
   }
 
   #refreshSearches(): void {
@@ -450,12 +465,12 @@ export class Collection<Row, Input = Row> {
   }
 
   /** Many calls share this, so none of them ends it early; they only stop waiting. */
-  async #open({ signal }: StoreCallOptions): Promise<void> {
+  async #open(options: StoreCallOptions): Promise<void> {
     this.#opening ??= this.#declare().catch((error: unknown) => {
       this.#opening = undefined; // The next call tries again.
       throw error;
     });
-    await unlessAborted(this.#opening, signal);
+    await inTime(this.#layout.environment, this.#opening, options);
   }
 
   async #openMerged(options: StoreCallOptions): Promise<void> {
@@ -464,10 +479,13 @@ export class Collection<Row, Input = Row> {
   }
 
   async #declare(): Promise<void> {
-    this.#unfollow ??= this.#follow();
+    const left = leftSignal(this.#layout.store);
+    if (this.#stops.length === 0 && !left?.aborted) {
+      this.#stops = [this.#follow(), onAbort(left, () => this.#release())];
+    }
     // If the ring was away while indexes were built, the next call goes on with them.
     await this.#upkeep.open(() => (this.#opening = undefined));
-    this.#reunion.start();
+    if (this.#stops.length > 0) this.#reunion.start(); // Unless it was closed meanwhile.
   }
 
   /** Another network may have become part of this one, or this one of another, with a schema of its own. */
@@ -480,12 +498,4 @@ export class Collection<Row, Input = Row> {
       this.#refreshSearches();
     });
   }
-}
-
-/** Loads MiniSearch with the first search. */
-async function loadSearch(copy: RowCopy, fields: readonly string[]): Promise<SearchIndex> {
-  const { SearchIndex } = await import('./search/search-index.ts');
-  const index = new SearchIndex(fields);
-  copy.listen(changes => index.apply(changes));
-  return index;
 }

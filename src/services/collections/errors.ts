@@ -1,13 +1,17 @@
+import { Checks } from '../../kit/checks.ts';
+import { codeOf, CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of a `CollectionError`. Calls of a collection can also reject with a `TabringError`.
- * - `aborted`: the caller's `AbortSignal` fired, or the collection was closed while its local copy was read.
+ * - `aborted`: the caller's `AbortSignal` fired, the collection was closed while its local copy was read, or a
+ *   `Presence` is closed.
  * - `invalid-argument`: an option, a condition or a key is not valid.
  * - `invalid-row`: the validator rejected the row, or a field cannot be indexed.
  * - `duplicate`: another row has the same key, or the same value in a unique index.
  * - `not-found`: the row to update does not exist.
  * - `changed`: undo or redo would overwrite a later change.
  * - `outdated`: the row was stored with a higher `version`, and this page cannot make the change.
- * - `timeout`: a write waited for this tab's earlier writes until its `timeoutMs` expired.
+ * - `timeout`: the call's `timeoutMs` expired while it waited for other work of this tab, such as earlier writes.
  * - `no-index`: no index serves the query. The message names the index to declare.
  * - `index-building`: the index that the query needs is not complete yet.
  * - `incomplete`: the local copy was not complete in time.
@@ -38,18 +42,15 @@ interface Details {
 }
 
 /** The error class of collections. Branch on `code`; `message` is for people and may change. */
-export class CollectionError extends Error {
-  /** The kind of error. */
-  readonly code: CollectionErrorCode;
+export class CollectionError extends CodedError<CollectionErrorCode> {
   /** For `syntax`: the offset in the query text, from 0. Otherwise null. */
   readonly position: number | null;
   /** For errors in an imported file: the line number, from 1. Otherwise null. */
   readonly line: number | null;
 
   constructor(code: CollectionErrorCode, message: string, details: Details = {}) {
-    super(message, 'cause' in details ? { cause: details.cause } : {});
+    super(code, message, details);
     this.name = 'CollectionError';
-    this.code = code;
     this.position = details.position ?? null;
     this.line = details.line ?? null;
   }
@@ -60,20 +61,13 @@ export function invalid(message: string): CollectionError {
   return new CollectionError('invalid-argument', message);
 }
 
-/** The type of a wrong argument, for messages. */
-export function kindOf(value: unknown): string {
-  if (value === null) return 'null';
-  return Array.isArray(value) ? 'array' : typeof value;
+export function aborted(cause: unknown): CollectionError {
+  return new CollectionError('aborted', 'the call was aborted', { cause });
 }
 
-const BUSY_CODES = new Set<unknown>(['conflict', 'timeout', 'no-majority', 'outcome-unknown']);
-
-/** The code of a `TabringError` or `CollectionError`; undefined for errors without a code. */
-export function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
+/** Whether the error is a bug or a bad argument, and no condition of the ring. */
+export function isMistake(error: unknown): boolean {
+  return codeOf(error) === undefined || codeOf(error) === 'invalid-argument';
 }
 
-/** Whether the error is transient, so that the same call may succeed later. */
-export function isBusy(error: unknown): boolean {
-  return BUSY_CODES.has(codeOf(error));
-}
+export const checks: Checks = /* @__PURE__ */ new Checks(CollectionError);

@@ -7,6 +7,7 @@ export type {
   SearchResult,
   WhereOptions,
 } from './collection-options.ts';
+export type { BackgroundOptions } from './environment.ts';
 export { CollectionError, type CollectionErrorCode } from './errors.ts';
 export type { Folded } from './indexes/folded.ts';
 export { keepIdentity } from './queries/keep-identity.ts';

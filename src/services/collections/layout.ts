@@ -1,12 +1,12 @@
 import type { Environment, Value } from '../../index.ts';
-import { environmentOf, randomHex } from './environment.ts';
+import { randomHex, utf8Length } from '../../kit/bytes.ts';
+import { environmentOf, type BackgroundOptions } from './environment.ts';
 import { invalid } from './errors.ts';
 import { isFolded } from './indexes/folded.ts';
 import type { StoredRow } from './values/stored-row.ts';
 import { isSameValue } from './values/same-value.ts';
 import { decodeKey } from './runs/sort-key.ts';
 import { SortedMap, WHOLE } from './runs/sorted-map.ts';
-import { utf8Length } from './values/value-size.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
 
 /** An index as all tabs know it, whether their code declares it or not: so each can write to it. */
@@ -76,7 +76,7 @@ export class Layout {
   readonly #maps = new Map<string, SortedMap>();
   #known: SchemaRecord | undefined;
 
-  constructor(store: PartitionStore, name: string) {
+  constructor(store: PartitionStore, name: string, options?: BackgroundOptions) {
     if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
       throw invalid('the name of a collection must be a non-empty, well-formed string');
     }
@@ -86,7 +86,7 @@ export class Layout {
       );
     }
     this.store = store;
-    this.environment = environmentOf(store);
+    this.environment = environmentOf(store, options);
     this.name = `collection/${name}`;
   }
 

@@ -1,4 +1,7 @@
-import type { Environment, Lineage, Priority, Value } from '../../index.ts';
+import type { Environment, Lineage, Priority, Tabring, Value } from '../../index.ts';
+import { leaveSignal } from '../../kit/closing.ts';
+import { onAbort } from '../../kit/waiting.ts';
+import { checks } from './errors.ts';
 
 /*
  * What collections need of a ring. A `Tabring` has it; so does any store with ordered partitions and
@@ -83,6 +86,54 @@ export interface PartitionStore {
     work: (transaction: StoreTransaction) => Promise<T>,
     options?: StoreCallOptions,
   ): Promise<T>;
+}
+
+/** Checks the first argument of a function that opens something on a ring. */
+export function checkStore(store: PartitionStore): PartitionStore {
+  if (typeof store?.partition === 'function' && typeof store.transaction === 'function')
+    return store;
+  throw checks.refusal('the first argument', 'a ring', store);
+}
+
+export function isRing(store: PartitionStore): store is Tabring {
+  return 'status' in store && 'on' in store;
+}
+
+/** Fires when the ring is left, with the error `left`. Undefined for a store that is no ring. */
+export function leftSignal(store: PartitionStore): AbortSignal | undefined {
+  return isRing(store) ? leaveSignal(store) : undefined;
+}
+
+/** Returns an unsubscribe function that calls `stop`. The end of the ring calls it, too. */
+export function untilLeft(store: PartitionStore, stop: () => void): () => void {
+  const left = leftSignal(store);
+  // An observation that begins after the end must go on, and report its error.
+  const cancel = onAbort(left?.aborted ? undefined : left, stop);
+  return () => {
+    cancel();
+    stop();
+  };
+}
+
+/** Creates a lookup for state that a tab shares among all objects of one ring and name. */
+export function perStore<T>(): (store: PartitionStore, name: string, create: () => T) => T {
+  const stores = new WeakMap<PartitionStore, Map<string, T>>();
+  return (store, name, create) => {
+    const named = stores.get(store) ?? new Map<string, T>();
+    const value = named.get(name) ?? create();
+    stores.set(store, named.set(name, value));
+    return value;
+  };
+}
+
+/** All entries of a range. */
+export async function entriesOf<Range extends StoreRange>(
+  partition: { range(range: Range): Promise<StorePage> },
+  range: Range,
+): Promise<StorePage['entries']> {
+  const entries = [];
+  for await (const page of pagesOf(partition, { limit: 1_000, ...range })) entries.push(...page);
+  return entries;
 }
 
 /** All pages of a range, one after the other. */

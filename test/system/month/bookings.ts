@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { codeOf } from '../../../src/services/collections/errors.ts';
+import { codeOf } from '../../../src/kit/errors.ts';
 import { collection, type Collection } from '../../../src/services/collections/index.ts';
 import type { Tabring } from '../../../src/index.ts';
 import type { Random } from '../../../src/simulation/index.ts';

@@ -1,4 +1,4 @@
-import { codeOf } from '../../../src/services/collections/errors.ts';
+import { codeOf } from '../../../src/kit/errors.ts';
 import { MemoryDisk, MemoryVolume } from '../../../src/services/files/index.ts';
 import type { Role, TabringError } from '../../../src/index.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { codeOf, isBusy } from '../../../src/services/collections/errors.ts';
+import { codeOf, isContended } from '../../../src/kit/errors.ts';
 import type { Storm } from '../../support/storm.ts';
 
 const COUNTERS = [
@@ -48,7 +48,7 @@ export class History {
   /** A call has failed. Only the errors of an unavailable ring, and those in `others`, are allowed. */
   onFailure(what: string, error: unknown, others: readonly unknown[] = []): void {
     const code = codeOf(error);
-    if (!isBusy(error) && !others.includes(code)) return this.report(`${what}: ${inspect(error)}`);
+    if (!isContended(error) && !others.includes(code)) return this.report(`${what}: ${inspect(error)}`);
     this.log(`${what} fails with ${String(code)}`);
     this.counts.failedCalls += 1;
   }

@@ -1,7 +1,7 @@
 import type { Collection } from '../collection.ts';
 import { CollectionError, invalid } from '../errors.ts';
 import { bulkOptions } from '../store.ts';
-import { unlessAborted } from '../within.ts';
+import { inTime, unlessAborted } from '../waiting.ts';
 import { contexts } from './contexts.ts';
 import { streamCsv, withoutMark, type CsvRecord } from './csv.ts';
 import { openText, type TextSource } from './decode-text.ts';
@@ -37,12 +37,10 @@ export async function importRows<Row, Input>(
   const context = contexts.get(collection);
   if (!context) throw invalid('the first argument of importFile must be a collection');
   checkOptions(options);
-  const [pacer, call] = [
-    new Pacer(context.layout.environment, options.signal),
-    bulkOptions(options),
-  ];
+  const { environment } = context.layout;
+  const [pacer, call] = [new Pacer(environment, options.signal), bulkOptions(options)];
   const text = await openText(content, options.encoding, pacer);
-  await unlessAborted(context.open(), options.signal);
+  await inTime(environment, context.open(), options);
   await unlessAborted(context.awaitMerges(call), options.signal);
   const plan = new ImportPlan(context, (await context.layout.readSchema(call)).indexes);
   const { row, key } = collection;

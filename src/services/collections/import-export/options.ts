@@ -1,4 +1,5 @@
-import { invalid } from '../errors.ts';
+import { isRecord } from '../../../kit/checks.ts';
+import { checks, invalid } from '../errors.ts';
 import type { StoreCallOptions } from '../store.ts';
 
 /** The content of a file. A `File` is a `Blob`. */
@@ -86,7 +87,7 @@ export function checkOptions(options: ImportFileOptions): void {
     throw invalid("fields must map fields to types: { age: 'number' }");
   }
   for (const name of ['ignoreUnknown', 'allowShortLines', 'stored'] as const) {
-    if (typeof (options[name] ?? false) !== 'boolean') throw invalid(`${name} must be a boolean`);
+    checks.type(name, options[name] ?? false, 'boolean');
   }
   checkColumn(options);
   for (const field of Object.keys(fields)) checkColumn(columnOptions(options, field));
@@ -99,15 +100,6 @@ function checkColumn({ type, decimal, dayFirst, yearsFrom }: ColumnOptions): voi
   if (decimal !== undefined && decimal !== '.' && decimal !== ',') {
     throw invalid("decimal must be '.' or ','");
   }
-  if (typeof (dayFirst ?? false) !== 'boolean') throw invalid('dayFirst must be a boolean');
-  if (
-    yearsFrom !== undefined &&
-    !(Number.isInteger(yearsFrom) && yearsFrom >= 1000 && yearsFrom <= 9900)
-  ) {
-    throw invalid('yearsFrom must be a year with four digits, such as 1950');
-  }
-}
-
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  checks.type('dayFirst', dayFirst ?? false, 'boolean');
+  if (yearsFrom !== undefined) checks.integer('yearsFrom', yearsFrom, [1000, 9900]);
 }

@@ -1,5 +1,5 @@
 import type { Environment } from '../../../index.ts';
-import { CollectionError } from '../errors.ts';
+import { aborted } from '../errors.ts';
 
 const SLICE_MS = 10;
 
@@ -26,8 +26,7 @@ export class Pacer {
       await this.external(nextTask());
       this.#sliceEndMs = this.#environment.now() + SLICE_MS;
     }
-    if (!this.#signal?.aborted) return;
-    throw new CollectionError('aborted', 'the call was aborted', { cause: this.#signal.reason });
+    if (this.#signal?.aborted) throw aborted(this.#signal.reason);
   }
 }
 

@@ -1,3 +1,4 @@
+import { isRecord } from '../../../kit/checks.ts';
 import { describeSchema, type FieldShape, type RowShape } from '../schema/schema-fields.ts';
 import {
   describeIssues,
@@ -8,7 +9,7 @@ import {
 import { MISSING, type Reading } from './cells.ts';
 import { FieldNames } from './field-names.ts';
 import { FileError, quote } from './file-error.ts';
-import { columnOptions, isRecord, type ImportFileOptions } from './options.ts';
+import { columnOptions, type ImportFileOptions } from './options.ts';
 import { WHOLE_ROW } from './stored-marks.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;

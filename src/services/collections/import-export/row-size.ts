@@ -1,4 +1,4 @@
-import { utf8Length } from '../values/value-size.ts';
+import { utf8Length } from '../../../kit/bytes.ts';
 import { FileError } from './file-error.ts';
 import type { Fields } from './row-reader.ts';
 

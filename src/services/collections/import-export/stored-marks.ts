@@ -1,5 +1,5 @@
+import { isRecord } from '../../../kit/checks.ts';
 import { FileError, quote } from './file-error.ts';
-import { isRecord } from './options.ts';
 
 /*
  * An export holds the validator's output, but an import feeds its input. Where that would change a value (a transform

@@ -1,6 +1,7 @@
 import type { Value } from '../../../index.ts';
+import { isContended } from '../../../kit/errors.ts';
 import { migrateRow } from '../schema/backlog.ts';
-import { CollectionError, isBusy } from '../errors.ts';
+import { CollectionError } from '../errors.ts';
 import { withFolded } from './folded.ts';
 import {
   entryOf,
@@ -74,7 +75,7 @@ export async function buildIndexes(
         continue;
       }
       failureCount += 1;
-      if (!isBusy(error) || failureCount > FAILURES_MAX) throw error;
+      if (!isContended(error) || failureCount > FAILURES_MAX) throw error;
     }
   }
   await layout.readSchema();

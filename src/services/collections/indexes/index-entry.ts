@@ -1,8 +1,10 @@
-import { CollectionError, kindOf } from '../errors.ts';
+import { utf8Length } from '../../../kit/bytes.ts';
+import { kindOf } from '../../../kit/checks.ts';
+import { CollectionError } from '../errors.ts';
 import type { IndexDeclaration, RowShape } from '../layout.ts';
 import { encodeKey, type KeyPart } from '../runs/sort-key.ts';
 import type { StoredRow } from '../values/stored-row.ts';
-import { sizeOf, utf8Length } from '../values/value-size.ts';
+import { sizeOf } from '../values/value-size.ts';
 
 export type { StoredRow };
 

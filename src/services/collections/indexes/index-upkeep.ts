@@ -1,5 +1,7 @@
+import { codeOf, isContended } from '../../../kit/errors.ts';
+import { reportLasting } from '../environment.ts';
 import { drainBacklog } from '../schema/backlog.ts';
-import { codeOf, CollectionError, isBusy } from '../errors.ts';
+import { CollectionError } from '../errors.ts';
 import { isFolded } from './folded.ts';
 import { buildIndexes } from './index-builder.ts';
 import { clearDropped } from './index-removal.ts';
@@ -7,7 +9,7 @@ import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.t
 import type { OperationContext } from '../operation-context.ts';
 import type { OnRun } from '../runs/sorted-map.ts';
 import type { StoreCallOptions } from '../store.ts';
-import { unlessAborted, within } from '../within.ts';
+import { within } from '../waiting.ts';
 
 /** Keeps the stored schema in line with what this page declares: builds indexes, and brings old rows up to date. */
 export class IndexUpkeep {
@@ -34,10 +36,10 @@ export class IndexUpkeep {
   async open(onBusy: () => void): Promise<void> {
     const schema = await this.#declare(false);
     if (isSettled(schema)) return;
-    // A failure is not lost: queries reject, and `ready` tries again and says why.
     this.#build().then(
       async () => this.#warn(this.#refusal(await this.#context.layout.schema(1))),
-      (error: unknown) => isBusy(error) && onBusy(),
+      (error: unknown) =>
+        isContended(error) ? onBusy() : reportLasting(this.#context.layout.environment, error),
     );
   }
 
@@ -72,11 +74,8 @@ export class IndexUpkeep {
     if (!backlog) return;
     if (!backlog.isReady) {
       // The index itself is complete, so the page has no reason to expect `index-building`: wait.
-      const { timeoutMs, signal } = options;
-      if (timeoutMs === undefined) await unlessAborted(this.#build(), signal);
-      else if (
-        !(await within(this.#context.layout.environment, this.#build(), timeoutMs, signal))
-      ) {
+      const { timeoutMs = Infinity, signal } = options;
+      if (!(await within(this.#context.layout.environment, this.#build(), timeoutMs, signal))) {
         const text = `the rows of ${this.#context.name} are still being upgraded: await ready()`;
         throw new CollectionError('index-building', text);
       }

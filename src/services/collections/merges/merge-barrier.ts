@@ -1,5 +1,6 @@
 import type { Value } from '../../../index.ts';
-import { codeOf, isBusy } from '../errors.ts';
+import { codeOf, isContended } from '../../../kit/errors.ts';
+import { inTime } from '../waiting.ts';
 import { repairCollection } from '../indexes/index-repair.ts';
 import { SCHEMA } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -65,7 +66,7 @@ export class MergeBarrier {
   async beforeWrite(options: StoreCallOptions = {}): Promise<string | null> {
     const history = await this.#readHistory(options);
     try {
-      await this.#passFor(history);
+      await inTime(this.#context.layout.environment, this.#passFor(history), options);
     } catch (error) {
       if (!this.#isLasting(error)) throw error; // Otherwise the background work reports it.
     }
@@ -94,7 +95,7 @@ export class MergeBarrier {
       try {
         return await this.beforeWrite(options);
       } catch (error) {
-        if (!isBusy(error) || attempt === ATTEMPTS_MAX) throw error;
+        if (!isContended(error) || attempt === ATTEMPTS_MAX) throw error;
       }
       // These reads wait for the majorities, for as long as the transaction may.
       const schema = tx.partition(this.#context.layout.name).get(SCHEMA);

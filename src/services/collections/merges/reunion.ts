@@ -1,4 +1,4 @@
-import { codeOf, isBusy } from '../errors.ts';
+import { reportLasting } from '../environment.ts';
 import type { Layout } from '../layout.ts';
 import { REUNIONS, type MergeBarrier } from './merge-barrier.ts';
 import { observePart } from '../runs/observed-runs.ts';
@@ -74,9 +74,7 @@ export class Reunion {
       }
       if (foundings.length === 0 && !this.#isRepairDue) this.#pauseMs = Infinity;
     } catch (error) {
-      const isOver = codeOf(error) === 'left' || codeOf(error) === 'superseded';
-      if (isOver) this.#pauseMs = Infinity;
-      else if (!isBusy(error)) this.#layout.environment.reportError(error);
+      reportLasting(this.#layout.environment, error);
     }
     this.#isWorking = false;
     this.#plan();

@@ -1,11 +1,12 @@
-import { codeOf, isBusy } from '../errors.ts';
+import { guarded } from '../../../kit/listeners.ts';
+import { reportLasting } from '../environment.ts';
 import { hashOf } from '../values/hash-value.ts';
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
 import { LiveRows } from '../queries/live-rows.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { behindAll, decodeKey, encodeKey } from '../runs/sort-key.ts';
 import { WHOLE } from '../runs/sorted-map.ts';
-import { pagesOf, type StoreCallOptions, type StoreTransaction } from '../store.ts';
+import { entriesOf, untilLeft, type StoreCallOptions, type StoreTransaction } from '../store.ts';
 import { sizeOf } from '../values/value-size.ts';
 
 /** A row that has lost a unique value to another row, when two networks merged. */
@@ -69,13 +70,10 @@ export class RowConflicts {
     const from = encodeKey([hashOf(id)]);
     return this.#context.layout.store.transaction(async tx => {
       const partition = tx.partition(this.#partitionOf(id));
-      const keys: string[] = [];
-      for await (const entries of pagesOf(partition, { from, to: behindAll(from) })) {
-        const own = entries.filter(([, row]) => (row as StoredRow)[this.#context.key] === id);
-        keys.push(...own.map(([key]) => key));
-      }
-      for (const key of keys) partition.delete(key);
-      return keys.length > 0;
+      const entries = await entriesOf(partition, { from, to: behindAll(from) });
+      const own = entries.filter(([, row]) => (row as StoredRow)[this.#context.key] === id);
+      for (const [key] of own) partition.delete(key);
+      return own.length > 0;
     }, options);
   }
 
@@ -84,13 +82,7 @@ export class RowConflicts {
     const { store, name, environment } = this.#context.layout;
     let told = new Set<string>();
     let isListening = true;
-    const tell = (conflict: RowConflict<StoredRow>): void => {
-      try {
-        if (isListening) listener(structuredClone(conflict));
-      } catch (error) {
-        environment.reportError(error); // The other conflicts must still be reported.
-      }
-    };
+    const tell = guarded(environment, listener);
     const stop = new LiveRows(store, {
       schema: name,
       range: WHOLE,
@@ -102,20 +94,16 @@ export class RowConflicts {
       tell: found => {
         const news = found.filter(({ key }) => !told.has(key));
         told = new Set(found.map(({ key }) => key));
-        for (const { conflict } of news) tell(conflict);
+        for (const { conflict } of news) if (isListening) tell(structuredClone(conflict));
       },
-      onError: error => {
-        // A busy ring is read again, and a ring that was left has no more to report.
-        const isOver = codeOf(error) === 'left' || codeOf(error) === 'superseded';
-        if (!isBusy(error) && !isOver) environment.reportError(error);
-      },
+      onError: error => reportLasting(environment, error),
     }).start();
     this.#listenerCount += 1;
-    return () => {
+    return untilLeft(store, () => {
       if (isListening) this.#listenerCount -= 1;
       isListening = false;
       stop();
-    };
+    });
   }
 
   async #read(
@@ -124,16 +112,14 @@ export class RowConflicts {
     const { name: collection, layout, validator, key: keyField } = this.#context;
     const readPartition = async (name: string) => {
       const found = [];
-      for await (const entries of pagesOf(layout.store.partition(name), {
+      for (const [key, stored] of await entriesOf(layout.store.partition(name), {
         ...options,
         limit: 1_000,
       })) {
-        for (const [key, stored] of entries) {
-          const row = await validator.read(stored as StoredRow);
-          const id = row[keyField] as RowId;
-          for (const field of decodeKey(key).slice(2) as string[]) {
-            found.push({ key: key + field, conflict: { collection, id, field, row } });
-          }
+        const row = await validator.read(stored as StoredRow);
+        const id = row[keyField] as RowId;
+        for (const field of decodeKey(key).slice(2) as string[]) {
+          found.push({ key: key + field, conflict: { collection, id, field, row } });
         }
       }
       return found;

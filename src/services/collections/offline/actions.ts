@@ -1,10 +1,11 @@
 import type { Transaction } from '../../../index.ts';
-import { invalid, kindOf } from '../errors.ts';
-import type { PartitionStore } from '../store.ts';
+import { kindOf } from '../../../kit/checks.ts';
+import { checks, invalid } from '../errors.ts';
+import { checkStore, type PartitionStore } from '../store.ts';
 import type { RowChange } from '../undo/row-changes.ts';
 import type { ActionFunction } from './contract.ts';
 import { isInDraft } from './drafting.ts';
-import { withEngine } from './on-demand.ts';
+import { reportOffline, withEngine } from './on-demand.ts';
 
 /** The result of calling an action. */
 export interface ActionCall {
@@ -48,12 +49,13 @@ export function actions<
   functions: Functions,
   { version = 0 }: ActionsOptions = {},
 ): Actions<Functions> {
-  checkActions(ring, name, functions);
-  if (!Number.isSafeInteger(version) || version < 0) {
-    throw invalid(`version must be an integer of at least 0, got ${JSON.stringify(version)}`);
-  }
+  checkStore(ring);
+  checkActions(name, functions);
+  checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
   const group = { name, version, functions };
-  withEngine(ring, engine => engine.define(group)).catch(() => {}); // The first call tries again, and reports it.
+  withEngine(ring, engine => engine.define(group)).catch((error: unknown) =>
+    reportOffline(ring, error),
+  );
   const call = (action: string, args: unknown): ActionCall => {
     if (ring.isInTransaction || isInDraft()) {
       throw invalid(`${name}.${action} cannot be called in a transaction, which may run again`);
@@ -85,12 +87,9 @@ export function changesOfCall(call: ActionCall): Promise<readonly RowChange[]> {
   return recorded;
 }
 
-function checkActions(ring: PartitionStore, name: unknown, functions: unknown): void {
-  if (typeof ring?.transaction !== 'function') {
-    throw invalid(`the first argument of actions must be a ring, got ${kindOf(ring)}`);
-  }
+function checkActions(name: unknown, functions: unknown): void {
   if (typeof name !== 'string' || name === '') {
-    throw invalid(`the name of a group of actions must be a non-empty string, got ${kindOf(name)}`);
+    throw checks.refusal('the name of a group of actions', 'a non-empty string', name);
   }
   const isObject = typeof functions === 'object' && functions !== null;
   if (!isObject || Object.values(functions).some(each => typeof each !== 'function')) {

@@ -23,8 +23,9 @@ export interface Device {
   announce(): void;
   /** Sets the listener for the announcements of other tabs. */
   listen(listener: () => void): void;
+  /** Also ends a wait for the lock. */
   close(): void;
 }
 
-/** Devices that replace the browser's, for simulations. */
+/** Devices that replace the browser's, for simulations of several tabs in one browser, and of disk faults. */
 export const devices = new WeakMap<PartitionStore, Device>();

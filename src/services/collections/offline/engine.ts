@@ -1,15 +1,17 @@
 import type { Environment, Tabring } from '../../../index.ts';
+import { onLeave } from '../../../kit/closing.ts';
+import { Listeners } from '../../../kit/listeners.ts';
+import { Deferred, type WaitOptions } from '../../../kit/waiting.ts';
+import { leftError } from './errors.ts';
 import { environmentOf } from '../environment.ts';
-import { CollectionError } from '../errors.ts';
 import { isSameValue } from '../values/same-value.ts';
-import type { PartitionStore } from '../store.ts';
+import { isRing, type PartitionStore } from '../store.ts';
 import type { RowChange } from '../undo/row-changes.ts';
-import { unlessAborted, within } from '../within.ts';
+import { unlessAborted, within } from '../waiting.ts';
 import { Catalog, undoIntent, type ActionGroup } from './catalog.ts';
 import type { CollectionPort, OfflineRows, OutboxState } from './contract.ts';
 import { devices, type Device } from './device.ts';
 import { Disk } from './disk.ts';
-import { isDiskError, isTransient } from './failures.ts';
 import { Intake, type Ticket } from './intake.ts';
 import { memoryDevice } from './memory-device.ts';
 import { Mirror } from './mirror.ts';
@@ -21,11 +23,12 @@ import { Synchronizer } from './synchronizer.ts';
 import { Table } from './table.ts';
 
 /** A `Tabring` has these, too; another store may lack them. */
-type Ring = PartitionStore &
-  Partial<Pick<Tabring, 'enableOffline' | 'missing' | 'on' | 'status' | 'storagePrefix'>>;
+type Ring = PartitionStore & Partial<Pick<Tabring, 'enableOffline' | 'status' | 'storagePrefix'>>;
 
 /** The offline collections, the actions and the outbox of one ring in one tab. */
 export class Engine {
+  /** Called when `state` may have changed. */
+  readonly listeners: Listeners;
   readonly #ring: Ring;
   readonly #environment: Environment;
   readonly #device: Device;
@@ -35,22 +38,25 @@ export class Engine {
   readonly #intake: Intake;
   readonly #synchronizer: Synchronizer;
   readonly #states = new OutboxStates();
-  readonly #listeners = new Set<() => void>();
+  readonly #onError: (error: unknown) => void;
   /** How many `Collection` objects use each table. */
   readonly #userCounts = new Map<Table, number>();
   /** Why the last action could not be saved. */
   #saveError: unknown = null;
   #hadWork = false;
+  #hadProblem = false;
 
-  constructor(ring: Ring) {
+  constructor(ring: Ring, onError: (error: unknown) => void) {
     const environment = environmentOf(ring);
     ring.enableOffline?.();
     const prefix = ring.storagePrefix;
     const device =
       devices.get(ring) ??
-      (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice());
+      (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice(ring));
     const parts = { environment, device, disk: new Disk(device), catalog: this.#catalog };
     const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
+    this.listeners = new Listeners(environment);
+    this.#onError = onError;
     this.#ring = ring;
     this.#environment = environment;
     this.#device = device;
@@ -73,21 +79,14 @@ export class Engine {
   }
 
   get state(): OutboxState {
-    const { status, error, contactMs, hasWork } = this.#synchronizer;
-    const isProblem =
-      error !== null &&
-      (isDiskError(error) || !(isTransient(error) || error instanceof DOMException));
+    const { status, contactMs, hasWork, problem } = this.#synchronizer;
     return this.#states.of(this.#mirror, {
       status,
       isBlocked: this.#mirror.actions.length > 0 && !hasWork,
       lastContactMs: contactMs ?? this.#mirror.meta?.lastContactMs ?? null,
       isDurable: this.#device.isDurable,
-      error: this.#saveError ?? (isProblem ? error : null),
+      error: this.#saveError ?? problem,
     });
-  }
-
-  listen(listener: () => void): void {
-    this.#listeners.add(listener);
   }
 
   /** Objects of one collection share a table, which follows the latest declaration. */
@@ -130,29 +129,22 @@ export class Engine {
   }
 
   /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */
-  async applyChanges(changes: readonly RowChange[]): Promise<void> {
-    await this.#intake.add(undoIntent(changes), { mustSucceed: true }).saved;
+  async applyChanges(changes: readonly RowChange[], options: WaitOptions): Promise<void> {
+    await this.#intake.write(() => undoIntent(changes), options);
   }
 
   async flush(signal?: AbortSignal): Promise<void> {
-    await unlessAborted(
-      this.#intake.saved().then(() => this.#mirror.catchUp()),
-      signal,
-    );
+    await this.#intake.saved();
+    await this.#mirror.catchUp();
     const until = this.#mirror.meta;
-    let check = (): void => {};
-    const flushed = new Promise<void>((resolve, reject) => {
-      check = () => {
-        const { meta } = this.#mirror;
-        if (!until || meta?.browser !== until.browser || meta.settled >= until.last) resolve();
-        else if (this.#ring.status === 'left') {
-          reject(new CollectionError('aborted', 'the tab has left the ring'));
-        }
-      };
-    });
-    this.#listeners.add(check);
+    const flushed = new Deferred<void>();
+    const check = (): void => {
+      const { meta } = this.#mirror;
+      if (!until || meta?.browser !== until.browser || meta.settled >= until.last) flushed.reach();
+      else if (this.#ring.status === 'left') flushed.fail(leftError());
+    };
     check();
-    await unlessAborted(flushed, signal).finally(() => this.#listeners.delete(check));
+    await unlessAborted(flushed.reached, signal).finally(this.listeners.add(check));
   }
 
   async dismiss(id: string): Promise<void> {
@@ -201,38 +193,50 @@ export class Engine {
   }
 
   #onChange(): void {
-    const { hasWork } = this.#synchronizer;
+    const { hasWork, problem } = this.#synchronizer;
+    // Each round fails anew, so only the first failure is reported.
+    if (problem !== null && !this.#hadProblem) this.#onError(problem);
+    this.#hadProblem = problem !== null;
     // While there is work, each round is followed by another.
     if (hasWork && !this.#hadWork) this.#synchronizer.wake();
     this.#hadWork = hasWork;
     this.#intake.onChange();
-    for (const listener of [...this.#listeners]) listener();
+    this.listeners.emit();
   }
 
   #watchRing(): void {
     const ring = this.#ring;
+    if (!isRing(ring)) return;
     let isMissing = Boolean(ring.missing);
     const onChange = (): void => {
-      if (ring.status === 'left') return this.#stop();
+      if (ring.status === 'left') return;
       if (ring.status === 'paused') return this.#synchronizer.suspend();
       void this.#catchUp(); // A frozen page misses announcements.
       this.#synchronizer.onRingChange(!isMissing && ring.status !== 'isolated');
     };
-    ring.on?.('statuschange', onChange);
-    ring.on?.('lineagechange', onChange);
-    ring.on?.('ringchange', () => {
-      if (isMissing === Boolean(ring.missing)) return;
-      isMissing = !isMissing;
-      onChange();
+    const stops = [
+      ring.on('statuschange', onChange),
+      ring.on('lineagechange', onChange),
+      ring.on('ringchange', () => {
+        if (isMissing === Boolean(ring.missing)) return;
+        isMissing = !isMissing;
+        onChange();
+      }),
+    ];
+    onLeave(ring, () => {
+      for (const stop of stops) stop();
+      return this.#stop();
     });
   }
 
-  #stop(): void {
+  /** Resolves when the lock is released. */
+  async #stop(): Promise<void> {
     this.#synchronizer.suspend();
     this.#intake.stop();
     this.#device.close();
     for (const table of this.#catalog.tables.values()) table.ring.stop();
     this.#onChange();
+    await this.#synchronizer.running;
   }
 }
 

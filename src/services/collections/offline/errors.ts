@@ -1,3 +1,6 @@
+import { CodedError } from '../../../kit/errors.ts';
+import { CollectionError } from '../errors.ts';
+
 /**
  * The code of an `OutboxError`.
  * - `busy`: the outbox is full.
@@ -13,14 +16,17 @@ export type OutboxErrorCode =
   | 'store-full'
   | 'store-failed';
 
-/** The error class of the outbox. Branch on `code`; `message` is for people and may change. */
-export class OutboxError extends Error {
-  /** The kind of error. */
-  readonly code: OutboxErrorCode;
+export function leftError(): CollectionError {
+  return new CollectionError(
+    'aborted',
+    'the tab has left the ring; saved actions stay in the outbox',
+  );
+}
 
+/** The error class of the outbox. Branch on `code`; `message` is for people and may change. */
+export class OutboxError extends CodedError<OutboxErrorCode> {
   constructor(code: OutboxErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
+    super(code, message, options);
     this.name = 'OutboxError';
-    this.code = code;
   }
 }

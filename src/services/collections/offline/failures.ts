@@ -1,34 +1,17 @@
-import { codeOf, CollectionError, type CollectionErrorCode } from '../errors.ts';
+import { codeOf, retryReasonOf } from '../../../kit/errors.ts';
+import { CollectionError, type CollectionErrorCode } from '../errors.ts';
 import { OutboxError, type OutboxErrorCode } from './errors.ts';
 import type { Failure } from './records.ts';
 
 /** A failure is stored in the ring. */
 const TEXT_LENGTH_MAX = 300;
 
-/** These say nothing about the action or the rows: the same call may succeed later, or in another tab. */
-const TRANSIENT_CODES = new Set<unknown>([
-  'aborted',
-  'busy',
-  'conflict',
-  'incomplete',
-  'index-building',
-  'left',
-  'no-majority',
-  'outcome-unknown',
-  'store-failed',
-  'store-full',
-  'store-lost',
-  'superseded',
-  'timeout',
-  'unreachable',
-]);
-
-/** An application's own error is never transient, whatever its code. */
+/** Whether the error says nothing about the action or the rows. An application's own error does, whatever its code. */
 export function isTransient(error: unknown): boolean {
   const isOwn =
     error instanceof Error &&
     ['TabringError', 'CollectionError', 'OutboxError'].includes(error.name);
-  return isOwn && TRANSIENT_CODES.has(codeOf(error));
+  return isOwn && retryReasonOf(codeOf(error)) !== undefined;
 }
 
 export function isDiskError(error: unknown): boolean {

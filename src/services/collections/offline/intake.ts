@@ -1,13 +1,16 @@
 import type { Environment } from '../../../index.ts';
-import { randomHex } from '../environment.ts';
-import { codeOf, CollectionError } from '../errors.ts';
+import { randomHex } from '../../../kit/bytes.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import { unlessAborted } from '../waiting.ts';
+import { CollectionError } from '../errors.ts';
 import type { DraftRun } from './draft.ts';
-import { OutboxError } from './errors.ts';
+import { leftError, OutboxError } from './errors.ts';
 import { errorOf } from './failures.ts';
 import type { Mirror, Place } from './mirror.ts';
 import { measure } from './plain-data.ts';
 import { idOf, type Action, type Intent } from './records.ts';
-import { Turns } from './turns.ts';
+import { Turns } from '../turns.ts';
 
 const PENDING_COUNT_MAX = 10_000;
 const PENDING_BYTES_MAX = 32_000_000;
@@ -28,6 +31,12 @@ export interface IntakePorts {
   refresh(): Promise<void>;
   /** The result of a write to disk: its error, or null. */
   onSaved(error: unknown): void;
+}
+
+interface Terms {
+  /** Whether an action that fails on the local rows is refused instead of saved. */
+  readonly mustSucceed: boolean;
+  readonly signal?: AbortSignal;
 }
 
 interface Waiter {
@@ -56,16 +65,20 @@ export class Intake {
     this.#writer = randomHex(ports.environment, 8);
   }
 
-  /** With `mustSucceed`, an action that fails on the local rows is refused instead of saved. */
-  add(
-    intent: Intent | Promise<Intent>,
-    { mustSucceed }: { readonly mustSucceed: boolean },
-  ): Ticket {
+  /** Saves an action, or refuses it if it fails on the local rows. */
+  write(prepare: () => Intent | Promise<Intent>, options: WaitOptions): Promise<DraftRun> {
+    return withTimeout(this.#ports.environment, options, CollectionError, signal => {
+      const intent = unlessAborted(Promise.resolve(prepare()), signal);
+      return this.add(intent, { mustSucceed: true, signal }).saved;
+    });
+  }
+
+  add(intent: Intent | Promise<Intent>, terms: Terms): Ticket {
     this.#waitingCount += 1;
     Promise.resolve(intent).catch(() => {}); // Reported in its turn.
     const admitted = this.#turns.take(async () => {
       try {
-        return await this.#admit(await intent, mustSucceed);
+        return await this.#admit(await intent, terms);
       } finally {
         this.#waitingCount -= 1;
         // One drawing for all calls of a task.
@@ -101,19 +114,17 @@ export class Intake {
   }
 
   stop(): void {
-    this.#end = new CollectionError(
-      'aborted',
-      'the tab has left the ring; saved actions stay in the outbox',
-    );
+    this.#end = leftError();
     for (const { reject } of this.#waiters.values()) reject(this.#end);
     this.#waiters.clear();
   }
 
-  async #admit(intent: Intent, mustSucceed: boolean) {
+  async #admit(intent: Intent, { mustSucceed, signal }: Terms) {
     const { mirror, environment, refresh } = this.#ports;
     if (this.#end) throw this.#end;
     const byteCount = measure(intent.args);
     if (!mirror.meta) await mirror.catchUp();
+    signal?.throwIfAborted();
     this.#checkRoom(byteCount);
     this.#count += 1;
     const identity = { writer: this.#writer, number: this.#count, atMs: environment.wallMs() };
@@ -125,7 +136,7 @@ export class Intake {
     };
     let run = await mirror.add(action, mustSucceed);
     if (mustSucceed && DOUBTFUL_CODES.has(codeOf(run.failure?.error))) {
-      await refresh();
+      await unlessAborted(refresh(), signal);
       run = await mirror.add(action, mustSucceed);
     }
     if (mustSucceed && run.failure) throw run.failure.error;

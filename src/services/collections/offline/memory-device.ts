@@ -1,5 +1,6 @@
+import { simulatedStorage } from '../../../kit/simulated-storage.ts';
 import type { Device, DiskTransaction } from './device.ts';
-import { Turns } from './turns.ts';
+import { Turns } from '../turns.ts';
 
 /** Records in memory. A transaction that throws writes nothing. */
 export class MemoryRecords {
@@ -32,11 +33,12 @@ export class MemoryRecords {
   }
 }
 
-/** The device of a tab that stores nothing on disk. It shares nothing with other tabs. */
-export function memoryDevice(): Device {
-  const records = new MemoryRecords();
+/** The device of a simulated tab, or of one that stores nothing on disk. It shares nothing with other tabs. */
+export function memoryDevice(ring: object): Device {
+  const kept = simulatedStorage(ring, 'offline', () => new MemoryRecords());
+  const records = kept ?? new MemoryRecords();
   return {
-    isDurable: false,
+    isDurable: kept !== undefined,
     transact: (_mode, work) => records.transact(work),
     exclusively: work => work(),
     announce: () => {},

@@ -1,5 +1,5 @@
 import type { Environment } from '../../../index.ts';
-import { randomHex } from '../environment.ts';
+import { randomHex } from '../../../kit/bytes.ts';
 import { CollectionError } from '../errors.ts';
 import type { Catalog } from './catalog.ts';
 import type { Disk, News, Settlement } from './disk.ts';
@@ -7,13 +7,20 @@ import type { DraftRun } from './draft.ts';
 import { Overlay } from './overlay.ts';
 import { idOf, type Action, type Meta, type Rejection, type SavedAction } from './records.ts';
 import type { Table } from './table.ts';
-import { Turns } from './turns.ts';
+import { Turns } from '../turns.ts';
 
 /** Without other changes, the time of the last contact is written this often. */
 const CONTACT_WRITE_MS = 60_000;
 
 /** Where an action was saved. */
 export type Place = Pick<Meta, 'browser'> & Pick<SavedAction, 'position'>;
+
+interface MirrorPorts {
+  readonly disk: Disk;
+  readonly catalog: Catalog;
+  readonly environment: Environment;
+  onChange(): void;
+}
 
 /**
  * This tab's image of the disk, with the overlay of pending actions.
@@ -29,10 +36,7 @@ export class Mirror {
   rejected: readonly Rejection[] = [];
   /** This tab's actions that are shown, but were not read from disk yet; with their places once they are saved. */
   readonly fresh = new Map<Action, Place | null>();
-  readonly #disk: Disk;
-  readonly #catalog: Catalog;
-  readonly #environment: Environment;
-  readonly #onChange: () => void;
+  readonly #ports: MirrorPorts;
   readonly #overlay: Overlay;
   readonly #diskTurns = new Turns();
   readonly #viewTurns = new Turns();
@@ -40,17 +44,9 @@ export class Mirror {
   #included = 0;
   #nextRead: Promise<void> | undefined;
 
-  constructor(parts: {
-    readonly disk: Disk;
-    readonly catalog: Catalog;
-    readonly environment: Environment;
-    readonly onChange: () => void;
-  }) {
-    this.#disk = parts.disk;
-    this.#catalog = parts.catalog;
-    this.#environment = parts.environment;
-    this.#onChange = parts.onChange;
-    this.#overlay = new Overlay(parts.catalog, parts.environment);
+  constructor(ports: MirrorPorts) {
+    this.#ports = ports;
+    this.#overlay = new Overlay(ports.catalog, ports.environment);
   }
 
   /** Calls `read` at a moment when rows and overlay agree. */
@@ -90,7 +86,7 @@ export class Mirror {
       const actions = take();
       try {
         if (!this.meta) await this.#read();
-        const meta = await this.#disk.append(actions);
+        const meta = await this.#ports.disk.append(actions);
         for (const [at, action] of actions.entries()) {
           this.fresh.set(action, {
             browser: meta.browser,
@@ -136,7 +132,7 @@ export class Mirror {
       const writes = due.map(
         ({ name, revision, unsaved }) => [name, { revision, rows: unsaved }] as const,
       );
-      await this.#disk.settle(known, { ...outcome, tables: new Map(writes) });
+      await this.#ports.disk.settle(known, { ...outcome, tables: new Map(writes) });
       for (const table of due) {
         table.unsaved.clear();
         table.lineage = lineage;
@@ -164,11 +160,15 @@ export class Mirror {
   }
 
   async #read(): Promise<void> {
-    const tables = [...this.#catalog.tables.values()];
+    const tables = [...this.#ports.catalog.tables.values()];
     const revisions = new Map(tables.map(({ name, revision }) => [name, revision]));
-    const news = await this.#disk.read({ meta: this.meta, rejected: this.rejected, revisions });
+    const news = await this.#ports.disk.read({
+      meta: this.meta,
+      rejected: this.rejected,
+      revisions,
+    });
     if (news) return this.#viewTurns.take(() => this.#apply(news, tables));
-    await this.#disk.create(randomHex(this.#environment, 12));
+    await this.#ports.disk.create(randomHex(this.#ports.environment, 12));
     return this.#read();
   }
 
@@ -204,7 +204,7 @@ export class Mirror {
   }
 
   #publish(): void {
-    for (const table of this.#catalog.tables.values()) table.publish();
-    this.#onChange();
+    for (const table of this.#ports.catalog.tables.values()) table.publish();
+    this.#ports.onChange();
   }
 }

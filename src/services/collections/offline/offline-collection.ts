@@ -1,9 +1,10 @@
 import type { Environment } from '../../../index.ts';
+import { leftError } from './errors.ts';
 import { CollectionError } from '../errors.ts';
 import type { ReadOptions } from '../queries/query-types.ts';
 import type { RowPage } from '../queries/row-order.ts';
 import type { StoreCallOptions } from '../store.ts';
-import { unlessAborted, within } from '../within.ts';
+import { unlessAborted, within } from '../waiting.ts';
 import { rowIntent } from './catalog.ts';
 import type {
   CollectionPort,
@@ -49,6 +50,7 @@ export class OfflineCollection implements OfflineRows {
     this.#ports = ports;
     this.copy = new TableCopy(table, async read => {
       await this.#ready();
+      if (ports.hasLeft()) throw leftError();
       if (!table.hasCopy) await this.#firstCopy();
       else if (table.ring.isStale) await this.#refresh();
       await ports.mirror.publish();
@@ -93,10 +95,12 @@ export class OfflineCollection implements OfflineRows {
 
   async write({ call, step, direct }: WriteRequest, options: StoreCallOptions): Promise<unknown> {
     if (call.type === 'update' && call.changes === null) return this.bypass(direct, options);
-    const intent = unlessAborted(Promise.all([step, this.#ports.loaded]), options.signal).then(
-      ([prepared]) => rowIntent(this.#port.context, call, prepared),
-    );
-    return (await this.#ports.intake.add(intent, { mustSucceed: true }).saved).result;
+    const { intake, loaded } = this.#ports;
+    const prepare = () =>
+      Promise.all([step, loaded]).then(([prepared]) =>
+        rowIntent(this.#port.context, call, prepared),
+      );
+    return (await intake.write(prepare, options)).result;
   }
 
   async bypass<T>(

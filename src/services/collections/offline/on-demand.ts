@@ -1,4 +1,5 @@
-import { environmentOf } from '../environment.ts';
+import type { Environment } from '../../../index.ts';
+import { environmentOf, reportLasting } from '../environment.ts';
 import { CollectionError } from '../errors.ts';
 import type { PartitionStore } from '../store.ts';
 import type { CollectionPort, OfflineRows, UseOffline } from './contract.ts';
@@ -7,6 +8,14 @@ import type { Engine } from './engine.ts';
 
 const engines = new WeakMap<PartitionStore, Promise<Engine>>();
 const loaded = new WeakMap<PartitionStore, Engine>();
+
+/** The environments that have the latest `onError` of `outbox`. */
+export const reporters = new WeakMap<PartitionStore, Environment>();
+
+/** Reports an error of the outbox's background work, unless the work is retried. */
+export function reportOffline(store: PartitionStore, error: unknown): void {
+  reportLasting(reporters.get(store) ?? environmentOf(store), error);
+}
 
 /** The ring's offline engine, if its code has been loaded. */
 export function loadedEngine(store: PartitionStore): Engine | undefined {
@@ -23,7 +32,7 @@ export function withEngine<T>(
     engine = environmentOf(store)
       .external(import('./engine.ts'))
       .then(({ Engine }) => {
-        const created = new Engine(store);
+        const created = new Engine(store, error => reportOffline(store, error));
         loaded.set(store, created);
         return created;
       });
@@ -40,7 +49,9 @@ export class OfflineLink {
 
   constructor(port: CollectionPort) {
     this.#port = port;
-    this.use(() => {}).catch(() => {}); // The first call tries again, and reports it.
+    this.use(() => {}).catch((error: unknown) =>
+      reportLasting(port.context.layout.environment, error),
+    );
   }
 
   readonly use: UseOffline = async work => {
@@ -61,8 +72,8 @@ export class OfflineLink {
     this.#rows?.onSchemaChange();
   }
 
-  close(): void {
-    withEngine(this.#port.context.layout.store, () => {
+  close(): Promise<void> {
+    return withEngine(this.#port.context.layout.store, () => {
       this.#rows?.close();
       this.#rows = undefined;
     }).catch(() => {}); // Without an engine there is nothing to close.

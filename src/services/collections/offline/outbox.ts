@@ -1,16 +1,23 @@
-import { environmentOf } from '../environment.ts';
-import { invalid, kindOf } from '../errors.ts';
-import type { PartitionStore } from '../store.ts';
+import { Listeners } from '../../../kit/listeners.ts';
+import type { WaitOptions } from '../../../kit/waiting.ts';
+import { limited } from '../waiting.ts';
+import { leftError } from './errors.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../environment.ts';
+import { checks } from '../errors.ts';
+import { checkStore, leftSignal, type PartitionStore } from '../store.ts';
 import type { OutboxState } from './contract.ts';
-import { loadedEngine, withEngine } from './on-demand.ts';
+import type { Engine } from './engine.ts';
+import { loadedEngine, reporters, reportOffline, withEngine } from './on-demand.ts';
 
 const outboxes = new WeakMap<PartitionStore, Outbox>();
 
-/** The outbox that the tabs of this browser share for a network. Returns the same object for the same ring. */
-export function outbox(ring: PartitionStore): Outbox {
-  if (typeof ring?.transaction !== 'function') {
-    throw invalid(`the argument of outbox must be a ring, got ${kindOf(ring)}`);
-  }
+/**
+ * The outbox that the tabs of this browser share for a network. Returns the same object for the same ring, and uses
+ * the `onError` that was passed last. It runs until the ring is left.
+ */
+export function outbox(ring: PartitionStore, options: BackgroundOptions = {}): Outbox {
+  checkStore(ring);
+  if (options.onError) reporters.set(ring, environmentOf(ring, options));
   const known = outboxes.get(ring) ?? new Outbox(ring);
   outboxes.set(ring, known);
   return known;
@@ -30,19 +37,24 @@ export class Outbox {
   };
 
   readonly #store: PartitionStore;
-  readonly #listeners = new Set<() => void>();
+  readonly #reporter = {
+    reportError: (error: unknown): void =>
+      (reporters.get(this.#store) ?? environmentOf(this.#store)).reportError(error),
+  };
+  readonly #listeners = new Listeners(this.#reporter);
   #unloaded = Outbox.LOADING;
 
   /** Use `outbox` to get this object. */
   constructor(store: PartitionStore) {
     this.#store = store;
     withEngine(store, engine => {
-      engine.listen(() => this.#tell());
-      this.#tell();
+      engine.listeners.add(() => this.#listeners.emit());
+      this.#listeners.emit();
     }).catch((error: unknown) => {
       this.#unloaded = { ...Outbox.LOADING, status: 'offline', error };
       outboxes.delete(store); // The next call tries again.
-      this.#tell();
+      this.#listeners.emit();
+      reportOffline(store, error);
     });
   }
 
@@ -51,55 +63,55 @@ export class Outbox {
     return loadedEngine(this.#store)?.state ?? this.#unloaded;
   }
 
-  /** Calls the listener when `state` changes. Returns an unsubscribe function. */
+  /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
+  observe(observer: (state: OutboxState) => void): () => void {
+    return observeState(this, this.#reporter, observer, () => this.state);
+  }
+
+  /** Like `observe`, but without the first call and without an argument. */
   listen(listener: () => void): () => void {
-    if (typeof listener !== 'function') {
-      throw invalid(`listener must be a function, got ${kindOf(listener)}`);
-    }
-    const own = (): void => listener();
-    this.#listeners.add(own);
-    return () => void this.#listeners.delete(own);
+    return this.#listeners.add(checks.type('listener', listener, 'function'));
   }
 
   /**
    * Resolves when the actions that were called before are committed or rejected, however long that takes.
    * Online, the local copies then also include this tab's finished transactions.
    */
-  flush({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    return withEngine(this.#store, async engine => {
+  flush(options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, async (engine, signal) => {
       await engine.flush(signal);
       await engine.refresh();
     });
   }
 
   /** Removes a rejected action from the list, in all tabs. */
-  dismiss(id: string): Promise<void> {
-    return withEngine(this.#store, engine => engine.dismiss(id));
+  dismiss(id: string, options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, engine => engine.dismiss(id));
   }
 
   /**
    * Withdraws a pending action. Its effect disappears from the views at once. In its turn it is rejected with
    * `cancelled`, unless it was already being committed.
    */
-  cancel(id: string): Promise<void> {
-    return withEngine(this.#store, engine => engine.cancel(id));
+  cancel(id: string, options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, engine => engine.cancel(id));
   }
 
   /**
    * Ends the status `other-network`: sends the pending actions to the network that this tab is in, and replaces the
    * local copies with its rows. Does nothing in another status.
    */
-  continueHere(): Promise<void> {
-    return withEngine(this.#store, engine => engine.continueHere());
+  continueHere(options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, engine => engine.continueHere());
   }
 
-  #tell(): void {
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener();
-      } catch (error) {
-        environmentOf(this.#store).reportError(error);
-      }
-    }
+  async #call(
+    options: WaitOptions,
+    work: (engine: Engine, signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    if (leftSignal(this.#store)?.aborted) throw leftError();
+    await limited(this.#store, options, signal =>
+      withEngine(this.#store, engine => work(engine, signal)),
+    );
   }
 }

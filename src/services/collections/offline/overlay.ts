@@ -1,5 +1,5 @@
 import type { Environment } from '../../../index.ts';
-import { within } from '../within.ts';
+import { within } from '../waiting.ts';
 import type { Catalog } from './catalog.ts';
 import { DraftRun, notLocal } from './draft.ts';
 import { idOf, type Action } from './records.ts';

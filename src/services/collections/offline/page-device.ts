@@ -2,7 +2,7 @@ import { openDB, type IDBPDatabase } from 'idb';
 import type { Environment } from '../../../index.ts';
 import { CollectionError } from '../errors.ts';
 import type { Device, DiskTransaction } from './device.ts';
-import { OutboxError } from './errors.ts';
+import { leftError, OutboxError } from './errors.ts';
 
 /** `Tabring.forget` knows this name and that of the database, and that the keys of pending actions begin with `action/`. */
 const STORE = 'records';
@@ -17,6 +17,8 @@ export class PageDevice implements Device {
   readonly #environment: Environment;
   readonly #channel: BroadcastChannel;
   #database: Promise<IDBPDatabase> | undefined;
+  /** Ends the current wait for the lock. */
+  #patience: AbortController | undefined;
   #isClosed = false;
 
   constructor(name: string, environment: Environment) {
@@ -29,7 +31,7 @@ export class PageDevice implements Device {
     mode: 'readonly' | 'readwrite',
     work: (tx: DiskTransaction) => Promise<T>,
   ): Promise<T> {
-    if (this.#isClosed) throw new CollectionError('aborted', 'the tab has left the ring');
+    if (this.#isClosed) throw leftError();
     try {
       return await transact(await this.#open(), mode, work);
     } catch (cause) {
@@ -45,7 +47,7 @@ export class PageDevice implements Device {
   }
 
   async exclusively(work: () => Promise<void>): Promise<void> {
-    const patience = new AbortController();
+    const patience = (this.#patience = new AbortController());
     const cancel = this.#environment.after(STEAL_AFTER_MS, () => patience.abort());
     try {
       await navigator.locks.request(this.#name, { signal: patience.signal }, () => {
@@ -53,7 +55,8 @@ export class PageDevice implements Device {
         return work();
       });
     } catch (error) {
-      if (!patience.signal.aborted) throw error;
+      cancel();
+      if (!patience.signal.aborted || this.#isClosed) throw error;
       await navigator.locks.request(this.#name, { steal: true }, work);
     }
   }
@@ -69,6 +72,7 @@ export class PageDevice implements Device {
   close(): void {
     this.#isClosed = true;
     this.#channel.close();
+    this.#patience?.abort();
     this.#disconnect();
   }
 

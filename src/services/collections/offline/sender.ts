@@ -1,5 +1,6 @@
-import type { Transaction } from '../../../index.ts';
-import { codeOf, CollectionError } from '../errors.ts';
+import type { Environment, Transaction } from '../../../index.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { CollectionError } from '../errors.ts';
 import type { PartitionStore } from '../store.ts';
 import type { ActionWork, Catalog } from './catalog.ts';
 import type { Disk } from './disk.ts';
@@ -28,32 +29,26 @@ interface Runnable {
   readonly work: ActionWork;
 }
 
+export interface SenderPorts {
+  readonly store: PartitionStore;
+  readonly environment: Environment;
+  readonly disk: Disk;
+  readonly catalog: Catalog;
+  readonly mirror: Mirror;
+}
+
 /** Commits the first actions of the outbox, or their rejection, together with the receipt. */
 export class Sender {
-  readonly #store: PartitionStore;
-  readonly #disk: Disk;
-  readonly #catalog: Catalog;
-  readonly #mirror: Mirror;
-  readonly #now: () => number;
+  readonly #ports: SenderPorts;
   #countMax = FIRST_COUNT;
 
-  constructor(parts: {
-    readonly store: PartitionStore;
-    readonly disk: Disk;
-    readonly catalog: Catalog;
-    readonly mirror: Mirror;
-    readonly now: () => number;
-  }) {
-    this.#store = parts.store;
-    this.#disk = parts.disk;
-    this.#catalog = parts.catalog;
-    this.#mirror = parts.mirror;
-    this.#now = parts.now;
+  constructor(ports: SenderPorts) {
+    this.#ports = ports;
   }
 
   /** Whether this page can decide the action. */
   canSend(action: SavedAction, { cancelled }: Meta): boolean {
-    return cancelled.includes(idOf(action)) || this.#catalog.workOf(action) !== null;
+    return cancelled.includes(idOf(action)) || this.#ports.catalog.workOf(action) !== null;
   }
 
   /** Returns the actions that this call has committed. Rejects only with transient errors. */
@@ -64,11 +59,11 @@ export class Sender {
     }
     let batch = this.#batchOf(pending, round.meta);
     while (batch[0]) {
-      const startMs = this.#now();
+      const startMs = this.#ports.environment.now();
       const progress = { count: 0 };
       try {
         const committed = await this.#commit(batch, round, progress);
-        this.#adapt(this.#now() - startMs < SLOW_MS);
+        this.#adapt(this.#ports.environment.now() - startMs < SLOW_MS);
         return committed;
       } catch (error) {
         if (codeOf(error) === 'timeout' || codeOf(error) === 'conflict') this.#adapt(false);
@@ -84,7 +79,7 @@ export class Sender {
   #batchOf(pending: readonly SavedAction[], { cancelled }: Meta): Runnable[] {
     const batch: Runnable[] = [];
     for (const action of pending.slice(0, this.#countMax)) {
-      const work = this.#catalog.workOf(action);
+      const work = this.#ports.catalog.workOf(action);
       if (!work || cancelled.includes(idOf(action))) break;
       batch.push({ action, work });
     }
@@ -123,7 +118,7 @@ export class Sender {
   ): Promise<readonly SavedAction[]> {
     await this.#decide({ actions: [action], failure }, round, async () => {});
     // Another user has probably changed these rows. Views must not fall back to older ones until an observer reports it.
-    this.#mirror.suspectRowsOf(action);
+    this.#ports.mirror.suspectRowsOf(action);
     return [];
   }
 
@@ -136,11 +131,11 @@ export class Sender {
     { meta, signal }: Round,
     work: (tx: Transaction, count: number) => Promise<void>,
   ): Promise<readonly SavedAction[]> {
-    return this.#store.transaction(
+    return this.#ports.store.transaction(
       async tx => {
         const partition = tx.partition(receiptsName(meta.browser));
         const receipts = new Receipts(await partition.range({ limit: 1_000 }));
-        checkLineage(this.#store, meta.lineage);
+        checkLineage(this.#ports.store, meta.lineage);
         const end = actions.findIndex(
           action => receipts.verdictOf(action, meta.doubted) !== 'open',
         );
@@ -150,7 +145,7 @@ export class Sender {
         // First, so that the receipt has room in the transaction.
         partition.put(meta.lineage, receipts.after(meta.lineage, open, failure));
         await work(tx as Transaction, open.length);
-        await this.#disk.markTried(meta, last.position);
+        await this.#ports.disk.markTried(meta, last.position);
         return open;
       },
       { signal, timeoutMs: TIMEOUT_MS },

@@ -1,28 +1,19 @@
-import type { Environment } from '../../../index.ts';
-import { codeOf } from '../errors.ts';
-import type { PartitionStore } from '../store.ts';
-import { unlessAborted } from '../within.ts';
-import type { Catalog } from './catalog.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { sleep } from '../../../kit/waiting.ts';
+import { unlessAborted } from '../waiting.ts';
 import type { OutboxStatus } from './contract.ts';
 import type { Device } from './device.ts';
-import type { Disk } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { isDiskError, isTransient } from './failures.ts';
-import type { Mirror } from './mirror.ts';
 import { Receipts, receiptsName } from './receipts.ts';
 import type { Meta, Rejection, SavedAction } from './records.ts';
-import { checkLineage, lineageOf, Sender, type Round } from './sender.ts';
+import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './sender.ts';
 import type { Table } from './table.ts';
 
 const RETRY_MS = 1_000;
 
-export interface SynchronizerPorts {
-  readonly store: PartitionStore;
-  readonly environment: Environment;
+export interface SynchronizerPorts extends SenderPorts {
   readonly device: Device;
-  readonly disk: Disk;
-  readonly catalog: Catalog;
-  readonly mirror: Mirror;
 }
 
 /**
@@ -38,6 +29,8 @@ export class Synchronizer {
   /** Why the last round has failed; null if it has not. */
   error: unknown = null;
   contactMs: number | null = null;
+  /** The rounds that are under way or due. */
+  running: Promise<void> | undefined;
   readonly sender: Sender;
   readonly #ports: SynchronizerPorts;
   /** Resolved after the next round that begins. */
@@ -46,13 +39,13 @@ export class Synchronizer {
   #isRunning = false;
   #isSuspended = false;
   #round: AbortController | undefined;
-  #endPause = (): void => {};
+  #pause: AbortController | undefined;
   /** A lineage that the user has chosen although it lacks this browser's history. */
   #chosen: string | null = null;
 
   constructor(ports: SynchronizerPorts) {
     this.#ports = ports;
-    this.sender = new Sender({ ...ports, now: () => ports.environment.now() });
+    this.sender = new Sender(ports);
   }
 
   /** Whether this tab can send the first pending action. */
@@ -61,9 +54,17 @@ export class Synchronizer {
     return actions[0] !== undefined && meta !== null && this.sender.canSend(actions[0], meta);
   }
 
+  /** The error of the last round, unless it only says that there is no majority, or that the lock was taken away. */
+  get problem(): unknown {
+    const { error } = this;
+    return isDiskError(error) || !(isTransient(error) || error instanceof DOMException)
+      ? error
+      : null;
+  }
+
   wake(): void {
     this.#isDue = true;
-    if (!this.#isRunning) void this.#run();
+    if (!this.#isRunning) this.running = this.#run();
   }
 
   /** Resolves after a complete round, whether it succeeds or fails; at once while no round can start. */
@@ -78,7 +79,7 @@ export class Synchronizer {
   onRingChange(isReachable: boolean): void {
     this.#isSuspended = false;
     if (!isReachable && this.status !== 'other-network') this.#setStatus('offline', this.error);
-    this.#endPause();
+    this.#pause?.abort();
     this.wake();
   }
 
@@ -86,7 +87,7 @@ export class Synchronizer {
   suspend(): void {
     this.#isSuspended = true;
     this.#round?.abort();
-    this.#endPause();
+    this.#pause?.abort();
     this.#setStatus('offline', null);
     for (const resolve of this.#waiters.splice(0)) resolve();
   }
@@ -94,7 +95,7 @@ export class Synchronizer {
   async continueHere(): Promise<void> {
     if (this.status !== 'other-network') return;
     this.#chosen = lineageOf(this.#ports.store);
-    this.#endPause();
+    this.#pause?.abort();
     await this.nextRound();
   }
 
@@ -105,14 +106,8 @@ export class Synchronizer {
       await this.#runRound();
       if (this.status === 'online' && this.error === null) continue;
       this.#isDue = true;
-      await new Promise<void>(resolve => {
-        const cancel = environment.after(RETRY_MS, resolve);
-        this.#endPause = () => {
-          cancel();
-          resolve();
-        };
-        if (this.#isSuspended) this.#endPause();
-      });
+      this.#pause = new AbortController();
+      if (!this.#isSuspended) await sleep(environment, RETRY_MS, this.#pause.signal);
     }
     this.#isRunning = false;
   }

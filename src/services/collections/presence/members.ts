@@ -21,19 +21,19 @@ export interface Member<State = Value, Pointer = Point> {
   readonly pointer: Pointer | null;
 }
 
-interface Known<State, Pointer> {
-  readonly member: Member<State, Pointer>;
+interface Known {
+  readonly member: Member<Value, Value>;
   readonly heardMs: number;
   /** That of the latest position of its pointer. */
   readonly number: number;
 }
 
 /** What a tab knows of the others. */
-export class Members<State, Pointer> {
+export class Members {
   readonly #environment: Environment;
   readonly #onChange: () => void;
-  readonly #known = new Map<PeerId, Known<State, Pointer>>();
-  #others: readonly Member<State, Pointer>[] = [];
+  readonly #known = new Map<PeerId, Known>();
+  #others: readonly Member<Value, Value>[] = [];
 
   constructor(environment: Environment, onChange: () => void) {
     this.#environment = environment;
@@ -41,7 +41,7 @@ export class Members<State, Pointer> {
   }
 
   /** Another array whenever something has changed. */
-  get others(): readonly Member<State, Pointer>[] {
+  get others(): readonly Member<Value, Value>[] {
     return this.#others;
   }
 
@@ -64,9 +64,7 @@ export class Members<State, Pointer> {
     if (!known && this.#known.size >= MEMBERS_MAX) return;
     const { member, number = 0 } = known ?? {};
     const isSame = member !== undefined && isSameValue(member.state, state);
-    const after = isSame
-      ? member
-      : { peer, state: state as State, pointer: member?.pointer ?? null };
+    const after = isSame ? member : { peer, state, pointer: member?.pointer ?? null };
     this.#known.set(peer, { member: after, number, heardMs: this.#environment.now() });
     if (!isSame) this.#change();
   }
@@ -76,7 +74,7 @@ export class Members<State, Pointer> {
     const known = this.#known.get(peer);
     if (!known || number <= known.number) return;
     const isSame = isSameValue(known.member.pointer, pointer);
-    const member = isSame ? known.member : { ...known.member, pointer: pointer as Pointer | null };
+    const member = isSame ? known.member : { ...known.member, pointer };
     this.#known.set(peer, { member, number, heardMs: this.#environment.now() });
     if (!isSame) this.#change();
   }

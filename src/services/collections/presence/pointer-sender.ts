@@ -1,5 +1,5 @@
 import type { PeerId, SendOptions, Tabring, Value } from '../../../index.ts';
-import { codeOf } from '../errors.ts';
+import { isMistake } from '../errors.ts';
 
 /** Positions are told so often at most: eyes see no more. */
 const INTERVAL_MS = 40;
@@ -22,23 +22,29 @@ export function readPointer(payload: Value): PointerMessage | null {
   return { presence, number, pointer: pointer ?? null };
 }
 
+interface PointerPorts {
+  /** The peers to tell now. */
+  peers(): readonly PeerId[];
+  onError(error: unknown): void;
+}
+
 /**
  * Tells others where this tab's pointer is: by the media channel, where each position may get lost and none waits.
  * Peers without a direct link get them as usual messages, one at a time, and so fewer of them.
  */
 export class PointerSender {
   readonly #ring: Tabring;
-  readonly #peers: () => readonly PeerId[];
+  readonly #ports: PointerPorts;
   /** Peers that a message by the usual way is under way to. */
   readonly #slow = new Set<PeerId>();
   #message: PointerMessage;
   #cancelNext: (() => void) | undefined;
   #cancelRest: (() => void) | undefined;
 
-  /** `presence`: the name that tells its messages from others; `peers`: whom to tell now. */
-  constructor(ring: Tabring, presence: string, peers: () => readonly PeerId[]) {
+  /** `presence`: the name that tells its messages from others. */
+  constructor(ring: Tabring, presence: string, ports: PointerPorts) {
     this.#ring = ring;
-    this.#peers = peers;
+    this.#ports = ports;
     this.#message = { presence, number: 0, pointer: null };
   }
 
@@ -61,7 +67,7 @@ export class PointerSender {
 
   #send(): void {
     this.#cancelNext = undefined;
-    for (const peer of this.#peers()) void this.#sendTo(peer);
+    for (const peer of this.#ports.peers()) void this.#sendTo(peer);
   }
 
   async #sendTo(peer: PeerId): Promise<void> {
@@ -73,7 +79,7 @@ export class PointerSender {
   }
 
   #confirm(): void {
-    for (const peer of this.#peers()) void this.#try(peer, { timeoutMs: CONFIRM_MS });
+    for (const peer of this.#ports.peers()) void this.#try(peer, { timeoutMs: CONFIRM_MS });
   }
 
   /** False when it could not be sent: a later position makes up for it, or the peer is gone. */
@@ -82,9 +88,7 @@ export class PointerSender {
       await this.#ring.send(peer, { ...this.#message }, options);
       return true;
     } catch (error) {
-      const code = codeOf(error);
-      const isPermanent = code === undefined || code === 'invalid-argument';
-      if (isPermanent) this.#ring.environment.reportError(error);
+      if (isMistake(error)) this.#ports.onError(error);
       return false;
     }
   }

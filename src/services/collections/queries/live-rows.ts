@@ -1,5 +1,7 @@
+import { hasLeft } from '../../../kit/errors.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { environmentOf } from '../environment.ts';
-import { codeOf } from '../errors.ts';
+import { isMistake } from '../errors.ts';
 import { observePart } from '../runs/observed-runs.ts';
 import type { PartitionStore } from '../store.ts';
 import { WHOLE, type MapRange, type OnRun } from '../runs/sorted-map.ts';
@@ -32,10 +34,10 @@ export class LiveRows<Rows> {
   readonly #ports: LiveRowsPorts<Rows>;
   /** What stops the observation of each run, by its name. */
   readonly #observed = new Map<string, () => void>();
+  readonly #lifetime = new AbortController();
   #told: Rows | undefined;
   #isReading = false;
   #isStale = false;
-  #isOver = false;
 
   constructor(store: PartitionStore, ports: LiveRowsPorts<Rows>) {
     this.#store = store;
@@ -44,26 +46,22 @@ export class LiveRows<Rows> {
 
   /** Returns a function that stops it. */
   start(): () => void {
-    void this.#refresh();
+    void this.refresh();
     return () => this.#stop();
   }
 
-  /** Reads the rows again. */
-  refresh(): void {
-    void this.#refresh();
-  }
-
   #stop(): void {
-    this.#isOver = true;
+    this.#lifetime.abort();
     for (const stop of this.#observed.values()) stop();
     this.#observed.clear();
   }
 
-  async #refresh(): Promise<void> {
+  /** Reads the rows again. */
+  async refresh(): Promise<void> {
     this.#isStale = true;
     if (this.#isReading) return;
     this.#isReading = true;
-    while (this.#isStale && !this.#isOver) {
+    while (this.#isStale && !this.#lifetime.signal.aborted) {
       try {
         await this.#readOnce();
       } catch (error) {
@@ -88,7 +86,8 @@ export class LiveRows<Rows> {
       );
       const known = before ?? this.#told;
       const isSteady = runs.size <= 1 || (known !== undefined && isSameValue(rows, known));
-      if (isSteady || this.#isOver || count === READINGS_MAX) return { rows, runs, backlog };
+      if (isSteady || this.#lifetime.signal.aborted || count === READINGS_MAX)
+        return { rows, runs, backlog };
       before = rows;
     }
   }
@@ -97,13 +96,13 @@ export class LiveRows<Rows> {
     const { rows, runs, backlog } = await this.#readSteady();
     for (const run of backlog) runs.add(run);
     runs.add(this.#ports.schema);
-    if (this.#isOver) return;
+    if (this.#lifetime.signal.aborted) return;
     // A new observation begins with what is there, which has the rows read again: so nothing that
     // happens in between is missed.
     for (const run of runs) {
       if (this.#observed.has(run)) continue;
       const { from, to } = backlog.has(run) ? WHOLE : this.#ports.range;
-      const stop = observePart(this.#store, { run, from, to }, () => void this.#refresh());
+      const stop = observePart(this.#store, { run, from, to }, () => void this.refresh());
       this.#observed.set(run, stop);
     }
     for (const [name, stop] of this.#observed) {
@@ -117,15 +116,14 @@ export class LiveRows<Rows> {
 
   #fail(error: unknown): void {
     this.#ports.onError(error);
-    if (isFinal(error)) this.#stop();
-    else environmentOf(this.#store).after(RETRY_MS, () => void this.#refresh());
+    if (isFinal(error)) return this.#stop();
+    void sleep(environmentOf(this.#store), RETRY_MS, this.#lifetime.signal).then(() =>
+      this.refresh(),
+    );
   }
 }
 
 /** Nothing will ever be read again. */
 export function isFinal(error: unknown): boolean {
-  const code = codeOf(error);
-  return (
-    code === undefined || code === 'left' || code === 'invalid-argument' || code === 'superseded'
-  );
+  return hasLeft(error) || isMistake(error);
 }

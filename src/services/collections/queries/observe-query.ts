@@ -1,3 +1,6 @@
+import { guarded } from '../../../kit/listeners.ts';
+import { onAbort } from '../../../kit/waiting.ts';
+import { untilLeft } from '../store.ts';
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
 import { LiveRows } from './live-rows.ts';
 import type { ObserveRequest, RowFeed, RowSink, UseOffline } from '../offline/contract.ts';
@@ -35,23 +38,18 @@ export function observeQuery(
 ): () => void {
   if (signal?.aborted) return () => {};
   const { context, order, size } = ports;
-  const { environment } = context.layout;
+  const { environment, store } = context.layout;
   let [read, told]: [RowPage?, unknown?] = [];
   let isOver = false;
-  const guarded = (call: () => void): void => {
-    try {
-      if (!isOver) call();
-    } catch (error) {
-      environment.reportError(error); // Neither a writer nor another view must see it.
-    }
-  };
+  // Neither a writer nor another view must see an error of the observer.
+  const tell = guarded(environment, (call: () => void) => isOver || call());
   const redraw = (): void => {
     if (!read) return;
     const { rows, end, pending = NONE, isLocal = false } = view?.draw(read) ?? read;
     const news = [rows, watchHasMore && end !== null, [...pending], isLocal];
     if (isSameValue(news, told)) return;
     told = news;
-    guarded(() => observer(rows, { hasMore: end !== null, pending, isLocal }));
+    tell(() => observer(rows, { hasMore: end !== null, pending, isLocal }));
   };
   const reread = (): void => feed.refresh();
   const view = optimistic ? context.pending.open(order, { size }, { redraw, reread }) : null;
@@ -66,20 +64,22 @@ export function observeQuery(
     },
     onError(error) {
       if (optimistic) told = undefined; // A view shows the error until it is told rows again.
-      guarded(() => (onError ? onError(error) : environment.reportError(error)));
+      tell(() => (onError ? onError(error) : environment.reportError(error)));
     },
   };
   const feed = context.offline
     ? feedFromCopy(context.offline, { order, size, isOptimistic: optimistic }, sink)
     : feedFromRing(ports, sink);
-  const stop = (): void => {
+  const stop = untilLeft(store, () => {
     isOver = true;
-    signal?.removeEventListener('abort', stop);
     view?.close();
     feed.stop();
+  });
+  const cancel = onAbort(signal, stop);
+  return () => {
+    cancel();
+    stop();
   };
-  signal?.addEventListener('abort', stop, { once: true });
-  return stop;
 }
 
 function feedFromRing({ context, range, read }: QueryObserverPorts, sink: RowSink): RowFeed {
@@ -94,7 +94,7 @@ function feedFromRing({ context, range, read }: QueryObserverPorts, sink: RowSin
     tell: page => tell(page),
     onError: error => sink.onError(error),
   });
-  return { refresh: () => live.refresh(), stop: live.start() };
+  return { refresh: () => void live.refresh(), stop: live.start() };
 }
 
 function feedFromCopy(offline: UseOffline, query: ObserveRequest, sink: RowSink): RowFeed {

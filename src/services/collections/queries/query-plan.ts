@@ -1,4 +1,5 @@
-import { CollectionError, invalid, kindOf } from '../errors.ts';
+import { kindOf } from '../../../kit/checks.ts';
+import { CollectionError, invalid } from '../errors.ts';
 import { fold, isFolded, sourceOf } from '../indexes/folded.ts';
 import type { IndexDeclaration } from '../layout.ts';
 import {

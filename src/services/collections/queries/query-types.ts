@@ -33,7 +33,7 @@ export interface ObserveRowsOptions extends Pick<ReadOptions, 'optimistic'> {
   readonly watchHasMore?: boolean;
   /** Unsubscribes when it fires. */
   readonly signal?: AbortSignal;
-  /** Called when a read fails. The read is retried unless the error is permanent. Default `reportError`. */
+  /** Called when a read fails. The read is retried unless the error is permanent. Default: the collection's. */
   readonly onError?: (error: unknown) => void;
 }
 

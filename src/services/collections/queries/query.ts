@@ -1,6 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
-import { CollectionError, invalid, kindOf } from '../errors.ts';
+import { checks, CollectionError, invalid } from '../errors.ts';
 import { withFolded, type Folded } from '../indexes/folded.ts';
 import {
   indexKey,
@@ -33,7 +33,7 @@ import { isSameValue } from '../values/same-value.ts';
 import { bulkOptions, callOptions, type StoreCallOptions } from '../store.ts';
 
 const PAGE_SIZE = 50;
-const PAGE_SIZE_MAX = 1_000;
+const PAGE_SIZES = [1, 1_000] as const;
 
 export interface QueryContext extends ObservedContext {
   readonly indexes: readonly IndexDeclaration[];
@@ -104,7 +104,7 @@ export class Query<Row> {
    */
   async page(options: PageOptions = {}): Promise<Page<Row>> {
     const { size = PAGE_SIZE, after } = options;
-    checkSize(size);
+    checks.integer('size', size, PAGE_SIZES);
     if (after === null) return { rows: [], end: null };
     const { rows, end, isLocal } = await this.#find({ size, after }, options);
     return { rows: rows as readonly Row[], end, ...(isLocal && { isLocal }) };
@@ -153,10 +153,8 @@ export class Query<Row> {
     options: ObserveRowsOptions = {},
   ): () => void {
     const { size = PAGE_SIZE } = options;
-    checkSize(size);
-    if (typeof observer !== 'function') {
-      throw invalid(`observer must be a function, got ${kindOf(observer)}`);
-    }
+    checks.integer('size', size, PAGE_SIZES);
+    checks.type('observer', observer, 'function');
     const { from, to } = this.#plan() ?? WHOLE; // Throws what would fail each time.
     const ports: QueryObserverPorts = {
       context: this.#context,
@@ -352,9 +350,4 @@ function cut({ from, to }: Plan, after: string, reverse: boolean): Rest {
     throw invalid('after must be the end of a page of the same query');
   }
   return reverse ? { from, to: after } : { from: after, to };
-}
-
-function checkSize(size: number): void {
-  if (Number.isInteger(size) && size >= 1 && size <= PAGE_SIZE_MAX) return;
-  throw invalid(`size must be an integer from 1 to 1,000, got ${size}`);
 }

@@ -64,7 +64,13 @@ export class RowsSource<Row> {
     return size === this.#size && this.#query.isSameAs(query);
   }
 
-  /** Calls the listener when `state` changes. Returns an unsubscribe function. */
+  /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
+  observe(observer: (state: RowsState<Row>) => void): () => void {
+    observer(this.#state);
+    return this.listen(() => observer(this.#state));
+  }
+
+  /** Like `observe`, but without the first call and without an argument. */
   listen(listener: () => void): () => void {
     const change = (state: RowsState<Row>): void => {
       this.#state = state;

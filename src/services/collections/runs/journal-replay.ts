@@ -1,11 +1,17 @@
-import { codeOf } from '../errors.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import { hashOf } from '../values/hash-value.ts';
 import { inParts } from '../writes/in-parts.ts';
 import { asBase, baseKey, entryPrefix, listKey, listOf, type Base } from './run-journal.ts';
 import type { JournaledRun } from './run-upkeep.ts';
 import { behindAll } from './sort-key.ts';
 import type { SortedMap } from './sorted-map.ts';
-import { BACKGROUND, pagesOf, type PartitionStore, type StoreTransaction } from '../store.ts';
+import {
+  BACKGROUND,
+  entriesOf,
+  pagesOf,
+  type PartitionStore,
+  type StoreTransaction,
+} from '../store.ts';
 import { sizeOf } from '../values/value-size.ts';
 
 /** An entry takes up to four keys of a transaction, and its row may be written twice. */
@@ -21,16 +27,14 @@ export async function mergedRuns(
   const runs: JournaledRun[] = [];
   const isMerged = new Map([[latest, true]]);
   try {
-    for await (const entries of pagesOf(store.partition(listOf(map.name)), { limit: 1_000 })) {
-      for (const [, value] of entries) {
-        const run = value as JournaledRun;
-        if (!store.lineage || run.lineage === store.lineage.id) continue;
-        isMerged.set(
-          run.lineage,
-          isMerged.get(run.lineage) ?? (await store.lineage.hasMerged(run.lineage)),
-        );
-        if (isMerged.get(run.lineage)) runs.push(run);
-      }
+    for (const [, value] of await entriesOf(store.partition(listOf(map.name)), {})) {
+      const run = value as JournaledRun;
+      if (!store.lineage || run.lineage === store.lineage.id) continue;
+      isMerged.set(
+        run.lineage,
+        isMerged.get(run.lineage) ?? (await store.lineage.hasMerged(run.lineage)),
+      );
+      if (isMerged.get(run.lineage)) runs.push(run);
     }
   } catch (error) {
     // A continuing network may lack these slots. The journals then wait for its own merge.

@@ -2,7 +2,7 @@ import type { Value } from '../../../index.ts';
 import { countLeading } from './count-leading.ts';
 import { CollectionError } from '../errors.ts';
 import { behind, compareKeys } from './sort-key.ts';
-import { pagesOf, type PartitionStore, type StoreCallOptions } from '../store.ts';
+import { entriesOf, type PartitionStore, type StoreCallOptions } from '../store.ts';
 
 /** A run holds the entries from `low` to below `high`, in the partition `name`. */
 export interface RunEntry {
@@ -10,9 +10,6 @@ export interface RunEntry {
   readonly low: string;
   readonly high: string;
 }
-
-/** Entries that are read at once where a long range is. */
-const PAGE_SIZE = 1_000;
 
 /** How a run is stored in the partition of the directory, under its `low`. */
 export function directoryValue({ name, high }: RunEntry): Value {
@@ -64,11 +61,12 @@ export class RunDirectory {
   /** All runs with a part of this range, as the directory has them now. */
   async list(from: string, to: string, options: StoreCallOptions): Promise<RunEntry[]> {
     const { low } = await this.#lookUp(from, false, options);
-    const runs: RunEntry[] = [];
-    const range = { from: low, to, limit: PAGE_SIZE, ...options };
-    for await (const entries of pagesOf(this.#store.partition(this.name), range)) {
-      runs.push(...entries.map(entry => readDirectoryEntry(...entry)));
-    }
+    const entries = await entriesOf(this.#store.partition(this.name), {
+      from: low,
+      to,
+      ...options,
+    });
+    const runs = entries.map(entry => readDirectoryEntry(...entry));
     for (const run of runs) this.#learn(run);
     return runs;
   }

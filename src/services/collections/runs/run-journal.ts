@@ -1,9 +1,9 @@
 import type { Value } from '../../../index.ts';
-import { isBusy } from '../errors.ts';
+import { isContended } from '../../../kit/errors.ts';
 import { hashOf } from '../values/hash-value.ts';
 import type { Bounds, JournaledRun } from './run-upkeep.ts';
 import { KEY_END } from './sort-key.ts';
-import { pagesOf, type PartitionStore, type StoreTransaction } from '../store.ts';
+import { entriesOf, type PartitionStore, type StoreTransaction } from '../store.ts';
 import { sizeOf } from '../values/value-size.ts';
 
 /*
@@ -112,7 +112,7 @@ export class RunJournal {
       return await base;
     } catch (error) {
       this.#bases.delete(listKey(origin));
-      if (isBusy(error)) return null;
+      if (isContended(error)) return null;
       throw error;
     }
   }
@@ -122,10 +122,8 @@ export class RunJournal {
     const [run, key] = [this.#store.partition(origin.run), baseKey(origin.lineage)];
     const known = await run.get(key);
     if (known !== undefined) return asBase(known);
-    const hashes: Value[] = [];
-    for await (const rows of pagesOf(run, { to: KEY_END, limit: 1_000 })) {
-      for (const [rowKey, row] of rows) hashes.push([hashOf(rowKey), hashOf(row)]);
-    }
+    const rows = await entriesOf(run, { to: KEY_END });
+    const hashes = rows.map(([rowKey, row]) => [hashOf(rowKey), hashOf(row)]);
     return this.#store.transaction(async tx => {
       const stored = await tx.partition(origin.run).get(key);
       if (stored !== undefined) return asBase(stored);

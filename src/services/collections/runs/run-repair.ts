@@ -1,8 +1,14 @@
-import { directoryValue, readDirectoryEntry, type RunEntry } from './run-directory.ts';
+import { directoryValue, readDirectoryEntry } from './run-directory.ts';
 import { asBounds, BOUNDS, type JournaledRun } from './run-upkeep.ts';
 import { behind, KEY_END, KEY_START } from './sort-key.ts';
 import type { SortedMap } from './sorted-map.ts';
-import { BACKGROUND, pagesOf, type PartitionStore, type StoreTransaction } from '../store.ts';
+import {
+  BACKGROUND,
+  entriesOf,
+  pagesOf,
+  type PartitionStore,
+  type StoreTransaction,
+} from '../store.ts';
 
 /**
  * Makes each run of a map end where the next one begins, and moves entries that are outside the bounds of their run.
@@ -13,10 +19,8 @@ export async function repairRuns(
   map: SortedMap,
   journaled: readonly JournaledRun[] = [],
 ): Promise<void> {
-  const runs: RunEntry[] = [];
-  for await (const entries of pagesOf(store.partition(map.name), { limit: 1_000 })) {
-    for (const entry of entries) runs.push(readDirectoryEntry(...entry));
-  }
+  const listed = await entriesOf(store.partition(map.name), {});
+  const runs = listed.map(entry => readDirectoryEntry(...entry));
   for (const { low } of runs) {
     await store.transaction(tx => repairBounds(tx, map.name, low), BACKGROUND);
   }

@@ -1,6 +1,7 @@
 import type { Value } from '../../../index.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { countLeading } from './count-leading.ts';
-import { environmentOf, sleep } from '../environment.ts';
+import { environmentOf } from '../environment.ts';
 import { directoryValue, isWithin, type RunEntry } from './run-directory.ts';
 import type { RunJournal } from './run-journal.ts';
 import {
@@ -11,7 +12,7 @@ import {
   type JournaledRun,
 } from './run-upkeep.ts';
 import { compareKeys, KEY_END } from './sort-key.ts';
-import { pagesOf, type PartitionStore, type StoreTransaction } from '../store.ts';
+import { entriesOf, leftSignal, type PartitionStore, type StoreTransaction } from '../store.ts';
 import { sizeOf } from '../values/value-size.ts';
 
 /** A run is split when it has more, or is about to. */
@@ -82,9 +83,8 @@ export async function makeRoomIn(
   let coming = writes;
   // A partition has at most 10,000 entries: as many splits are enough for any run.
   for (let count = 0; count < 100; count++) {
-    const entries: Entry[] = [];
     const range = { to: KEY_END, limit: PAGE_SIZE, timeoutMs: UPKEEP_TIMEOUT_MS };
-    for await (const page of pagesOf(store.partition(name), range)) entries.push(...page);
+    const entries = await entriesOf(store.partition(name), range);
     const all = withComing(entries, coming);
     if (isInherited && all.length <= INHERITED_ROWS_MAX && bytesIn(all) <= INHERITED_BYTES_MAX) {
       return room.set(name, INHERITED_ROWS_MAX - all.length);
@@ -96,7 +96,7 @@ export async function makeRoomIn(
     if (!(await claim(place))) {
       // A run may be too large for a while, but not by any amount.
       if (all.length <= FULL_COUNT_MAX && bytesIn(all) <= 4 * RUN_BYTES_MAX) break;
-      await sleep(environmentOf(store), CLAIMED_PAUSE_MS);
+      await sleep(environmentOf(store), CLAIMED_PAUSE_MS, leftSignal(store));
       continue;
     }
     const origin = (bounds && (await journal?.beforeSplit({ name, bounds }))) ?? null;
@@ -229,10 +229,7 @@ async function splitAt(
   tx.partition(claimsOf(directory)).delete(name);
   if (!bounds || from === undefined || from === bounds.low) return [];
   if (!cuts.every(cut => isWithin(cut, bounds))) return [];
-  const entries: Entry[] = [];
-  for await (const page of pagesOf(run, { from, to: KEY_END, limit: PAGE_SIZE })) {
-    entries.push(...page);
-  }
+  const entries = await entriesOf(run, { from, to: KEY_END, limit: PAGE_SIZE });
   const moved = movable(entries, cuts.length); // Others may have added some.
   const first = moved.length < entries.length ? (moved[0]?.[0] ?? from) : from;
   const lows = [first, ...cuts.filter(cut => compareKeys(cut, first) > 0)];

@@ -1,5 +1,6 @@
 import type { Value } from '../../../index.ts';
-import { environmentOf, randomHex } from '../environment.ts';
+import { randomHex } from '../../../kit/bytes.ts';
+import { environmentOf } from '../environment.ts';
 import { directoryValue, readDirectoryEntry, type RunEntry } from './run-directory.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
 import type { PartitionStore, StoreTransaction } from '../store.ts';

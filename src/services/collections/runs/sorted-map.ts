@@ -1,6 +1,7 @@
 import type { Value } from '../../../index.ts';
+import { isContended } from '../../../kit/errors.ts';
 import { environmentOf } from '../environment.ts';
-import { CollectionError, isBusy } from '../errors.ts';
+import { CollectionError } from '../errors.ts';
 import { isWithin, RunDirectory, type RunEntry } from './run-directory.ts';
 import { RunJournal } from './run-journal.ts';
 import { RunLooks } from './run-looks.ts';
@@ -270,7 +271,7 @@ async function unlessBusy(upkeep: Promise<void>): Promise<void> {
   try {
     await upkeep;
   } catch (error) {
-    if (!isBusy(error)) throw error;
+    if (!isContended(error)) throw error;
   }
 }
 

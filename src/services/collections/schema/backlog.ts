@@ -1,4 +1,4 @@
-import { codeOf } from '../errors.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import { withFolded } from '../indexes/folded.ts';
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
 import type { IndexRecord } from '../layout.ts';

@@ -1,5 +1,6 @@
 import type { Value } from '../../../index.ts';
-import { CollectionError, invalid, kindOf } from '../errors.ts';
+import { kindOf } from '../../../kit/checks.ts';
+import { checks, CollectionError, invalid } from '../errors.ts';
 import { isFolded } from '../indexes/folded.ts';
 import { VERSION, versionOf, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import { withNestedDefaults } from './nested-defaults.ts';
@@ -36,9 +37,7 @@ export class RowValidator {
     if (typeof standard?.validate !== 'function') {
       throw invalid('row must be a Standard Schema validator, such as v.object({ … }) of Valibot');
     }
-    if (!Number.isSafeInteger(version) || version < 0) {
-      throw invalid(`version must be an integer of at least 0, got ${JSON.stringify(version)}`);
-    }
+    checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
     if (upgrade !== undefined && (typeof upgrade !== 'function' || version === 0)) {
       throw invalid('upgrade must be a function, and needs a version of at least 1');
     }

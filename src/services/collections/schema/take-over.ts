@@ -10,7 +10,7 @@ import { readDirectoryEntry } from '../runs/run-directory.ts';
 import { makeRoomFor, prepareRows, writeRow, type NewRow } from '../writes/row-writer.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { decodeKey, KEY_END } from '../runs/sort-key.ts';
-import { BACKGROUND, pagesOf, type StoreTransaction } from '../store.ts';
+import { BACKGROUND, entriesOf, pagesOf, type StoreTransaction } from '../store.ts';
 import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import { sizeOf } from '../values/value-size.ts';
 
@@ -72,11 +72,8 @@ export class TakeOver {
   /** The partitions of a map's runs, as far as its directory is there. */
   async #runsOf(map: string): Promise<string[]> {
     const { store, name } = this.#layout;
-    const runs: string[] = [];
-    for await (const entries of pagesOf(store.partition(`${name}/${map}`), { limit: 1_000 })) {
-      runs.push(...entries.map(entry => readDirectoryEntry(...entry).name));
-    }
-    return runs;
+    const entries = await entriesOf(store.partition(`${name}/${map}`), {});
+    return entries.map(entry => readDirectoryEntry(...entry).name);
   }
 
   /** Some rows at a time. */

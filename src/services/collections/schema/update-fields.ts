@@ -1,4 +1,5 @@
-import { CollectionError, kindOf } from '../errors.ts';
+import { kindOf } from '../../../kit/checks.ts';
+import { CollectionError } from '../errors.ts';
 import { isSameValue } from '../values/same-value.ts';
 import type { SchemaParts } from './schema-parts.ts';
 import { describeIssues, type StandardIssue, type StandardSchema } from './standard-schema.ts';

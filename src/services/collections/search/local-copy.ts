@@ -1,12 +1,12 @@
+import { Deferred } from '../../../kit/waiting.ts';
 import { CollectionError } from '../errors.ts';
 import type { StoredRow } from '../indexes/index-entry.ts';
-import type { Layout } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { isWithin, type RunEntry } from '../runs/run-directory.ts';
 import { KEY_END, KEY_START } from '../runs/sort-key.ts';
 import { isSameValue } from '../values/same-value.ts';
 import type { StoreChange } from '../store.ts';
-import { within } from '../within.ts';
+import { within } from '../waiting.ts';
 
 /** Runs that are read at the same time. */
 const RUNS_AT_ONCE = 8;
@@ -52,9 +52,7 @@ interface Part extends Observed {
  * that a collection without queries costs no more than hearing of its changes.
  */
 export class LocalCopy {
-  readonly #layout: Layout;
-  readonly #open: () => Promise<void>;
-  readonly #validator: CopyContext['validator'];
+  readonly #context: CopyContext;
   readonly #onStale: () => void;
   readonly #listeners = new Set<(changes: CopyChanges) => void>();
   readonly #parts = new Map<string, Part>();
@@ -67,10 +65,8 @@ export class LocalCopy {
   #isStopped = false;
 
   /** `onStale` is called whenever there is something to read again. */
-  constructor({ layout, open, validator }: CopyContext, onStale: () => void) {
-    this.#validator = validator;
-    this.#layout = layout;
-    this.#open = open;
+  constructor(context: CopyContext, onStale: () => void) {
+    this.#context = context;
     this.#onStale = onStale;
   }
 
@@ -96,7 +92,7 @@ export class LocalCopy {
 
   /** This tab is about to write the row, and wants to find what it has written. */
   onWrite(key: string): void {
-    this.#ownWrites.set(key, this.#layout.environment.now() + OWN_WRITE_MS);
+    this.#ownWrites.set(key, this.#context.layout.environment.now() + OWN_WRITE_MS);
   }
 
   /** Whether this tab has written rows that no observer has reported yet. */
@@ -140,7 +136,7 @@ export class LocalCopy {
   }
 
   async #refresh(): Promise<void> {
-    await this.#open();
+    await this.#context.open();
     this.#checkOpen();
     this.#followDirectory();
     this.#suspectOwnWrites();
@@ -154,7 +150,7 @@ export class LocalCopy {
 
   /** There is another one if this network has become part of another. */
   #followDirectory(): void {
-    const { name } = this.#layout.rows;
+    const { name } = this.#context.layout.rows;
     if (this.#directory?.name === name) return;
     this.#directory?.stop();
     this.#isDirectoryStale = true;
@@ -167,18 +163,18 @@ export class LocalCopy {
 
   #suspectOwnWrites(): void {
     for (const [key, untilMs] of this.#ownWrites) {
-      if (untilMs < this.#layout.environment.now()) this.#ownWrites.delete(key);
+      if (untilMs < this.#context.layout.environment.now()) this.#ownWrites.delete(key);
       this.suspect([key]);
     }
   }
 
   async #readDirectory(): Promise<void> {
     if (this.#directory) {
-      await within(this.#layout.environment, this.#directory.hasBegun, FIRST_CHANGE_MS);
+      await within(this.#context.layout.environment, this.#directory.hasBegun, FIRST_CHANGE_MS);
     }
     this.#isDirectoryStale = false;
     try {
-      const runs = await this.#layout.rows.runs(KEY_START, KEY_END, {});
+      const runs = await this.#context.layout.rows.runs(KEY_START, KEY_END, {});
       this.#checkOpen(); // Nothing would stop the observers that are made now.
       const names = new Set(runs.map(({ name }) => name));
       for (const run of runs) this.#follow(run);
@@ -206,14 +202,16 @@ export class LocalCopy {
   }
 
   #observe(partition: string, observer: (changes: readonly StoreChange[]) => void): Observed {
-    let stop = (): void => {};
-    const hasBegun = new Promise<void>(resolve => {
-      stop = this.#layout.store.partition(partition).observe({}, changes => {
-        resolve();
-        observer(changes);
-      });
+    const begun = new Deferred<void>();
+    const unobserve = this.#context.layout.store.partition(partition).observe({}, changes => {
+      begun.reach();
+      observer(changes);
     });
-    return { stop, hasBegun };
+    const stop = (): void => {
+      unobserve();
+      begun.reach(); // Ends the wait for the first change, and its timer.
+    };
+    return { stop, hasBegun: begun.reached };
   }
 
   #unfollow(part: Part): void {
@@ -223,16 +221,16 @@ export class LocalCopy {
   }
 
   async #readPart(part: Part): Promise<void> {
-    await within(this.#layout.environment, part.hasBegun, FIRST_CHANGE_MS);
+    await within(this.#context.layout.environment, part.hasBegun, FIRST_CHANGE_MS);
     if (this.#parts.get(part.run.name) !== part) return; // Stopped meanwhile.
     part.isStale = false;
     try {
       const { low, high } = part.run;
       const range = { from: low, to: high, limit: Infinity };
-      const { entries } = await this.#layout.rows.page(range, {});
+      const { entries } = await this.#context.layout.rows.page(range, {});
       const rows = entries.map(async ([key, row]) => ({
         key,
-        row: await this.#validator.read(row as StoredRow),
+        row: await this.#context.validator.read(row as StoredRow),
       }));
       this.#apply(part, await Promise.all(rows));
     } catch (error) {

@@ -1,9 +1,17 @@
-import { codeOf, invalid, kindOf } from '../errors.ts';
+import type { Environment } from '../../../index.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { Listeners } from '../../../kit/listeners.ts';
+import type { WaitOptions } from '../../../kit/waiting.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../environment.ts';
+import { inTime } from '../waiting.ts';
+import { checks } from '../errors.ts';
 import { changesOfCall, type ActionCall } from '../offline/actions.ts';
 import { withEngine } from '../offline/on-demand.ts';
 import { isSameValue } from '../values/same-value.ts';
 import {
   callOptions,
+  checkStore,
+  leftSignal,
   type PartitionStore,
   type StoreCallOptions,
   type StoreTransaction,
@@ -17,7 +25,7 @@ const STEPS_MAX = 100;
 const FINAL_CODES = new Set<unknown>(['changed', 'duplicate', 'invalid-argument', 'invalid-row']);
 
 /** Options of `UndoManager`. */
-export interface UndoOptions {
+export interface UndoOptions extends BackgroundOptions {
   /** The number of steps to keep; older ones are dropped. Default 100. */
   readonly steps?: number;
 }
@@ -45,23 +53,19 @@ interface Step {
 export class UndoManager {
   readonly #store: PartitionStore;
   readonly #stepCountMax: number;
-  readonly #listeners = new Set<() => void>();
+  readonly #environment: Environment;
+  readonly #listeners: Listeners;
   readonly #done: Step[] = [];
   readonly #undone: Step[] = [];
   #state: UndoState = { canUndo: false, canRedo: false };
-  /** Fulfilled when all transactions so far are over, and when all undoing and redoing is. */
-  #transactions: Promise<unknown> = Promise.resolve();
-  #moves: Promise<unknown> = Promise.resolve();
+  /** Resolves when all calls so far are over. */
+  #last: Promise<unknown> = Promise.resolve();
 
-  constructor(ring: PartitionStore, { steps = STEPS_MAX }: UndoOptions = {}) {
-    if (typeof ring?.transaction !== 'function') {
-      throw invalid(`the first argument of UndoManager must be a ring, got ${kindOf(ring)}`);
-    }
-    if (!Number.isInteger(steps) || steps < 1) {
-      throw invalid(`steps must be a positive integer, got ${String(steps)}`);
-    }
-    this.#store = ring;
-    this.#stepCountMax = steps;
+  constructor(ring: PartitionStore, { steps = STEPS_MAX, onError }: UndoOptions = {}) {
+    this.#store = checkStore(ring);
+    this.#environment = environmentOf(ring, { onError });
+    this.#listeners = new Listeners(this.#environment);
+    this.#stepCountMax = checks.integer('steps', steps, [1, Infinity]);
   }
 
   /** The current snapshot. Each change creates a new object. */
@@ -77,23 +81,25 @@ export class UndoManager {
     work: (transaction: StoreTransaction) => Promise<T>,
     options: StoreCallOptions = {},
   ): Promise<T> {
-    return this.#inTurn(() => this.#record(work, callOptions(options)));
+    return this.#inTurn(() => this.#record(work, callOptions(options)), options);
   }
 
   /**
    * Records the changes of an action as one step: `undo.action(board.move(card))`. Resolves when the action is saved.
    * Undo and redo of the step go through the outbox. An action that could not run on local rows is no step.
    */
-  async action(call: ActionCall): Promise<void> {
+  async action(call: ActionCall, options: WaitOptions = {}): Promise<void> {
     const changes = changesOfCall(call);
-    await this.#inTurn(async () => this.#add(await changes, true));
+    // The action is saved even if the caller gives up, so the step is recorded in any case.
+    const recorded = this.#inTurn(async () => this.#add(await changes, true), {});
+    await inTime(this.#environment, recorded, options);
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const transaction = Promise.all([this.#moves, this.#transactions]).then(work);
+  #inTurn<T>(work: () => Promise<T>, options: WaitOptions): Promise<T> {
+    const result = inTime(this.#environment, this.#last, options).then(work);
     // Without their results, which would have those of all before in them.
-    this.#transactions = Promise.allSettled([this.#transactions, transaction]).then(() => {});
-    return transaction;
+    this.#last = Promise.allSettled([this.#last, result]).then(() => {});
+    return result;
   }
 
   /**
@@ -109,11 +115,14 @@ export class UndoManager {
     return this.#move(this.#undone, this.#done, step => step, options);
   }
 
-  /** Calls the listener when `state` changes. Returns an unsubscribe function. */
+  /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
+  observe(observer: (state: UndoState) => void): () => void {
+    return observeState(this, this.#environment, observer, () => this.#state);
+  }
+
+  /** Like `observe`, but without the first call and without an argument. */
   listen(listener: () => void): () => void {
-    const own = (): void => listener();
-    this.#listeners.add(own);
-    return () => void this.#listeners.delete(own);
+    return this.#listeners.add(listener);
   }
 
   async #record<T>(
@@ -151,33 +160,35 @@ export class UndoManager {
     changesOf: (changes: Step['changes']) => Step['changes'],
     options: StoreCallOptions,
   ): Promise<boolean> {
-    const move = async (): Promise<boolean> => {
+    return this.#inTurn(async () => {
       const step = from.at(-1);
-      if (!step) return false;
-      try {
-        const changes = changesOf(step.changes);
-        if (step.isAction) await withEngine(this.#store, engine => engine.applyChanges(changes));
-        else await applyChanges(this.#store, changes, callOptions(options));
-        to.push(step);
-      } catch (error) {
-        if (!FINAL_CODES.has(codeOf(error))) throw error;
+      if (!step) {
+        leftSignal(this.#store)?.throwIfAborted();
+        return false;
+      }
+      const drop = (): void => {
         from.pop();
         this.#tell();
+      };
+      try {
+        const changes = changesOf(step.changes);
+        if (step.isAction)
+          await withEngine(this.#store, engine => engine.applyChanges(changes, options));
+        else await applyChanges(this.#store, changes, callOptions(options));
+      } catch (error) {
+        if (FINAL_CODES.has(codeOf(error))) drop();
         throw error;
       }
-      from.pop();
-      this.#tell();
+      to.push(step);
+      drop();
       return true;
-    };
-    const moved = Promise.allSettled([this.#transactions, this.#moves]).then(move);
-    this.#moves = moved.catch(() => {}); // Its caller hears why.
-    return moved;
+    }, options);
   }
 
   #tell(): void {
     const state = { canUndo: this.#done.length > 0, canRedo: this.#undone.length > 0 };
     if (state.canUndo === this.#state.canUndo && state.canRedo === this.#state.canRedo) return;
     this.#state = state;
-    for (const listener of this.#listeners) listener();
+    this.#listeners.emit();
   }
 }

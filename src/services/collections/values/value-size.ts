@@ -1,4 +1,5 @@
 import type { Value } from '../../../index.ts';
+import { utf8Length } from '../../../kit/bytes.ts';
 
 /** Of a number, and of what says the type and length of anything else, at most. */
 const HEAD_BYTES = 9;
@@ -14,15 +15,5 @@ export function sizeOf(value: Value): number {
     return bytes;
   }
   for (const [name, element] of Object.entries(value)) bytes += sizeOf(name) + sizeOf(element);
-  return bytes;
-}
-
-/** Bytes of a text in UTF-8. Half of a surrogate pair counts as two: whole ones are right. */
-export function utf8Length(text: string): number {
-  let bytes = text.length;
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at);
-    if (unit >= 0x80) bytes += unit < 0x800 || (unit >= 0xd800 && unit <= 0xdfff) ? 1 : 2;
-  }
   return bytes;
 }

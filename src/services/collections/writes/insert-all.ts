@@ -1,5 +1,5 @@
+import { sleep } from '../../../kit/waiting.ts';
 import { Batches } from './batches.ts';
-import { sleep } from '../environment.ts';
 import { CollectionError } from '../errors.ts';
 import { inParts } from './in-parts.ts';
 import { rowKey } from '../indexes/index-entry.ts';

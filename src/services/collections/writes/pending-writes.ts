@@ -5,7 +5,7 @@ import { PendingView, type PendingViewPorts, type PendingWrite } from './pending
 import type { RowStep } from './row-operations.ts';
 import type { RowOrder, RowWindow } from '../queries/row-order.ts';
 import { visible } from '../schema/row-validator.ts';
-import type { PartitionStore } from '../store.ts';
+import { perStore } from '../store.ts';
 import { changedFields, type Fields } from '../schema/update-fields.ts';
 
 /** With more pending writes, views are redrawn once for all writes of a task. */
@@ -20,7 +20,7 @@ interface Shared {
 }
 
 /** A page may open one collection several times. */
-const shared = new WeakMap<PartitionStore, Map<string, Shared>>();
+const sharedOf = /* @__PURE__ */ perStore<Shared>();
 
 /** This tab's writes of a collection that are under way, and the views that show them. */
 export class PendingWrites {
@@ -28,15 +28,13 @@ export class PendingWrites {
   readonly #shared: Shared;
 
   constructor(context: OperationContext) {
-    const named = shared.get(context.layout.store) ?? new Map<string, Shared>();
     this.#context = context;
-    this.#shared = named.get(context.name) ?? {
+    this.#shared = sharedOf(context.layout.store, context.name, () => ({
       writes: new Set(),
       views: new Set(),
       previews: Promise.resolve(),
       isRedrawDue: false,
-    };
-    shared.set(context.layout.store, named.set(context.name, this.#shared));
+    }));
   }
 
   open(order: RowOrder, window: RowWindow, ports: Partial<PendingViewPorts> = {}): PendingView {

@@ -1,5 +1,5 @@
 import type { Value } from '../../../index.ts';
-import { sleep } from '../environment.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { withFolded } from '../indexes/folded.ts';
 import {
   entryOf,

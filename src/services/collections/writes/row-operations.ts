@@ -1,4 +1,5 @@
-import { CollectionError, invalid, kindOf } from '../errors.ts';
+import { kindOf } from '../../../kit/checks.ts';
+import { CollectionError, invalid } from '../errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { checkId, visible } from '../schema/row-validator.ts';

@@ -1,3 +1,5 @@
+import { CodedError } from '../../../kit/errors.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { CollectionError, invalid } from '../errors.ts';
 import { withFolded } from '../indexes/folded.ts';
 import {
@@ -13,7 +15,7 @@ import type { IndexDeclaration, IndexRecord, Layout } from '../layout.ts';
 import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
 import { RowTurns } from './row-turns.ts';
 import { isSameValue } from '../values/same-value.ts';
-import type { StoreTransaction } from '../store.ts';
+import { leftSignal, type StoreTransaction } from '../store.ts';
 import { sizeOf } from '../values/value-size.ts';
 
 /** Larger rows wait until there is room for them. */
@@ -54,9 +56,12 @@ export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Prom
  */
 export async function keepRoomFor(layout: Layout, row: NewRow): Promise<void> {
   if (sizeOf(row.row) > LARGE_BYTES) return makeRoomFor(layout, [row]);
-  layout.environment.after(UPKEEP_PAUSE_MS, () => {
-    makeRoomFor(layout, [row]).catch(() => {}); // What is wrong with the ring the next write will tell.
-  });
+  sleep(layout.environment, UPKEEP_PAUSE_MS, leftSignal(layout.store))
+    .then(() => makeRoomFor(layout, [row]))
+    .catch((error: unknown) => {
+      // The write itself reports a bad row, and the next write a fault of the ring.
+      if (!(error instanceof CodedError)) layout.environment.reportError(error);
+    });
 }
 
 /** Changes a row together with its entries in all indexes that any tab knows of. */

@@ -1,8 +1,9 @@
 import type { Environment } from '../../../index.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import { environmentOf } from '../environment.ts';
-import { codeOf, CollectionError } from '../errors.ts';
-import type { PartitionStore, StoreCallOptions } from '../store.ts';
-import { within } from '../within.ts';
+import { CollectionError } from '../errors.ts';
+import { perStore, type PartitionStore, type StoreCallOptions } from '../store.ts';
+import { within } from '../waiting.ts';
 
 /** Errors that are the fault of one of several merged writes, and with which nothing was written. */
 const REFUSALS = new Set<unknown>([
@@ -46,7 +47,7 @@ interface Bulk {
   readonly done: Promise<unknown>;
 }
 
-const queues = new WeakMap<PartitionStore, Map<string, unknown>>();
+const queueOf = /* @__PURE__ */ perStore<unknown>();
 
 /** Commits one tab's writes of a row in call order. Writes of different rows do not wait for each other's commits. */
 export class WriteQueue<Step> {
@@ -63,16 +64,13 @@ export class WriteQueue<Step> {
 
   /** A page may open one collection several times. */
   static of<Step>(store: PartitionStore, name: string): WriteQueue<Step> {
-    const named = queues.get(store) ?? new Map<string, unknown>();
-    queues.set(store, named);
-    if (!named.has(name)) named.set(name, new WriteQueue<Step>(environmentOf(store)));
-    return named.get(name) as WriteQueue<Step>;
+    return queueOf(store, name, () => new WriteQueue(environmentOf(store))) as WriteQueue<Step>;
   }
 
   write(preparing: Promise<RowWrite<Step>>, options: StoreCallOptions): Promise<unknown> {
     const calledMs = this.#environment.now();
     return new Promise((resolve, reject) => {
-      const prepared = inTime(this.#environment, preparing, options, calledMs).then(
+      const prepared = mayStart(this.#environment, preparing, options, calledMs).then(
         () => preparing,
       );
       prepared.catch(reject);
@@ -93,7 +91,7 @@ export class WriteQueue<Step> {
         for (const turn of turns) turn.isOpen = false;
         const bulks = [...this.#bulks].filter(other => overlap(keys, other.keys));
         const earlier = Promise.all([...turns, ...bulks].map(({ done }) => done));
-        const result = inTime(this.#environment, earlier, options, calledMs).then(work);
+        const result = mayStart(this.#environment, earlier, options, calledMs).then(work);
         const bulk: Bulk = {
           keys,
           done: Promise.allSettled([earlier, result]).then(() => this.#bulks.delete(bulk)),
@@ -115,7 +113,7 @@ export class WriteQueue<Step> {
     const turn: Turn<Step> = { calls: [call], isOpen: true, done: earlier };
     const run = async (): Promise<void> => {
       try {
-        await inTime(this.#environment, earlier, options, calledMs).finally(
+        await mayStart(this.#environment, earlier, options, calledMs).finally(
           () => (turn.isOpen = false),
         );
         await commit(turn.calls);
@@ -144,13 +142,13 @@ function canMerge<Step>(a: Call<Step>, b: Call<Step>): boolean {
 }
 
 /** Waits for a promise, unless the call's own signal or timeout ends it. */
-async function inTime(
+async function mayStart(
   environment: Environment,
   promise: Promise<unknown>,
   { signal, timeoutMs }: StoreCallOptions,
   calledMs: number,
 ): Promise<void> {
-  const leftMs = Math.min((timeoutMs ?? Infinity) - (environment.now() - calledMs), 2 ** 31 - 1);
+  const leftMs = (timeoutMs ?? Infinity) - (environment.now() - calledMs);
   if (!signal && timeoutMs === undefined) await promise;
   else if (!(await within(environment, promise, leftMs, signal))) {
     throw new CollectionError(

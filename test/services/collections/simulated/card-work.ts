@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { codeOf, isBusy } from '../../../../src/services/collections/errors.ts';
+import { codeOf, isContended } from '../../../../src/kit/errors.ts';
 import { collection, type Collection } from '../../../../src/services/collections/index.ts';
 import { Layout } from '../../../../src/services/collections/layout.ts';
 import type { Tabring } from '../../../../src/index.ts';
@@ -45,7 +45,7 @@ export function openPage(ring: Tabring, isNew: boolean): Page {
 /** Whether a call may end like this in a storm. */
 export function isExpected(error: unknown): boolean {
   const others: unknown[] = ['left', 'busy', 'duplicate', 'index-building'];
-  return isBusy(error) || others.includes(codeOf(error));
+  return isContended(error) || others.includes(codeOf(error));
 }
 
 /** What pages do with a collection of cards, and what they must see. */

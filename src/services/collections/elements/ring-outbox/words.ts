@@ -1,4 +1,5 @@
 import type { OutboxState } from '../../index.ts';
+import { codeOf } from '../../../../kit/errors.ts';
 
 const TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });
 
@@ -27,7 +28,7 @@ export function explanation({ status, lastContactMs, isDurable, pending }: Outbo
 }
 
 export function describeProblem(error: unknown): string {
-  const isFull = error instanceof Error && 'code' in error && error.code === 'store-full';
+  const isFull = codeOf(error) === 'store-full';
   if (isFull) return 'The disk is full. Changes cannot be saved or sent until there is room.';
   return `The outbox does not work: ${error instanceof Error ? error.message : String(error)}`;
 }

@@ -1,6 +1,8 @@
 import * as v from 'valibot';
+import type { Closing } from '../../kit/closing.ts';
 import {
   collection,
+  type BackgroundOptions,
   type Collection,
   type StoreCallOptions,
 } from '../../services/collections/index.ts';
@@ -16,18 +18,23 @@ const Revocation = v.object({ grant: Hash });
 
 const revocationKey = (id: string): string => `tabring/grants/revoked/${id}`;
 
+const revokedByRing = new WeakMap<Tabring, Map<string, number>>();
+
 /** The grants and revocations in the ring's store. It verifies all that it reads. */
-export class Directory {
+export class GrantStore {
   readonly #ring: Tabring;
   readonly #tokens: Tokens;
   readonly #rows: Collection<Row>;
   /** The expiry times of grants that this tab has seen revoked. Deleting the record does not revive them here. */
-  readonly #revoked = new Map<string, number>();
+  readonly #revoked: Map<string, number>;
 
-  constructor(ring: Tabring, tokens: Tokens) {
+  constructor(ring: Tabring, tokens: Tokens, { onError }: BackgroundOptions) {
     this.#ring = ring;
     this.#tokens = tokens;
+    this.#revoked = revokedByRing.get(ring) ?? new Map();
+    revokedByRing.set(ring, this.#revoked);
     this.#rows = collection(ring, 'tabring-grants', {
+      onError,
       row: Row,
       indexes: { subject: ['to'], expiry: ['expires'] },
     });
@@ -96,8 +103,8 @@ export class Directory {
     return rows.length;
   }
 
-  close(): void {
-    this.#rows.close();
+  close(): Closing {
+    return this.#rows.close();
   }
 
   async #verify(row: Row | undefined): Promise<Grant | null> {
