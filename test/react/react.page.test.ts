@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { createElement, StrictMode, useState, type ReactNode } from 'react';
 import { createRoot, type Root } from 'react-dom/client';
+import type { Grants } from '../../src/apps/grants/index.ts';
 import { Presence, UndoManager } from '../../src/services/collections/index.ts';
 import { Tabring } from '../../src/index.ts';
 import {
@@ -20,7 +21,7 @@ import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.
 import { queue } from '../../src/services/queues/index.ts';
 import { testPicture } from '../../src/services/streams/index.ts';
 import { MemoryStore } from '../services/collections/memory-store.ts';
-import { task, tasksOf, until } from '../services/collections/tasks.ts';
+import { codeOf, task, tasksOf, until } from '../services/collections/tasks.ts';
 
 describe('the hooks for React', () => {
   let root: Root | undefined;
@@ -222,6 +223,20 @@ describe('the hooks for React', () => {
     await Promise.all([here.leave({ timeoutMs: 2_000 }), there.leave({ timeoutMs: 2_000 })]);
   });
 
+  it('open the grants and the outbox, and close the grants with their component', async () => {
+    const network = `react-${crypto.randomUUID()}`;
+    let grants: Grants | null = null;
+    show(() => {
+      const { ring } = useRing({ network, store: 'memory' });
+      grants = useGrants(ring).value;
+      return `${grants?.key.length} ${useOutbox(ring).status}`;
+    });
+    await isShown('43 online');
+    expect(await grants!.list()).to.deep.equal([]);
+    root?.unmount();
+    expect(await codeOf(grants!.list())).to.equal('closed');
+  });
+
   it('wait for a ring, and then show what it has', async () => {
     const network = `react-${crypto.randomUUID()}`;
     const tasks = tasksOf(new MemoryStore());
@@ -250,10 +265,7 @@ describe('the hooks for React', () => {
     const [ring] = rings;
     root?.unmount();
     expect(ring?.status).to.equal('alone');
-    await until(
-      () => ring?.status === 'left',
-      () => 'the ring is still there',
-    );
+    await until(() => ring?.status === 'left');
   });
 
   it('join once with a store that each render creates, and follow one that is replaced', async () => {

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import * as collections from '../../../src/services/collections/index.ts';
-import { LABS } from './labs.ts';
+import { Tabring } from '../../../src/index.ts';
+import { MemoryStore } from './memory-store.ts';
 
 interface Example {
   readonly code: string;
@@ -45,27 +46,28 @@ async function run(code: string, modules: Readonly<Record<string, object>>): Pro
   return lines;
 }
 
-for (const lab of LABS) {
-  describe(`the documentation of collections ${lab.name}`, () => {
-    afterEach(() => lab.close());
+const inMemory = { join: async () => Object.assign(new MemoryStore(), { leave: async () => {} }) };
 
-    it('has examples that print what their comments say', async () => {
+describe('the documentation of collections', () => {
+  for (const [name, rings] of [
+    ['in memory', inMemory],
+    ['on a ring', Tabring],
+  ] as const) {
+    it(`has examples that print what their comments say ${name}`, async () => {
       const found = [
         ...(await examples('docs/collections.md')),
         ...(await examples('docs/sql.md')),
       ];
       expect(found).to.have.length(3);
       for (const { code, expected } of found) {
-        const ring = Object.assign(await lab.openTab(), { leave: async () => {} });
         const modules = {
-          tabring: { Tabring: { join: async () => ring } },
+          tabring: { Tabring: rings },
           'tabring/collections': collections,
           valibot: v,
         };
         expect(expected).to.have.length.above(0);
         expect(await run(code, modules)).to.deep.equal(expected);
-        await lab.close();
       }
     });
-  });
-}
+  }
+});

@@ -1,59 +1,40 @@
 import type { PartitionStore } from '../../../src/services/collections/index.ts';
-import { Tabring } from '../../../src/index.ts';
+import { Simulation } from '../../../src/simulation/index.ts';
 import { MemoryStore } from './memory-store.ts';
+import { clock } from './tasks.ts';
 
-/** Where the same tests run: each has data of its own, which several tabs share. */
+const JOIN = { network: 'lab', role: 'member' } as const;
+
+type Test = (title: string, body: () => Promise<void>) => unknown;
+
+/** Where a test runs. Each test has data of its own, which its tabs share. */
 export interface Lab {
-  readonly name: string;
-  /** Of large tests, what this one is to do. */
+  /** The share of their rows that large tests use here. */
   readonly scale: number;
-  /** A tab that sees what the others of this test do. */
   openTab(): Promise<PartitionStore>;
-  /** For `afterEach`. */
-  close(): Promise<void>;
 }
 
-class MemoryLab implements Lab {
-  readonly name = 'in memory';
-  readonly scale = 1;
-  #store: MemoryStore | undefined;
-
-  async openTab(): Promise<PartitionStore> {
-    this.#store ??= new MemoryStore();
-    const store = this.#store;
-    // Another object, as every tab has.
-    return {
-      partition: name => store.partition(name),
-      transaction: (work, options) => store.transaction(work, options),
-    };
-  }
-
-  async close(): Promise<void> {
-    this.#store = undefined;
-  }
+/** Runs a test in virtual time: `until` and each new `MemoryStore` use the clock and randomness of a simulated tab. */
+export async function inVirtualTime(body: (sim: Simulation) => Promise<void>): Promise<void> {
+  const sim = new Simulation({ seed: 1, slotCount: 2, hasCodec: false });
+  const real = clock.environment;
+  clock.environment = (await sim.join(JOIN)).environment;
+  await sim.drive(() => body(sim)).finally(() => (clock.environment = real));
 }
 
-/** Peers of one network in this page. */
-class RingLab implements Lab {
-  readonly name = 'on a ring';
-  readonly scale = 0.1;
-  readonly #open: Tabring[] = [];
-  #network: string | undefined;
-
-  async openTab(): Promise<PartitionStore> {
-    this.#network ??= `collections-${crypto.randomUUID()}`;
-    const ring = await Tabring.join({ network: this.#network, store: 'memory' });
-    this.#open.push(ring);
-    return ring;
-  }
-
-  async close(): Promise<void> {
-    this.#network = undefined;
-    await Promise.all(this.#open.splice(0).map(ring => ring.leave({ timeoutMs: 2_000 })));
+/** Defines the same tests on a store in memory, and on a simulated ring. */
+export function describeInLabs(title: string, define: (it: Test, lab: Lab) => void): void {
+  for (const isRing of [false, true]) {
+    let openTab: Lab['openTab'];
+    const test: Test = (name, body) =>
+      it(name, () =>
+        inVirtualTime(sim => {
+          const store = new MemoryStore();
+          openTab = async () => (isRing ? sim.join(JOIN) : store.newTab());
+          return body();
+        }),
+      );
+    describe(`${title} ${isRing ? 'on a ring' : 'in memory'}`, () =>
+      define(test, { scale: isRing ? 0.1 : 1, openTab: () => openTab() }));
   }
 }
-
-/** A ring takes part as soon as it has partitions, and in a page only. */
-const hasPartitions = 'partition' in Tabring.prototype && typeof RTCPeerConnection !== 'undefined';
-
-export const LABS: readonly Lab[] = [new MemoryLab(), ...(hasPartitions ? [new RingLab()] : [])];

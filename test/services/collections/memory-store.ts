@@ -11,6 +11,8 @@ import type {
 import { compareKeys } from '../../../src/services/collections/runs/sort-key.ts';
 import { checkKey, decodeValue, encodeValue } from '../../../src/api/arguments.ts';
 import { TabringError, type Value } from '../../../src/index.ts';
+import { sleep } from '../../../src/kit/waiting.ts';
+import { clock } from './tasks.ts';
 
 const ITEMS_MAX = 10_000;
 const PARTITION_BYTES_MAX = 16 * 2 ** 20;
@@ -38,6 +40,7 @@ const refused = (message: string): TabringError => new TabringError('invalid-arg
  * is refused.
  */
 export class MemoryStore implements PartitionStore {
+  readonly environment = clock.environment;
   readonly #partitions = new Map<string, Map<string, Item>>();
   readonly #observers = new Set<Observer>();
   readonly #random: () => number;
@@ -54,13 +57,22 @@ export class MemoryStore implements PartitionStore {
   /** Whether transactions have `insertAll`, which a store may lack. */
   readonly hasBatches: boolean;
 
-  constructor({ random = Math.random, hasBatches = false } = {}) {
+  constructor({ random = () => clock.environment.random(), hasBatches = false } = {}) {
     this.hasBatches = hasBatches;
     this.#random = random;
   }
 
   get observerCount(): number {
     return this.#observers.size;
+  }
+
+  /** The same data through another object, as another tab has it. */
+  newTab(): PartitionStore {
+    return {
+      environment: this.environment,
+      partition: name => this.partition(name),
+      transaction: (work, options) => this.transaction(work, options),
+    };
   }
 
   /** Names of the partitions that have an item. */
@@ -103,10 +115,14 @@ export class MemoryStore implements PartitionStore {
   ): Promise<T> {
     this.#checkOutside();
     const { signal, timeoutMs = 10_000 } = options;
-    const deadline = Date.now() + timeoutMs;
+    const deadline = this.environment.now() + timeoutMs;
     const name = Symbol('transaction');
     try {
-      for (let attempt = 0; attempt < ATTEMPTS_MAX && Date.now() < deadline; attempt++) {
+      for (
+        let attempt = 0;
+        attempt < ATTEMPTS_MAX && this.environment.now() < deadline;
+        attempt++
+      ) {
         if (signal?.aborted) throw new TabringError('aborted', 'aborted');
         if (attempt >= PATIENT_ATTEMPTS) this.#first ??= name;
         const run = new TransactionRun(this, () => this.#travel(options));
@@ -210,9 +226,7 @@ export class MemoryStore implements PartitionStore {
   }
 
   #tell(observer: Observer, changes: readonly StoreChange[]): void {
-    setTimeout(() => {
-      if (this.#observers.has(observer)) observer.tell(changes);
-    });
+    this.environment.after(1, () => this.#observers.has(observer) && observer.tell(changes));
   }
 
   /** Others may act meanwhile, or not. */
@@ -221,7 +235,7 @@ export class MemoryStore implements PartitionStore {
     await this.gate;
     const hops = Math.floor(this.#random() * 4);
     for (let hop = 0; hop <= hops; hop++) await Promise.resolve();
-    if (this.#random() < 0.02) await new Promise(resolve => setTimeout(resolve));
+    if (this.#random() < 0.02) await sleep(this.environment, 1);
     if (signal?.aborted) throw new TabringError('aborted', 'aborted');
   }
 }

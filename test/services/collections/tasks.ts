@@ -1,4 +1,6 @@
 import * as v from 'valibot';
+import { sleep } from '../../../src/kit/waiting.ts';
+import { environmentOf } from '../../../src/services/collections/environment.ts';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
 
 export const TASK = v.object({
@@ -42,23 +44,23 @@ export async function messageOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
+/** The real clock, or a simulated one during `inVirtualTime`. */
+export const clock = { environment: environmentOf() };
+
+export const pause = (delayMs: number): Promise<void> => sleep(clock.environment, delayMs);
+
 /** Resolves when the condition holds; fails with what `describe` says when it does not in time. */
 export async function until(
   condition: () => boolean | Promise<boolean>,
-  describe: () => string,
+  describe = (): string => `never true: ${String(condition)}`,
 ): Promise<void> {
-  const deadline = Date.now() + 10_000;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(describe());
-    await new Promise(resolve => setTimeout(resolve, 5));
+  for (const deadline = clock.environment.now() + 10_000; !(await condition()); await pause(5)) {
+    if (clock.environment.now() > deadline) throw new Error(describe());
   }
 }
 
 /** Resolves when nobody has read anything for a while: a collection looks after its runs in the background. */
 export async function untilQuiet(store: { readonly readCount: number }): Promise<void> {
   const QUIET_MS = 1_600; // Longer than until the first look for rows of other networks.
-  for (let before = -1; before !== store.readCount;) {
-    before = store.readCount;
-    await new Promise(resolve => setTimeout(resolve, QUIET_MS));
-  }
+  for (let before = -1; before !== store.readCount; await pause(QUIET_MS)) before = store.readCount;
 }

@@ -1,11 +1,13 @@
 import type { PartitionStore, StoreChange } from '../../../src/services/collections/store.ts';
 import type { Random } from '../../../src/simulation/world/random.ts';
 import type { MemoryStore } from './memory-store.ts';
+import { clock } from './tasks.ts';
 
 type Observation = { begin(): void };
 
 /** A tab of a network, which may become one of another. */
 export class MovingTab implements PartitionStore {
+  readonly environment = clock.environment;
   #store: MemoryStore;
   readonly #observations = new Set<Observation>();
 

@@ -21,6 +21,10 @@ export interface Subject<Handle extends object = object> {
   open(context: Context): Handle | Promise<Handle>;
   /** Why the handle has no `close`. It must then hold nothing; `leave` is checked all the same. */
   readonly holdsNothing?: string;
+  /** Why a call after `close` opens the service again. It must then succeed; after `leave` it must still fail. */
+  readonly reopens?: string;
+  /** Why a second open has a state of its own. */
+  readonly sharesNothing?: string;
   /** The name of its hook in `tabring/react`, or why a page needs none. */
   readonly hook: `use${string}` | { readonly none: string };
   /** Changes what the service stores or shares. `read` then differs from before. */
@@ -113,7 +117,9 @@ function opened(subject: Subject, test: (handle: Closable, probe: Probe) => Prom
 
 async function expectRefusals(subject: Subject, handle: object, probe: Probe): Promise<void> {
   for (const [name, call] of Object.entries(subject.calls(handle, probe))) {
-    expect(await probe.outcome(() => call({})), `a later ${name}`).to.be.instanceOf(CodedError);
+    const outcome = await probe.outcome(() => call({}));
+    if (subject.reopens && probe.ring.status !== 'left') expect(outcome, name).to.equal('resolved');
+    else expect(outcome, `a later ${name}`).to.be.instanceOf(CodedError);
   }
 }
 
@@ -259,6 +265,7 @@ export const RULES = {
       const before = await subject.read(second, probe);
       await subject.write(first, probe);
       const written = await subject.read(second, probe);
+      if (subject.sharesNothing) return void expect(written).to.deep.equal(before);
       expect(written, 'what the second open reads').not.to.deep.equal(before);
       if (subject.holdsNothing) return;
       await (first as Closable).close();

@@ -8,7 +8,7 @@ import {
   type FileContent,
   type ImportFileOptions,
 } from '../../../../src/services/collections/index.ts';
-import { LABS } from '../labs.ts';
+import { describeInLabs } from '../labs.ts';
 import { MemoryStore } from '../memory-store.ts';
 import { codeOf, messageOf } from '../tasks.ts';
 
@@ -245,31 +245,27 @@ describe('an exported file', () => {
   });
 });
 
-for (const lab of LABS) {
-  describe(`many rows ${lab.name}`, () => {
-    afterEach(() => lab.close());
-
-    it('are inserted some at a time', async () => {
-      const options = {
-        row: INVOICE,
-        indexes: { byDue: ['due'] },
-        unique: { note: ['note'] },
-      } as const;
-      const invoices = collection(await lab.openTab(), 'invoices', options);
-      const count = 1_000; // More than one transaction holds.
-      const rows = Array.from({ length: count }, (_, at) => ({
-        ...ROWS[1]!,
-        id: `k${at}`,
-        note: `n${at}`,
-      }));
-      const progress: number[] = [];
-      await invoices.insertAll(rows, { onProgress: each => progress.push(each) });
-      expect(progress.length).to.be.within(2, count / 10);
-      expect(await invoices.where({ due: '2026-02-01' }).count()).to.equal(count);
-      expect(await invoices.where({ note: 'n7' }).all()).to.deep.equal([rows[7]]);
-    });
+describeInLabs('many rows', (it, lab) => {
+  it('are inserted some at a time', async () => {
+    const options = {
+      row: INVOICE,
+      indexes: { byDue: ['due'] },
+      unique: { note: ['note'] },
+    } as const;
+    const invoices = collection(await lab.openTab(), 'invoices', options);
+    const count = 1_000; // More than one transaction holds.
+    const rows = Array.from({ length: count }, (_, at) => ({
+      ...ROWS[1]!,
+      id: `k${at}`,
+      note: `n${at}`,
+    }));
+    const progress: number[] = [];
+    await invoices.insertAll(rows, { onProgress: each => progress.push(each) });
+    expect(progress.length).to.be.within(2, count / 10);
+    expect(await invoices.where({ due: '2026-02-01' }).count()).to.equal(count);
+    expect(await invoices.where({ note: 'n7' }).all()).to.deep.equal([rows[7]]);
   });
-}
+});
 
 function utf16(text: string): Uint8Array {
   const units = Uint16Array.from(text.split(''), unit => unit.charCodeAt(0));

@@ -15,7 +15,7 @@ async function withMove(id: string, due: string) {
   await writer.insertAll(ids.map(each => task(each, { due: each })));
   let isMoved = false;
   const reader: PartitionStore = {
-    transaction: (work, options) => store.transaction(work, options),
+    ...store.newTab(),
     partition: name => ({
       ...store.partition(name),
       range: async range => {
@@ -62,10 +62,7 @@ describe('a new index whose build has given up because the ring was away', () =>
       },
     };
     const query = collection(ring, 'tasks', OPTIONS).where({}).orderBy('due');
-    await until(
-      async () => (await codeOf(query.all())) !== 'index-building',
-      () => 'the index stays incomplete',
-    );
+    await until(async () => (await codeOf(query.all())) !== 'index-building');
     expect(await query.all()).to.deep.equal([task('a')]);
   });
 });

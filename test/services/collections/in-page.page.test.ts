@@ -1,0 +1,52 @@
+import { expect } from 'chai';
+import {
+  collection,
+  exportFile,
+  importFile,
+  Presence,
+} from '../../../src/services/collections/index.ts';
+import { Tabring } from '../../../src/index.ts';
+import { codeOf, task, TASK, tasksOf, until } from './tasks.ts';
+
+/** Each feature once on real peers. documentation.page.test.ts adds undo and SQL. */
+describe('two peers in a page', () => {
+  let here: Tabring;
+  let there: Tabring;
+
+  before(async () => {
+    const options = { network: `collections-${crypto.randomUUID()}`, store: 'memory' } as const;
+    [here, there] = [await Tabring.join(options), await Tabring.join(options)];
+  });
+
+  after(() => Promise.all([here, there].map(ring => ring.leave({ timeoutMs: 2_000 }))));
+
+  it('share rows, with a new index, live queries and live searches', async () => {
+    const former = collection(there, 'tasks', { row: TASK });
+    await former.insert(task('a', { slug: 'one' }));
+    const tasks = tasksOf(here);
+    await tasks.ready();
+    const seen = { rows: 0, hits: 0 };
+    tasks.where({ owner: 'ann' }).observe(rows => (seen.rows = rows.length));
+    tasks.observeSearch('plnats', ({ hits }) => (seen.hits = hits.length));
+    await former.insert(task('b', { title: 'Water the plants' }));
+    expect(await codeOf(former.insert(task('c', { slug: 'one' })))).to.equal('duplicate');
+    await until(() => seen.rows === 2 && seen.hits === 1);
+  });
+
+  it('import what they have exported', async () => {
+    const from = collection(here, 'from', { row: TASK });
+    const to = collection(there, 'to', { row: TASK });
+    const rows = [task('a', { title: 'Müller, Köln' }), task('b')];
+    await from.insertAll(rows);
+    await importFile(to, await exportFile(from, { format: 'csv' }));
+    expect(await to.where({}).all()).to.deep.equal(rows);
+  });
+
+  it("see each other's pointer", async () => {
+    const [ann, bob] = [new Presence(here, 'room', 'Ann'), new Presence(there, 'room', 'Bob')];
+    for (const presence of [ann, bob]) presence.observe(() => {});
+    await until(() => ann.others.length + bob.others.length === 2);
+    ann.point({ x: 1, y: 2 });
+    await until(() => bob.others[0]?.pointer?.y === 2);
+  });
+});

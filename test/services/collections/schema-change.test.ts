@@ -1,0 +1,80 @@
+import { expect } from 'chai';
+import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
+import { Random } from '../../../src/simulation/world/random.ts';
+import { describeInLabs } from './labs.ts';
+import { codeOf, messageOf, task, TASK, until } from './tasks.ts';
+
+/** The page as it was yesterday, and as it is today. */
+const yesterdays = (ring: PartitionStore) => collection(ring, 'tasks', { row: TASK });
+const todays = (ring: PartitionStore) =>
+  collection(ring, 'tasks', {
+    row: TASK,
+    indexes: { byOwner: ['owner', 'due'] },
+    unique: { slug: ['slug'] },
+  });
+
+describeInLabs('a new index', (it, lab) => {
+  it('gets all rows, also those that tabs with the former page write meanwhile', async () => {
+    const random = new Random(11);
+    const former = yesterdays(await lab.openTab());
+    const count = Math.round(400 * lab.scale);
+    const write = async (): Promise<void> => {
+      const id = `t${random.below(count)}`;
+      const row = task(id, { owner: random.pick(['ann', 'bob']), slug: id });
+      if (random.next() < 0.8) await former.put(row);
+      else await former.delete(id);
+    };
+    await former.insertAll(
+      Array.from({ length: count }, (_, at) => task(`t${at}`, { slug: `t${at}` })),
+    );
+    const writing = new AbortController();
+    const writers = [1, 2, 3].map(async () => {
+      while (!writing.signal.aborted) await write();
+    });
+    const latter = [todays(await lab.openTab()), todays(await lab.openTab())];
+    await Promise.all(latter.map(tasks => tasks.ready()));
+    for (let more = 0; more < 20; more++) await write();
+    writing.abort();
+    await Promise.all(writers);
+    const [tasks] = latter;
+    const rows = await tasks!.where({}).all();
+    for (const owner of ['ann', 'bob']) {
+      const found = await tasks!.where({ owner }).all();
+      expect(found).to.have.deep.members(rows.filter(row => row.owner === owner));
+    }
+    expect(await tasks!.where({ slug: { prefix: 't' } }).all()).to.have.deep.members(rows);
+    // It keeps what it does not know of, too.
+    const taken = task('new', { slug: rows[0]!.slug! });
+    expect(await codeOf(former.insert(taken))).to.equal('duplicate');
+  });
+
+  it('is not read before it is complete', async () => {
+    const former = yesterdays(await lab.openTab());
+    const count = Math.round(400 * lab.scale);
+    await former.insertAll(Array.from({ length: count }, (_, at) => task(`t${at}`)));
+    const tasks = todays(await lab.openTab());
+    const query = tasks.where({ owner: 'ann' });
+    expect(await codeOf(query.count())).to.equal('index-building');
+    const shown: number[] = [];
+    const onError = (): void => {}; // It is tried again.
+    const stop = query.observe(rows => shown.push(rows.length), { size: 1_000, onError });
+    await tasks.ready();
+    expect(await query.count()).to.equal(count);
+    await until(() => shown.length > 0);
+    expect(shown).to.deep.equal([count]);
+    stop();
+  });
+
+  it('says which rows share a value that is to be unique', async () => {
+    const former = yesterdays(await lab.openTab());
+    for (const id of ['a', 'b']) await former.put(task(id, { slug: 'same' }));
+    const tasks = todays(await lab.openTab());
+    expect(await messageOf(tasks.ready())).to.equal(
+      'slug "same" must be unique, but the row "a" already has it',
+    );
+    await former.update('b', { slug: 'other' });
+    await tasks.ready();
+    expect((await tasks.where({ slug: 'other' }).all()).map(({ id }) => id)).to.deep.equal(['b']);
+    expect(await tasks.where({ slug: 'same' }).count()).to.equal(1);
+  });
+});
