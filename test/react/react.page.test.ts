@@ -7,7 +7,9 @@ import { Tabring } from '../../src/index.ts';
 import {
   useBroadcast,
   useConsumer,
+  useGrants,
   useManager,
+  useOutbox,
   usePlayer,
   usePresence,
   useQueue,
