@@ -23,7 +23,7 @@ import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.
 import { queue } from '../../src/services/queues/index.ts';
 import { testPicture } from '../../src/services/streams/index.ts';
 import { MemoryStore } from '../services/collections/memory-store.ts';
-import { codeOf, task, tasksOf, until } from '../services/collections/tasks.ts';
+import { codeOf, task, tasksOf, until, untilEqual } from '../services/collections/tasks.ts';
 
 describe('the hooks for React', () => {
   let root: Root | undefined;
@@ -35,11 +35,7 @@ describe('the hooks for React', () => {
     root.render(createElement(StrictMode, null, createElement(component)));
   }
 
-  const isShown = (text: string): Promise<void> =>
-    until(
-      () => page.textContent === text,
-      () => `not “${text}” but “${page.textContent}”`,
-    );
+  const isShown = (text: string) => untilEqual(() => page.textContent, text);
 
   afterEach(() => {
     root?.unmount();
@@ -196,7 +192,7 @@ describe('the hooks for React', () => {
     await isShown('a true false false');
     setText(' ');
     await isShown(' true false false');
-    tasks.close();
+    await tasks.close();
   });
 
   it('show who else is here while they are mounted', async () => {
@@ -213,11 +209,7 @@ describe('the hooks for React', () => {
       return `${usePresence(null).length} ${others.map(({ state }) => state.name).join()}`;
     });
     await isShown('0 Bob');
-    const isSeen = (count: number): Promise<void> =>
-      until(
-        () => yours.others.length === count,
-        () => `${yours.others.length} others`,
-      );
+    const isSeen = (count: number) => untilEqual(() => yours.others.length, count);
     await isSeen(1);
     root?.unmount();
     await isSeen(0);

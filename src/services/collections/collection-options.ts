@@ -96,11 +96,13 @@ export interface SearchResult<Row> {
 
 /** Throws `invalid-argument` for options of the wrong type. The validator and the indexes are checked where they are read. */
 export function checkOptions(options: UntypedOptions): void {
-  if (!isRecord(options))
+  if (!isRecord(options)) {
     throw checks.refusal('options', 'an object such as { row: validator }', options);
+  }
   const { search = [], onConflict, offline } = options as UntypedOptions;
-  if (!Array.isArray(search))
+  if (!Array.isArray(search)) {
     throw checks.refusal('search', "an array of fields such as ['title']", search);
+  }
   checks.optional('function', { onConflict });
   checks.optional('boolean', { offline });
 }

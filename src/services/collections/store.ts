@@ -90,8 +90,9 @@ export interface PartitionStore {
 
 /** Checks the first argument of a function that opens something on a ring. */
 export function checkStore(store: PartitionStore): PartitionStore {
-  if (typeof store?.partition === 'function' && typeof store.transaction === 'function')
+  if (typeof store?.partition === 'function' && typeof store.transaction === 'function') {
     return store;
+  }
   throw checks.refusal('the first argument', 'a ring', store);
 }
 

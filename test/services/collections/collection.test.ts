@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
+import { isLong } from '../../support/scale.ts';
 import { describeInLabs } from './labs.ts';
 import { codeOf, messageOf, task, tasksOf, type Task } from './tasks.ts';
 
@@ -123,7 +124,7 @@ describeInLabs('a collection', (it, lab) => {
 
   it('takes many rows from several tabs at once', async () => {
     const tabs = await Promise.all([1, 2, 3].map(async () => tasksOf(await lab.openTab())));
-    const count = Math.round(3_000 * lab.scale);
+    const count = Math.round((isLong ? 3_000 : 1_200) * lab.scale);
     const rowsOf = (tab: number): Task[] =>
       Array.from({ length: count }, (_, i) => task(`${i} of ${tab}`, { slug: `${i} ${tab}` }));
     await Promise.all(tabs.map((tasks, tab) => tasks.insertAll(rowsOf(tab))));

@@ -51,7 +51,7 @@ for (const [release, formerCollection] of Object.entries({
       assert.equal(await notes.where({ shelf: null as never }).count(), 0);
       assert.equal(await former.where({ name: 'changed' }).count(), 1);
       assert.ok((await notes.localRows()).every(({ shelf }) => shelf === 'inbox'));
-      notes.close();
+      await notes.close();
     });
 
     it('upgrades each row once', async () => {

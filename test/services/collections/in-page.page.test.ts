@@ -3,6 +3,7 @@ import {
   collection,
   exportFile,
   importFile,
+  outbox,
   Presence,
 } from '../../../src/services/collections/index.ts';
 import { Tabring } from '../../../src/index.ts';
@@ -48,5 +49,20 @@ describe('two peers in a page', () => {
     await until(() => ann.others.length + bob.others.length === 2);
     ann.point({ x: 1, y: 2 });
     await until(() => bob.others[0]?.pointer?.y === 2);
+  });
+});
+
+describe('the outbox in a page', () => {
+  it('stops waiting for its lock when the ring is left', async () => {
+    const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}` });
+    const lock = `${ring.storagePrefix}offline`;
+    const isWanted = async () =>
+      (await navigator.locks.query()).pending!.some(({ name }) => name === lock);
+    await navigator.locks.request(lock, async () => {
+      outbox(ring);
+      await until(isWanted);
+      await ring.leave();
+      expect(await isWanted()).to.equal(false);
+    });
   });
 });

@@ -213,13 +213,18 @@ export class MemoryStore implements PartitionStore {
   /** Throws if a partition would be too large. */
   #checkSizes(writes: readonly Write[]): void {
     for (const name of new Set(writes.map(({ partition }) => partition))) {
-      const items = new Map(this.#partitions.get(name));
-      for (const { partition, sortKey, bytes } of writes) {
-        if (partition === name) items.set(sortKey, { bytes, version: 0 });
+      const items = this.#partitions.get(name) ?? new Map<string, Item>();
+      let [count, byteCount] = [0, 0];
+      const add = (bytes: Uint8Array | null | undefined, sign: 1 | -1): void => {
+        count += bytes ? sign : 0;
+        byteCount += sign * (bytes?.length ?? 0);
+      };
+      for (const { bytes } of items.values()) add(bytes, 1);
+      for (const { sortKey, bytes } of writes.filter(({ partition }) => partition === name)) {
+        add(items.get(sortKey)?.bytes, -1);
+        add(bytes, 1);
       }
-      const kept = [...items.values()].filter(({ bytes }) => bytes !== null);
-      const byteCount = kept.reduce((sum, { bytes }) => sum + (bytes?.length ?? 0), 0);
-      if (kept.length > ITEMS_MAX || byteCount > PARTITION_BYTES_MAX) {
+      if (count > ITEMS_MAX || byteCount > PARTITION_BYTES_MAX) {
         throw refused(`the partition ${name} is full`);
       }
     }

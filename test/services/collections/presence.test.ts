@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Presence } from '../../../src/services/collections/index.ts';
 import { TabringError, type PeerId, type SendOptions, type Tabring } from '../../../src/index.ts';
 import { inVirtualTime } from './labs.ts';
-import { codeOf, pause, until } from './tasks.ts';
+import { codeOf, pause, until, untilEqual } from './tasks.ts';
 
 type Here = Presence<{ readonly name: string }>;
 
@@ -29,11 +29,7 @@ describe('the presence of others', () => {
       .toSorted()
       .join();
 
-  const shows = (presence: Here, names: string): Promise<void> =>
-    until(
-      () => namesOf(presence) === names,
-      () => `not “${names}” but “${namesOf(presence)}”`,
-    );
+  const shows = (presence: Here, names: string) => untilEqual(() => namesOf(presence), names);
 
   it('tells who comes, changes and goes', () =>
     withPeople(async ([ann, bob, cleo]) => {
@@ -72,10 +68,7 @@ describe('the presence of others', () => {
         ann.point({ x, y: 1 });
         if (x % 10 === 0) await pause(5);
       }
-      await until(
-        () => seen.at(-1) === 200,
-        () => `the pointer stopped at ${seen.at(-1)}`,
-      );
+      await untilEqual(() => seen.at(-1), 200);
       expect(seen, 'fewer than were given').to.have.length.below(30);
       expect(seen).to.deep.equal(seen.toSorted((a, b) => a - b));
       ann.point(null);
@@ -90,8 +83,9 @@ describe('the presence of others', () => {
       let openCount = 0;
       let openCountMax = 0;
       ring.send = async (peer: PeerId, payload: unknown, options?: SendOptions): Promise<void> => {
-        if (options?.channel)
+        if (options?.channel) {
           throw new TabringError('unreachable', 'there is no link to that peer');
+        }
         openCountMax = Math.max(openCountMax, ++openCount);
         await pause(400);
         await send(peer, payload as string, options);
@@ -108,10 +102,7 @@ describe('the presence of others', () => {
       expect(seen.at(-1), 'while it moves').to.be.above(0);
       // One, and those that confirm where it has rested when this page had no time to move it.
       expect(openCountMax).to.be.below(5);
-      await until(
-        () => seen.at(-1) === 60,
-        () => `the pointer stopped at ${seen.at(-1)}`,
-      );
+      await untilEqual(() => seen.at(-1), 60);
     }));
 
   it('keeps rooms apart, and what listens to one tab together', () =>

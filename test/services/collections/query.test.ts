@@ -3,7 +3,16 @@ import { collection, type Page, type Query } from '../../../src/services/collect
 import { Random } from '../../../src/simulation/world/random.ts';
 import { describeInLabs, inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
-import { codeOf, messageOf, task, TASK, tasksOf, type Task, until, untilQuiet } from './tasks.ts';
+import {
+  codeOf,
+  messageOf,
+  task,
+  TASK,
+  tasksOf,
+  type Task,
+  untilEqual,
+  untilQuiet,
+} from './tasks.ts';
 
 /** All rows, page by page. */
 async function walk(query: Query<Task>, size: number): Promise<Task[]> {
@@ -140,11 +149,7 @@ describeInLabs('a query', (it, lab) => {
       .where({ owner: 'ann', done: false })
       .orderBy('due')
       .observe(rows => told.push(ids(rows).join(' ')), { size: 2 });
-    const isTold = (text: string) =>
-      until(
-        () => told.at(-1) === text,
-        () => `not "${text}" but ${JSON.stringify(told)}`,
-      );
+    const isTold = (text: string) => untilEqual(() => told.at(-1), text);
     await isTold('');
     await yours.insert(task('b', { due: '2026-12-02' }));
     await isTold('b');
@@ -173,10 +178,7 @@ describeInLabs('a query', (it, lab) => {
     const stop = tasks.where({ owner: 'ann' }).observe(rows => (shown = rows), { size: 1_000 });
     const all = Array.from({ length: count }, (_, at) => task(`t${String(at).padStart(4, '0')}`));
     await Promise.all(all.map(row => tasks.insert(row)));
-    await until(
-      () => shown.length === count,
-      () => `${shown.length} of ${count}`,
-    );
+    await untilEqual(() => shown.length, count);
     expect(ids(shown)).to.deep.equal(ids(all));
     stop();
   });
@@ -210,11 +212,7 @@ describe('many observed queries', () => {
       const stops = owners.map(owner =>
         tasks.where({ owner }).observe(([row]) => titles.set(owner, row?.title ?? '')),
       );
-      const isTold = (owner: string, title: string): Promise<void> =>
-        until(
-          () => titles.get(owner) === title,
-          () => `${owner} has not “${title}” but “${titles.get(owner)}”`,
-        );
+      const isTold = (owner: string, title: string) => untilEqual(() => titles.get(owner), title);
       await Promise.all(owners.map(owner => isTold(owner, `Task ${owner}`)));
       expect(store.observerCount, 'the schema, reunions, and one shared run').to.equal(3);
       await untilQuiet(store); // Each reads something at its beginning.
@@ -223,7 +221,7 @@ describe('many observed queries', () => {
       await isTold('owner 7', 'Other');
       expect(store.readCount - before).to.be.below(40);
       for (const stop of stops) stop();
-      tasks.close();
+      await tasks.close();
       expect(store.observerCount).to.equal(0);
     }));
 });

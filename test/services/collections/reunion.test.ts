@@ -5,7 +5,7 @@ import type { Value } from '../../../src/index.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
-import { codeOf, task, TASK_OPTIONS, tasksOf, until, type Task } from './tasks.ts';
+import { codeOf, task, TASK_OPTIONS, tasksOf, until, untilEqual, type Task } from './tasks.ts';
 import { MovingTab, putBack } from './two-networks.ts';
 
 /** Two networks, the first of which will stay, with two tabs each. */
@@ -49,23 +49,17 @@ describe('a collection of two networks that were founded apart', () => {
         const expected = byId([...rows, late]);
         const anns = expected.filter(({ owner }) => owner === 'ann');
         for (const [i, tasks] of all.entries()) {
-          await until(
-            async () => (await tasks.where({}).count()) === expected.length,
-            () => `tab ${i} does not have all rows`,
-          );
+          await untilEqual(() => tasks.where({}).count(), expected.length);
           expect(byId(await tasks.where({}).all())).to.deep.equal(expected);
           expect(byId(await tasks.where({ owner: 'ann' }).all())).to.deep.equal(anns);
           expect(byId([...(await tasks.localRows())])).to.deep.equal(expected);
           expect(await codeOf(tasks.insert(task(`new ${i}`, { slug: 'b7' })))).to.equal(
             'duplicate',
           );
-          await until(
-            () => shown[i]?.length === anns.length,
-            () => `tab ${i} shows ${shown[i]?.length} rows of ${anns.length}`,
-          );
+          await untilEqual(() => shown[i]?.length, anns.length);
         }
         for (const stop of stops) stop();
-        for (const tasks of all) tasks.close();
+        for (const tasks of all) await tasks.close();
         expect(staying.observerCount).to.equal(0);
       }));
   }
@@ -81,7 +75,7 @@ describe('a collection of two networks that were founded apart', () => {
       const rows = (): Promise<Task[]> => there.where({}).all();
       await until(async () => (await rows()).length === 3);
       expect(byId(await rows())).to.deep.equal(expected);
-      for (const tasks of [here, there]) tasks.close();
+      for (const tasks of [here, there]) await tasks.close();
     }));
 
   it('lets the application decide about these, and goes on if that fails', () =>
@@ -120,7 +114,7 @@ describe('a collection of two networks that were founded apart', () => {
         task('same', { title: 'there & here' }),
       ]);
       expect(reported.join()).to.contain('of the test');
-      for (const tasks of [here, there]) tasks.close();
+      for (const tasks of [here, there]) await tasks.close();
     }));
 
   it('repairs its runs and indexes by itself after a reunion', () =>
@@ -147,7 +141,7 @@ describe('a collection of two networks that were founded apart', () => {
       expect(byId(await tasks.where({ owner: 'ann' }).all())).to.deep.equal(rows.slice(1, -1));
       expect(await tasks.get('t399')).to.deep.equal(bobs[1]);
       await tasks.insert(task('new', { slug: 's0' }));
-      tasks.close();
+      await tasks.close();
     }));
 
   it('can be rebuilt when an index is wrong, while others write', () =>
@@ -170,7 +164,7 @@ describe('a collection of two networks that were founded apart', () => {
       for (const tab of [tasks, others]) {
         await until(async () => (await tab.where({ owner: 'ann' }).count()) === expected.length);
         expect(byId(await tab.where({}).all())).to.deep.equal(expected);
-        tab.close();
+        await tab.close();
       }
     }));
 });

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { html, LitElement } from 'lit';
 import { RowsController } from '../../../src/services/collections/index.ts';
 import { MemoryStore } from './memory-store.ts';
-import { task, tasksOf, until, type Task } from './tasks.ts';
+import { task, tasksOf, untilEqual, type Task } from './tasks.ts';
 
 const store = new MemoryStore();
 const tasks = tasksOf(store);
@@ -26,11 +26,7 @@ customElements.define('task-list', TaskList);
 describe('the controller for Lit', () => {
   it('keeps an element up to date while it is in the page', async () => {
     const list = document.createElement('task-list') as TaskList;
-    const isShown = (text: string): Promise<void> =>
-      until(
-        () => list.shadowRoot?.textContent === text,
-        () => `not “${text}” but “${list.shadowRoot?.textContent}”`,
-      );
+    const isShown = (text: string) => untilEqual(() => list.shadowRoot?.textContent, text);
     await tasks.insert(task('a'));
     await tasks.insert(task('b', { owner: 'bob' }));
     document.body.append(list);

@@ -3,7 +3,7 @@ import { collection, type SearchResult } from '../../../src/services/collections
 import { Random } from '../../../src/simulation/world/random.ts';
 import { describeInLabs, inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
-import { codeOf, task, TASK, tasksOf, type Task, until, untilQuiet } from './tasks.ts';
+import { codeOf, task, TASK, tasksOf, type Task, until, untilEqual, untilQuiet } from './tasks.ts';
 
 const ids = ({ hits }: SearchResult<Task>): string[] => hits.map(({ row }) => row.id);
 
@@ -20,7 +20,7 @@ describeInLabs('a search', (it, lab) => {
     expect(ids(await tasks.search('買い物'))).to.deep.equal(['tokyo']);
     expect(ids(await tasks.search('water cafe'))).to.deep.equal([]);
     expect(ids(await tasks.search(''))).to.deep.equal([]);
-    tasks.close();
+    await tasks.close();
   });
 
   it('finds at once what this tab has changed, and soon what others have', async () => {
@@ -36,7 +36,7 @@ describeInLabs('a search', (it, lab) => {
     await yours.insert(task('b', { title: 'Buy a plant' }));
     const isFound = async (): Promise<boolean> => ids(await mine.search('plant')).includes('b');
     await until(isFound);
-    mine.close();
+    await mine.close();
   });
 
   it('has the same rows as the collection, over splits and deletions', async () => {
@@ -63,7 +63,7 @@ describeInLabs('a search', (it, lab) => {
       const exact = found.hits.map(({ row }) => row).filter(({ title }) => title === word);
       expect(exact).to.have.deep.members(expected);
     }
-    mine.close();
+    await mine.close();
   });
 
   it('has all rows or says so when it is closed while they are read, and observes nothing then', async () => {
@@ -97,13 +97,13 @@ describeInLabs('a search', (it, lab) => {
         ({ code }) => code as string,
       );
       for (let turn = 0; turn < turns; turn++) await Promise.resolve();
-      tasks.close();
+      void tasks.close();
       expect(await found, `closed after ${turns} turns`).to.be.oneOf(['aborted', rows.length]);
-      tasks.close(); // It may have been too early for the first call.
+      void tasks.close(); // It may have been too early for the first call.
       expect(observerCount).to.equal(0);
     }
     expect(await tasks.localRows()).to.have.length(rows.length);
-    tasks.close();
+    await tasks.close();
   });
 
   it('tells an observer what it finds whenever that changes', async () => {
@@ -111,11 +111,7 @@ describeInLabs('a search', (it, lab) => {
     await yours.insert(task('a', { title: 'Water the plants' }));
     const told: string[] = [];
     const stop = mine.observeSearch('plants', result => told.push(ids(result).toSorted().join()));
-    const isTold = (found: string): Promise<void> =>
-      until(
-        () => told.at(-1) === found,
-        () => `not “${found}” but “${told.join(' | ')}”`,
-      );
+    const isTold = (found: string) => untilEqual(() => told.at(-1), found);
     await isTold('a');
     await yours.insert(task('b', { title: 'Buy plants' }));
     await isTold('a,b');
@@ -125,7 +121,7 @@ describeInLabs('a search', (it, lab) => {
     await yours.delete('b');
     await until(async () => ids(await mine.search('plants')).length === 0);
     expect(told.at(-1)).to.equal('b');
-    mine.close();
+    await mine.close();
   });
 
   it('needs fields to search in', async () => {
@@ -157,10 +153,10 @@ describe('a local copy', () => {
       await until(async () => (await tasks.search('task')).isComplete);
       expect((await tasks.search('task', { limit: Infinity })).hits).to.have.length(600);
       expect(store.observerCount).to.be.above(2);
-      tasks.close();
+      await tasks.close();
       expect(store.observerCount).to.equal(0);
       expect((await tasks.search('task')).hits).to.have.length(20);
-      tasks.close();
+      await tasks.close();
     }));
 
   it('reads only what has changed', () =>
@@ -174,6 +170,6 @@ describe('a local copy', () => {
       const before = store.readCount;
       await tasks.localRows();
       expect(store.readCount - before).to.be.at.most(2);
-      tasks.close();
+      await tasks.close();
     }));
 });

@@ -59,6 +59,13 @@ export async function until(
   }
 }
 
+/** Resolves when `read` returns the value; fails with the last value otherwise. */
+export async function untilEqual(read: () => unknown, wanted: unknown): Promise<void> {
+  let last: unknown;
+  const describe = (): string => `expected ${JSON.stringify(wanted)}, got ${JSON.stringify(last)}`;
+  await until(async () => (last = await read()) === wanted, describe);
+}
+
 /** Resolves when nobody has read anything for a while: a collection looks after its runs in the background. */
 export async function untilQuiet(store: { readonly readCount: number }): Promise<void> {
   const QUIET_MS = 1_600; // Longer than until the first look for rows of other networks.

@@ -48,7 +48,9 @@ export class History {
   /** A call has failed. Only the errors of an unavailable ring, and those in `others`, are allowed. */
   onFailure(what: string, error: unknown, others: readonly unknown[] = []): void {
     const code = codeOf(error);
-    if (!isContended(error) && !others.includes(code)) return this.report(`${what}: ${inspect(error)}`);
+    if (!isContended(error) && !others.includes(code)) {
+      return this.report(`${what}: ${inspect(error)}`);
+    }
     this.log(`${what} fails with ${String(code)}`);
     this.counts.failedCalls += 1;
   }

@@ -86,8 +86,9 @@ export class LiveRows<Rows> {
       );
       const known = before ?? this.#told;
       const isSteady = runs.size <= 1 || (known !== undefined && isSameValue(rows, known));
-      if (isSteady || this.#lifetime.signal.aborted || count === READINGS_MAX)
+      if (isSteady || this.#lifetime.signal.aborted || count === READINGS_MAX) {
         return { rows, runs, backlog };
+      }
       before = rows;
     }
   }

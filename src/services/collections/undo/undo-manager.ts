@@ -172,9 +172,9 @@ export class UndoManager {
       };
       try {
         const changes = changesOf(step.changes);
-        if (step.isAction)
+        if (step.isAction) {
           await withEngine(this.#store, engine => engine.applyChanges(changes, options));
-        else await applyChanges(this.#store, changes, callOptions(options));
+        } else await applyChanges(this.#store, changes, callOptions(options));
       } catch (error) {
         if (FINAL_CODES.has(codeOf(error))) drop();
         throw error;

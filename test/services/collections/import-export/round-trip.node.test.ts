@@ -124,7 +124,7 @@ describe('importing an export', () => {
           assert.fail(`${String(error)} in\n${content}`),
         );
         assert.deepEqual(await to!.where({}).all(), await from!.where({}).all(), content);
-        for (const one of [from!, to!]) one.close();
+        for (const one of [from!, to!]) await one.close();
       });
       await fc.assert(property, { seed: 32, numRuns: isLong ? 400 : 50, endOnFailure: true });
       assert.ok(markedCount > 10, 'too few files had values that need a mark');

@@ -36,8 +36,8 @@ describeInLabs('SQL', (it, lab) => {
       { name: 'Ann', n: 2, first: '2026-12-01' },
       { name: 'Bob', n: 1, first: '2026-12-02' },
     ]);
-    tasks.close();
-    people.close();
+    await tasks.close();
+    await people.close();
   });
 
   it('selects rows by conditions, and finds what was just written', async () => {
@@ -68,7 +68,7 @@ describeInLabs('SQL', (it, lab) => {
     expect(await sql`SELECT * FROM ${tasks} WHERE owner = ${quote}`).to.deep.equal([]);
     await tasks.insert(task('z', { owner: quote }));
     expect(await ids(sql`SELECT id FROM ${tasks} WHERE owner = ${quote}`)).to.equal('z');
-    tasks.close();
+    await tasks.close();
   });
 
   it('has one row of sums, also of nothing', async () => {
@@ -78,7 +78,7 @@ describeInLabs('SQL', (it, lab) => {
     expect(all).to.deep.equal([{ n: 3, known: 2, sum: 61, avg: 30.5, max: 'Cleo' }]);
     const none = await sql`SELECT count(*), sum(age), min(age) FROM ${people} WHERE age > 100`;
     expect(none).to.deep.equal([{ count: 0, sum: null, min: null }]);
-    people.close();
+    await people.close();
   });
 
   it('refuses wrong queries over an empty collection', async () => {
@@ -91,6 +91,6 @@ describeInLabs('SQL', (it, lab) => {
     expect(await codeOf(sql`SELECT id FROM ${tasks} WHERE onwer = 'ann'`)).to.equal('syntax');
     expect(await codeOf(sql`SELECT id FROM ${tasks} WHERE owner = 1`)).to.equal('syntax');
     expect(await codeOf(sql`SELECT count(*) FROM ${tasks} ORDER BY due`)).to.equal('syntax');
-    tasks.close();
+    await tasks.close();
   });
 });
