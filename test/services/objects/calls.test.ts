@@ -182,7 +182,7 @@ describe('calls of objects', () => {
       expect(await space.ring.get('key 0')).to.equal(undefined);
       await Promise.all([writer.fill(254), a.add(1), b.add(1)]);
       expect(await notes.where({}).all()).to.deep.equal([{ id: 'n' }]);
-      notes.close();
+      await notes.close();
     }));
 
   it('join a transaction of the ring', () =>
