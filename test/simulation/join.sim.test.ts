@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { collection, importFile, Presence, sql } from '../../src/services/collections/index.ts';
 import { Tabring, type JoinOptions } from '../../src/index.ts';
 import { Simulation, type SimulationOptions } from '../../src/simulation/index.ts';
+import { errorOf } from '../support/errors.ts';
 
 const JOIN = { network: 'test', role: 'member' } as const;
 
@@ -24,12 +25,6 @@ async function withRings<T>(
     return test(sim, ...(rings as [Tabring, Tabring, Tabring]));
   });
 }
-
-const errorOf = (promise: Promise<unknown>): Promise<Error & { code?: string }> =>
-  promise.then(
-    () => expect.fail('it did not reject'),
-    (error: Error) => error,
-  );
 
 const realPause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 

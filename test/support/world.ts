@@ -4,6 +4,7 @@ import {
   overlayFaults,
   replicaFaults,
   Simulation,
+  type DriveOptions,
   type SimulationOptions,
 } from '../../src/simulation/index.ts';
 
@@ -30,11 +31,6 @@ export class World {
     this.joinOptions = join;
   }
 
-  /** Runs `work` for at most an hour of virtual time. */
-  run<T>(work: () => Promise<T>): Promise<T> {
-    return this.sim.drive(work, { withinMs: 3_600_000 });
-  }
-
   join(options: Partial<JoinOptions> = {}): Promise<Tabring> {
     return this.sim.join({ ...this.joinOptions, ...options });
   }
@@ -56,17 +52,24 @@ export class World {
   }
 }
 
-/** Runs a test on `count` tabs, after `settleMs` (5 s) in which their replicas spread. */
+export interface RingsOptions extends WorldOptions, DriveOptions {
+  readonly count: number;
+  /** The time in which the replicas spread before the test. Default: 5,000. */
+  readonly settleMs?: number;
+}
+
+/** Runs a test in virtual time, on a settled ring. */
 export function withRings<T>(
-  { count, settleMs = 5_000, ...options }: WorldOptions & { count: number; settleMs?: number },
+  { count, settleMs = 5_000, ...options }: RingsOptions,
   test: (rings: Rings, sim: Simulation) => Promise<T>,
 ): Promise<T> {
   const world = new World(options);
-  return world.run(async () => {
+  const run = async (): Promise<T> => {
     const rings = await world.joinAll(count);
     if (settleMs > 0) await world.sim.sleep(settleMs);
     return test(rings, world.sim);
-  });
+  };
+  return world.sim.drive(run, options);
 }
 
 /** Waits in virtual time, and fails after `withinMs`. Without `everyMs`, the pauses between checks grow. */

@@ -63,7 +63,8 @@ export class SimulatedSession implements Session {
     if (this.#page.isOver) return never();
     try {
       if (!signal.aborted) this.#begin();
-      await unlessAborted(this.#placed.reached, AbortSignal.any([signal, this.#ended.signal]));
+      // With `AbortSignal.any`, Node would keep the whole simulation of a tab that crashes while it waits here.
+      await unlessAborted(unlessAborted(this.#placed.reached, this.#ended.signal), signal);
     } catch (error) {
       await this.end();
       throw error;

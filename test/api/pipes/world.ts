@@ -26,7 +26,8 @@ export function simulate(
   scenario: (tabs: Tabs) => Promise<void>,
   options: Partial<SimulationOptions> = {},
 ): Promise<string> {
-  const world = { count: tabCount, settleMs: 2_000, slotCount: 16, network: NETWORK };
+  const tabs = { count: tabCount, settleMs: 2_000, withinMs: 3_600_000 };
+  const world = { ...tabs, slotCount: 16, network: NETWORK };
   return withRings({ ...world, ...LEAN, ...options }, async (rings, simulation) => {
     while (cellFaults(simulation).length > 0) await simulation.sleep(100);
     await scenario({ simulation, rings });

@@ -1,36 +1,18 @@
 import { expect } from 'chai';
 import { SPACE, TabringError, type Tabring } from '../../../src/index.ts';
-import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
 import { seedsTo } from '../../support/scale.ts';
+import { codeOf } from '../../support/errors.ts';
+import { withRings } from '../../support/world.ts';
 
 /* Goal: `relocate`, `limit` and `backgroundShare` do what they say. Method: real `Tabring`s in virtual time. */
 
-type Rings = [Tabring, Tabring, ...Tabring[]];
-
-function withRings(
-  { count, ...options }: Partial<SimulationOptions> & { count: number },
-  test: (sim: Simulation, rings: Rings) => Promise<void>,
-): Promise<void> {
-  const sim = new Simulation({ seed: 1, slotCount: 16, ...options });
-  return sim.drive(async () => {
-    const rings = [];
-    for (let i = 0; i < count; i++) rings.push(await sim.join({ network: 'test', role: 'member' }));
-    await sim.sleep(5_000);
-    await test(sim, rings as Rings);
-  });
-}
-
-const codeOf = (promise: Promise<unknown>): Promise<string> =>
-  promise.then(
-    () => 'resolved',
-    (error: TabringError) => error.code,
-  );
+const WORLD = { slotCount: 16, hasCodec: true };
 
 describe('Tabring.relocate', () => {
   for (const count of [1, 2, 6]) {
     for (const seed of seedsTo(3)) {
       it(`moves one of ${count} peers while all write, and no call fails (seed ${seed})`, () =>
-        withRings({ count, seed }, async (sim, rings) => {
+        withRings({ ...WORLD, count, seed }, async (rings, sim) => {
           const [mover] = rings;
           const { id } = mover;
           let seen: unknown;
@@ -64,7 +46,7 @@ describe('Tabring.relocate', () => {
   }
 
   it('takes over the replicas of the range that it moves into', () =>
-    withRings({ count: 8 }, async (sim, rings) => {
+    withRings({ ...WORLD, count: 8 }, async (rings, sim) => {
       const [mover] = rings;
       await mover.put('key', 1);
       const { position } = (await mover.replicas('key'))[0]!;
@@ -80,7 +62,7 @@ describe('Tabring.relocate', () => {
     }));
 
   it('stays where it is if the position is invalid or taken, or a request continues', () =>
-    withRings({ count: 2 }, async (sim, [a, b]) => {
+    withRings({ ...WORLD, count: 2 }, async ([a, b], sim) => {
       const { position } = a;
       expect(await codeOf(a.relocate(-1))).to.equal('invalid-argument');
       expect(await codeOf(a.relocate(0.5))).to.equal('invalid-argument');
@@ -97,7 +79,7 @@ describe('Tabring.relocate', () => {
 
 describe('Tabring.limit', () => {
   it('holds a flood to its budget, and charges neither relays nor writes', () =>
-    withRings({ count: 6 }, async (sim, [flooder, ...others]) => {
+    withRings({ ...WORLD, count: 6 }, async ([flooder, ...others], sim) => {
       const heard = new Map<Tabring, number>();
       for (const ring of others) {
         ring.limit(flooder.id, { messagesPerSecond: 10 });
@@ -116,7 +98,7 @@ describe('Tabring.limit', () => {
     }));
 
   it('cuts a peer off, also after a restart, until the limit is removed', () =>
-    withRings({ count: 2 }, async (sim, [a, b]) => {
+    withRings({ ...WORLD, count: 2 }, async ([a, b], sim) => {
       let runCount = 0;
       a.handle(() => ++runCount);
       a.limit(b.id, { bytesPerSecond: 0 });
@@ -134,7 +116,7 @@ describe('Tabring.limit', () => {
 
 describe('an overloaded tab', () => {
   it('refuses requests with busy from an interceptor, but not from a handler that has run', () =>
-    withRings({ count: 2 }, async (_, [a, b]) => {
+    withRings({ ...WORLD, count: 2 }, async ([a, b]) => {
       const refuse = (): never => {
         throw new TabringError('busy', 'overloaded');
       };
@@ -147,7 +129,7 @@ describe('an overloaded tab', () => {
   // Ten calls are too few to average random latencies.
   const network = { latency: { type: 'uniform', minMs: 10, maxMs: 10 } } as const;
   it('slows only background calls by backgroundShare', () =>
-    withRings({ count: 2, network }, async (sim, [a]) => {
+    withRings({ ...WORLD, count: 2, network }, async ([a], sim) => {
       const timeOf = async (priority: 'normal' | 'background'): Promise<number> => {
         const startMs = sim.nowMs;
         for (let i = 0; i < 10; i++) await a.put('key', i, { priority });

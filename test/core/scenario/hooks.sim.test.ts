@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import type {
-  JoinOptions,
   KeyVersion,
   LineageChangeEvent,
   PeerId,
@@ -10,27 +9,10 @@ import type {
   TabringError,
 } from '../../../src/index.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
-import { Simulation } from '../../../src/simulation/index.ts';
 import { codeOf } from '../../api/rings.ts';
+import { withRings } from '../../support/world.ts';
 
-type Rings = readonly [Tabring, Tabring, Tabring, Tabring, ...Tabring[]];
-
-/** Runs a test in virtual time, on a settled ring of at least four tabs. */
-function withRings<T>(
-  count: number,
-  test: (rings: Rings, sim: Simulation) => Promise<T>,
-  options: Partial<JoinOptions> = {},
-): Promise<T> {
-  const sim = new Simulation({ seed: 1, slotCount: 16 });
-  return sim.drive(async () => {
-    const rings: Tabring[] = [];
-    while (rings.length < count) {
-      rings.push(await sim.join({ network: 'hooks', role: 'member', ...options }));
-    }
-    await sim.sleep(5_000);
-    return test(rings as unknown as Rings, sim);
-  });
-}
+const WORLD = { slotCount: 16, hasCodec: true };
 
 function statesOf(ring: Tabring, peer: PeerId): PeerState[] {
   const states: PeerState[] = [];
@@ -44,7 +26,7 @@ const isLinked = (a: Tabring, b: Tabring): boolean =>
 describe('priority (simulated)', () => {
   /** Counts the writes of an import that finish before a later put does. */
   const aheadOfPut = (priority: Priority) =>
-    withRings(4, async ([ring]) => {
+    withRings({ ...WORLD, count: 4 }, async ([ring]) => {
       let doneCount = 0;
       const puts = Array.from({ length: 2_000 }, async (_, i) => {
         await ring.put(`record ${i}`, i, { priority });
@@ -62,7 +44,7 @@ describe('priority (simulated)', () => {
   });
 
   it('applies to the reads and the commit of a transaction', () =>
-    withRings(4, async ([ring]) => {
+    withRings({ ...WORLD, count: 4 }, async ([ring]) => {
       await ring.transaction(async tx => tx.put('a', (await tx.get('a')) ?? 1), {
         priority: 'background',
       });
@@ -72,7 +54,7 @@ describe('priority (simulated)', () => {
     }));
 
   it('does not let a background put overwrite a later normal one', () =>
-    withRings(4, async ([ring]) => {
+    withRings({ ...WORLD, count: 4 }, async ([ring]) => {
       const keys = Array.from({ length: 700 }, (_, i) => `record ${i}`);
       const puts = keys.map(key => ring.put(key, 'imported', { priority: 'background' }));
       await Promise.all([...puts, ring.put('record 699', 'typed')]);
@@ -82,7 +64,7 @@ describe('priority (simulated)', () => {
 
 describe('versions (simulated)', () => {
   it('lose no update when all tabs count on cached state, and save the reads', () =>
-    withRings(4, async rings => {
+    withRings({ ...WORLD, count: 4 }, async rings => {
       let conflictCount = 0;
       const count = async (ring: Tabring): Promise<void> => {
         let { value = 0, version } = await ring.getVersioned<number>('n');
@@ -109,7 +91,7 @@ describe('versions (simulated)', () => {
     }));
 
   it('end a transaction on an outdated version after one run, even one that throws or only reads', () =>
-    withRings(4, async ([alice, bob]) => {
+    withRings({ ...WORLD, count: 4 }, async ([alice, bob]) => {
       const { version: absent } = await alice.getVersioned('a');
       let runCount = 0;
       const assuming = (version: KeyVersion, error?: Error) =>
@@ -128,7 +110,7 @@ describe('versions (simulated)', () => {
     }));
 
   it('do not excuse an older read of the same key', () =>
-    withRings(4, async ([alice, bob]) => {
+    withRings({ ...WORLD, count: 4 }, async ([alice, bob]) => {
       let newer: KeyVersion | undefined;
       await alice.transaction(async tx => {
         const read = await tx.get('a');
@@ -147,7 +129,7 @@ describe('versions (simulated)', () => {
 
 describe('partition.size (simulated)', () => {
   it('transfers no rows, and needs only a majority', () =>
-    withRings(4, async ([alice, bob, carol], sim) => {
+    withRings({ ...WORLD, count: 4 }, async ([alice, bob, carol], sim) => {
       const rows = Array.from({ length: 50 }, (_, i) => String(i));
       await Promise.all(rows.map(row => alice.partition('p').put(row, 'x'.repeat(1_000))));
       await sim.sleep(2_000);
@@ -166,7 +148,7 @@ describe('partition.size (simulated)', () => {
 
 describe('watchPeer (simulated)', () => {
   it('follows a linked peer through a pause, a reload and its end', () =>
-    withRings(5, async ([watcher, peer], sim) => {
+    withRings({ ...WORLD, count: 5 }, async ([watcher, peer], sim) => {
       const states = statesOf(watcher, peer.id);
       await sim.sleep(3_000);
       expect(states.splice(0)).to.deep.equal(['alive']);
@@ -184,7 +166,7 @@ describe('watchPeer (simulated)', () => {
     }));
 
   it('follows a peer without a link', () =>
-    withRings(20, async (rings, sim) => {
+    withRings({ ...WORLD, count: 20 }, async (rings, sim) => {
       const pairs = rings.flatMap(a => rings.map(b => [a, b] as const));
       const [watcher, peer] = pairs.find(([a, b]) => a !== b && !isLinked(a, b))!;
       const states = statesOf(watcher, peer.id);
@@ -198,7 +180,7 @@ describe('watchPeer (simulated)', () => {
     }));
 
   it('tells each listener once, stops probing with the last, and has a limit', () =>
-    withRings(4, async ([watcher, peer], sim) => {
+    withRings({ ...WORLD, count: 4 }, async ([watcher, peer], sim) => {
       const heard: string[] = [];
       const controller = new AbortController();
       const stop = watcher.watchPeer(peer.id, ({ state }) => heard.push(`first ${state}`));
@@ -226,7 +208,7 @@ describe('watchPeer (simulated)', () => {
 
 describe('group members (simulated)', () => {
   it('reports joins, leaves and crashes, and shows members no check', () =>
-    withRings(6, async ([watcher, alice, bob, carol], sim) => {
+    withRings({ ...WORLD, count: 6 }, async ([watcher, alice, bob, carol], sim) => {
       let messageCount = 0;
       for (const ring of [alice, bob, carol]) {
         ring.group('room').on('message', () => messageCount++);
@@ -261,7 +243,7 @@ describe('group members (simulated)', () => {
 
 describe('the context of a handler (simulated)', () => {
   it('aborts at the deadline of a question, at a freeze and at leave, but not after the reply', () =>
-    withRings(4, async ([caller, server], sim) => {
+    withRings({ ...WORLD, count: 4 }, async ([caller, server], sim) => {
       const signals: AbortSignal[] = [];
       const merge = (a: number, b: number): number => a + b;
       caller.handle('h', () => 1, { merge });
@@ -289,7 +271,7 @@ describe('the context of a handler (simulated)', () => {
 
 describe('lineage (simulated)', () => {
   it('changes with a continuation and its merge, and voids versions and reads of the former one', () =>
-    withRings(4, async ([alice, bob], sim) => {
+    withRings({ ...WORLD, count: 4 }, async ([alice, bob], sim) => {
       const first = alice.lineage.id;
       await alice.put('a', 1);
       const events: LineageChangeEvent[] = [];
@@ -335,7 +317,7 @@ describe('lineage (simulated)', () => {
 
 describe('metrics (simulated)', () => {
   it('count the late votes, wrong suspicions and traffic of each link', () =>
-    withRings(4, async ([ring, slow, other], sim) => {
+    withRings({ ...WORLD, count: 4 }, async ([ring, slow, other], sim) => {
       for (let i = 0; i < 20; i++) await ring.put('a', i);
       const linkTo = ({ id }: Tabring) => ring.metrics().links.find(({ peer }) => peer === id)!;
       const before = linkTo(slow);

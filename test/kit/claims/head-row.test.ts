@@ -8,7 +8,8 @@ import {
   type Loss,
 } from '../../../src/kit/claims/index.ts';
 import { TabringError, type Tabring, type Transaction } from '../../../src/index.ts';
-import { Simulation } from '../../../src/simulation/index.ts';
+import type { Simulation } from '../../../src/simulation/index.ts';
+import { withRings } from '../../support/world.ts';
 
 function rowOf(ring: Tabring): HeadRow<Claim> {
   const parse = (value: unknown): Claim => (value as Claim | undefined) ?? UNCLAIMED;
@@ -16,11 +17,8 @@ function rowOf(ring: Tabring): HeadRow<Claim> {
 }
 
 function inTwoTabs(test: (a: Tabring, b: Tabring, sim: Simulation) => Promise<void>) {
-  return (): Promise<void> => {
-    const sim = new Simulation({ seed: 1, slotCount: 4 });
-    const join = (): Promise<Tabring> => sim.join({ network: 'claims', role: 'member' });
-    return sim.drive(async () => test(await join(), await join(), sim));
-  };
+  return () =>
+    withRings({ count: 2, settleMs: 0, hasCodec: true }, ([a, b], sim) => test(a, b, sim));
 }
 
 /** The next commit of the ring runs its function, and ends with `outcome-unknown`. */

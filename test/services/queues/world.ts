@@ -12,7 +12,10 @@ export function withTabs(
   test: (rings: Rings, sim: Simulation) => Promise<void>,
   options: Partial<SimulationOptions> = {},
 ): Promise<void> {
-  return withRings({ count, settleMs: count > 1 ? 4_000 : 0, ...options }, test);
+  return withRings(
+    { count, settleMs: count > 1 ? 4_000 : 0, withinMs: 3_600_000, ...options },
+    test,
+  );
 }
 
 /** Resolves to the statistics once no message waits. */

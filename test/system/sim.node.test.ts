@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { describe, it } from 'node:test';
+import { ROOT } from '../../scripts/root.ts';
+
+const npm = (line: string) =>
+  spawnSync('npm', ['run', '--silent', ...line.split(' ')], { cwd: ROOT, encoding: 'utf8' });
+
+describe('npm run sim -- LAYER', () => {
+  it('prints the command that repeats a failure, also under its former name', () => {
+    const { status, stdout, stderr } = npm('sim:month -- --seed 2 --no-mark');
+    assert.equal(status, 1, stderr);
+    assert.match(stdout, /^again: npm run sim -- month --seed 2 --no-mark$/m);
+    assert.match(stdout, /"failedSeeds":\[2\]\}\n$/);
+  });
+
+  it("refuses another layer's option", () => {
+    const { status, stderr } = npm('sim -- objects --rows 1000');
+    assert.equal(status, 2);
+    assert.match(stderr, /^objects has no option --rows\n\nnpm run sim -- LAYER/);
+  });
+});
