@@ -86,7 +86,7 @@ async function spread(network: ModelNetwork, options: CrowdOptions): Promise<Cro
   const source = open(seedKbps);
   const { environment } = source.ring;
   const readers = Array.from({ length: readerCount }, (_, i) =>
-    open(uplinkKbps, isFreeRider(i) ? { authorize: () => false } : {}),
+    open(uplinkKbps, isFreeRider(i) ? { access: { authorize: () => false } } : {}),
   );
   const id = await storeOn(source.disk, environment, pieceCount);
   const request = { origin: namedHolders([source.ring.id]), wait: false, isRepair: false };

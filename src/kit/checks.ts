@@ -1,3 +1,4 @@
+import { utf8Length } from './bytes.ts';
 import type { WaitOptions } from './waiting.ts';
 
 /** `setTimeout` fires at once for a longer delay. */
@@ -68,6 +69,18 @@ export class Checks {
   ring<T>(ring: T): T {
     if (isRecord(ring) && typeof ring['commit'] === 'function') return ring;
     throw this.refusal('ring', 'the awaited result of Tabring.join', ring);
+  }
+
+  /** Checks the first argument of a function that opens an app. */
+  files<T>(files: T): T {
+    if (isRecord(files) && typeof files['add'] === 'function') return files;
+    throw this.refusal('files', 'the awaited result of openFiles', files);
+  }
+
+  /** Checks that a string is not empty, and has at most so many bytes of UTF-8. */
+  text(name: string, value: unknown, bytesMax: number): string {
+    if (typeof value === 'string' && value !== '' && utf8Length(value) <= bytesMax) return value;
+    throw this.refusal(name, `a string of 1 to ${bytesMax} bytes`, value);
   }
 
   /** Checks the options of a call that can wait. */

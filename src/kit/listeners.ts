@@ -16,6 +16,14 @@ export function guarded<Values extends unknown[]>(
   };
 }
 
+/** Where the background errors of a service go: to `onError`, or without one to the environment. */
+export function reporterOf(
+  environment: Reporter,
+  onError: ((error: unknown) => void) | undefined,
+): Reporter {
+  return onError ? { reportError: guarded(environment, onError) } : environment;
+}
+
 /** A set of listeners. One that throws is reported, and the others are still called. */
 export class Listeners<Values extends unknown[] = []> {
   readonly #reporter: Reporter;

@@ -1,4 +1,4 @@
-import type { Environment } from '../index.ts';
+import type { CallOptions, Environment } from '../index.ts';
 import { onAbort } from '../runtime/abort.ts';
 import { unlessAborted } from '../runtime/wait.ts';
 
@@ -14,6 +14,9 @@ export interface WaitOptions {
   /** The deadline in ms, after which the call rejects with `timeout`. */
   readonly timeoutMs?: number | undefined;
 }
+
+/** `WaitOptions` without undefined values, as the calls of the ring take them. */
+export type Wait = Pick<CallOptions, 'signal' | 'timeoutMs'>;
 
 /** An error class that has the codes of `WaitOptions`. */
 export type WaitErrorClass = new (
@@ -97,4 +100,25 @@ export async function withTimeout<T>(
     cancel?.();
     stop();
   }
+}
+
+/** Only the signal and the deadline of these options, to be passed on to another call. */
+export function waitOf({ signal, timeoutMs }: WaitOptions): Wait {
+  return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
+}
+
+/**
+ * Puts one deadline on work of several calls. Unlike `withTimeout`, it leaves the caller's signal to these calls, so an
+ * abort keeps their error class.
+ */
+export function withDeadline<T>(
+  timers: Timers,
+  { signal, timeoutMs }: WaitOptions,
+  WaitError: new (code: 'timeout', message: string) => Error,
+  work: (wait: Wait) => Promise<T>,
+): Promise<T> {
+  if (timeoutMs === undefined) return work(waitOf({ signal }));
+  return withTimeout(timers, { timeoutMs }, WaitError as WaitErrorClass, late =>
+    withSignals([signal, late], either => work({ signal: either, timeoutMs })),
+  );
 }

@@ -14,7 +14,7 @@ const OPENING: ResourceState<never> = { value: null, error: null };
  * Opens a resource in an effect. Closes it when the component is unmounted or a dependency changes; the signal fires
  * then. Pass null as `open` while there is nothing to open. Each call of `open` must return a handle of its own.
  */
-export function useResource<T extends { close(): unknown }>(
+export function useResource<T extends object>(
   open: ((signal: AbortSignal) => T | Promise<T>) | null,
   dependencies: DependencyList,
 ): ResourceState<T> {
@@ -26,7 +26,7 @@ export function useResource<T extends { close(): unknown }>(
     const { signal } = controller;
     let opened: T | undefined;
     const succeed = (value: T): void => {
-      if (signal.aborted) return void value.close();
+      if (signal.aborted) return close(value);
       opened = value;
       setKnown({ of: request, state: { value, error: null } });
     };
@@ -43,10 +43,15 @@ export function useResource<T extends { close(): unknown }>(
     }
     return () => {
       controller.abort();
-      opened?.close();
+      close(opened);
       setKnown(null);
     };
   }, [request]);
   // Decided while rendering: an effect would come after the former resource was drawn.
   return known && known.of === request ? known.state : OPENING;
+}
+
+/** A handle that holds nothing has no `close`. */
+function close(handle: { close?(): unknown } | undefined): void {
+  handle?.close?.();
 }

@@ -2,11 +2,16 @@ import { expect } from 'chai';
 import { createElement, StrictMode, useState, type ReactNode } from 'react';
 import { createRoot, type Root } from 'react-dom/client';
 import type { Grants } from '../../src/apps/grants/index.ts';
+import { createBackup } from '../../src/apps/backup/index.ts';
 import { Presence, UndoManager } from '../../src/services/collections/index.ts';
+import { openFiles } from '../../src/services/files/index.ts';
 import { Tabring } from '../../src/index.ts';
 import {
+  useBackup,
   useBroadcast,
   useConsumer,
+  useDrive,
+  useFiles,
   useGrants,
   useManager,
   useOutbox,
@@ -17,7 +22,9 @@ import {
   useRow,
   useRows,
   useSearch,
+  useSites,
   useUndo,
+  useWebCache,
 } from '../../src/react/index.ts';
 import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.ts';
 import { queue } from '../../src/services/queues/index.ts';
@@ -159,6 +166,39 @@ describe('the hooks for React', () => {
     signIn('bob');
     await isShown('bob 0');
     expect(drawn).not.to.include('bob 1');
+  });
+
+  it('open files and their apps, close them at an unmount, and leave no lock with the ring', async () => {
+    const ring = await Tabring.join({ network: `react-${crypto.randomUUID()}` });
+    const locks = async (): Promise<unknown[]> => {
+      const { held = [], pending = [] } = await navigator.locks.query();
+      return [...held, ...pending].filter(({ name }) =>
+        name?.startsWith(`${ring.storagePrefix}files`),
+      );
+    };
+    const first = await openFiles(ring, { space: 5e6 });
+    const { passphrase } = await createBackup(first, { account: 'ann' });
+    void first.close();
+    const { id } = await (await openFiles(ring)).add(new Uint8Array(5_000));
+    let use: () => Promise<unknown> = async () => {};
+    show(() => {
+      const files = useFiles(ring, { authorize: () => true }).value;
+      const team = useDrive(files, 'team', { onError: () => {} }).value;
+      const sites = useSites(files).value;
+      const backup = useBackup(files, { account: 'ann', passphrase }).value;
+      const cache = useWebCache(files, { prefixes: ['/tiles/'] }).value;
+      use = () => Promise.all([files!.blob(id), team!.list(), sites!.list(), backup!.snapshots()]);
+      return `${Boolean(team && sites && backup && cache)} ${String(useFiles(ring, { space: 1 }).error)}`;
+    });
+    await isShown(
+      'true FilesError: the files of this ring are open with another space: omit it, or close them first',
+    );
+    await use();
+    root?.unmount();
+    expect(await use().catch(error => error.code)).to.equal('closed');
+    expect(await locks(), 'the locks of the remaining handle').to.have.length.above(0);
+    await ring.leave();
+    expect(await locks()).to.deep.equal([]);
   });
 
   it('show why there are no rows', async () => {

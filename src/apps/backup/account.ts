@@ -1,8 +1,9 @@
 import { base64url } from 'jose';
 import type { Files } from '../../services/files/index.ts';
 import type { CallOptions } from '../../index.ts';
+import { waitOf } from '../../kit/waiting.ts';
 import { Backup } from './backup.ts';
-import { BackupError } from './errors.ts';
+import { BackupError, checks } from './errors.ts';
 import { Keys } from './keys.ts';
 import { generatePassphrase, readPassphrase } from './passphrase.ts';
 import { partitionOf } from './records.ts';
@@ -69,18 +70,14 @@ export async function openBackup(files: Files, options: OpenBackupOptions): Prom
 }
 
 function accountOf(files: Files, options: CreateBackupOptions): string {
-  if (typeof files?.add !== 'function') {
-    const text = 'the first argument must be the result of await openFiles(ring)';
-    throw new BackupError('invalid-argument', text);
-  }
+  checks.files(files);
   const account = options?.account;
   if (typeof account !== 'string' || account === '' || account.length > ACCOUNT_LENGTH_MAX) {
-    const text = `account must be a string of 1 to ${ACCOUNT_LENGTH_MAX} characters`;
-    throw new BackupError('invalid-argument', text);
+    throw checks.refusal('account', `a string of 1 to ${ACCOUNT_LENGTH_MAX} characters`, account);
   }
   return account.normalize('NFC');
 }
 
-function callOf({ signal, timeoutMs, priority }: CallOptions): CallOptions {
-  return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }), priority };
+function callOf(options: CallOptions): CallOptions {
+  return { ...waitOf(options), priority: options.priority };
 }

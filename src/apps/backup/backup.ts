@@ -1,7 +1,8 @@
 import { base64url } from 'jose';
 import type { Files } from '../../services/files/index.ts';
 import { TabringError, type CallOptions } from '../../index.ts';
-import { BackupError } from './errors.ts';
+import { waitOf, withDeadline } from '../../kit/waiting.ts';
+import { BackupError, checks } from './errors.ts';
 import type { Keys } from './keys.ts';
 import { Packer } from './packer.ts';
 import { readFolder } from './read-folder.ts';
@@ -30,9 +31,45 @@ export class Backup {
 
   /** Saves a folder. Resolves when `copies` other browsers keep all of it, and waits while there are fewer. */
   async save(folder: BackupFolder, options: SaveOptions = {}): Promise<Snapshot> {
-    const { label = '', signal } = options;
+    const { label = '' } = checks.wait(options);
     checkSave(folder, label);
-    const call = signal ? { signal } : {};
+    return withDeadline(this.#files.ring.environment, options, BackupError, wait =>
+      this.#save(folder, label, { ...options, ...wait }),
+    );
+  }
+
+  /** The snapshots, the newest first. */
+  async snapshots(options: CallOptions = {}): Promise<Snapshot[]> {
+    const records = await this.#records.all(options);
+    return records.filter(({ state }) => state === 'saved').map(toSnapshot);
+  }
+
+  /** Yields the files and folders of a snapshot, in no particular order. Each file is checked before it is yielded. */
+  async *restore(
+    snapshot: Snapshot | string,
+    { path, ...fetching }: RestoreOptions = {},
+  ): AsyncGenerator<RestoredItem> {
+    const record = await this.#records.saved(idOf(snapshot), waitOf(fetching));
+    const read = (id: string): Promise<Uint8Array> =>
+      readStored(this.#files, this.#keys, id, fetching);
+    const { packs, items: all } = decodeIndex(await read(record.index));
+    const items = path ? all.filter(([each]) => `${each}/`.startsWith(`${path}/`)) : all;
+    if (path && items.length === 0) {
+      throw new BackupError('not-found', `the snapshot does not contain "${path}"`);
+    }
+    yield* restoreItems(this.#files.ring.environment, { packs, items }, read);
+  }
+
+  /** Deletes a snapshot. Keepers delete the packs that no other snapshot uses. */
+  async forget(snapshot: Snapshot | string, options: CallOptions = {}): Promise<void> {
+    const id = idOf(snapshot);
+    const didExist = await this.#records.forget(id, 'saved', options);
+    await this.#records.tidy(options);
+    if (!didExist) throw missing(id);
+  }
+
+  async #save(folder: BackupFolder, label: string, options: SaveOptions): Promise<Snapshot> {
+    const call = waitOf(options);
     const { environment } = this.#files.ring;
     const earlier = await this.#records.tidy(call);
     const packer = new Packer(this.#files, this.#keys, earlier, call);
@@ -59,42 +96,11 @@ export class Backup {
     return toSnapshot(record);
   }
 
-  /** The snapshots, the newest first. */
-  async snapshots(options: CallOptions = {}): Promise<Snapshot[]> {
-    const records = await this.#records.all(options);
-    return records.filter(({ state }) => state === 'saved').map(toSnapshot);
-  }
-
-  /** Yields the files and folders of a snapshot, in no particular order. Each file is checked before it is yielded. */
-  async *restore(
-    snapshot: Snapshot | string,
-    { path, ...fetching }: RestoreOptions = {},
-  ): AsyncGenerator<RestoredItem> {
-    const call = fetching.signal ? { signal: fetching.signal } : {};
-    const record = await this.#records.saved(idOf(snapshot), call);
-    const read = (id: string): Promise<Uint8Array> =>
-      readStored(this.#files, this.#keys, id, fetching);
-    const { packs, items: all } = decodeIndex(await read(record.index));
-    const items = path ? all.filter(([each]) => `${each}/`.startsWith(`${path}/`)) : all;
-    if (path && items.length === 0) {
-      throw new BackupError('not-found', `the snapshot does not contain "${path}"`);
-    }
-    yield* restoreItems(this.#files.ring.environment, { packs, items }, read);
-  }
-
-  /** Deletes a snapshot. Keepers delete the packs that no other snapshot uses. */
-  async forget(snapshot: Snapshot | string, options: CallOptions = {}): Promise<void> {
-    const id = idOf(snapshot);
-    const didExist = await this.#records.forget(id, 'saved', options);
-    await this.#records.tidy(options);
-    if (!didExist) throw missing(id);
-  }
-
   async #untilKept({ stored }: SnapshotRecord, { signal, onProgress }: SaveOptions): Promise<void> {
     const packCount = stored.length;
     for (const [keptCount, [id]] of stored.entries()) {
       onProgress?.({ phase: 'keeping', keptCount, packCount });
-      await this.#files.kept(id, signal ? { signal } : {});
+      await this.#files.kept(id, { signal });
     }
     onProgress?.({ phase: 'keeping', keptCount: packCount, packCount });
   }
@@ -112,12 +118,10 @@ export class Backup {
 function checkSave(folder: unknown, label: unknown): void {
   const isObject = typeof folder === 'object' && folder !== null;
   if (!isObject || !(Symbol.iterator in folder || Symbol.asyncIterator in folder)) {
-    const text = 'the folder must be an iterable of File objects or of { path, data }';
-    throw new BackupError('invalid-argument', text);
+    throw checks.refusal('folder', 'an iterable of File objects or of { path, data }', folder);
   }
   if (typeof label !== 'string' || label.length > LABEL_LENGTH_MAX) {
-    const text = `label must be a string of at most ${LABEL_LENGTH_MAX} characters`;
-    throw new BackupError('invalid-argument', text);
+    throw checks.refusal('label', `a string of at most ${LABEL_LENGTH_MAX} characters`, label);
   }
 }
 

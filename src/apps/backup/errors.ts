@@ -1,3 +1,6 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of a `BackupError`. Calls of a backup can also reject with a `FilesError` or a `TabringError`.
  * - `invalid-argument`: an account name, a label, a path or an item is not valid.
@@ -6,6 +9,7 @@
  * - `wrong-passphrase`: the passphrase does not open the account.
  * - `over-quota`: the backup would need more space than this browser offers to others.
  * - `damaged`: stored data cannot be decrypted, or fails its hash.
+ * - `timeout`: the `timeoutMs` of `save` passed.
  */
 export type BackupErrorCode =
   | 'invalid-argument'
@@ -13,16 +17,12 @@ export type BackupErrorCode =
   | 'not-found'
   | 'wrong-passphrase'
   | 'over-quota'
-  | 'damaged';
+  | 'damaged'
+  | 'timeout';
 
 /** The error class of backups. Branch on `code`; `message` is for people and may change. */
-export class BackupError extends Error {
-  /** The kind of error. */
-  readonly code: BackupErrorCode;
-
-  constructor(code: BackupErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'BackupError';
-    this.code = code;
-  }
+export class BackupError extends CodedError<BackupErrorCode> {
+  override name = 'BackupError';
 }
+
+export const checks = new Checks(BackupError);

@@ -1,4 +1,5 @@
 import { base64url } from 'jose';
+import type { Wait } from '../../kit/waiting.ts';
 import { FilesError, hashOf, type FileId, type Files } from '../../services/files/index.ts';
 import { concat } from './chunks.ts';
 import { BackupError } from './errors.ts';
@@ -31,7 +32,7 @@ export class Packer {
   addedBytes = 0;
   readonly #files: Files;
   readonly #keys: Keys;
-  readonly #call: { readonly signal?: AbortSignal };
+  readonly #call: Wait;
   readonly #earlier: readonly SnapshotRecord[];
   /** The sizes of all files of the account. */
   readonly #sizes: Map<FileId, number>;
@@ -40,12 +41,7 @@ export class Packer {
   readonly #used: Pack[] = [];
   #open = { pack: newPack(), chunks: [] as Uint8Array[], length: 0 };
 
-  constructor(
-    files: Files,
-    keys: Keys,
-    earlier: readonly SnapshotRecord[],
-    call: { readonly signal?: AbortSignal },
-  ) {
+  constructor(files: Files, keys: Keys, earlier: readonly SnapshotRecord[], call: Wait) {
     this.#files = files;
     this.#keys = keys;
     this.#call = call;

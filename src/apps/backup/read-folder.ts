@@ -1,6 +1,7 @@
 import { FilesError } from '../../services/files/index.ts';
 import type { Environment } from '../../index.ts';
-import { CHUNK_BYTES, chunksOf } from './chunks.ts';
+import { chunksOf, slicesOf } from '../../kit/chunks.ts';
+import { CHUNK_BYTES } from './chunks.ts';
 import { BackupError } from './errors.ts';
 import type { Packer } from './packer.ts';
 import type { Chunk, Item } from './snapshot-index.ts';
@@ -24,7 +25,7 @@ export async function readFolder(
     items.set(path, [path, modifiedAt, data ? chunks : null]);
     if (!data) continue;
     for await (const bytes of data instanceof Blob
-      ? slicesOf(environment, data)
+      ? slicesOf(data, CHUNK_BYTES, environment)
       : chunksOf(data.stream(), CHUNK_BYTES)) {
       if (signal?.aborted) throw new FilesError('aborted', 'the save was aborted');
       chunks.push(await packer.add(bytes));
@@ -35,17 +36,6 @@ export async function readFolder(
     onProgress?.({ phase: 'reading', fileCount, bytes: size });
   }
   return { items: [...items.values()], fileCount, size };
-}
-
-async function* slicesOf(
-  environment: Environment,
-  blob: Blob,
-): AsyncGenerator<Uint8Array<ArrayBuffer>> {
-  for (let at = 0; at < blob.size; at += CHUNK_BYTES) {
-    yield new Uint8Array(
-      await environment.external(blob.slice(at, at + CHUNK_BYTES).arrayBuffer()),
-    );
-  }
 }
 
 function itemOf(given: BackupItem | File): BackupItem {

@@ -1,7 +1,8 @@
 import { decode, encode } from '@msgpack/msgpack';
 import * as v from 'valibot';
+import { chunksOf } from '../../kit/chunks.ts';
 import type { FetchOptions, FileId, Files } from '../../services/files/index.ts';
-import { CHUNK_BYTES, chunksOf, concat } from './chunks.ts';
+import { CHUNK_BYTES, concat } from './chunks.ts';
 import { BackupError } from './errors.ts';
 import type { Keys } from './keys.ts';
 

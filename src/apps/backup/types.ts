@@ -1,12 +1,8 @@
-/** A file or a folder to be saved. */
-export interface BackupItem {
-  /** Relative, with `/` between names. It is restored exactly as given. */
-  readonly path: string;
-  /** A `Blob`, or any object with its `stream` method. A folder has none. */
-  readonly data?: { stream(): ReadableStream<Uint8Array> } | undefined;
-  /** In milliseconds since the epoch. */
-  readonly modifiedAt?: number | undefined;
-}
+import type { WaitOptions } from '../../kit/waiting.ts';
+import type { FolderItem } from '../drive/index.ts';
+
+/** A file or a folder to be saved. Its path is restored exactly as given. */
+export interface BackupItem extends FolderItem {}
 
 /** What `save` accepts: items, or the `File` objects of an `<input type="file" webkitdirectory>`. */
 export type BackupFolder = Iterable<BackupItem | File> | AsyncIterable<BackupItem | File>;
@@ -35,18 +31,16 @@ export type SaveProgress =
   | { readonly phase: 'keeping'; readonly keptCount: number; readonly packCount: number };
 
 /** Options of `Backup.save`. */
-export interface SaveOptions {
+export interface SaveOptions extends WaitOptions {
   /** A name for the folder, up to 255 characters. It is encrypted too. Default `''`. */
   readonly label?: string;
-  readonly signal?: AbortSignal;
   readonly onProgress?: (progress: SaveProgress) => void;
 }
 
-/** Options of `Backup.restore`. */
-export interface RestoreOptions {
+/** Options of `Backup.restore`. `timeoutMs` limits each read of the ring or of a pack. */
+export interface RestoreOptions extends WaitOptions {
   /** Restores only this file, or this folder with its contents. */
   readonly path?: string;
-  readonly signal?: AbortSignal;
-  /** Waits for absent keepers until `signal` fires, instead of rejecting with `away`. */
+  /** Waits for absent keepers until `signal` or `timeoutMs` ends the call, instead of rejecting with `away`. */
   readonly wait?: boolean;
 }

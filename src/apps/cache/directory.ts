@@ -2,6 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import * as v from 'valibot';
 import type { CallOptions, Tabring, Transaction } from '../../index.ts';
+import { Deferred, onAbort } from '../../kit/waiting.ts';
 
 /** The directory has 4,096 keys of at most four entries each, so it cannot fill the ring's store. */
 const BUCKET_DIGITS = 3;
@@ -67,19 +68,17 @@ export class Slot {
     return this.#ring.transaction(work, options);
   }
 
-  /** Resolves to the entry once it is no longer a claim, or to undefined when `signal` fires. */
-  afterClaim(signal: AbortSignal): Promise<Entry | undefined> {
-    return new Promise(resolve => {
-      const settle = (entry?: Entry): void => {
-        stop();
-        resolve(entry);
-      };
-      const stop = this.#ring.observe(this.#key, value => {
+  /** Resolves to the entry once it is no longer a claim, or to undefined after `limitMs` or when `signal` fires. */
+  afterClaim(limitMs: number, signal: AbortSignal): Promise<Entry | undefined> {
+    const result = new Deferred<Entry | undefined>();
+    const stops = [
+      this.#ring.observe(this.#key, value => {
         const entry = bucketOf(value).get(this.#hash);
-        if (entry?.type !== 'claim') settle(entry);
-      });
-      if (signal.aborted) settle();
-      else signal.addEventListener('abort', () => settle());
-    });
+        if (entry?.type !== 'claim') result.reach(entry);
+      }),
+      this.#ring.environment.after(limitMs, () => result.reach(undefined)),
+      onAbort(signal, () => result.reach(undefined)),
+    ];
+    return result.reached.finally(() => stops.forEach(stop => stop()));
   }
 }

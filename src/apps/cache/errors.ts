@@ -1,3 +1,6 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of a `CacheError`. A request fails only as `fetch` does.
  * - `invalid-argument`: an option is not valid.
@@ -5,13 +8,8 @@
 export type CacheErrorCode = 'invalid-argument';
 
 /** The error class of the web cache. Branch on `code`; `message` is for people and may change. */
-export class CacheError extends Error {
-  /** The kind of error. */
-  readonly code: CacheErrorCode;
-
-  constructor(code: CacheErrorCode, message: string) {
-    super(message);
-    this.name = 'CacheError';
-    this.code = code;
-  }
+export class CacheError extends CodedError<CacheErrorCode> {
+  override name = 'CacheError';
 }
+
+export const checks = new Checks(CacheError);

@@ -1,3 +1,4 @@
+import { withSignals } from '../../kit/waiting.ts';
 import type { Files } from '../../services/files/index.ts';
 
 /** Ends a wait for the ring or for peers when they deliver nothing. A tab whose other requests advance is only busy. */
@@ -26,7 +27,7 @@ export class Patience {
     };
     check();
     try {
-      const result = await work(AbortSignal.any([signal, silence.signal]));
+      const result = await withSignals([signal, silence.signal], work);
       this.#answerCount++;
       return result;
     } finally {

@@ -1,4 +1,4 @@
-import { CacheError } from './errors.ts';
+import { checks } from './errors.ts';
 
 /** Headers that the browser adds, or that do not select another response. A request with any other is not shared. */
 const PLAIN_HEADER = /^(accept|origin|user-agent|sec-.*)$/;
@@ -9,15 +9,14 @@ const PASSIVE_DESTINATIONS = new Set(['', 'audio', 'font', 'image', 'json', 'tra
 /** The absolute form of each prefix. Throws `invalid-argument`. */
 export function checkPrefixes(prefixes: readonly string[]): string[] {
   if (!Array.isArray(prefixes) || prefixes.length === 0) {
-    throw new CacheError('invalid-argument', 'prefixes must be an array of at least one URL');
+    throw checks.refusal('prefixes', 'an array of at least one URL', prefixes);
   }
   const base = globalThis.location?.href;
   return prefixes.map((prefix: unknown) => {
     const url =
       typeof prefix === 'string' && URL.canParse(prefix, base) ? new URL(prefix, base) : null;
     if (url?.protocol === 'https:' || url?.protocol === 'http:') return url.href;
-    const text = `a prefix must be an http or https URL, got ${JSON.stringify(prefix)}`;
-    throw new CacheError('invalid-argument', text);
+    throw checks.refusal('a prefix', 'an http or https URL', prefix);
   });
 }
 

@@ -1,8 +1,11 @@
 import type { Files } from '../../services/files/index.ts';
 import type { Environment, PeerId } from '../../index.ts';
+import { codeOf } from '../../kit/errors.ts';
+import type { Reporter } from '../../kit/listeners.ts';
+import { Semaphore } from '../../kit/semaphore.ts';
+import { sleep, withSignals } from '../../kit/waiting.ts';
 import { Slot, type Entry, type Stored } from './directory.ts';
 import { matchesIntegrity } from './integrity.ts';
-import { Lottery } from './lottery.ts';
 import { Patience } from './patience.ts';
 import { BODY_BYTES_MAX, freshnessOf, isActive, isFresh, sharedHeaders } from './responses.ts';
 
@@ -44,23 +47,29 @@ interface Wanted {
   readonly signal: AbortSignal;
 }
 
+export interface CacheSettings {
+  readonly patienceMs: number;
+  readonly fetch: typeof fetch;
+  readonly reporter: Reporter;
+  /** Fires at `close`. Requests that wait for the ring or a peer then go to the origin. */
+  readonly closed: AbortSignal;
+}
+
 /** Answers requests from the own disk, from a peer or from the origin, in this order. */
 export class SharedCache {
   readonly metrics = { fromDisk: 0, fromPeers: 0, fromOrigin: 0, failures: 0 };
   readonly #files: Files;
   readonly #environment: Environment;
   readonly #patience: Patience;
-  readonly #patienceMs: number;
-  readonly #claiming: Lottery;
-  readonly #fetch: typeof fetch;
+  readonly #settings: CacheSettings;
+  readonly #claiming: Semaphore;
 
-  constructor(files: Files, patienceMs: number, fetchOrigin: typeof fetch) {
+  constructor(files: Files, settings: CacheSettings) {
     this.#files = files;
     this.#environment = files.ring.environment;
     this.#patience = new Patience(files);
-    this.#patienceMs = patienceMs;
-    this.#claiming = new Lottery(CLAIMING_COUNT_MAX, () => this.#environment.random());
-    this.#fetch = fetchOrigin;
+    this.#settings = settings;
+    this.#claiming = new Semaphore(CLAIMING_COUNT_MAX, () => this.#environment.random());
   }
 
   async get(given: Omit<Wanted, 'token'>): Promise<Response> {
@@ -70,8 +79,10 @@ export class SharedCache {
       token: this.#environment.random(),
     };
     const slot = new Slot(this.#files.ring, wanted.url);
-    const shared = await this.#share(slot, wanted).catch((error: unknown) =>
-      wanted.signal.aborted ? null : this.#onFailure(error),
+    const shared = await withSignals([wanted.signal, this.#settings.closed], signal =>
+      this.#share(slot, { ...wanted, signal }).catch((error: unknown) =>
+        signal.aborted ? null : this.#onFailure(error),
+      ),
     );
     return shared ?? this.#fromOrigin(slot, wanted);
   }
@@ -79,30 +90,29 @@ export class SharedCache {
   /** Resolves to null if this request must ask the origin. */
   async #share(slot: Slot, wanted: Wanted): Promise<Response | null> {
     const run = <T>(factor: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> =>
-      this.#patience.run(factor * this.#patienceMs, wanted.signal, work);
+      this.#patience.run(factor * this.#settings.patienceMs, wanted.signal, work);
     const read = (factor: number, entry: Entry | undefined): Promise<Response | null> =>
       run(factor, signal => this.#read(slot, entry, { ...wanted, signal }));
     const first = await run(1, signal => slot.read({ signal }));
     if (first?.type !== 'claim' && this.#isFresh(first)) return read(1, first);
-    const claimMs = CLAIM_FACTOR * this.#patienceMs;
+    const claimMs = CLAIM_FACTOR * this.#settings.patienceMs;
     const entry = this.#isFresh(first)
       ? first
       : await run(CROWD_FACTOR, signal => this.#claim(slot, { ...wanted, signal }, claimMs));
     if (entry?.type !== 'claim') return read(CROWD_FACTOR, entry);
     if (entry.token === wanted.token) return null;
-    const limit = AbortSignal.any([wanted.signal, this.#environment.timeout(claimMs)]);
-    return read(CROWD_FACTOR, await slot.afterClaim(limit));
+    return read(CROWD_FACTOR, await slot.afterClaim(claimMs, wanted.signal));
   }
 
   /** Enters the request's claim, unless there is a fresh entry. Resolves to the entry that then stands. */
   #claim(slot: Slot, { token, signal }: Wanted, claimMs: number): Promise<Entry | undefined> {
     const claim = (former: Entry | undefined): Entry | undefined =>
       this.#isFresh(former) ? former : { type: 'claim', token, ...this.#lasting(claimMs) };
-    return this.#claiming.run(signal, async didWait => {
+    return this.#claiming.run(async didWait => {
       // Another tab has probably claimed the URL meanwhile, and a read costs less than a transaction.
       const entry = didWait ? await slot.read({ signal }) : undefined;
       return this.#isFresh(entry) ? entry : slot.update(claim, { signal });
-    });
+    }, signal);
   }
 
   /** The whole body is read first, so that the origin can still take over. */
@@ -118,7 +128,9 @@ export class SharedCache {
       integrity === '' || (await this.#environment.external(matchesIntegrity(body, integrity)));
     if (!isGenuine || !this.#isFresh(entry)) return null;
     this.metrics[isOwn ? 'fromDisk' : 'fromPeers']++;
-    if (!holders.includes(files.ring.id)) this.#enterLater(slot, entry.id);
+    if (!holders.includes(files.ring.id)) {
+      this.#enterLater(slot, entry.id).catch((error: unknown) => this.#onFailure(error));
+    }
     const age = String(Math.max(0, Math.floor((this.#environment.wallMs() - entry.bornAt) / 1000)));
     const headers = sharedHeaders(Object.entries(entry.headers));
     return new Response(body, {
@@ -133,7 +145,7 @@ export class SharedCache {
       signal.throwIfAborted();
       this.metrics.fromOrigin++;
       // With `no-cache` the browser revalidates its own copy, whose age it may hide, and the service worker stays out.
-      response = await this.#fetch.call(undefined, url, {
+      response = await this.#settings.fetch.call(undefined, url, {
         credentials: 'omit',
         cache: 'no-cache',
         integrity,
@@ -181,14 +193,12 @@ export class SharedCache {
     );
   }
 
-  #enterLater(slot: Slot, id: string): void {
+  async #enterLater(slot: Slot, id: string): Promise<void> {
     const enter = (entry: Entry | undefined): Entry | undefined =>
       entry?.type === 'stored' && entry.id === id ? this.#withSelf(entry) : entry;
-    this.#environment.after(this.#environment.random() * HOLDER_DELAY_MS_MAX, () => {
-      slot
-        .update(enter, { priority: 'background' })
-        .catch((error: unknown) => this.#onFailure(error));
-    });
+    const { closed } = this.#settings;
+    await sleep(this.#environment, this.#environment.random() * HOLDER_DELAY_MS_MAX, closed);
+    if (!closed.aborted) await slot.update(enter, { priority: 'background' });
   }
 
   #withSelf(entry: Stored): Stored {
@@ -208,7 +218,7 @@ export class SharedCache {
   /** Errors with a code are those of the ring, of files and of signals. Any other is a defect. */
   #onFailure(error: unknown): null {
     this.metrics.failures++;
-    if (!(error instanceof Error && 'code' in error)) this.#environment.reportError(error);
+    if (codeOf(error) === undefined) this.#settings.reporter.reportError(error);
     return null;
   }
 }

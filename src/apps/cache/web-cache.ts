@@ -1,5 +1,8 @@
+import { asyncDispose, closing, onLeave, type Closable, type Closing } from '../../kit/closing.ts';
+import { reporterOf } from '../../kit/listeners.ts';
+import { onAbort } from '../../kit/waiting.ts';
 import type { Files } from '../../services/files/index.ts';
-import { CacheError } from './errors.ts';
+import { checks } from './errors.ts';
 import { checkPrefixes, isShareable } from './requests.ts';
 import { answerRoute } from './route.ts';
 import { SharedCache, type CacheMetrics } from './shared-cache.ts';
@@ -12,36 +15,36 @@ export interface WebCacheOptions {
   readonly patienceMs?: number;
   /** Replaces the global `fetch`, as in a simulation. */
   readonly fetch?: typeof fetch;
+  /** Gets the background errors. A failure of the ring or of a peer is none: the origin is asked instead. */
+  readonly onError?: (error: unknown) => void;
 }
 
 /** A `fetch` that shares public responses with the other browsers of the network. */
-export interface CachedFetch {
+export interface CachedFetch extends Closable {
   (input: RequestInfo | URL, init?: RequestInit): Promise<Response>;
   metrics(): CacheMetrics;
-  /** Stops answering the service worker. */
-  close(): void;
+  /** Stops sharing, and answering the service worker. Later requests go to the origin. */
+  close(): Closing;
 }
 
 /** Creates a cache. It also answers the `respondFromCache` of the page's service worker. */
 export function webCache(files: Files, options: WebCacheOptions): CachedFetch {
-  if (typeof files?.add !== 'function') {
-    throw new CacheError('invalid-argument', 'webCache expects the result of openFiles');
-  }
+  const { ring } = checks.files(files);
   const prefixes = checkPrefixes(options?.prefixes);
-  const { patienceMs = 300, fetch: fetchOrigin = fetch } = options;
+  const { patienceMs = 300, fetch: fetchOrigin = fetch, onError } = options;
   if (!Number.isFinite(patienceMs) || patienceMs <= 0) {
-    throw new CacheError(
-      'invalid-argument',
-      `patienceMs must be a positive number, got ${patienceMs}`,
-    );
+    throw checks.refusal('patienceMs', 'a positive number', patienceMs);
   }
-  const cache = new SharedCache(files, patienceMs, fetchOrigin);
+  checks.optional('function', { onError });
+  const controller = new AbortController();
+  const [closed, reporter] = [controller.signal, reporterOf(ring.environment, onError)];
+  const cache = new SharedCache(files, { patienceMs, fetch: fetchOrigin, reporter, closed });
   const cachedFetch = async (input: RequestInfo | URL, init?: RequestInit): Promise<Response> => {
     const request = new Request(input, init);
-    if (!isShareable(request, prefixes)) return fetchOrigin(request);
+    if (closed.aborted || !isShareable(request, prefixes)) return fetchOrigin(request);
     return cache.get({ url: request.url, integrity: request.integrity, signal: request.signal });
   };
-  const close = answerRoute((url, init) => {
+  const stopAnswering = answerRoute((url, init) => {
     // A URL outside this tab's prefixes must not come back through the service worker.
     const isOwn = prefixes.some(prefix => url.startsWith(prefix));
     return cachedFetch(url, {
@@ -50,5 +53,8 @@ export function webCache(files: Files, options: WebCacheOptions): CachedFetch {
       cache: isOwn ? 'default' : 'no-cache',
     });
   });
-  return Object.assign(cachedFetch, { metrics: (): CacheMetrics => ({ ...cache.metrics }), close });
+  const close = (): Closing => closing(reporter, controller.abort());
+  for (const stop of [stopAnswering, onLeave(ring, close)]) onAbort(closed, stop);
+  const metrics = (): CacheMetrics => ({ ...cache.metrics });
+  return Object.assign(cachedFetch, { metrics, close, [asyncDispose]: close });
 }

@@ -1,13 +1,23 @@
+import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
+import { guarded, reporterOf } from '../../kit/listeners.ts';
+import {
+  onAbort,
+  sharedDeadline,
+  waitOf,
+  withDeadline,
+  type WaitOptions,
+} from '../../kit/waiting.ts';
 import type { StoreCallOptions } from '../../services/collections/index.ts';
 import type { FileData, Files, ReadOptions } from '../../services/files/index.ts';
 import { edit, type Edit } from './edit.ts';
-import { DriveError, pathError } from './errors.ts';
+import { checks, DriveError, pathError } from './errors.ts';
 import { parseEntryPath, parsePath } from './names.ts';
 import { observeFolder } from './observe.ts';
 import { isFolder, isTime, placed, ROOT, toEntry, toTrashEntry, TRASH, type Row } from './rows.ts';
 import { emptyTrash, trashed } from './trash.ts';
 import { Tree } from './tree.ts';
 import type {
+  DriveOptions,
   Entry,
   FileEntry,
   Folder,
@@ -25,69 +35,74 @@ import { FolderWriter, type WriteAllOptions, type WriteAllResult } from './write
 const NAME_BYTES_MAX = 48;
 
 /** Opens the drive of this name. It need not be created first. */
-export function drive(files: Files, name: string): Drive {
-  if (typeof files?.add !== 'function') {
-    const text = 'the first argument of drive must be the result of await openFiles(ring)';
-    throw new DriveError('invalid-argument', text);
+export function drive(files: Files, name: string, options: DriveOptions = {}): Drive {
+  checks.files(files);
+  if (checks.text('name', name, NAME_BYTES_MAX).includes('/')) {
+    throw checks.refusal('name', 'a string without "/"', name);
   }
-  const byteCount = typeof name === 'string' ? new TextEncoder().encode(name).length : 0;
-  if (byteCount === 0 || byteCount > NAME_BYTES_MAX || name.includes('/')) {
-    const text = `a drive's name must be a string of 1 to ${NAME_BYTES_MAX} bytes without "/"`;
-    throw new DriveError('invalid-argument', text);
-  }
-  return new Drive(files, name);
+  checks.optional('function', { onError: checks.object('options', options).onError });
+  return new Drive(files, name, options);
 }
 
 /** Folders and files that all tabs of a ring share. Each change of one entry is a transaction. Created by `drive`. */
-export class Drive {
+export class Drive extends Resource {
   /** The files that hold the contents. */
   readonly files: Files;
   /** The name that was passed to `drive`. */
   readonly name: string;
   readonly #tree: Tree;
   readonly #upkeep: Upkeep;
+  readonly #onError: DriveOptions['onError'];
+  readonly #closing = new AbortController();
 
   /** Use `drive`. */
-  constructor(files: Files, name: string) {
+  constructor(files: Files, name: string, options: DriveOptions = {}) {
+    super();
+    const [{ ring }, { signal }] = [files, this.#closing];
     this.files = files;
     this.name = name;
-    this.#tree = new Tree(files, name);
-    this.#upkeep = new Upkeep(this.#tree);
+    this.#onError = options.onError;
+    this.#tree = new Tree(files, name, options);
+    this.#upkeep = new Upkeep(this.#tree, signal, reporterOf(ring.environment, this.#onError));
+    const cancel = onLeave(ring, () => this.close());
+    onAbort(signal, cancel);
   }
 
   /** The entry at a path, or undefined. */
   async stat(path: string, options: StoreCallOptions = {}): Promise<Entry | undefined> {
     const names = parsePath(path);
-    const row = await this.#tree.find(names, options);
+    const row = await this.#tree.find(names, this.#begin(options));
     return row && toEntry(row, names.slice(0, -1));
   }
 
   /** The entries of a folder, in the order of their names' code points. */
   async list(path = '', options: StoreCallOptions = {}): Promise<Entry[]> {
-    const names = parsePath(path);
-    const { id } = await this.#tree.require(names, 'folder', options);
-    return (await this.#tree.children(id, options)).map(row => toEntry(row, names));
+    const [names, call] = [parsePath(path), this.#begin(options)];
+    const { id } = await this.#tree.require(names, 'folder', call);
+    return (await this.#tree.children(id, call)).map(row => toEntry(row, names));
   }
 
   /** Calls back with the entries of a folder, and again when they change. Returns an unsubscribe function. */
   observe(path: string, observer: FolderObserver, options: ObserveFolderOptions = {}): () => void {
-    const { size = 1 } = options;
-    if (typeof observer !== 'function' || !Number.isInteger(size) || size < 1 || size > 1_000) {
-      const text = 'observe needs a function, and a size from 1 to 1,000';
-      throw new DriveError('invalid-argument', text);
-    }
-    return observeFolder(this.#tree, parsePath(path), observer, options);
+    this.#closing.signal.throwIfAborted();
+    const { size = 1, onError = this.#onError } = options;
+    checks.integer('size', size, [1, 1_000]);
+    const reporter = reporterOf(this.files.ring.environment, onError);
+    const listener = guarded(reporter, checks.type('observer', observer, 'function'));
+    const stop = observeFolder(this.#tree, parsePath(path), listener, options);
+    const cancel = onAbort(this.#closing.signal, stop);
+    return () => [cancel, stop].forEach(end => end());
   }
 
   /** All entries below a folder, each folder before its contents. It is not a snapshot. */
   async *walk(path = '', options: StoreCallOptions = {}): AsyncGenerator<Entry> {
     const names = parsePath(path);
-    const { id } = await this.#tree.require(names, 'folder', options);
+    const { id } = await this.#tree.require(names, 'folder', this.#begin(options));
     // A folder that moves during the walk could be met again.
     const seen = new Set([id]);
     const waiting = [{ id, names }];
     for (let next = waiting.pop(); next; next = waiting.pop()) {
-      for (const row of await this.#tree.children(next.id, options)) {
+      for (const row of await this.#tree.children(next.id, this.#begin(options))) {
         if (seen.has(row.id)) continue;
         seen.add(row.id);
         if (isFolder(row)) waiting.push({ id: row.id, names: [...next.names, row.name] });
@@ -101,19 +116,19 @@ export class Drive {
     path: string,
     options: ReadOptions = {},
   ): Promise<ReadableStream<Uint8Array<ArrayBuffer>>> {
-    const [{ file }] = await this.versions(path, options.signal ? { signal: options.signal } : {});
-    return this.files.read(file, options);
+    const call = this.#begin(options);
+    const [{ file }] = await this.versions(path, waitOf(call));
+    return this.files.read(file, call);
   }
 
   /** The contents of a folder, for `zip`, `writeAll` or a backup. A file is fetched when its `data` is read. */
   async *readAll(path = '', options: StoreCallOptions = {}): AsyncGenerator<FolderItem> {
     const folder = parsePath(path).join('/');
-    const fetching = options.signal ? { signal: options.signal } : {};
     for await (const entry of this.walk(folder, options)) {
       const item = { path: folder === '' ? entry.path : entry.path.slice(folder.length + 1) };
       if (entry.kind === 'folder') yield item;
       else {
-        const data = { stream: () => this.files.read(entry.file, fetching) };
+        const data = { stream: () => this.files.read(entry.file, { signal: options.signal }) };
         yield { ...item, data, modifiedAt: entry.modifiedAt };
       }
     }
@@ -122,15 +137,13 @@ export class Drive {
   /** Creates a file or adds a version, and creates missing folders. Unchanged content adds no version. */
   async write(path: string, data: FileData, options: WriteOptions = {}): Promise<FileEntry> {
     const { folder, name, names } = parseEntryPath(path);
-    const { ifVersion, keepBoth, modifiedAt = this.#wallMs(), onProgress, ...call } = options;
+    const { ifVersion, keepBoth, modifiedAt = this.#wallMs(), onProgress, ...given } = options;
     if (!isTime(modifiedAt) || typeof (ifVersion ?? '') !== 'string') {
       const text = 'modifiedAt must be a time in ms, and ifVersion a version string or null';
       throw new DriveError('invalid-argument', text);
     }
-    const adding = {
-      ...(call.signal && { signal: call.signal }),
-      ...(onProgress && { onProgress }),
-    };
+    const call = this.#begin(given);
+    const adding = { ...waitOf(call), ...(onProgress && { onProgress }) };
     const { id: file, size } = await this.files.add(data, adding);
     const row = await this.#edit(call, async tx => {
       const parent = await tx.folder(folder, { create: true });
@@ -153,7 +166,10 @@ export class Drive {
     folder: Folder,
     options: WriteAllOptions = {},
   ): Promise<WriteAllResult> {
-    return new FolderWriter(this, parsePath(path), options).run(folder);
+    const call = this.#begin(checks.wait(options));
+    return withDeadline(this.files.ring.environment, call, DriveError, wait =>
+      new FolderWriter(this, parsePath(path), { ...options, ...wait }).run(folder),
+    );
   }
 
   /** Creates a folder and the missing ones above it. An existing folder is not an error. */
@@ -189,7 +205,7 @@ export class Drive {
 
   /** The last 20 versions of a file, the current one first. */
   async versions(path: string, options: StoreCallOptions = {}): Promise<[Version, ...Version[]]> {
-    const { versions } = await this.#tree.require(parsePath(path), 'file', options);
+    const { versions } = await this.#tree.require(parsePath(path), 'file', this.#begin(options));
     return versions as [Version, ...Version[]];
   }
 
@@ -209,7 +225,7 @@ export class Drive {
 
   /** The removed entries, the latest first. */
   async trash(options: StoreCallOptions = {}): Promise<TrashEntry[]> {
-    const rows = await this.#tree.children(TRASH, options);
+    const rows = await this.#tree.children(TRASH, this.#begin(options));
     return rows.map(toTrashEntry).sort((a, b) => b.removedAt - a.removedAt);
   }
 
@@ -231,19 +247,27 @@ export class Drive {
 
   /** Deletes the entries of the trash for good, and returns their number. */
   async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
-    await this.#upkeep.beforeWrite(options);
-    return emptyTrash(this.#tree, Infinity, options);
+    const call = this.#begin(options);
+    await this.#upkeep.beforeWrite(call);
+    return emptyTrash(this.#tree, Infinity, call);
   }
 
-  /** Stops this tab's background work for the drive. */
-  close(): void {
-    this.#upkeep.close();
-    this.#tree.rows.close();
+  /** Stops this handle's observers and background work. Its files stay open. */
+  close(): Closing {
+    this.#closing.abort(new DriveError('closed', `the drive "${this.name}" has been closed`));
+    return closing(this.files.ring.environment, this.#tree.rows.close());
+  }
+
+  /** Throws `closed`. The steps that take the result share one deadline. */
+  #begin<Options extends WaitOptions>(options: Options): Options {
+    this.#closing.signal.throwIfAborted();
+    return sharedDeadline(this.files.ring.environment, options);
   }
 
   async #edit<T>(options: StoreCallOptions, work: (tx: Edit) => Promise<T>): Promise<T> {
-    await this.#upkeep.beforeWrite(options);
-    return edit(this.#tree, work, options);
+    const call = this.#begin(options);
+    await this.#upkeep.beforeWrite(call);
+    return edit(this.#tree, work, call);
   }
 
   #wallMs(): number {

@@ -1,7 +1,8 @@
 import type { RowOperations, StoreCallOptions } from '../../services/collections/index.ts';
 import type { FileId, Pins } from '../../services/files/index.ts';
 import type { Transaction } from '../../index.ts';
-import { codeOf, DriveError, pathError } from './errors.ts';
+import { codeOf } from '../../kit/errors.ts';
+import { DriveError, pathError } from './errors.ts';
 import { numbered } from './names.ts';
 import { isFolder, isRow, placed, placeOf, ROOT_ROW, type Row } from './rows.ts';
 import type { Tree } from './tree.ts';

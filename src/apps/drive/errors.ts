@@ -1,3 +1,6 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of a `DriveError`. Calls of a drive can also reject with a `FilesError` or a `TabringError`.
  * - `invalid-argument`: an argument or an option is not valid.
@@ -9,6 +12,8 @@
  * - `cycle`: a folder would be moved into itself.
  * - `changed`: the file does not have the version of `ifVersion`.
  * - `busy`: other tabs changed the path during every attempt.
+ * - `timeout`: the `timeoutMs` of `writeAll` passed.
+ * - `closed`: the drive has been closed, or its ring was left.
  */
 export type DriveErrorCode =
   | 'invalid-argument'
@@ -19,19 +24,16 @@ export type DriveErrorCode =
   | 'not-a-file'
   | 'cycle'
   | 'changed'
-  | 'busy';
+  | 'busy'
+  | 'timeout'
+  | 'closed';
 
 /** The error class of drives. Branch on `code`; `message` is for people and may change. */
-export class DriveError extends Error {
-  /** The kind of error. */
-  readonly code: DriveErrorCode;
-
-  constructor(code: DriveErrorCode, message: string) {
-    super(message);
-    this.name = 'DriveError';
-    this.code = code;
-  }
+export class DriveError extends CodedError<DriveErrorCode> {
+  override name = 'DriveError';
 }
+
+export const checks = new Checks(DriveError);
 
 const PROBLEMS = {
   'not-found': 'does not exist',
@@ -44,8 +46,4 @@ const PROBLEMS = {
 
 export function pathError(code: keyof typeof PROBLEMS, names: readonly string[]): DriveError {
   return new DriveError(code, `"${names.join('/')}" ${PROBLEMS[code]}`);
-}
-
-export function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }

@@ -1,6 +1,7 @@
 export { drive, type Drive } from './drive.ts';
 export { DriveError, type DriveErrorCode } from './errors.ts';
 export type {
+  DriveOptions,
   Entry,
   FileEntry,
   Folder,

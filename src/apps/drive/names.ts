@@ -1,4 +1,4 @@
-import { DriveError } from './errors.ts';
+import { checks, DriveError } from './errors.ts';
 
 /** In UTF-16 code units, as on Windows and macOS. */
 const NAME_LENGTH_MAX = 255;
@@ -16,9 +16,7 @@ export function problemOf(name: string): string | null {
 
 /** The names of a path in NFC. One slash at the start and one at the end are optional; the root has no names. */
 export function parsePath(path: unknown): string[] {
-  if (typeof path !== 'string') {
-    throw new DriveError('invalid-argument', `a path must be a string, got ${typeof path}`);
-  }
+  if (typeof path !== 'string') throw checks.refusal('a path', 'a string', path);
   if (path === '' || path === '/') return [];
   const names = path
     .replace(/^\/|\/$/g, '')

@@ -1,6 +1,6 @@
+import { codeOf } from '../../kit/errors.ts';
 import type { StoreCallOptions } from '../../services/collections/index.ts';
 import { edit, type Edit } from './edit.ts';
-import { codeOf } from './errors.ts';
 import { numbered } from './names.ts';
 import { isFolder, placed, PURGE, ROOT, ROOT_ROW, TRASH, type Row } from './rows.ts';
 import type { Tree } from './tree.ts';

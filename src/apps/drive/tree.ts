@@ -1,4 +1,4 @@
-import { bytesToHex } from '@noble/hashes/utils.js';
+import { randomHex } from '../../kit/bytes.ts';
 import {
   collection,
   type Collection,
@@ -8,6 +8,7 @@ import {
 import type { Files } from '../../services/files/index.ts';
 import { pathError } from './errors.ts';
 import { isFolder, isRow, placeOf, ROOT_ROW, Row } from './rows.ts';
+import type { DriveOptions } from './types.ts';
 
 const HINTS_MAX = 10_000;
 
@@ -19,14 +20,18 @@ export class Tree {
   /** The id last seen at each place. A read by id takes one round trip, a query of the index several. */
   readonly #hints = new Map<string, string>();
 
-  constructor(files: Files, name: string) {
+  constructor(files: Files, name: string, { onError }: DriveOptions = {}) {
     this.files = files;
     this.name = name;
-    this.rows = collection(files.ring, `drive:${name}`, { row: Row, unique: { place: ['place'] } });
+    const options = { row: Row, ...(onError && { onError }) };
+    this.rows = collection(files.ring, `drive:${name}`, {
+      ...options,
+      unique: { place: ['place'] },
+    });
   }
 
   newId(): string {
-    return bytesToHex(this.files.ring.environment.randomBytes(new Uint8Array(10)));
+    return randomHex(this.files.ring.environment, 10);
   }
 
   /** The id that may be at this place. The caller must check the row. */

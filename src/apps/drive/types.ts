@@ -53,6 +53,12 @@ export interface FolderItem {
 /** The contents of a folder at all depths. Only empty folders need an item of their own. */
 export type Folder = Iterable<FolderItem> | AsyncIterable<FolderItem>;
 
+/** Options of `drive`. */
+export interface DriveOptions {
+  /** Gets the background errors, and those of observers without an `onError` of their own. */
+  readonly onError?: (error: unknown) => void;
+}
+
 /** Options of `Drive.write`. */
 export interface WriteOptions extends StoreCallOptions {
   /** Rejects with `changed` unless the file has this version. Null means that it must not exist. */
@@ -71,7 +77,7 @@ export interface ObserveFolderOptions {
   readonly size?: number;
   /** Starts after the entry of this name: pass the last name of the previous page. */
   readonly after?: string | undefined;
-  /** Called when a read fails. The read is retried. Default `reportError`. */
+  /** Called when a read fails. The read is retried. Default: the drive's `onError`. */
   readonly onError?: (error: unknown) => void;
 }
 

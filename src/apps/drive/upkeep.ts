@@ -1,6 +1,8 @@
 import type { StoreCallOptions } from '../../services/collections/index.ts';
-import { TabringError, type Partition, type Tabring } from '../../index.ts';
-import { codeOf } from './errors.ts';
+import type { Partition, Tabring } from '../../index.ts';
+import { codeOf, retryReasonOf } from '../../kit/errors.ts';
+import type { Reporter } from '../../kit/listeners.ts';
+import { onAbort, sleep } from '../../kit/waiting.ts';
 import { adopt, pinAgain, straysOf } from './repair.ts';
 import { isFolder, isRow } from './rows.ts';
 import { emptyTrash } from './trash.ts';
@@ -22,9 +24,8 @@ export class Upkeep {
   readonly #tree: Tree;
   readonly #ring: Tabring;
   readonly #lineages: Partition;
-  readonly #closing = new AbortController();
-  readonly #call: StoreCallOptions = { signal: this.#closing.signal, priority: 'background' };
-  readonly #stops = new Set<() => void>();
+  readonly #reporter: Reporter;
+  readonly #call: StoreCallOptions & { readonly signal: AbortSignal };
   #recorded: string | undefined;
   #isRepairing = false;
   /** Whether a merge has been noticed since the current round began. */
@@ -32,20 +33,22 @@ export class Upkeep {
   /** The result of the previous scan of a repair. */
   #scan: { readonly rowCount: number; readonly strays: ReadonlySet<string> } | undefined;
 
-  constructor(tree: Tree) {
+  /** The work ends when the signal fires. */
+  constructor(tree: Tree, signal: AbortSignal, reporter: Reporter) {
     this.#tree = tree;
     this.#ring = tree.files.ring;
+    this.#reporter = reporter;
+    this.#call = { signal, priority: 'background' };
     this.#lineages = this.#ring.partition(`tabring/drive-lineages/${tree.name}`);
-    this.#stops.add(this.#ring.on('lineagechange', () => this.#startRepair()));
-    this.#stops.add(
-      this.#lineages.observe({}, changes => {
-        const isForeign = changes.some(
-          ({ sortKey, value }) => value !== undefined && sortKey !== this.#ring.lineage.id,
-        );
-        if (isForeign) this.#startRepair();
-      }),
-    );
-    this.#repeat(FIRST_SWEEP_MS, SWEEP_MS, async () => {
+    const stopListening = this.#ring.on('lineagechange', () => this.#startRepair());
+    const stopObserving = this.#lineages.observe({}, changes => {
+      const isForeign = changes.some(
+        ({ sortKey, value }) => value !== undefined && sortKey !== this.#ring.lineage.id,
+      );
+      if (isForeign) this.#startRepair();
+    });
+    for (const stop of [stopListening, stopObserving]) onAbort(signal, stop);
+    void this.#repeat(FIRST_SWEEP_MS, SWEEP_MS, async () => {
       await emptyTrash(tree, this.#ring.environment.wallMs() - TRASH_KEPT_MS, this.#call);
       return true;
     });
@@ -58,17 +61,12 @@ export class Upkeep {
     this.#recorded = id;
   }
 
-  close(): void {
-    this.#closing.abort();
-    for (const stop of this.#stops) stop();
-  }
-
   #startRepair(): void {
     this.#scan = undefined;
     this.#isDue = true;
     if (this.#isRepairing) return;
     this.#isRepairing = true;
-    this.#repeat(SCAN_MS, SCAN_MS, async () => {
+    void this.#repeat(SCAN_MS, SCAN_MS, async () => {
       this.#isDue = false;
       this.#isRepairing = (await this.#repair()) || this.#isDue;
       return this.#isRepairing;
@@ -100,20 +98,16 @@ export class Upkeep {
   }
 
   /** Runs `work` until it returns false. Delays vary, so that tabs do not all do the same work at once. */
-  #repeat(firstMs: number, laterMs: number, work: () => Promise<boolean>): void {
-    if (this.#closing.signal.aborted || this.#ring.status === 'left') return;
-    const { environment } = this.#ring;
-    const run = async (): Promise<void> => {
-      this.#stops.delete(cancel);
-      const isRepeated = await work().catch((error: unknown) => {
+  async #repeat(firstMs: number, laterMs: number, work: () => Promise<boolean>): Promise<void> {
+    const [{ environment }, { signal }] = [this.#ring, this.#call];
+    for (let delayMs = firstMs; ; delayMs = laterMs) {
+      await sleep(environment, delayMs * (1 + environment.random()), signal);
+      try {
+        if (signal.aborted || !(await work())) return;
+      } catch (error) {
         // The next round tries again. Trouble with the ring is reported by the ring's own status.
-        const isExpected = error instanceof TabringError || codeOf(error) === 'busy';
-        if (!isExpected && !this.#closing.signal.aborted) environment.reportError(error);
-        return true;
-      });
-      if (isRepeated) this.#repeat(laterMs, laterMs, work);
-    };
-    const cancel = environment.after(firstMs * (1 + environment.random()), () => void run());
-    this.#stops.add(cancel);
+        if (!signal.aborted && !retryReasonOf(codeOf(error))) this.#reporter.reportError(error);
+      }
+    }
   }
 }

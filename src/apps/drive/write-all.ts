@@ -1,5 +1,7 @@
+import { codeOf } from '../../kit/errors.ts';
+import { waitOf, type Wait, type WaitOptions } from '../../kit/waiting.ts';
 import type { FileData } from '../../services/files/index.ts';
-import { codeOf, DriveError } from './errors.ts';
+import { DriveError } from './errors.ts';
 import { parsePath } from './names.ts';
 import type { Entry, FileEntry, Folder, FolderItem, WriteOptions } from './types.ts';
 
@@ -15,8 +17,7 @@ export interface WriteProgress {
 }
 
 /** Options of `Drive.writeAll`. */
-export interface WriteAllOptions {
-  readonly signal?: AbortSignal;
+export interface WriteAllOptions extends WaitOptions {
   readonly onProgress?: (progress: WriteProgress) => void;
 }
 
@@ -29,8 +30,8 @@ export interface WriteAllResult extends WriteProgress {
 }
 
 interface Target {
-  list(path: string, options: WriteAllOptions): Promise<Entry[]>;
-  mkdir(path: string, options: WriteAllOptions): Promise<unknown>;
+  list(path: string, options: Wait): Promise<Entry[]>;
+  mkdir(path: string, options: Wait): Promise<unknown>;
   write(path: string, data: FileData, options: WriteOptions): Promise<FileEntry>;
 }
 
@@ -52,7 +53,7 @@ export class FolderWriter {
   readonly #target: Target;
   readonly #folder: readonly string[];
   readonly #options: WriteAllOptions;
-  readonly #call: { readonly signal?: AbortSignal };
+  readonly #call: Wait;
   readonly #renamed: FileEntry[] = [];
   readonly #failures: { path: string; error: unknown }[] = [];
   /** The latest write to each path. Two items can have one path, such as a name in both Unicode forms. */
@@ -65,7 +66,7 @@ export class FolderWriter {
     this.#target = target;
     this.#folder = folder;
     this.#options = options;
-    this.#call = options.signal ? { signal: options.signal } : {};
+    this.#call = waitOf(options);
   }
 
   async run(items: Folder): Promise<WriteAllResult> {
@@ -146,5 +147,6 @@ export class FolderWriter {
 /** Other errors, such as a full disk or an absent ring, would repeat for every further item. */
 function concernsOneItem(error: unknown): boolean {
   const isUnreadable = error instanceof DOMException && /^Not(Readable|Found)/.test(error.name);
-  return isUnreadable || error instanceof DriveError || codeOf(error) === 'too-large';
+  const isRefused = error instanceof DriveError && error.code !== 'closed';
+  return isUnreadable || isRefused || codeOf(error) === 'too-large';
 }

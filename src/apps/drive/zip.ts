@@ -1,4 +1,5 @@
 import { makeZip } from 'client-zip';
+import { utf8Length } from '../../kit/bytes.ts';
 import { numbered } from './names.ts';
 import type { Folder } from './types.ts';
 import { checkFolder, checkItem } from './write-all.ts';
@@ -11,7 +12,7 @@ const DEVICE = /^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[\d¹²³]) *(\.|$)/
 /** A name that Windows, macOS and Linux all accept, and that none of them reads as a path. */
 function portable(name: string, number: number): string {
   const plain = name.toWellFormed().replace(/[\p{Cc}<>:"\\|?*]/gu, '_');
-  const fits = (each: string): boolean => new TextEncoder().encode(each).length <= NAME_BYTES_MAX;
+  const fits = (each: string): boolean => utf8Length(each) <= NAME_BYTES_MAX;
   const short = numbered(DEVICE.test(plain) ? `_${plain}` : plain, number, fits);
   const safe = short.replace(/[. ]+$/, ending => '_'.repeat(ending.length));
   return DEVICE.test(safe) ? `_${safe.slice(1)}` : safe; // Shortening can leave a device's name.

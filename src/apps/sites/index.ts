@@ -2,4 +2,12 @@
 export { SitesError, type SitesErrorCode } from './errors.ts';
 export { localSitesHost } from './origin.ts';
 export { openSites } from './sites.ts';
-export type { PublishOptions, SiteFile, SiteFolder, Sites, SiteVersion, Visit } from './types.ts';
+export type {
+  PublishOptions,
+  SiteFile,
+  SiteFolder,
+  Sites,
+  SitesOptions,
+  SiteVersion,
+  Visit,
+} from './types.ts';

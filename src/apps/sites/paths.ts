@@ -1,4 +1,4 @@
-import { invalid } from './errors.ts';
+import { checks, invalid } from './errors.ts';
 import { BOOT_PAGE, SITE_WORKER } from './host/protocol.ts';
 
 const NAME_BYTES_MAX = 128;
@@ -9,12 +9,7 @@ const UNPRINTABLE = /[\p{Cc}\p{Cs}]/u;
 
 /** The text in NFC, so that both Unicode forms of an accent are one name. */
 function checkText(what: string, text: unknown, bytesMax: number): string {
-  if (typeof text !== 'string') throw invalid(`${what} must be a string, got ${typeof text}`);
-  const normal = text.normalize();
-  const { length } = new TextEncoder().encode(normal);
-  if (length === 0 || length > bytesMax) {
-    throw invalid(`${what} must have 1 to ${bytesMax} bytes, got ${length}`);
-  }
+  const normal = checks.text(what, typeof text === 'string' ? text.normalize() : text, bytesMax);
   if (UNPRINTABLE.test(normal)) {
     throw invalid(`${what} must not have control characters, got ${JSON.stringify(text)}`);
   }

@@ -1,5 +1,9 @@
 import type { FileId, Files } from '../../services/files/index.ts';
 import type { Transaction } from '../../index.ts';
+import { randomHex } from '../../kit/bytes.ts';
+import { codeOf, retryReasonOf } from '../../kit/errors.ts';
+import type { Reporter } from '../../kit/listeners.ts';
+import type { Wait } from '../../kit/waiting.ts';
 import { SitesError } from './errors.ts';
 import { addFolder, readIndex, type SiteIndex } from './site-index.ts';
 import { keyOf, NAMES_KEY, recordOf, versionOf } from './site-record.ts';
@@ -17,35 +21,42 @@ const PENDING_MS_MAX = 24 * 60 * 60_000;
 const without = (list: readonly Publication[], id: string): Publication[] =>
   list.filter(each => each.id !== id);
 
-/** Changes one site. Each publication pins its files under its own name, so publications do not affect each other. */
+/** One call that changes a site. Each publication pins its files under its own name, so publications do not affect each other. */
 export class Publisher {
   readonly #files: Files;
   readonly #name: string;
+  readonly #wait: Wait;
+  readonly #reporter: Reporter;
 
-  constructor(files: Files, name: string) {
+  constructor(files: Files, name: string, wait: Wait, reporter: Reporter) {
     this.#files = files;
     this.#name = name;
+    this.#wait = wait;
+    this.#reporter = reporter;
   }
 
-  async publish(folder: SiteFolder, options: PublishOptions): Promise<SiteVersion> {
+  async publish(
+    folder: SiteFolder,
+    onProgress: PublishOptions['onProgress'],
+  ): Promise<SiteVersion> {
     const { environment } = this.#files.ring;
+    const options = { ...this.#wait, ...(onProgress && { onProgress }) };
     const { index, indexId, size } = await addFolder(this.#files, folder, options);
-    const id = environment.randomBytes(new Uint8Array(12)).reduce(appendHex, '');
+    const id = randomHex(environment, 12);
     const publishedAt = environment.wallMs();
     const publication = { id, index: indexId, publishedAt, fileCount: index.size, size };
-    const { signal } = options;
     await this.#update(async (record, tx) => {
       await this.#files.in(tx).pin(indexId, `site/${id}/index`);
       return { ...record, pending: [...record.pending, publication] };
-    }, signal);
+    });
     for (const batch of batchesOf(index)) {
       await this.#update(async (record, tx) => {
         this.#checkPending(record, id);
         await Promise.all(batch.map(file => this.#files.in(tx).pin(file, `site/${id}`)));
         return record;
-      }, signal);
+      });
     }
-    const switched = await this.#update(record => this.#switchTo(record, publication), signal);
+    const switched = await this.#update(record => this.#switchTo(record, publication));
     await this.#release(switched);
     return versionOf(publication, id);
   }
@@ -99,17 +110,18 @@ export class Publisher {
     const files = this.#files;
     for (const { id, index } of retired) {
       try {
-        for (const batch of batchesOf(await readIndex(files, index))) {
+        for (const batch of batchesOf(await readIndex(files, index, this.#wait))) {
           await files.ring.transaction(async tx => {
             await Promise.all(batch.map(file => files.in(tx).unpin(file, `site/${id}`)));
-          });
+          }, this.#wait);
         }
         await this.#update(async (record, tx) => {
           await files.in(tx).unpin(index, `site/${id}/index`);
           return { ...record, retired: without(record.retired, id) };
         });
       } catch (error) {
-        if (!(error instanceof Error && 'code' in error)) throw error;
+        const isPassing = retryReasonOf(codeOf(error)) || codeOf(error) === 'closed';
+        if (!isPassing) this.#reporter.reportError(error);
       }
     }
   }
@@ -117,7 +129,6 @@ export class Publisher {
   /** Replaces the record in a transaction, and keeps the set of names in step. Resolves to the new record. */
   #update(
     change: (record: SiteRecord, tx: Transaction) => SiteRecord | Promise<SiteRecord>,
-    signal?: AbortSignal,
   ): Promise<SiteRecord> {
     const key = keyOf(this.#name);
     const work = async (tx: Transaction): Promise<SiteRecord> => {
@@ -131,12 +142,8 @@ export class Publisher {
       if (former.current !== null && record.current === null) tx.set(NAMES_KEY).remove(this.#name);
       return record;
     };
-    return this.#files.ring.transaction(work, signal ? { signal } : {});
+    return this.#files.ring.transaction(work, this.#wait);
   }
-}
-
-function appendHex(text: string, byte: number): string {
-  return text + byte.toString(16).padStart(2, '0');
 }
 
 function* batchesOf(index: SiteIndex): Generator<FileId[]> {

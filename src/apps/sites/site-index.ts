@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { Wait } from '../../kit/waiting.ts';
 import type { FileId, Files } from '../../services/files/index.ts';
 import { invalid, SitesError } from './errors.ts';
 import { checkPath } from './paths.ts';
@@ -59,11 +60,10 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
 export async function addFolder(
   files: Files,
   folder: SiteFolder,
-  { signal, onProgress }: PublishOptions,
+  { onProgress, ...options }: PublishOptions,
 ): Promise<{ index: SiteIndex; indexId: FileId; size: number }> {
   // Visitors do not need the table of types.
   const { default: mime } = await files.ring.environment.external(import('mime/lite'));
-  const options = signal ? { signal } : {};
   const index = new Map<string, { id: FileId; type: string }>();
   let size = 0;
   const add = async ([path, file]: [string, SiteFile]): Promise<void> => {
@@ -90,12 +90,8 @@ export async function addFolder(
 }
 
 /** Reads the index of a version. Rejects with `damaged`, or as `Files.blob` does. */
-export async function readIndex(
-  files: Files,
-  id: FileId,
-  signal?: AbortSignal,
-): Promise<SiteIndex> {
-  const blob = await files.blob(id, { to: INDEX_BYTES_MAX, ...(signal && { signal }) });
+export async function readIndex(files: Files, id: FileId, wait: Wait): Promise<SiteIndex> {
+  const blob = await files.blob(id, { to: INDEX_BYTES_MAX, ...wait });
   const result = v.safeParse(INDEX, await files.ring.environment.external(blob.text()));
   if (!result.success) throw new SitesError('damaged', `file ${id} is not the index of a site`);
   return new Map(result.output);

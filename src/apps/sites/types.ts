@@ -1,3 +1,4 @@
+import type { WaitOptions } from '../../kit/waiting.ts';
 import type { FileData, FileId } from '../../services/files/index.ts';
 import type { Answer, RelayedRequest } from '../../services/files/worker/index.ts';
 
@@ -25,9 +26,14 @@ export interface SiteVersion {
   readonly isCurrent: boolean;
 }
 
+/** Options of `openSites`. */
+export interface SitesOptions {
+  /** Gets the errors of listeners, and of unpinning the files of old versions. */
+  readonly onError?: (error: unknown) => void;
+}
+
 /** Options of `Sites.publish`. */
-export interface PublishOptions {
-  readonly signal?: AbortSignal;
+export interface PublishOptions extends WaitOptions {
   /** Called with the number of files added so far. */
   readonly onProgress?: (fileCount: number) => void;
 }
@@ -36,7 +42,7 @@ export interface PublishOptions {
 export interface Visit {
   readonly version: SiteVersion;
   /** Reads a path as a web server would, with `index.html` and `404.html`. It does not follow redirects. */
-  fetch(path: string, options?: { readonly signal?: AbortSignal }): Promise<Response>;
+  fetch(path: string, options?: WaitOptions): Promise<Response>;
   /** The same for a request that a service worker has relayed. */
   answer(request: RelayedRequest, signal: AbortSignal): Promise<Answer>;
 }
@@ -46,15 +52,15 @@ export interface Sites {
   /** Adds the folder's files, and then makes them the site's current version in one step. */
   publish(name: string, folder: SiteFolder, options?: PublishOptions): Promise<SiteVersion>;
   /** The site's last five versions, the newest first. Empty if it is not published. */
-  versions(name: string): Promise<SiteVersion[]>;
+  versions(name: string, options?: WaitOptions): Promise<SiteVersion[]>;
   /** Makes a version current; by default the one before the current one. Rejects with `not-found`. */
-  rollback(name: string, versionId?: string): Promise<SiteVersion>;
+  rollback(name: string, versionId?: string, options?: WaitOptions): Promise<SiteVersion>;
   /** Removes a site with all its versions. */
-  remove(name: string): Promise<void>;
+  remove(name: string, options?: WaitOptions): Promise<void>;
   /** The names of all published sites, sorted. */
-  list(): Promise<string[]>;
+  list(options?: WaitOptions): Promise<string[]>;
   /** Opens the current version for reading. Rejects with `not-found`. */
-  visit(name: string, options?: { readonly signal?: AbortSignal }): Promise<Visit>;
+  visit(name: string, options?: WaitOptions): Promise<Visit>;
   /**
    * Calls back with the id of the current version, or with null after a removal: first if the site was ever published,
    * and then after changes. Returns an unsubscribe function.

@@ -1,3 +1,4 @@
+import { withTimeout } from '../../kit/waiting.ts';
 import type { Files } from '../../services/files/index.ts';
 import {
   fileAnswer,
@@ -5,6 +6,7 @@ import {
   type Answer,
   type RelayedRequest,
 } from '../../services/files/worker/index.ts';
+import { checks, SitesError } from './errors.ts';
 import { pathOfUrl } from './paths.ts';
 import type { SiteIndex } from './site-index.ts';
 import type { SiteVersion, Visit } from './types.ts';
@@ -45,10 +47,14 @@ export function openVisit(files: Files, version: SiteVersion, index: SiteIndex):
   return {
     version,
     answer,
-    async fetch(path, { signal = new AbortController().signal } = {}) {
+    async fetch(path, options = {}) {
+      // The caller's signal also ends the body, after the call has resolved.
+      const { signal = new AbortController().signal } = checks.wait(options);
       const url = `https://site.invalid/${path.replace(/^\//, '')}`;
       const request = { url, method: 'GET', destination: '', integrity: '', range: null };
-      const { body, ...head } = await answer(request, signal);
+      const { body, ...head } = await withTimeout(files.ring.environment, options, SitesError, () =>
+        answer(request, signal),
+      );
       return new Response(body?.(0), head);
     },
   };

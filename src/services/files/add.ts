@@ -1,16 +1,12 @@
-import type { Environment } from '../../index.ts';
+import type { Tabring } from '../../index.ts';
+import { unlessAborted } from '../../kit/waiting.ts';
 import type { Disk, Draft } from './disk/disk.ts';
 import { FilesError } from './errors.ts';
-import { INLINE_BYTES, type Keeping } from './keeping/index.ts';
+import type { Keeping } from './keeping/keeping.ts';
+import { INLINE_BYTES } from './keeping/record.ts';
 import { createManifest, FILE_BYTES_MAX, hashOf, idOf, type Bytes } from './manifest.ts';
 import { split } from './split.ts';
 import type { AddedFile, AddOptions, FileData } from './types.ts';
-
-export interface AddPorts {
-  readonly environment: Environment;
-  readonly disk: Disk;
-  readonly keeping: Keeping;
-}
 
 /** The options of `add`, checked. The signal's reason is the error to throw. */
 type Request = Omit<AddOptions, 'signal' | 'copies'> & { signal: AbortSignal; copies: number };
@@ -19,21 +15,21 @@ type Request = Omit<AddOptions, 'signal' | 'copies'> & { signal: AbortSignal; co
 export async function addFile(
   data: FileData,
   request: Request,
-  { environment, disk, keeping }: AddPorts,
+  { ring: { environment }, disk, keeping }: { ring: Tabring; disk: Disk; keeping: Keeping },
 ): Promise<AddedFile> {
   const { signal, copies, cache = false, elsewhere = false } = request;
-  const pieces = split(data, environment, signal);
-  checkSize(pieces.size ?? 0);
+  const { pieces, size: knownSize } = split(data, environment, signal);
+  checkSize(knownSize ?? 0);
   const hashes: Uint8Array[] = [];
   let size = 0;
   let inline: Bytes = new Uint8Array();
-  let draft: Draft | null = cache ? await disk.draft(pieces.size) : null;
+  let draft: Draft | null = cache ? await disk.draft(knownSize) : null;
   try {
     for await (const piece of pieces) {
       signal.throwIfAborted();
       checkSize((size += piece.length));
       if (size <= INLINE_BYTES) inline = piece;
-      else draft ??= await disk.draft(pieces.size);
+      else draft ??= await disk.draft(knownSize);
       const [hash] = await Promise.all([hashOf(piece, environment), draft?.append(piece)]);
       hashes.push(hash);
       request.onProgress?.(size);
@@ -44,7 +40,8 @@ export async function addFile(
     const commit = async (): Promise<void> =>
       draft?.commit({ id, manifest: manifest.bytes, retention: cache ? 'cache' : 'kept' });
     const record = { id, size, copies, elsewhere, bytes: draft ? null : inline };
-    await (cache ? commit() : keeping.register(record, commit, signal));
+    if (cache) await commit();
+    else await unlessAborted(keeping.register(record, commit, { signal }), signal, why => why);
     return { id, size };
   } finally {
     await draft?.abort();

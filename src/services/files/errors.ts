@@ -1,6 +1,9 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
 /**
  * The code of a `FilesError`. Calls that use the ring's store can also reject with a `TabringError`.
- * - `invalid-argument`: an id, a range, an option or the data is not valid.
+ * - `invalid-argument`: an id, a range, an option or the data is not valid, or a second open has other settings.
  * - `too-large`: the file has more than 8 GiB.
  * - `not-found`: no file with this id has been added.
  * - `gone`: the file had no pin and has been deleted.
@@ -11,6 +14,7 @@
  * - `no-space`: this browser's disk has no room for the file.
  * - `disk-failed`: the browser refused or failed an operation on its disk; see `cause`.
  * - `aborted`: the caller's `AbortSignal` fired.
+ * - `timeout`: the caller's `timeoutMs` passed.
  * - `closed`: `close` was called, or the browser's site data was cleared.
  */
 export type FilesErrorCode =
@@ -25,21 +29,12 @@ export type FilesErrorCode =
   | 'no-space'
   | 'disk-failed'
   | 'aborted'
+  | 'timeout'
   | 'closed';
 
 /** The error class of files. Branch on `code`; `message` is for people and may change. */
-export class FilesError extends Error {
-  /** The kind of error. */
-  readonly code: FilesErrorCode;
-
-  constructor(code: FilesErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'FilesError';
-    this.code = code;
-  }
+export class FilesError extends CodedError<FilesErrorCode> {
+  override name = 'FilesError';
 }
 
-/** The error of a call whose signal has fired. */
-export function aborted(signal: AbortSignal): FilesError {
-  return new FilesError('aborted', 'the call was aborted', { cause: signal.reason });
-}
+export const checks = new Checks(FilesError);

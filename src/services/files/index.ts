@@ -2,7 +2,7 @@
 export { MemoryDisk, MemoryVolume } from './disk/index.ts';
 export type { Disk, MemoryVolumeOptions } from './disk/index.ts';
 export { FilesError, type FilesErrorCode } from './errors.ts';
-export type { KeepingTiming } from './keeping/index.ts';
+export type { KeepingTiming } from './keeping/timing.ts';
 export { hashOf } from './manifest.ts';
 export { openFiles, type FilesOptions } from './open-files.ts';
 export type {

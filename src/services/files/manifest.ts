@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
-import { bytesToHex } from '@noble/hashes/utils.js';
 import type { Environment } from '../../index.ts';
+import { toHex } from '../../kit/bytes.ts';
 import { PIECE_BYTES, pieceCountOf } from './disk/disk.ts';
 import type { FileId } from './types.ts';
 
@@ -53,7 +53,7 @@ export function parseManifest(bytes: Bytes): Manifest | null {
 }
 
 export async function idOf({ bytes }: Manifest, environment: Environment): Promise<FileId> {
-  return bytesToHex(await hashOf(bytes, environment));
+  return toHex(await hashOf(bytes, environment));
 }
 
 /** Whether this is the hash that the manifest lists for the piece. */

@@ -1,6 +1,6 @@
 import type { Environment } from '../../index.ts';
-import { invalid } from './arguments.ts';
 import { PIECE_BYTES, pieceCountOf } from './disk/disk.ts';
+import { checks } from './errors.ts';
 import type { Bytes } from './manifest.ts';
 import type { Fetch } from './swarm/fetch.ts';
 
@@ -35,7 +35,7 @@ class RangeReader {
   /** Resolves to null at the end. With a limit, that many pieces are fetched in order; otherwise all, in any order. */
   async next(aheadCount = Infinity): Promise<Bytes | null> {
     const { size } = await this.#fetch.manifest();
-    if (this.#at > size) throw invalid('from', `at most the file's size of ${size}`, this.#at);
+    if (this.#at > size) throw checks.refusal('from', `at most the size of ${size}`, this.#at);
     const end = Math.min(this.#to, size);
     if (this.#at >= end) return null;
     const from = Math.floor(this.#at / PIECE_BYTES);

@@ -1,226 +1,179 @@
-import type { PeerId, Tabring, Transaction } from '../../index.ts';
+import type { Tabring, Transaction } from '../../index.ts';
+import { closing, Resource, type Closing } from '../../kit/closing.ts';
+import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
+import type { WaitOptions } from '../../kit/waiting.ts';
 import { addFile } from './add.ts';
-import {
-  checkBytes,
-  checkCopies,
-  checkFetchOptions,
-  checkId,
-  checkSignal,
-  checkTypes,
-  invalid,
-} from './arguments.ts';
-import type { Disk } from './disk/index.ts';
-import { aborted, FilesError } from './errors.ts';
-import { startKeeping, type Keeping, type KeepingTiming } from './keeping/index.ts';
+import { checkBytes, checkCopies, checkFetchOptions, checkId } from './arguments.ts';
+import type { Disk } from './disk/disk.ts';
+import { checks, FilesError } from './errors.ts';
+import type { Keeping } from './keeping/keeping.ts';
 import type { Bytes } from './manifest.ts';
 import { blobOf, streamOf, type Range } from './read.ts';
 import type { Fetch } from './swarm/fetch.ts';
-import { namedHolders, type Origin } from './swarm/search.ts';
-import { Swarm } from './swarm/swarm.ts';
+import { namedHolders } from './swarm/search.ts';
+import type { Swarm } from './swarm/swarm.ts';
 import type * as api from './types.ts';
-import { fileUrl, serveFiles } from './worker/tab-side.ts';
+import { fileUrl } from './worker/tab-side.ts';
 
-export interface TabFilesOptions extends api.SharingOptions {
+/** The open files of a ring. */
+export interface FilesParts {
+  readonly ring: Tabring;
   readonly disk: Disk;
   readonly space: number;
-  readonly copies: number;
-  readonly timing?: Partial<KeepingTiming>;
+  readonly swarm: Swarm;
+  readonly keeping: Keeping;
+  /** Fires when they are closed for all handles. */
+  readonly signal: AbortSignal;
 }
 
-/** Checks the arguments of the public calls, and joins the swarm, the keeping of copies and the disk. */
-export class TabFiles implements api.Files {
+/** The result of one `openFiles`. It checks the arguments of calls, and ends its own calls when it is closed. */
+export class TabFiles extends Resource implements api.Files {
   readonly ring: Tabring;
   readonly diskId: string;
   readonly space: number;
   readonly copies: number;
-  readonly #disk: Disk;
-  readonly #swarm: Swarm;
-  readonly #keeping: Keeping;
-  readonly #stops: (() => void)[];
-  /** The running calls other than fetches, which the swarm ends by itself. */
-  readonly #calls = new Set<AbortController>();
-  #closing: { readonly error: FilesError; readonly done: Promise<void> } | null = null;
+  readonly #parts: FilesParts;
+  readonly #release: () => unknown;
+  readonly #closing = new AbortController();
 
-  constructor(ring: Tabring, options: TabFilesOptions, onClose: () => void) {
-    const { disk } = options;
-    this.ring = ring;
-    this.diskId = disk.id;
-    this.space = disk.isDurable ? options.space : 0;
-    this.copies = options.copies;
-    this.#disk = disk;
-    const transfer = {
-      fetch: (id: api.FileId, holders: readonly PeerId[], signal: AbortSignal): Promise<void> =>
-        this.#using(this.#begin(id, { holders, signal }, true), fetch => fetch.store('kept')),
-      verify: (id: api.FileId): Promise<boolean> =>
-        this.#using(this.#begin(id, {}), fetch => fetch.verify()),
-    };
-    this.#swarm = new Swarm({ ...options, ring });
-    try {
-      this.#keeping = startKeeping({ ...options, ring, transfer });
-    } catch (error) {
-      this.#swarm.close(new FilesError('closed', 'the files could not be opened'));
-      throw error;
-    }
-    const close = (): void => void this.close().catch(e => ring.environment.reportError(e));
-    disk.signal.addEventListener('abort', close, { once: true });
-    this.#stops = [
-      ring.on('statuschange', () => ring.status === 'left' && close()),
-      serveFiles(this),
-      onClose,
-    ];
+  constructor(parts: FilesParts, copies: number, release: () => unknown) {
+    super();
+    this.ring = parts.ring;
+    this.diskId = parts.disk.id;
+    this.space = parts.space;
+    this.copies = copies;
+    this.#parts = parts;
+    this.#release = release;
+    const stop = onAbort(parts.signal, () => void this.close());
+    onAbort(this.#closing.signal, stop);
   }
 
   async add(data: api.FileData, options: api.AddOptions = {}): Promise<api.AddedFile> {
     const { onProgress, cache, elsewhere } = options;
     const copies = checkCopies(options.copies ?? this.copies);
-    checkTypes('function', { onProgress });
-    checkTypes('boolean', { cache, elsewhere });
-    const ports = { environment: this.ring.environment, disk: this.#disk, keeping: this.#keeping };
-    return this.#call(options.signal, signal =>
-      addFile(data, { ...options, copies, signal }, ports),
-    );
+    checks.optional('function', { onProgress });
+    checks.optional('boolean', { cache, elsewhere });
+    let adding: Promise<api.AddedFile> | undefined;
+    try {
+      return await this.#call(
+        options,
+        signal => (adding = addFile(data, { ...options, copies, signal }, this.#parts)),
+      );
+    } finally {
+      await Promise.allSettled([adding]); // A call that is ended early first removes its pieces.
+    }
   }
 
   read(id: api.FileId, options: api.ReadOptions = {}): ReadableStream<Bytes> {
     checkId(id);
     checkFetchOptions(options);
-    return streamOf(() => this.#begin(id, options), rangeOf(options), this.ring.environment);
+    const begin = (): Fetch => {
+      const fetch = this.#begin(id, options);
+      this.#call(options, () => fetch.ended).catch((error: Error) => fetch.end(error));
+      return fetch;
+    };
+    return streamOf(begin, rangeOf(options), this.ring.environment);
   }
 
   async blob(id: api.FileId, options: api.BlobOptions = {}): Promise<Blob> {
     const [range, { type = '' }] = [rangeOf(options), options];
-    checkTypes('string', { type });
-    return this.#using(this.#begin(id, options), fetch => blobOf(fetch, range, type));
+    checks.optional('string', { type });
+    return this.#using(id, options, fetch => blobOf(fetch, range, type));
   }
 
   async prefetch(id: api.FileId, options: api.FetchOptions = {}): Promise<void> {
-    return this.#using(this.#begin(id, options), fetch => fetch.store('cache'));
+    return this.#using(id, options, fetch => fetch.store('cache'));
   }
 
   async size(id: api.FileId, options: api.FetchOptions = {}): Promise<number> {
+    const { disk, keeping } = this.#parts;
     checkId(id);
     const { size } = await (options.holders
-      ? this.#using(this.#begin(id, options), fetch => fetch.manifest())
-      : this.#call(options.signal, async s => this.#disk.file(id) ?? this.#keeping.locate(id, s)));
+      ? this.#using(id, options, fetch => fetch.manifest())
+      : this.#call(options, async () => disk.file(id) ?? keeping.locate(id)));
     return size;
   }
 
   async has(id: api.FileId): Promise<boolean> {
-    this.#checkOpen();
-    return this.#disk.file(checkId(id))?.missing === 0;
+    this.#closing.signal.throwIfAborted();
+    return this.#parts.disk.file(checkId(id))?.missing === 0;
   }
 
   url(id: api.FileId, options: api.UrlOptions = {}): string {
-    checkTypes('string', { type: options.type, download: options.download });
     return fileUrl(this.ring, checkId(id), options);
   }
 
-  status(id: api.FileId, options: Pick<api.KeptOptions, 'signal'> = {}): Promise<api.FileStatus> {
-    return this.#call(options.signal, signal => this.#keeping.status(checkId(id), { signal }));
+  status(id: api.FileId, options: WaitOptions = {}): Promise<api.FileStatus> {
+    return this.#call(options, () => this.#parts.keeping.status(checkId(id)));
   }
 
   async kept(id: api.FileId, options: api.KeptOptions = {}): Promise<void> {
     checkId(id);
-    checkTypes('function', { onProgress: options.onProgress });
-    return this.#call(options.signal, signal => this.#keeping.kept(id, { ...options, signal }));
+    checks.optional('function', { onProgress: options.onProgress });
+    return this.#call(options, signal => this.#parts.keeping.kept(id, { ...options, signal }));
   }
 
   in(tx: Transaction): api.Pins {
-    this.#checkOpen();
+    this.#closing.signal.throwIfAborted();
     if (typeof (tx as Partial<Transaction> | null)?.partition !== 'function') {
-      throw invalid('tx', 'a transaction', tx);
+      throw checks.refusal('tx', 'a transaction', tx);
     }
-    const pins = this.#keeping.in(tx);
+    const pins = this.#parts.keeping.in(tx);
     return {
       pin: async (id, name) => pins.pin(checkId(id), name),
       unpin: async (id, name) => pins.unpin(checkId(id), name),
     };
   }
 
-  pin(id: api.FileId, name: string): Promise<void> {
-    return this.ring.transaction(tx => this.in(tx).pin(id, name));
+  async pin(id: api.FileId, name: string, options: WaitOptions = {}): Promise<void> {
+    return this.ring.transaction(tx => this.in(tx).pin(id, name), waitOf(checks.wait(options)));
   }
 
-  unpin(id: api.FileId, name: string): Promise<void> {
-    return this.ring.transaction(tx => this.in(tx).unpin(id, name));
+  async unpin(id: api.FileId, name: string, options: WaitOptions = {}): Promise<void> {
+    return this.ring.transaction(tx => this.in(tx).unpin(id, name), waitOf(checks.wait(options)));
   }
 
   metrics(): api.FilesMetrics {
-    return this.#swarm.metrics();
+    return this.#parts.swarm.metrics();
   }
 
-  close(): Promise<void> {
-    if (this.#closing) return this.#closing.done;
-    const error = new FilesError('closed', 'the files have been closed in this tab');
-    for (const stop of this.#stops) stop();
-    for (const call of this.#calls) call.abort(error);
-    const done = this.#keeping.close().finally(() => this.#disk.close());
-    this.#closing = { error, done };
-    this.#swarm.close(error);
-    return done;
+  close(): Closing {
+    this.#closing.abort(new FilesError('closed', 'the files have been closed in this tab'));
+    return closing(this.ring.environment, this.#release());
   }
 
-  #checkOpen(): void {
-    if (this.#closing) throw this.#closing.error;
+  /** Runs work with a signal that fires with the caller's, at its deadline, and at `close`. Its reason is the error. */
+  async #call<T>(options: WaitOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    this.#closing.signal.throwIfAborted();
+    return withTimeout(this.ring.environment, checks.wait(options), FilesError, givenUp =>
+      withSignals([givenUp, this.#closing.signal], signal =>
+        unlessAborted(work(signal), signal, reason => reason),
+      ),
+    );
   }
 
-  /** Runs work with a signal that fires with the caller's, and at `close`. Its reason is the call's error. */
-  async #call<T>(
-    given: AbortSignal | undefined,
-    work: (signal: AbortSignal) => Promise<T>,
+  #begin(id: api.FileId, { holders, wait = false }: api.FetchOptions): Fetch {
+    const { swarm, keeping } = this.#parts;
+    const origin = holders
+      ? namedHolders(holders)
+      : { isKept: true, locate: () => keeping.locate(id), absence: () => keeping.absence(id) };
+    return swarm.fetch(checkId(id), { origin, wait, isRepair: false });
+  }
+
+  async #using<T>(
+    id: api.FileId,
+    options: api.FetchOptions,
+    work: (fetch: Fetch) => Promise<T>,
   ): Promise<T> {
-    this.#checkOpen();
-    checkSignal(given);
-    const call = new AbortController();
-    const stop = onAbort(given, error => call.abort(error));
-    this.#calls.add(call);
-    try {
-      return await work(call.signal);
-    } catch (error) {
-      call.signal.throwIfAborted();
-      throw error;
-    } finally {
-      stop();
-      this.#calls.delete(call);
-    }
-  }
-
-  #begin(id: api.FileId, options: api.FetchOptions, isRepair = false): Fetch {
-    const { holders, signal, wait = false } = options;
     checkFetchOptions(options);
-    checkSignal(signal);
-    const origin = holders ? namedHolders(holders) : this.#keepersOf(id);
-    const fetch = this.#swarm.fetch(checkId(id), { origin, wait, isRepair });
-    void fetch.ended.then(onAbort(signal, error => fetch.end(error)));
-    return fetch;
+    return this.#call(options, signal => this.#begin(id, options).run(work, signal));
   }
-
-  async #using<T>(fetch: Fetch, work: (fetch: Fetch) => Promise<T>): Promise<T> {
-    try {
-      return await work(fetch);
-    } finally {
-      fetch.end();
-    }
-  }
-
-  #keepersOf(id: api.FileId): Origin {
-    return {
-      isKept: true,
-      locate: () => this.#keeping.locate(id),
-      absence: () => this.#keeping.absence(id),
-    };
-  }
-}
-
-/** Returns a function that removes the listener. */
-function onAbort(signal: AbortSignal | undefined, end: (error: FilesError) => void): () => void {
-  const listener = (): void => signal && end(aborted(signal));
-  signal?.addEventListener('abort', listener);
-  return () => signal?.removeEventListener('abort', listener);
 }
 
 function rangeOf({ from = 0, to = Infinity }: api.ReadOptions): Range {
   checkBytes('from', from);
-  if (to !== Infinity && checkBytes('to', to) < from) throw invalid('to', `at least ${from}`, to);
+  if (to !== Infinity && checkBytes('to', to) < from) {
+    throw checks.refusal('to', `at least ${from}`, to);
+  }
   return { from, to };
 }

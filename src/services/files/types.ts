@@ -1,4 +1,5 @@
-import type { PeerId, Tabring, Transaction } from '../../index.ts';
+import type { Closable, Closing, PeerId, Tabring, Transaction } from '../../index.ts';
+import type { WaitOptions } from '../../kit/waiting.ts';
 
 /** The SHA-256 hash of a file's manifest, as 64 lower-case hexadecimal digits. Equal contents have equal ids. */
 export type FileId = string;
@@ -35,11 +36,12 @@ export interface SharingOptions {
   readonly authorize?: (request: AccessRequest) => boolean | Promise<boolean>;
   /** Answers the challenge of a holder that has `authorize`, with at most 32,768 characters. */
   readonly prove?: (challenge: Challenge) => string | null | Promise<string | null>;
+  /** Gets the background errors, such as an exception of `authorize`. */
+  readonly onError?: (error: unknown) => void;
 }
 
 /** Options of `Files.add`. */
-export interface AddOptions {
-  readonly signal?: AbortSignal;
+export interface AddOptions extends WaitOptions {
   /** Called with the number of bytes stored so far. */
   readonly onProgress?: (bytes: number) => void;
   /** Overrides the `copies` of `openFiles` for this file. */
@@ -58,9 +60,8 @@ export interface AddedFile {
 }
 
 /** Options of every call that may fetch from other browsers. */
-export interface FetchOptions {
-  readonly signal?: AbortSignal;
-  /** Waits for an absent holder until `signal` fires, instead of rejecting with `away`. */
+export interface FetchOptions extends WaitOptions {
+  /** Waits for an absent holder until `signal` or `timeoutMs` ends the call, instead of rejecting with `away`. */
   readonly wait?: boolean;
   /** Peers that have the file. They are asked instead of the keepers, and the file needs no record. */
   readonly holders?: readonly PeerId[];
@@ -118,8 +119,7 @@ export interface FileStatus {
 }
 
 /** Options of `Files.kept`. */
-export interface KeptOptions {
-  readonly signal?: AbortSignal;
+export interface KeptOptions extends WaitOptions {
   /** Called with the first status, and with each change. */
   readonly onProgress?: (status: FileStatus) => void;
 }
@@ -147,7 +147,7 @@ export interface FilesMetrics {
 }
 
 /** The files of a network, as one tab sees them. */
-export interface Files {
+export interface Files extends Closable {
   readonly ring: Tabring;
   /** The id of this browser's disk. */
   readonly diskId: string;
@@ -171,16 +171,16 @@ export interface Files {
   /** A URL for `<video>`, `<img>` or a link, which the service worker answers. */
   url(id: FileId, options?: UrlOptions): string;
   /** Says how safe a file is. Rejects with `not-found` or `gone`. */
-  status(id: FileId, options?: { readonly signal?: AbortSignal }): Promise<FileStatus>;
+  status(id: FileId, options?: WaitOptions): Promise<FileStatus>;
   /** Resolves when the file's state is `kept`. */
   kept(id: FileId, options?: KeptOptions): Promise<void>;
   /** Changes pins as a part of this transaction. */
   in(tx: Transaction): Pins;
   /** Adds a pin in a transaction of its own. */
-  pin(id: FileId, name: string): Promise<void>;
+  pin(id: FileId, name: string, options?: WaitOptions): Promise<void>;
   /** Removes a pin in a transaction of its own. */
-  unpin(id: FileId, name: string): Promise<void>;
+  unpin(id: FileId, name: string, options?: WaitOptions): Promise<void>;
   metrics(): FilesMetrics;
-  /** Stops serving, and ends running calls with `closed`. The files stay on the disk. */
-  close(): Promise<void>;
+  /** Ends this handle's calls with `closed`. The last handle of a ring also stops serving. The files stay on the disk. */
+  close(): Closing;
 }

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { chunksOf } from '../../../src/apps/backup/chunks.ts';
 import {
   createBackup,
   openBackup,
   type Backup,
   type Snapshot,
 } from '../../../src/apps/backup/index.ts';
+import { chunksOf } from '../../../src/kit/chunks.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 import { collect, dataOf, ODD_NAMES } from '../drive/world.ts';
 import {

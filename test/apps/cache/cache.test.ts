@@ -101,6 +101,8 @@ describe('the web cache (simulated)', () => {
       for (const _ of [1, 2]) await text(world, cache!, {}, '../account');
       expect(cache!.metrics()).to.include({ fromOrigin: 1, fromDisk: 0 });
       expect(await text(world, cache!)).to.equal('1');
+      await cache!.close();
+      expect(await text(world, cache!), 'after close').to.not.equal('1');
       expect(() => webCache(world.files[0]!, { prefixes: ['data:,'] })).to.throw(CacheError);
     }));
 

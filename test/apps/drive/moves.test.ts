@@ -82,7 +82,7 @@ describe('crossing moves', () => {
           await ann.write('same.txt', 'majority');
           await alone.write('same.txt', 'minority');
           // The repair must not depend on the tab that saw the merge.
-          alone.close();
+          await alone.close();
 
           simulation.heal();
           await new Promise(resolve => alone.files.ring.on('lineagechange', resolve));

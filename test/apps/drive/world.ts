@@ -100,7 +100,7 @@ export function dataOf(content: string | Uint8Array): { stream(): ReadableStream
 export async function rowsOf({ files, name }: Drive): Promise<Row[]> {
   const { rows } = new Tree(files, name);
   const all = await rows.where({}).all();
-  rows.close();
+  await rows.close();
   return all;
 }
 

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Files } from '../../../src/services/files/index.ts';
 import { openSites, type Visit } from '../../../src/apps/sites/index.ts';
 import { simulateFiles } from '../../services/files/world.ts';
+import { codeOf } from '../../support/errors.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -9,12 +10,6 @@ async function read(visit: Visit, path: string): Promise<string> {
   const response = await visit.fetch(path);
   return `${response.status} ${response.headers.get('location') ?? (await response.text())}`;
 }
-
-const codeOf = (call: Promise<unknown>): Promise<string> =>
-  call.then(
-    () => 'resolved',
-    (error: { code: string }) => error.code,
-  );
 
 /** Follows the pins of these files. Returns the set of `id name`. */
 function watchPins(files: Files): Set<string> {
@@ -54,6 +49,7 @@ describe('sites (simulated)', () => {
         '200 ',
         '404 This site has no such page.',
       ]);
+      expect(await codeOf(visit.fetch('/', { signal: AbortSignal.abort() }))).to.equal('aborted');
       const { headers } = await visit.fetch('empty.css');
       expect(headers.get('content-type')).to.equal('text/css; charset=utf-8');
       expect(await read(await reader.visit('caf\u00e9'), '/a/')).to.equal('404 missing');

@@ -7,7 +7,15 @@ import {
   type AccessRequest,
 } from '../../../src/services/files/index.ts';
 import { long } from '../../support/scale.ts';
-import { ALONE, bytesOf, codeOf, isSame, PIECE_BYTES, sample, simulateFiles } from './world.ts';
+import {
+  bytesOf,
+  codeOf,
+  isSame,
+  PIECE_BYTES,
+  sample,
+  simulateAlone,
+  simulateFiles,
+} from './world.ts';
 
 const NO_FILE = '0'.repeat(64);
 
@@ -16,32 +24,28 @@ const sha256 = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes)
 describe('files', () => {
   it('of every size are read whole and in ranges by another tab', async () => {
     const sizes = [0, 1, 2_048, 2_049, 65_536, PIECE_BYTES, PIECE_BYTES + 1, 700_000];
-    await simulateFiles(
-      2,
-      async ({ simulation, files: [alice, bob] }) => {
-        for (const size of sizes) {
-          const content = sample(size, size);
-          const { id, size: added } = await alice!.add(content);
-          expect([added, await bob!.size(id)]).to.eql([size, size]);
-          const [from, to] = [Math.floor(size / 3), Math.ceil(size * 0.9)];
-          const part = await bytesOf(bob!.read(id, { from, to }));
-          expect(isSame(part, content.subarray(from, to)), `range of ${size}`).to.equal(true);
-          const blob = await bob!.blob(id, { type: 'text/plain', to: size + 5 });
-          const whole = new Uint8Array(await simulation.external(blob.arrayBuffer()));
-          expect([isSame(whole, content), blob.type]).to.eql([true, 'text/plain']);
-          expect(await bytesOf(bob!.read(id, { from: size }))).to.have.length(0);
-          await bob!.prefetch(id);
-          expect(await bob!.has(id)).to.equal(true);
-        }
-        const sentBytes = sizes.filter(size => size > 2_048).reduce((a, b) => a + b);
-        expect(bob!.metrics().bytesIn).to.equal(sentBytes);
-      },
-      ALONE,
-    );
+    await simulateAlone(2, async ({ simulation, files: [alice, bob] }) => {
+      for (const size of sizes) {
+        const content = sample(size, size);
+        const { id, size: added } = await alice!.add(content);
+        expect([added, await bob!.size(id)]).to.eql([size, size]);
+        const [from, to] = [Math.floor(size / 3), Math.ceil(size * 0.9)];
+        const part = await bytesOf(bob!.read(id, { from, to }));
+        expect(isSame(part, content.subarray(from, to)), `range of ${size}`).to.equal(true);
+        const blob = await bob!.blob(id, { type: 'text/plain', to: size + 5 });
+        const whole = new Uint8Array(await simulation.external(blob.arrayBuffer()));
+        expect([isSame(whole, content), blob.type]).to.eql([true, 'text/plain']);
+        expect(await bytesOf(bob!.read(id, { from: size }))).to.have.length(0);
+        await bob!.prefetch(id);
+        expect(await bob!.has(id)).to.equal(true);
+      }
+      const sentBytes = sizes.filter(size => size > 2_048).reduce((a, b) => a + b);
+      expect(bob!.metrics().bytesIn).to.equal(sentBytes);
+    });
   });
 
-  it('have the hash of their size and pieces as id, whatever form the data has', async () => {
-    await simulateFiles(1, async ({ files: [files] }) => {
+  it('have the hash of their size and pieces as id, whatever form the data has', () =>
+    simulateFiles(1, async ({ files: [files] }) => {
       const text = 'x'.repeat(PIECE_BYTES + 3);
       const bytes = new TextEncoder().encode(`--${text}`).subarray(2);
       const hashes = [bytes.subarray(0, PIECE_BYTES), bytes.subarray(PIECE_BYTES)].map(sha256);
@@ -53,11 +57,10 @@ describe('files', () => {
       for (const data of [bytes, bytes.slice().buffer, new Blob([text]), files!.read(first.id)]) {
         expect(await files!.add(data)).to.eql(first);
       }
-    });
-  });
+    }));
 
-  it('refuse wrong arguments, and store nothing', async () => {
-    await simulateFiles(1, async ({ files: [given], disks: [disk] }) => {
+  it('refuse wrong arguments, and store nothing', () =>
+    simulateFiles(1, async ({ files: [given], disks: [disk] }) => {
       const files = given!;
       const { id } = await files.add('abc');
       const strings = new ReadableStream({ pull: controller => controller.enqueue('text') });
@@ -75,7 +78,9 @@ describe('files', () => {
         () => files.url('../x'),
         () => files.in(null as never),
         () => files.pin('abc', 'name'),
-        () => openFiles(files.ring),
+        () => openFiles(files.ring, { space: 1 }),
+        () => openFiles(files.ring, { timing: { pollMs: 500 } }),
+        () => files.blob(id, { timeoutMs: 0 }),
         () => openFiles(files.ring, { space: NaN }),
         () => openFiles({} as never),
       ];
@@ -89,63 +94,51 @@ describe('files', () => {
       );
       expect(await codeOf(files.blob(NO_FILE))).to.equal('not-found');
       expect((await disk!.usage()).keptBytes).to.equal(0);
-    });
-  });
+    }));
 
-  it('end running calls at an abort and at close, and can be opened again', async () => {
-    await simulateFiles(
-      2,
-      async ({ simulation, files: [alice, bob], volumes, disks }) => {
-        simulation.setBandwidth(alice!.ring, { uplinkKbps: 2_000 });
-        const content = sample(4 * PIECE_BYTES);
-        const { id } = await alice!.add(content);
-        const stalled = (): ReadableStream<Uint8Array> =>
-          new ReadableStream({ start: controller => controller.enqueue(content) });
-        const signal = bob!.ring.environment.timeout(500);
-        const first = [bob!.blob(id, { signal }), bob!.add(stalled(), { signal })];
-        expect(await Promise.all(first.map(call => codeOf(call)))).to.eql(['aborted', 'aborted']);
-        expect((await disks[1]!.usage()).keptBytes).to.equal(0);
+  it('end running calls at an abort and at close, and can be opened again', () =>
+    simulateAlone(2, async ({ simulation, files: [alice, bob], volumes, disks }) => {
+      simulation.setBandwidth(alice!.ring, { uplinkKbps: 2_000 });
+      const content = sample(4 * PIECE_BYTES);
+      const { id } = await alice!.add(content);
+      const stalled = (): ReadableStream<Uint8Array> =>
+        new ReadableStream({ start: controller => controller.enqueue(content) });
+      const signal = bob!.ring.environment.timeout(500);
+      const first = [bob!.blob(id, { signal }), bob!.add(stalled(), { signal })];
+      expect(await Promise.all(first.map(call => codeOf(call)))).to.eql(['aborted', 'aborted']);
+      expect((await disks[1]!.usage()).keptBytes).to.equal(0);
 
-        const second = [bytesOf(bob!.read(id)), bob!.add(stalled())].map(call => codeOf(call));
-        await simulation.sleep(500);
-        await bob!.close();
-        const codes = await Promise.all([...second, codeOf(bob!.has(id)), codeOf(bob!.blob(id))]);
-        expect(codes).to.eql(Array(4).fill('closed'));
+      const second = [bytesOf(bob!.read(id)), bob!.add(stalled())].map(call => codeOf(call));
+      await simulation.sleep(500);
+      await bob!.close();
+      const codes = await Promise.all([...second, codeOf(bob!.has(id)), codeOf(bob!.blob(id))]);
+      expect(codes).to.eql(Array(4).fill('closed'));
 
-        const again = await openFiles(bob!.ring, { disk: new MemoryDisk(volumes[1]!) });
-        expect(isSame(await bytesOf(again.read(id)), content)).to.equal(true);
-      },
-      ALONE,
-    );
-  });
+      const again = await openFiles(bob!.ring, { disk: new MemoryDisk(volumes[1]!) });
+      expect(isSame(await bytesOf(again.read(id)), content)).to.equal(true);
+    }));
 
   long(it)(
     'are fetched only a little ahead of a slow reader, and no further after a cancel',
     async () => {
-      await simulateFiles(
-        2,
-        async ({ simulation, files: [alice, bob] }) => {
-          const { id } = await alice!.add(sample(32 * PIECE_BYTES));
-          const reader = bob!.read(id, { from: 8 * PIECE_BYTES }).getReader();
-          (await reader.read()).value!.fill(0);
-          await simulation.sleep(15_000);
-          expect(bob!.metrics()).to.include({ bytesIn: 4 * PIECE_BYTES, pipes: 0 });
-          for (let i = 0; i < 4; i++) await reader.read();
-          await reader.cancel();
-          await simulation.sleep(5_000);
-          expect(bob!.metrics().bytesIn).to.be.below(12 * PIECE_BYTES);
-          const again = await bytesOf(
-            bob!.read(id, { from: 8 * PIECE_BYTES, to: 9 * PIECE_BYTES }),
-          );
-          expect(isSame(again, sample(9 * PIECE_BYTES).subarray(8 * PIECE_BYTES))).to.equal(true);
-        },
-        ALONE,
-      );
+      await simulateAlone(2, async ({ simulation, files: [alice, bob] }) => {
+        const { id } = await alice!.add(sample(32 * PIECE_BYTES));
+        const reader = bob!.read(id, { from: 8 * PIECE_BYTES }).getReader();
+        (await reader.read()).value!.fill(0);
+        await simulation.sleep(15_000);
+        expect(bob!.metrics()).to.include({ bytesIn: 4 * PIECE_BYTES, pipes: 0 });
+        for (let i = 0; i < 4; i++) await reader.read();
+        await reader.cancel();
+        await simulation.sleep(5_000);
+        expect(bob!.metrics().bytesIn).to.be.below(12 * PIECE_BYTES);
+        const again = await bytesOf(bob!.read(id, { from: 8 * PIECE_BYTES, to: 9 * PIECE_BYTES }));
+        expect(isSame(again, sample(9 * PIECE_BYTES).subarray(8 * PIECE_BYTES))).to.equal(true);
+      });
     },
   );
 
-  long(it)('share one pipe, also in their hundreds', async () => {
-    await simulateFiles(2, async ({ files: [alice, bob] }) => {
+  long(it)('share one pipe, also in their hundreds', () =>
+    simulateFiles(2, async ({ files: [alice, bob] }) => {
       const contents = Array.from({ length: 200 }, (_, i) => sample(100, i));
       const added = await Promise.all(contents.map(bytes => alice!.add(bytes, { cache: true })));
       const holders = [alice!.ring.id];
@@ -153,35 +146,42 @@ describe('files', () => {
       expect(read).to.eql(contents);
       expect(bob!.metrics().pipes).to.equal(1);
       expect(await codeOf(bob!.blob(NO_FILE, { holders }))).to.equal('away');
-    });
-  });
+    }),
+  );
 
-  it('are read on a full disk, which refuses to store them', async () => {
-    await simulateFiles(
-      2,
-      async ({ files: [alice, bob], volumes }) => {
-        const content = sample(6 * PIECE_BYTES);
-        const { id } = await alice!.add(content);
-        volumes[1]!.capacityBytes = 5 * PIECE_BYTES;
-        expect(await codeOf(bob!.add(content))).to.equal('no-space');
-        expect(await codeOf(bob!.prefetch(id))).to.equal('no-space');
-        expect(isSame(await bytesOf(bob!.read(id)), content)).to.equal(true);
-      },
-      ALONE,
-    );
-  });
+  it('are read on a full disk, which refuses to store them', () =>
+    simulateAlone(2, async ({ files: [alice, bob], volumes }) => {
+      const content = sample(6 * PIECE_BYTES);
+      const { id } = await alice!.add(content);
+      volumes[1]!.capacityBytes = 5 * PIECE_BYTES;
+      expect(await codeOf(bob!.add(content))).to.equal('no-space');
+      expect(await codeOf(bob!.prefetch(id))).to.equal('no-space');
+      expect(isSame(await bytesOf(bob!.read(id)), content)).to.equal(true);
+    }));
 
-  it('offer no space without a lasting disk', async () => {
-    await simulateFiles(1, async ({ open, rings: [ring] }) => {
+  it('take the callbacks of a second open, and close with the last handle', () =>
+    simulateAlone(2, async ({ files: [first, reader], disks: [disk] }) => {
+      const second = await openFiles(first!.ring, { space: 0, authorize: () => false });
+      const { id } = await second.add(sample(5_000), { copies: 3 });
+      const waiting = [first!, second].map(each => codeOf(each.kept(id, { timeoutMs: 9_000 })));
+      await first!.close();
+      expect(await codeOf(reader!.blob(id))).to.equal('denied');
+      expect(await Promise.all(waiting)).to.eql(['closed', 'timeout']);
+      await second.close();
+      expect(disk!.signal.aborted).to.equal(true);
+    }));
+
+  it('offer no space without a lasting disk', () =>
+    simulateFiles(1, async ({ open, rings: [ring] }) => {
       const files = await open({}, new MemoryVolume({ environment: ring!.environment }));
       expect(files.space).to.equal(0);
-    });
-  });
+    }));
 
   it('go only to readers that the holder authorizes, and only for as long', async () => {
     const [requests, allowed] = [[] as AccessRequest[], new Set(['key-1'])];
     const files = (index: number) => ({
-      ...ALONE.files,
+      space: 0,
+      copies: 1,
       prove: () => `key-${index}`,
       authorize: (request: AccessRequest) =>
         requests.push(request) > 0 && allowed.has(request.proof!),

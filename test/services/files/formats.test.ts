@@ -168,7 +168,7 @@ describe('a stream that is added', () => {
       });
       const pieces: Uint8Array[] = [];
       const { signal } = new AbortController();
-      for await (const piece of split(stream, {} as Environment, signal)) pieces.push(piece);
+      for await (const piece of split(stream, {} as Environment, signal).pieces) pieces.push(piece);
       const whole = Buffer.concat(chunks);
       expect(isSame(Buffer.concat(pieces), whole)).to.equal(true);
       expect(pieces).to.have.length(Math.ceil(whole.length / PIECE_BYTES));

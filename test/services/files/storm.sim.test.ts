@@ -28,7 +28,7 @@ async function storm(simulation: Simulation): Promise<void> {
     const ring = network.join(1_000 + below(15_000));
     const volume = new MemoryVolume({ environment, isDurable: true });
     const disk = new MemoryDisk(volume);
-    const open = (): Swarm => new Swarm({ ring, disk, authorize: () => true });
+    const open = (): Swarm => new Swarm({ ring, disk, access: { authorize: () => true } });
     return { ring, volume, disk, open, swarm: open() };
   };
   const [honest, liar, ...readers] = Array.from({ length: 7 }, newTab);

@@ -15,9 +15,6 @@ import { JOIN, NETWORK, World } from '../../support/world.ts';
 export { sample } from '../../../bench/files/sample.ts';
 export { JOIN, NETWORK, PIECE_BYTES };
 
-/** Options with which no tab keeps another's files, so that every transfer is one that the test has asked for. */
-export const ALONE = { files: { space: 0, copies: 1 } };
-
 export const codeOf = codesOf(FilesError);
 
 /** The lists have one entry for each tab that has been opened. */
@@ -85,6 +82,11 @@ export async function simulateFiles(
   };
   await simulation.drive(run, { withinMs });
   return simulation.traceHash;
+}
+
+/** `simulateFiles` where no tab keeps another's files, so that every transfer is one that the test has asked for. */
+export function simulateAlone(tabCount: number, scenario: (world: FilesWorld) => Promise<void>) {
+  return simulateFiles(tabCount, scenario, { files: { space: 0, copies: 1 } });
 }
 
 export async function bytesOf(stream: ReadableStream<Uint8Array>): Promise<Uint8Array> {

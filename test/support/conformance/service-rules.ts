@@ -129,9 +129,9 @@ function stacksOf(origins: Map<unknown, Error>): string {
 }
 
 function methodsOf(handle: object): string[] {
-  const isBase = (of: unknown) => !of || of === Object.prototype || of === EventTarget.prototype;
+  const bases = new Set([null, Object.prototype, Function.prototype, EventTarget.prototype]);
   const names = new Set<string>();
-  for (let of = handle; !isBase(of); of = Object.getPrototypeOf(of)) {
+  for (let of = handle; !bases.has(of); of = Object.getPrototypeOf(of)) {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(of))) {
       if (typeof value === 'function' && name !== 'constructor') names.add(name);
     }

@@ -1,6 +1,6 @@
 import type { ReactiveController, ReactiveElement } from 'lit';
+import { codeOf } from '../../../kit/errors.ts';
 import type { FileId, Files, FileState } from '../../../services/files/index.ts';
-import { codeOf } from '../errors.ts';
 import { describeStatus } from './words.ts';
 
 const POLL_MS = 2_000;

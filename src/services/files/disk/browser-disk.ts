@@ -170,6 +170,10 @@ export class BrowserDisk implements Disk {
     this.#parts.lifetime.end(closed());
   }
 
+  released(): Promise<void> {
+    return this.#parts.locks.released();
+  }
+
   /** Updates the entry of a file. Without one, it creates one with this blob, unless `blob` is undefined. */
   async #enter(file: NewFile, blob: string | null | undefined): Promise<Entry | undefined> {
     const { catalog, wallMs } = this.#parts;

@@ -58,16 +58,20 @@ export class Catalog {
   readonly #appliedTurns = new Map<string, number>();
   #isClosed = false;
 
-  private constructor(database: IDBPDatabase<Schema>) {
+  private constructor(database: IDBPDatabase<Schema>, onError: (error: unknown) => void) {
     this.#database = database;
     this.#channel = new BroadcastChannel(`${database.name}/changed`);
     this.#channel.onmessage = ({ data: id }: MessageEvent<string>) => {
-      this.refresh(id).catch((error: unknown) => this.#isClosed || reportError(error));
+      this.refresh(id).catch((error: unknown) => this.#isClosed || onError(error));
     };
   }
 
   /** `onLost` is called when the database is deleted: by `Tabring.forget`, the user or the browser. */
-  static async open(name: string, onLost: () => void): Promise<Catalog> {
+  static async open(
+    name: string,
+    onLost: () => void,
+    onError: (error: unknown) => void,
+  ): Promise<Catalog> {
     const database = await openDB<Schema>(name, 1, {
       upgrade(created) {
         created.createObjectStore('entries').createIndex('blob', 'blob');
@@ -78,7 +82,7 @@ export class Catalog {
       blocking: onLost,
       terminated: onLost,
     });
-    return new Catalog(database);
+    return new Catalog(database, onError);
   }
 
   /** Reads all entries. Resolves to the disk's id, which is `newId` for a new disk. */

@@ -3,6 +3,9 @@ import type { Value } from '../../../index.ts';
 /** The size of every piece of a file but the last. */
 export const PIECE_BYTES = 256 * 1024;
 
+/** The id of a disk has 128 random bits. */
+export const DISK_ID_BYTES = 16;
+
 /** A `cache` file may be evicted to make room. A `kept` file stays until it is removed. */
 export type Retention = 'cache' | 'kept';
 
@@ -111,6 +114,8 @@ export interface Disk {
   serve(start: (signal: AbortSignal) => void): () => void;
   /** Ends this tab's access. The content stays. */
   close(): void;
+  /** After `close`: resolves when other tabs can take the locks. A disk that releases them at once needs none. */
+  released?(): Promise<void>;
 }
 
 /** The number of pieces of a file of this size. An empty file has none. */

@@ -1,6 +1,13 @@
 import type { Environment } from '../../../index.ts';
+import { randomHex } from '../../../kit/bytes.ts';
 import { noSpace, notFound } from './disk-errors.ts';
-import { pieceBytesOf, type DiskFile, type DiskUsage, type NewFile } from './disk.ts';
+import {
+  DISK_ID_BYTES,
+  pieceBytesOf,
+  type DiskFile,
+  type DiskUsage,
+  type NewFile,
+} from './disk.ts';
 import { emptyFile, evictionOrder, raised, withPieces } from './file-state.ts';
 
 export interface MemoryVolumeOptions {
@@ -19,12 +26,6 @@ type Stored = {
   readonly pieces: Map<number, Uint8Array>;
 };
 
-/** A new id for a disk: 128 random bits. */
-export function createDiskId(environment: Pick<Environment, 'randomBytes'>): string {
-  const bytes = environment.randomBytes(new Uint8Array(16));
-  return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
-}
-
 /**
  * The content of a disk in RAM. Tabs access it through a `MemoryDisk` each.
  *
@@ -41,7 +42,7 @@ export class MemoryVolume {
   note: unknown;
   /** For each lock, those that have requested it. The first one holds it. */
   readonly #locks = new Map<string, (() => void)[]>();
-  readonly #environment: MemoryVolumeOptions['environment'];
+  #environment: MemoryVolumeOptions['environment'];
   readonly #stored = new Map<string, Stored>();
   readonly #userCounts = new Map<string, number>();
   /** Includes drafts. */
@@ -49,7 +50,7 @@ export class MemoryVolume {
   #cacheBytes = 0;
 
   constructor({ environment, capacityBytes = 64e6, isDurable = false }: MemoryVolumeOptions) {
-    this.id = createDiskId(environment);
+    this.id = randomHex(environment, DISK_ID_BYTES);
     this.isDurable = isDurable;
     this.capacityBytes = capacityBytes;
     this.#environment = environment;
@@ -146,6 +147,14 @@ export class MemoryVolume {
       if (queue.length === 0) this.#locks.delete(name);
       else if (place === 0) queue[0]?.();
     };
+  }
+
+  /** For simulations: forgets the locks, listeners and drafts of pages that have ended without closing their disks. */
+  restart(environment: MemoryVolumeOptions['environment']): void {
+    this.#environment = environment;
+    for (const held of [this.#locks, this.listeners, this.#userCounts]) held.clear();
+    this.#keptBytes = this.#cacheBytes = 0;
+    for (const stored of this.#stored.values()) this.#account(stored, 1);
   }
 
   /** For simulations: flips a bit of a stored piece, unnoticed. Returns false if the piece is not stored. */

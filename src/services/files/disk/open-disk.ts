@@ -1,18 +1,22 @@
 import type { Tabring } from '../../../index.ts';
+import { randomHex } from '../../../kit/bytes.ts';
+import { simulatedStorage } from '../../../kit/simulated-storage.ts';
 import { BlobStore } from './blob-store.ts';
 import { BrowserDisk } from './browser-disk.ts';
 import { Catalog } from './catalog.ts';
 import { closed, fromBrowser, isNamed } from './disk-errors.ts';
-import type { Disk } from './disk.ts';
+import { DISK_ID_BYTES, type Disk } from './disk.ts';
 import { Lifetime } from './lifetime.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { createDiskId, MemoryVolume } from './memory-volume.ts';
+import { MemoryVolume } from './memory-volume.ts';
 import { Space } from './space.ts';
 import { WebLocks } from './web-locks.ts';
 
 export interface OpenDiskOptions {
   /** Before a new file is stored, unused cache beyond this size is evicted. Default: 2 GB. */
   readonly cacheBytes?: number | undefined;
+  /** Gets the background errors. Default: the global `reportError`. */
+  readonly onError?: (error: unknown) => void;
 }
 
 type Ring = Pick<Tabring, 'environment' | 'storagePrefix'>;
@@ -20,9 +24,11 @@ type Ring = Pick<Tabring, 'environment' | 'storagePrefix'>;
 /** The errors by which a browser says that this page gets no disk. */
 const REFUSALS = ['SecurityError', 'NotSupportedError', 'QuotaExceededError'];
 
+const SIMULATED = { isDurable: true, capacityBytes: 10e9 };
+
 /**
  * Opens this browser's disk for the ring's network. A tab gets a disk in RAM instead if its ring stores nothing, or if
- * the browser refuses it a worker or OPFS. Rejects with `disk-failed`.
+ * the browser refuses it a worker or OPFS. A simulated tab has a volume that outlasts its pages. Rejects with `disk-failed`.
  */
 export async function openDisk(ring: Ring, options: OpenDiskOptions = {}): Promise<Disk> {
   const { environment, storagePrefix } = ring;
@@ -33,27 +39,33 @@ export async function openDisk(ring: Ring, options: OpenDiskOptions = {}): Promi
   } catch (error) {
     if (!REFUSALS.some(name => isNamed(error, name))) throw fromBrowser(error);
   }
-  return new MemoryDisk(new MemoryVolume({ environment }));
+  const volume = simulatedStorage(
+    ring,
+    'files',
+    () => new MemoryVolume({ environment, ...SIMULATED }),
+  );
+  volume?.restart(environment);
+  return new MemoryDisk(volume ?? new MemoryVolume({ environment }));
 }
 
 async function openBrowserDisk(
   name: string,
   { environment }: Ring,
-  { cacheBytes = 2e9 }: OpenDiskOptions,
+  { cacheBytes = 2e9, onError = reportError }: OpenDiskOptions,
 ): Promise<Disk> {
-  const locks = new WebLocks(`${name}/`);
+  const locks = new WebLocks(`${name}/`, onError);
   const lifetime = new Lifetime((lock, granted) => locks.hold(lock, granted));
   try {
     const blobs = await BlobStore.open(name);
     lifetime.until(() => blobs.close(closed()));
-    const catalog = await Catalog.open(name, () => lifetime.end(closed('was deleted')));
+    const catalog = await Catalog.open(name, () => lifetime.end(closed('was deleted')), onError);
     lifetime.until(() => catalog.close());
-    const id = await catalog.load(createDiskId(environment));
+    const id = await catalog.load(randomHex(environment, DISK_ID_BYTES));
     const parts = { catalog, blobs, locks, lifetime, wallMs: () => environment.wallMs() };
     const space = new Space(parts, cacheBytes);
     space.sweep().catch((error: unknown) => {
       // A deletion of the site's data fails the sweep before it closes the disk.
-      if (!lifetime.signal.aborted && !(error instanceof DOMException)) reportError(error);
+      if (!lifetime.signal.aborted && !(error instanceof DOMException)) onError(error);
     });
     return new BrowserDisk(id, parts, space);
   } catch (error) {

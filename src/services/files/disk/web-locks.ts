@@ -1,9 +1,14 @@
+import { onAbort } from '../../../kit/waiting.ts';
+
 /** The Web Locks of one disk. */
 export class WebLocks {
   readonly #prefix: string;
+  readonly #onError: (error: unknown) => void;
+  readonly #requests = new Set<Promise<unknown>>();
 
-  constructor(prefix: string) {
+  constructor(prefix: string, onError: (error: unknown) => void) {
     this.#prefix = prefix;
+    this.#onError = onError;
   }
 
   /** Calls `granted` once the lock is held. Returns a function that releases it, or withdraws the request. */
@@ -12,20 +17,28 @@ export class WebLocks {
     const { signal } = ending;
     const held = async (): Promise<void> => {
       if (signal.aborted) return;
-      const released = new Promise(resolve => signal.addEventListener('abort', resolve));
       granted();
-      await released;
+      await new Promise<void>(resolve => onAbort(signal, resolve));
     };
-    navigator.locks.request(this.#prefix + name, { mode, signal }, held).catch((error: unknown) => {
-      if (!signal.aborted) reportError(error);
-    });
+    this.#track(navigator.locks.request(this.#prefix + name, { mode, signal }, held)).catch(
+      (error: unknown) => signal.aborted || this.#onError(error),
+    );
     return () => ending.abort();
   }
 
   /** Runs `work` under the lock unless another holds it. Resolves to undefined in that case. */
   ifFree<T>(name: string, work: () => Promise<T>): Promise<T | undefined> {
-    return navigator.locks.request(this.#prefix + name, { ifAvailable: true }, async lock =>
-      lock ? work() : undefined,
-    );
+    const held = async (lock: Lock | null): Promise<T | undefined> => (lock ? work() : undefined);
+    return this.#track(navigator.locks.request(this.#prefix + name, { ifAvailable: true }, held));
+  }
+
+  /** Resolves when the present requests have ended. */
+  async released(): Promise<void> {
+    await Promise.allSettled(this.#requests);
+  }
+
+  #track<T>(request: Promise<T>): Promise<T> {
+    this.#requests.add(request);
+    return request.finally(() => this.#requests.delete(request));
   }
 }

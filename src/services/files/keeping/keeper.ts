@@ -1,8 +1,8 @@
+import { onAbort } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import type { FileId } from '../types.ts';
 import { copyOf, type Custodian, type Policy } from './custodian.ts';
 import { Jobs } from './jobs.ts';
-import { Ledger } from './ledger.ts';
 import { WORKING_MS, type Answer } from './messages.ts';
 import type { Note } from './note.ts';
 import type { Context } from './port.ts';
@@ -10,6 +10,7 @@ import { keeperCountMax, keepersOf, mayKeep, type FileRecord } from './record.ts
 import type { Roster } from './roster.ts';
 import { tolerate } from './routine.ts';
 import { readLiveRecord, scanShard, SHARDS } from './rows.ts';
+import { SpaceLedger } from './space-ledger.ts';
 
 const FILES_AT_ONCE = 4;
 const REQUEST_COUNT_MAX = 256;
@@ -27,7 +28,7 @@ export type Inventory = ReadonlyMap<FileId, FileRecord | null>;
 export class Keeper {
   readonly #context: Context;
   readonly #parts: KeeperParts;
-  readonly #ledger: Ledger;
+  readonly #ledger: SpaceLedger;
   readonly #policy: Policy;
   /** Requests have their own queue, so that a long audit does not delay new files. */
   readonly #requests = new Jobs<Answer>(FILES_AT_ONCE);
@@ -41,13 +42,11 @@ export class Keeper {
     this.#context = context;
     this.#parts = parts;
     this.#policy = { isLeaving: id => this.#leaving.has(id), mayDelete: () => parts.note.isMerged };
-    this.#ledger = new Ledger(space);
+    this.#ledger = new SpaceLedger(space);
     // The first inventory takes out the files that this browser has added.
     for (const { id, size } of disk.files()) if (copyOf(disk, id)) this.#ledger.add(id, size);
-    signal.addEventListener(
-      'abort',
-      disk.watch(id => this.#onDiskChange(id)),
-    );
+    const stop = disk.watch(id => this.#onDiskChange(id));
+    onAbort(signal, stop);
   }
 
   /** The size of the largest file that the disk would accept. */

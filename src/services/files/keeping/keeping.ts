@@ -1,4 +1,5 @@
-import type { PeerId, Value } from '../../../index.ts';
+import type { CallOptions, PeerId, Value } from '../../../index.ts';
+import { unlessAborted } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import type { FileId, FileStatus, KeptOptions, Pins } from '../types.ts';
 import { copyOf, Custodian, type Addition } from './custodian.ts';
@@ -21,14 +22,9 @@ export interface Location {
   readonly bytes: Uint8Array | null;
   /** The last known peers of the other disks that hold the file. They have not been probed. */
   readonly peers: PeerId[];
-  /** No disk that holds the file is left. */
-  readonly isLost: boolean;
 }
 
-/**
- * The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. A call
- * rejects with the reason of its signal as soon as that fires.
- */
+/** The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. */
 export class Keeping {
   readonly #closing = new AbortController();
   readonly #context: Context;
@@ -57,40 +53,38 @@ export class Keeping {
   }
 
   /** Enters an added file and pins it for a day. `commit` puts a file that is not inline on the disk, as `kept`. */
-  register(file: Addition, commit: () => Promise<void>, signal?: AbortSignal): Promise<void> {
-    return untilAborted(signal, async () => {
-      const options = signal ? { signal } : {};
-      if (file.bytes && isInline(file)) return this.#custodian.addInline(file, file.bytes, options);
-      await this.#ensureDiskRow();
-      await this.#custodian.add(file, commit, options);
-    });
+  async register(
+    file: Addition,
+    commit: () => Promise<void>,
+    options: CallOptions = {},
+  ): Promise<void> {
+    if (file.bytes && isInline(file)) return this.#custodian.addInline(file, file.bytes, options);
+    await this.#ensureDiskRow();
+    await this.#custodian.add(file, commit, options);
   }
 
   /** Rejects with `not-found` or `gone`. */
-  locate(id: FileId, signal?: AbortSignal): Promise<Location> {
-    const { port, disk } = this.#context;
-    return untilAborted(signal, async () => {
-      const record = await readLiveRecord(port, id);
-      const bytes = isInline(record) ? await readBytes(port, id) : null;
-      const peers = await this.#roster.sources(record);
-      const isLost = bytes === null && peers.length === 0 && !copyOf(disk, id);
-      return { size: record.size, bytes, peers, isLost };
-    });
+  async locate(id: FileId): Promise<Location> {
+    const { port } = this.#context;
+    const record = await readLiveRecord(port, id);
+    const bytes = isInline(record) ? await readBytes(port, id) : null;
+    const peers = await this.#roster.sources(record);
+    return { size: record.size, bytes, peers };
   }
 
   /** The error `away` or `lost` if no disk with a whole copy answers; otherwise null. */
-  async absence(id: FileId, signal?: AbortSignal): Promise<FilesError | null> {
-    return (await this.#inspect(id, signal)).absence;
+  async absence(id: FileId): Promise<FilesError | null> {
+    return (await this.#inspect(id)).absence;
   }
 
-  async status(id: FileId, { signal }: Pick<KeptOptions, 'signal'> = {}): Promise<FileStatus> {
-    return (await this.#inspect(id, signal)).status;
+  async status(id: FileId): Promise<FileStatus> {
+    return (await this.#inspect(id)).status;
   }
 
-  kept(id: FileId, { signal, onProgress }: KeptOptions = {}): Promise<void> {
-    const ended = signal ?? this.#closing.signal;
-    const wait = { roster: this.#roster, recruiter: this.#recruiter, onProgress, signal: ended };
-    return untilAborted(ended, () => untilKept(this.#context, id, wait));
+  /** Rejects with the reason of the signal as soon as that fires. */
+  kept(id: FileId, { signal = this.#closing.signal, onProgress }: KeptOptions = {}): Promise<void> {
+    const wait = { roster: this.#roster, recruiter: this.#recruiter, onProgress, signal };
+    return unlessAborted(untilKept(this.#context, id, wait), signal, reason => reason);
   }
 
   in(tx: RowTransaction): Pins {
@@ -98,16 +92,14 @@ export class Keeping {
   }
 
   /** Stops serving the disk and recruiting. */
-  async close(): Promise<void> {
+  close(): void {
     this.#closing.abort(new FilesError('closed', 'the files were closed'));
     this.#stopServing();
   }
 
-  #inspect(id: FileId, signal: AbortSignal | undefined): Promise<Inspection> {
-    return untilAborted(signal, async () => {
-      const record = await readLiveRecord(this.#context.port, id);
-      return inspect(this.#context, this.#roster, { id, record });
-    });
+  async #inspect(id: FileId): Promise<Inspection> {
+    const record = await readLiveRecord(this.#context.port, id);
+    return inspect(this.#context, this.#roster, { id, record });
   }
 
   /** Readers find a holder by its row, which the serving tab may not have written yet. */
@@ -130,18 +122,4 @@ export class Keeping {
     if (request.type === 'holds') return copyOf(disk, request.id) === 'whole' ? 'yes' : 'no';
     return this.#service?.keep(request.id) ?? 'failed';
   }
-}
-
-async function untilAborted<T>(
-  signal: AbortSignal | undefined,
-  work: () => Promise<T>,
-): Promise<T> {
-  signal?.throwIfAborted();
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal?.reason);
-    signal?.addEventListener('abort', onAbort);
-    void work()
-      .then(resolve, reject)
-      .then(() => signal?.removeEventListener('abort', onAbort));
-  });
 }

@@ -1,3 +1,4 @@
+import { sleep } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import { Jobs } from './jobs.ts';
 import { ask } from './messages.ts';
@@ -65,7 +66,7 @@ export class Recruiter {
     for (const pauseMs of RETRY_PAUSES_MS) {
       const outcome = await this.repair(id, record);
       if (outcome !== 'failed' || signal.aborted) return outcome;
-      await new Promise<void>(resolve => port.environment.after(pauseMs, resolve));
+      await sleep(port.environment, pauseMs, signal);
     }
     return this.repair(id, record);
   }

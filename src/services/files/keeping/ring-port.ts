@@ -1,14 +1,15 @@
-import type { PeerId, Tabring } from '../../../index.ts';
+import type { Environment, PeerId, Tabring } from '../../../index.ts';
+import { onAbort } from '../../../kit/waiting.ts';
 import type { RingPort } from './port.ts';
 import { Routine, tolerate } from './routine.ts';
 
 const HANDLER = 'tabring/files/keeping/1';
 const GROUP = 'tabring/files/disks';
 
-/** The port of a real or simulated ring. */
-export function portOf(ring: Tabring, pollMs: number): RingPort {
+/** The port of a real or simulated ring. Background errors go to this environment. */
+export function portOf(ring: Tabring, environment: Environment, pollMs: number): RingPort {
   return {
-    environment: ring.environment,
+    environment,
     get peer() {
       return ring.id;
     },
@@ -24,27 +25,27 @@ export function portOf(ring: Tabring, pollMs: number): RingPort {
       ring.partition(partition).range({ ...range, priority: 'background' }),
     request: (peer, payload, timeoutMs) =>
       ring.request(peer, payload, { handler: HANDLER, timeoutMs }),
-    handle: (handler, signal) => signal.addEventListener('abort', ring.handle(HANDLER, handler)),
+    handle: (handler, signal) => onAbort(signal, ring.handle(HANDLER, handler)),
     members: () => ring.group(GROUP).members(),
-    attend: (onChange, signal) => attend(ring, { pollMs, onChange, signal }),
-    watchLineage: (onChange, signal) =>
-      signal.addEventListener('abort', ring.on('lineagechange', onChange)),
+    attend: (onChange, signal) => attend(ring, { environment, pollMs, onChange, signal }),
+    watchLineage: (onChange, signal) => onAbort(signal, ring.on('lineagechange', onChange)),
   };
 }
 
 interface Attendance {
+  readonly environment: Environment;
   readonly pollMs: number;
   readonly onChange: (members: readonly PeerId[]) => void;
   readonly signal: AbortSignal;
 }
 
 /** A new member greets the others, so that they need not poll often. Only departures wait for the next poll. */
-function attend(ring: Tabring, { pollMs, onChange, signal }: Attendance): void {
+function attend(ring: Tabring, { environment, pollMs, onChange, signal }: Attendance): void {
   const group = ring.group(GROUP);
   let hasGreeted = false;
   /** Null forces a report: a reloaded tab starts anew under the same id. */
   let reported: string | null = null;
-  const poll = new Routine(ring.environment, signal, async () => {
+  const poll = new Routine(environment, signal, async () => {
     if (!hasGreeted) {
       await group.join();
       await group.publish(null);
@@ -59,9 +60,9 @@ function attend(ring: Tabring, { pollMs, onChange, signal }: Attendance): void {
     reported = null;
     poll.runWithin(0);
   });
-  signal.addEventListener('abort', () => {
+  onAbort(signal, () => {
     stopListening();
-    group.leave().catch(tolerate(ring.environment));
+    group.leave().catch(tolerate(environment));
   });
   poll.runWithin(0);
 }

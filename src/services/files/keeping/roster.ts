@@ -1,4 +1,5 @@
-import type { Environment, PeerId } from '../../../index.ts';
+import type { PeerId } from '../../../index.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import { DISKS, isLost, parseDiskRow, type DiskRow } from './disk-row.ts';
 import { ask } from './messages.ts';
 import type { Context } from './port.ts';
@@ -33,11 +34,10 @@ export class Roster {
   readonly #leftAt = new Map<PeerId, number>();
 
   constructor(context: Context) {
-    const { environment } = context.port;
     this.#context = context;
-    this.#states = new Shared(environment);
-    this.#rows = new Shared(environment);
-    this.#probes = new Shared(environment);
+    this.#states = new Shared(context);
+    this.#rows = new Shared(context);
+    this.#probes = new Shared(context);
   }
 
   /** Notes that these peers have stopped serving a disk. */
@@ -102,11 +102,11 @@ export class Roster {
 
 /** Shares each result while it is awaited, and for a moment afterwards. */
 class Shared<T> {
-  readonly #environment: Environment;
+  readonly #context: Context;
   readonly #results = new Map<string, Promise<T>>();
 
-  constructor(environment: Environment) {
-    this.#environment = environment;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   get(key: string, load: () => Promise<T>): Promise<T> {
@@ -115,7 +115,8 @@ class Shared<T> {
     const result = load();
     const forget = (): void => void this.#results.delete(key);
     this.#results.set(key, result);
-    result.then(() => this.#environment.after(SHARE_MS, forget), forget);
+    const { port, signal } = this.#context;
+    result.then(() => sleep(port.environment, SHARE_MS, signal)).then(forget, forget);
     return result;
   }
 }

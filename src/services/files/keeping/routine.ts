@@ -1,5 +1,6 @@
 import { hasLeft, isTransient } from '../../../kit/errors.ts';
 import type { Environment } from '../../../index.ts';
+import { onAbort } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import { MINUTE_MS } from './timing.ts';
 
@@ -33,7 +34,7 @@ export class Routine {
     this.#environment = environment;
     this.#signal = signal;
     this.#work = work;
-    signal.addEventListener('abort', () => this.#cancel?.());
+    onAbort(signal, () => this.#cancel?.());
   }
 
   /** Makes sure that a run starts within this delay, or after the current run if that ends later. */

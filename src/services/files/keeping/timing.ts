@@ -1,4 +1,4 @@
-import { FilesError } from '../errors.ts';
+import { checks, FilesError } from '../errors.ts';
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
@@ -47,17 +47,12 @@ const PERIOD_MS_MAX = 24 * DAY_MS;
 
 /** Completes the option `timing` with the defaults. Throws `invalid-argument`. */
 export function checkTiming(timing: Partial<KeepingTiming> = {}): KeepingTiming {
-  if (typeof timing !== 'object' || timing === null) {
-    throw new FilesError('invalid-argument', `timing must be an object, got ${String(timing)}`);
-  }
-  for (const [name, value] of Object.entries(timing)) {
+  for (const [name, value] of Object.entries(checks.object('timing', timing))) {
     if (!Object.hasOwn(DEFAULT_TIMING, name)) {
       const names = Object.keys(DEFAULT_TIMING).join(', ');
       throw new FilesError('invalid-argument', `timing has no field ${name}; it has ${names}`);
     }
-    if (typeof value === 'number' && value >= PERIOD_MS_MIN && value <= PERIOD_MS_MAX) continue;
-    const text = `timing.${name} must be a number from ${PERIOD_MS_MIN} to ${PERIOD_MS_MAX}, got ${String(value)}`;
-    throw new FilesError('invalid-argument', text);
+    checks.number(`timing.${name}`, value, [PERIOD_MS_MIN, PERIOD_MS_MAX]);
   }
   return { ...DEFAULT_TIMING, ...timing };
 }

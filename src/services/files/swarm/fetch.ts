@@ -1,8 +1,9 @@
+import { onAbort } from '../../../kit/waiting.ts';
 import type { Retention } from '../disk/disk.ts';
 import { FilesError } from '../errors.ts';
 import type { Bytes, Manifest } from '../manifest.ts';
 import type { Window } from './picker.ts';
-import { Search, type Origin } from './search.ts';
+import { HolderSearch, type Origin } from './search.ts';
 import type { Demand, Share } from './share.ts';
 
 /** A disk in RAM holds 64 MB for all files, so a call fetches at most this many pieces ahead into it. */
@@ -30,7 +31,7 @@ export class Fetch implements Demand {
   /** Resolves after `end`. */
   readonly ended: Promise<void>;
   readonly #share: Share;
-  readonly #search: Search;
+  readonly #search: HolderSearch;
   readonly #withdraw: () => void;
   #onEnd: () => void = () => {};
   #waiter: Waiter | null = null;
@@ -41,8 +42,19 @@ export class Fetch implements Demand {
     this.isRepair = request.isRepair;
     this.ended = new Promise(resolve => (this.#onEnd = resolve));
     this.#share = share;
-    this.#search = new Search(request, share.download, share.ports);
+    this.#search = new HolderSearch(request, share.download, share.ports);
     this.#withdraw = share.add(this);
+  }
+
+  /** Runs `work`, and then calls `end`. If the signal fires first, it ends with the signal's reason. */
+  async run<T>(work: (fetch: Fetch) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const stop = onAbort(signal, () => this.end(signal?.reason as Error));
+    try {
+      return await work(this);
+    } finally {
+      stop();
+      this.end();
+    }
   }
 
   async manifest(): Promise<Manifest> {

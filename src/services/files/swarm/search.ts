@@ -33,7 +33,7 @@ export function namedHolders(peers: readonly PeerId[]): Origin {
 type Step<T> = null | 'running' | { readonly result: T; readonly atMs: number };
 
 /** Finds holders for one call, and decides when the call has failed. */
-export class Search {
+export class HolderSearch {
   readonly #origin: Origin;
   readonly #isPatient: boolean;
   readonly #download: Download;

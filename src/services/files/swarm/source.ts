@@ -156,10 +156,11 @@ export class Source implements Incoming, Supplier {
   }
 
   async #prove(nonce: string): Promise<void> {
-    const [id, { prove, ring }] = [this.#id, this.#context];
+    const [id, { access, ring }] = [this.#id, this.#context];
     let proof: string | null = null;
     try {
-      const given = (await prove?.({ id, reader: ring.id, holder: this.peer, nonce })) ?? null;
+      const given =
+        (await access?.prove?.({ id, reader: ring.id, holder: this.peer, nonce })) ?? null;
       if (given !== null && (typeof given !== 'string' || given.length > PROOF_LENGTH_MAX)) {
         throw new TypeError(`prove must return null or at most ${PROOF_LENGTH_MAX} characters`);
       }

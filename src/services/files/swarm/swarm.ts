@@ -1,9 +1,10 @@
 import type { PeerId } from '../../../index.ts';
-import { MemoryDisk, MemoryVolume, type Disk } from '../disk/index.ts';
+import { reporterOf } from '../../../kit/listeners.ts';
+import { MemoryDisk, MemoryVolume } from '../disk/index.ts';
 import type { FilesError } from '../errors.ts';
-import type { FileId, FilesMetrics, SharingOptions } from '../types.ts';
+import type { FileId, FilesMetrics } from '../types.ts';
 import { Choker, type ChokePolicy } from './choker.ts';
-import type { Context, Network } from './context.ts';
+import type { Context } from './context.ts';
 import { Fetch, type FetchRequest } from './fetch.ts';
 import type { Neighbour } from './neighbour.ts';
 import { Neighbours } from './neighbours.ts';
@@ -26,9 +27,9 @@ const UPLOAD_COUNT_MAX = 128;
 /** Recent readers are remembered for this many files, in this number, and for this long. */
 const REFERRAL = { fileCount: 256, readerCount: 64, ageMs: 5 * 60_000 } as const;
 
-export interface SwarmOptions extends Pick<SharingOptions, 'authorize' | 'prove'> {
-  readonly ring: Network;
-  readonly disk: Disk;
+export interface SwarmOptions extends Pick<Context, 'ring' | 'disk' | 'access'> {
+  /** Gets the background errors. Default: `reportError` of the ring's environment. */
+  readonly onError?: (error: unknown) => void;
   /** Default: tit-for-tat. */
   readonly choker?: ChokePolicy<Neighbour>;
 }
@@ -49,19 +50,20 @@ export class Swarm {
   #cancelTick: (() => void) | null = null;
   #closed: FilesError | null = null;
 
-  constructor({ choker, ...options }: SwarmOptions) {
+  constructor({ choker, onError, ...options }: SwarmOptions) {
     const { ring, disk } = options;
     const { environment } = ring;
     const spare = { environment, capacityBytes: SPARE_DISK_BYTES, isDurable: false };
     this.#context = {
       ...options,
+      reporter: reporterOf(environment, onError),
       spareDisk: new MemoryDisk(new MemoryVolume(spare)),
       cache: new Recent(CACHE_COUNT),
       counters: { bytesOut: 0, bytesIn: 0, badPieces: 0, damagedPieces: 0 },
       background: work => {
         work.catch((error: unknown) => {
           // Closing makes the disk reject whatever is under way.
-          if (!this.#closed && !disk.signal.aborted) environment.reportError(error);
+          if (!this.#closed && !disk.signal.aborted) this.#context.reporter.reportError(error);
         });
       },
     };

@@ -1,5 +1,5 @@
-import { bytesToHex } from '@noble/hashes/utils.js';
 import type { PeerId } from '../../../index.ts';
+import { randomHex } from '../../../kit/bytes.ts';
 import { FilesError } from '../errors.ts';
 import type { Context } from './context.ts';
 import type { Handouts, Taker } from './handouts.ts';
@@ -82,7 +82,7 @@ export class Upload implements Outgoing, Taker {
     const { copy, uploads, context } = this.#ports;
     this.#neighbour.outgoing.set(copy.id, this);
     uploads.add(this);
-    if (context.authorize) this.#challenge();
+    if (context.access?.authorize) this.#challenge();
     else context.background(this.#admit());
   }
 
@@ -113,7 +113,7 @@ export class Upload implements Outgoing, Taker {
     } catch (error) {
       // The reader turns to other holders.
       this.#refuse('missing');
-      if (!(error instanceof FilesError)) context.ring.environment.reportError(error);
+      if (!(error instanceof FilesError)) context.reporter.reportError(error);
       return null;
     }
   }
@@ -140,7 +140,7 @@ export class Upload implements Outgoing, Taker {
 
   #challenge(): void {
     const { context, copy } = this.#ports;
-    const nonce = bytesToHex(context.ring.environment.randomBytes(new Uint8Array(16)));
+    const nonce = randomHex(context.ring.environment, 16);
     this.#access = { type: 'challenged', nonce, untilMs: this.#nowMs + PROOF_MS };
     this.#neighbour.send({ type: 'challenge', id: copy.id, nonce });
   }
@@ -150,12 +150,12 @@ export class Upload implements Outgoing, Taker {
     if (this.#access.type !== 'challenged' || this.#access.nonce !== nonce) return;
     const { untilMs } = this.#access;
     const { context, copy } = this.#ports;
-    const { authorize, ring } = context;
+    const { access, ring } = context;
     this.#access = { type: 'deciding', untilMs };
     let verdict: unknown = false;
     try {
       const peers = { reader: this.#neighbour.peer, holder: ring.id };
-      verdict = await authorize?.({ id: copy.id, ...peers, nonce, proof });
+      verdict = await access?.authorize?.({ id: copy.id, ...peers, nonce, proof });
     } finally {
       if (verdict !== true) this.#refuse('denied');
     }

@@ -28,7 +28,8 @@ export function answerWorker(topic: string, respond: Responder): () => void {
       data,
       ports: [port],
     } = event;
-    if (!port || !isOffer(data) || data.topic !== topic) return;
+    // With a handler on the port, another listener of this page has accepted the request.
+    if (!port || port.onmessage || !isOffer(data) || data.topic !== topic) return;
     const worker = event.source as ServiceWorker | null;
     const keepAlive = (): void => worker?.postMessage(KEEP_ALIVE);
     answerOn(port, ended => respond(data.request, ended), { signal, keepAlive });

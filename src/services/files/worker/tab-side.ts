@@ -1,7 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import type { Tabring } from '../../../index.ts';
-import { FilesError } from '../errors.ts';
+import { checks } from '../errors.ts';
 import type { FileId, UrlOptions } from '../types.ts';
 import { answerWorker } from './answer-worker.ts';
 import { fileAnswer, textAnswer, type FileSource } from './file-answer.ts';
@@ -22,15 +22,9 @@ function tokenOf({ network }: Ring): string {
 
 /** See `Files.url`. An empty `type`, as `File.type` can be, means the default. */
 export function fileUrl(ring: Ring, id: FileId, { type = '', download }: UrlOptions = {}): string {
-  if (typeof type !== 'string' || (type !== '' && !MEDIA_TYPE.test(type))) {
-    const text = `type must be a media type such as video/mp4, got ${JSON.stringify(type)}`;
-    throw new FilesError('invalid-argument', text);
-  }
-  if (download !== undefined && typeof download !== 'string') {
-    throw new FilesError(
-      'invalid-argument',
-      `download must be a file name, got ${typeof download}`,
-    );
+  checks.optional('string', { type, download });
+  if (type !== '' && !MEDIA_TYPE.test(type)) {
+    throw checks.refusal('type', 'a media type such as video/mp4', type);
   }
   base ??= globalThis.location ? new URL('./', location.href).href : '/';
   const query = new URLSearchParams({

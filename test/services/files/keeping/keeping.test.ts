@@ -31,6 +31,13 @@ class Scene {
     return tabs;
   }
 
+  /** Like `open`. The first tab then adds and pins the file. */
+  async openWithFile(count: number): Promise<Tab[]> {
+    const tabs = await this.open(count);
+    await this.addPinned(tabs[0]!);
+    return tabs;
+  }
+
   async pass(durationMs: number): Promise<void> {
     await this.world.clock.run(durationMs);
     expect(this.world.violations).to.eql([]);
@@ -77,8 +84,7 @@ describe('keeping files (on a model of the ring)', () => {
 
   describe('copies', () => {
     it('go to browsers as they arrive, and kept reports each', async () => {
-      const [tab] = await scene.open(1);
-      await scene.addPinned(tab!);
+      const [tab] = await scene.openWithFile(1);
       const reports: string[] = [];
       const onProgress = ({ state, keepers }: FileStatus): void =>
         void reports.push(`${state} ${keepers.length}`);
@@ -125,8 +131,7 @@ describe('keeping files (on a model of the ring)', () => {
     });
 
     it('are handed over when a browser offers less, but not before others have them', async () => {
-      const [tab, other] = await scene.open(3);
-      await scene.addPinned(tab!);
+      const [, other] = await scene.openWithFile(3);
       const { browser } = other!;
       world.close(browser);
       browser.space = 0;
@@ -150,8 +155,7 @@ describe('keeping files (on a model of the ring)', () => {
 
   describe('repair', () => {
     it('replaces a keeper after ten minutes, and counts it again when it returns', async () => {
-      const [tab] = await scene.open(6);
-      await scene.addPinned(tab!);
+      const [tab] = await scene.openWithFile(6);
       const [, first, second] = scene.holders;
       world.close(first!);
       await scene.pass(9 * MINUTE_MS);
@@ -165,8 +169,7 @@ describe('keeping files (on a model of the ring)', () => {
     });
 
     it('stops at twice the copies, until absent disks are lost', async () => {
-      const [tab] = await scene.open(12);
-      await scene.addPinned(tab!);
+      const [tab] = await scene.openWithFile(12);
       for (let round = 0; round < 3; round++) {
         for (const browser of scene.holders.slice(1)) world.close(browser);
         await scene.pass(HOUR_MS);
@@ -194,16 +197,14 @@ describe('keeping files (on a model of the ring)', () => {
     });
 
     it('finds a flipped bit that no reader meets, and heals it', async () => {
-      const [tab] = await scene.open(3);
-      await scene.addPinned(tab!);
+      const [tab] = await scene.openWithFile(3);
       tab!.browser.volume.setPiece(ID, 1, 'rotten');
       await scene.pass(2 * DAY_MS);
       expect([scene.holders.length, scene.keeperCount]).to.eql([3, 3]);
     });
 
     it('does not count damaged copies, and heals one from the other', async () => {
-      const [tab, other] = await scene.open(2);
-      await scene.addPinned(tab!);
+      const [tab, other] = await scene.openWithFile(2);
       world.close(other!.browser);
       tab!.browser.volume.setPiece(ID, 0, 'missing');
       other!.browser.volume.setPiece(ID, 1, 'missing');
@@ -291,8 +292,7 @@ describe('keeping files (on a model of the ring)', () => {
 
   describe('lineages', () => {
     it('enters the files anew for 30 days when the network begins anew', async () => {
-      const [tab] = await scene.open(3);
-      await scene.addPinned(tab!);
+      const [tab] = await scene.openWithFile(3);
       world.stores.delete(scene.store);
       world.move(world.browsers, world.newStore());
       await scene.pass(MINUTE_MS);
@@ -332,8 +332,7 @@ describe('keeping files (on a model of the ring)', () => {
     }
 
     it('enters a file anew over a malformed record', async () => {
-      const [tab] = await scene.open(1);
-      await scene.addPinned(tab!);
+      const [tab] = await scene.openWithFile(1);
       scene.store.write({ partition: shardOf(ID), sortKey: `r/${ID}`, value: { size: 'large' } });
       await scene.pass(DAY_MS);
       expect(await scene.state(tab!)).to.equal('local');
@@ -355,15 +354,14 @@ describe('keeping files (on a model of the ring)', () => {
     });
 
     it('ends kept when its signal fires or the files are closed', async () => {
-      const [tab] = await scene.open(1);
-      await scene.addPinned(tab!);
+      const [tab] = await scene.openWithFile(1);
       const controller = new AbortController();
       const first = tab!.keeping.kept(ID, { signal: controller.signal });
       const second = tab!.keeping.kept(ID);
       await scene.pass(MINUTE_MS);
       controller.abort({ code: 'aborted' });
       expect(await scene.result(first, 0)).to.equal('aborted');
-      void tab!.keeping.close();
+      tab!.keeping.close();
       expect(await scene.result(second, 0)).to.equal('closed');
     });
   });

@@ -1,7 +1,7 @@
 import type { FileId } from '../types.ts';
 
 /** The files that count against the space that a disk offers: all that it keeps and has not added itself. */
-export class Ledger {
+export class SpaceLedger {
   readonly #sizes = new Map<FileId, number>();
   readonly #space: number;
   #usedBytes = 0;

@@ -1,17 +1,17 @@
 import { expect } from 'chai';
-import { Lottery } from '../../../src/apps/cache/lottery.ts';
+import { Semaphore } from '../../src/kit/semaphore.ts';
 
-describe('the lottery of claims', () => {
+describe('a semaphore that draws lots', () => {
   it('draws the next call when one ends or fails, and skips an aborted one', async () => {
-    const [lottery, aborted] = [new Lottery(1, () => 0.99), new AbortController()];
+    const [lottery, aborted] = [new Semaphore(1, () => 0.99), new AbortController()];
     const begun: string[] = [];
     const run = (name: string, { signal } = new AbortController()): Promise<string> =>
       lottery
-        .run(signal, async didWait => {
+        .run(async didWait => {
           begun.push(`${name} ${didWait}`);
           if (name === 'a') throw new Error('failed');
           return 'done';
-        })
+        }, signal)
         .catch((error: Error) => error.message);
     const calls = [run('a'), run('b'), run('c', aborted), run('d')];
     aborted.abort(new Error('aborted'));

@@ -1,17 +1,19 @@
-/** Runs a few calls at a time, and draws the next one by lot. */
-export class Lottery {
+import { onAbort } from './waiting.ts';
+
+/** Runs a few calls at a time. The others wait in order, or are drawn by lot if `random` is given. */
+export class Semaphore {
   readonly #random: () => number;
   readonly #waiting: (() => void)[] = [];
   #freeCount: number;
 
-  constructor(runningCountMax: number, random: () => number) {
+  constructor(runningCountMax: number, random = (): number => 0) {
     this.#freeCount = runningCountMax;
     this.#random = random;
   }
 
   /** Rejects with the signal's reason if that fires before `work` has begun. */
-  async run<T>(signal: AbortSignal, work: (didWait: boolean) => Promise<T>): Promise<T> {
-    signal.throwIfAborted();
+  async run<T>(work: (didWait: boolean) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    signal?.throwIfAborted();
     const didWait = this.#freeCount === 0;
     if (didWait) await this.#turn(signal);
     else this.#freeCount--;
@@ -24,17 +26,13 @@ export class Lottery {
     }
   }
 
-  #turn(signal: AbortSignal): Promise<void> {
+  #turn(signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
-      const onAbort = (): void => {
+      const begin = (): void => resolve(stop());
+      const stop = onAbort(signal, () => {
         this.#waiting.splice(this.#waiting.indexOf(begin), 1);
-        reject(signal.reason);
-      };
-      const begin = (): void => {
-        signal.removeEventListener('abort', onAbort);
-        resolve();
-      };
-      signal.addEventListener('abort', onAbort);
+        reject(signal?.reason);
+      });
       this.#waiting.push(begin);
     });
   }

@@ -1,0 +1,110 @@
+import type { PeerId, Tabring } from '../../index.ts';
+import { closing, onLeave, type Closing } from '../../kit/closing.ts';
+import { reporterOf } from '../../kit/listeners.ts';
+import { onAbort } from '../../kit/waiting.ts';
+import type { Disk } from './disk/disk.ts';
+import { openDisk } from './disk/open-disk.ts';
+import { FilesError } from './errors.ts';
+import { Keeping } from './keeping/keeping.ts';
+import type { Transfer } from './keeping/port.ts';
+import { portOf } from './keeping/ring-port.ts';
+import type { KeepingTiming } from './keeping/timing.ts';
+import type { Fetch } from './swarm/fetch.ts';
+import { namedHolders } from './swarm/search.ts';
+import { Swarm } from './swarm/swarm.ts';
+import { TabFiles, type FilesParts } from './tab-files.ts';
+import type { FileId, SharingOptions } from './types.ts';
+import { serveFiles } from './worker/tab-side.ts';
+
+/** The checked options of the first open. */
+export interface Settings {
+  readonly space: number;
+  readonly copies: number;
+  readonly cacheBytes: number;
+  readonly timing: KeepingTiming;
+  readonly disk: Disk | undefined;
+}
+
+/** The state that all handles of a ring share. It closes with the last handle, with the ring, or with the disk. */
+export class SharedFiles {
+  readonly settings: Settings;
+  readonly parts: Promise<FilesParts>;
+  readonly #ring: Tabring;
+  readonly #closing = new AbortController();
+  readonly #users = new Set<object>();
+  /** The swarm reads these at each use. */
+  readonly #callbacks: Pick<SharingOptions, 'authorize' | 'prove' | 'onError'> = {};
+  readonly #cancelLeave: () => void;
+  #disk: Disk | undefined;
+  #closed: Closing | undefined;
+
+  /** Opens the disk after `formerClosed`, when the former state has released it. */
+  constructor(ring: Tabring, settings: Settings, formerClosed: Promise<void> | undefined) {
+    this.settings = settings;
+    this.#ring = ring;
+    this.#cancelLeave = onLeave(ring, () => this.close());
+    this.parts = this.#open(formerClosed);
+    this.parts.catch(() => this.close()); // Each `openFiles` rejects with the error.
+  }
+
+  /** Fires when the state begins to close. */
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** Adds a handle, whose callbacks replace the earlier ones. Returns a function that removes the handle. */
+  acquire({ authorize, prove, onError }: SharingOptions): () => unknown {
+    Object.assign(this.#callbacks, authorize && { authorize }, prove && { prove });
+    Object.assign(this.#callbacks, onError && { onError });
+    const user = {};
+    this.#users.add(user);
+    return () => {
+      this.#users.delete(user);
+      return this.#users.size === 0 ? this.close() : this.#closed;
+    };
+  }
+
+  close(): Closing {
+    this.#closed ??= closing({ reportError: this.#reportError }, this.#release());
+    this.#closing.abort(new FilesError('closed', 'the files have been closed in this tab'));
+    return this.#closed;
+  }
+
+  readonly #reportError = (error: unknown): void =>
+    reporterOf(this.#ring.environment, this.#callbacks.onError).reportError(error);
+
+  async #open(formerClosed: Promise<void> | undefined): Promise<FilesParts> {
+    const [ring, onError, { signal, settings }] = [this.#ring, this.#reportError, this];
+    await formerClosed;
+    const disk = (this.#disk = settings.disk ?? (await openDisk(ring, { ...settings, onError })));
+    onAbort(disk.signal, () => void this.close());
+    signal.throwIfAborted();
+    const swarm = new Swarm({ ring, disk, onError, access: this.#callbacks });
+    onAbort(signal, () => swarm.close(signal.reason as FilesError));
+    const environment = { ...ring.environment, reportError: onError };
+    const port = portOf(ring, environment, settings.timing.pollMs);
+    const keeping = new Keeping({ ...settings, disk, port, transfer: transferOf(swarm) });
+    onAbort(signal, () => keeping.close());
+    const space = disk.isDurable ? settings.space : 0;
+    const parts = { ring, disk, space, swarm, keeping, signal };
+    // The service worker has a handle of its own, so that its responses outlast the others.
+    onAbort(signal, serveFiles(new TabFiles(parts, settings.copies, () => {})));
+    return parts;
+  }
+
+  async #release(): Promise<void> {
+    await Promise.allSettled([this.parts]);
+    this.#disk?.close();
+    await this.#disk?.released?.();
+    this.#cancelLeave();
+  }
+}
+
+function transferOf(swarm: Swarm): Transfer {
+  const begin = (id: FileId, holders: readonly PeerId[], isRepair: boolean): Fetch =>
+    swarm.fetch(id, { origin: namedHolders(holders), wait: false, isRepair });
+  return {
+    fetch: (id, holders, signal) => begin(id, holders, true).run(f => f.store('kept'), signal),
+    verify: id => begin(id, [], false).run(fetch => fetch.verify()),
+  };
+}

@@ -1,0 +1,35 @@
+import { drive } from '../../../src/apps/drive/index.ts';
+import { openFiles } from '../../../src/services/files/index.ts';
+import { describeService } from '../../support/conformance/service-rules.ts';
+import { collect } from './world.ts';
+
+let count = 0;
+
+describeService('a drive', {
+  open: async ({ ring }) => drive(await openFiles(ring), 'team'),
+  hook: 'useDrive',
+  write: team => team.write('a', `${++count}`),
+  read: team => team.list(),
+  calls: team => ({
+    stat: wait => team.stat('a', wait),
+    list: wait => team.list('', wait),
+    walk: wait => collect(team.walk('', wait)),
+    read: wait => team.read('a', wait),
+    readAll: wait => collect(team.readAll('', wait)),
+    write: wait => team.write('b', 'text', wait),
+    writeAll: wait => team.writeAll('', [{ path: 'c' }], wait),
+    mkdir: wait => team.mkdir('d', wait),
+    move: wait => team.move('a', 'e', wait),
+    remove: wait => team.remove('a', wait),
+    versions: wait => team.versions('a', wait),
+    restore: wait => team.restore('a', 'version', wait),
+    trash: wait => team.trash(wait),
+    undelete: wait => team.undelete('id', wait),
+    emptyTrash: wait => team.emptyTrash(wait),
+  }),
+  immediate: [],
+  listeners: team => ({ observe: listener => team.observe('', listener) }),
+  failInBackground: async ({ ring }, options) =>
+    drive(await openFiles(ring), 'team', options).observe('', () => JSON.parse('{')),
+  misuse: team => team.stat(7 as never),
+});
