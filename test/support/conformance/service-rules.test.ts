@@ -1,3 +1,4 @@
+import { existsSync, readdirSync } from 'node:fs';
 import { expect } from 'chai';
 import { SPACE } from '../../services/objects/subject.ts';
 import { RULES, type Context, type Subject, type Wait } from './service-rules.ts';
@@ -77,4 +78,13 @@ describe('the conformance suite of services', () => {
       expect(rejected).to.deep.equal([broken]);
     });
   }
+
+  it('runs for every service and app', () => {
+    const folders = ['services', 'apps'].flatMap(kind =>
+      readdirSync(new URL(`../../../src/${kind}`, import.meta.url)).map(name => `${kind}/${name}`),
+    );
+    const hasTest = (folder: string) =>
+      existsSync(new URL(`../../${folder}/contract.test.ts`, import.meta.url));
+    expect(folders.filter(folder => !hasTest(folder))).to.deep.equal([]);
+  });
 });
