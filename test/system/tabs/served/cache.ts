@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { before, it } from 'node:test';
+import { after, before, it } from 'node:test';
+import { openFilesIn, untilSettled } from '../../../../bench/playback/browsers.ts';
 import { fetchInCrowd, publicResource } from '../../../../bench/playback/crowd.ts';
 import { withOrigin, type Origin, type Resource } from '../../../../bench/playback/origin.ts';
 import type { Tab } from '../harness.ts';
@@ -11,6 +12,19 @@ export function testCache(shared: World): void {
   let tabs: Tab[];
 
   before(() => void (tabs = [shared.holder, shared.viewer]));
+
+  // Later tests give the viewer another worker. As a successor of this one, the browser would park it for up to five
+  // minutes whenever this one had an event. A worker is gone once it is unregistered and controls no page.
+  after(async () => {
+    const { lab, viewer } = shared;
+    await viewer.evaluate(async () =>
+      (await navigator.serviceWorker.getRegistration())?.unregister(),
+    );
+    await viewer.page.reload();
+    await openFilesIn(lab, viewer, { space: 0 });
+    await untilSettled(tabs);
+    assert.equal(await viewer.evaluate(() => navigator.serviceWorker.controller), null);
+  });
 
   /** The patience is long, so that the results do not depend on the speed of the machine. */
   function withCaches(
