@@ -91,6 +91,15 @@ export function anyOf<T>(choice: readonly T[], source: { random(): number }): T 
   return choice[Math.floor(source.random() * choice.length)];
 }
 
+/** Whether both lists have the same items in the same order. */
+export function isSameList<T>(
+  a: readonly T[],
+  b: readonly T[],
+  isSame: (one: T, other: T) => boolean = Object.is,
+): boolean {
+  return a.length === b.length && a.every((one, i) => isSame(one, b[i] as T));
+}
+
 /** Adds the entry to the map as the newest; the oldest is removed when there are more than `countMax`. */
 export function remember<K, V>(map: Map<K, V>, key: K, value: V, countMax: number): void {
   map.delete(key);

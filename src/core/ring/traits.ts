@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { PeerId } from '../kernel/machine.ts';
+import { isSamePeer, type PeerId } from '../kernel/machine.ts';
 import type { MessageFamily } from '../kernel/message-family.ts';
 import { peerRef, quantity } from '../kernel/schema.ts';
 
@@ -78,11 +78,14 @@ export function isEligible({ role, isLeaving }: Traits): boolean {
   return role !== 'guest' && !isLeaving;
 }
 
-export function isSameCard({ ref, traits: a }: Card, { ref: other, traits: b }: Card): boolean {
+export function isSameCard({ ref, traits }: Card, other: Card): boolean {
+  const isSameRef = isSamePeer(ref, other.ref) && ref.position === other.ref.position;
+  return isSameRef && isSameTraits(traits, other.traits);
+}
+
+export function isSameTraits(a: Traits | null, b: Traits | null): boolean {
+  if (a === b || !a || !b) return a === b;
   return (
-    ref.peer === other.peer &&
-    ref.incarnation === other.incarnation &&
-    ref.position === other.position &&
     a.browser === b.browser &&
     a.sinceMs === b.sinceMs &&
     a.role === b.role &&

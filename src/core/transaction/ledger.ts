@@ -94,7 +94,7 @@ export class Ledger {
     const told = names.slice(0, RUNS_MAX);
     const runs = told.flatMap(name => {
       const run = this.#runs.get(name);
-      return run ? [{ ...partsOf(name), floor: run.floor, settled: [...run.settled] }] : [];
+      return run ? [recordOf(name, run)] : [];
     });
     return { runs, next: names.length > told.length ? (told.at(-1) ?? null) : null };
   }
@@ -108,7 +108,7 @@ export class Ledger {
   takeChanges(): Change[] {
     const changes = [...this.#dirty].map((name): Change => {
       const run = this.#runs.get(name);
-      const value = run && { ...partsOf(name), floor: run.floor, settled: [...run.settled] };
+      const value = run && recordOf(name, run);
       return { table: 'transactions', key: SETTLED_PREFIX + name, value };
     });
     this.#dirty.clear();
@@ -133,11 +133,13 @@ function nameOf(manager: PeerId, incarnation: number): string {
   return `${incarnation} ${manager}`;
 }
 
-function partsOf(name: string): { manager: PeerId; incarnation: number } {
+function recordOf(name: string, { floor, settled }: Run): SettledOf {
   const space = name.indexOf(' ');
   return {
     manager: name.slice(space + 1) as PeerId,
     incarnation: Number(name.slice(0, space)),
+    floor,
+    settled: [...settled],
   };
 }
 

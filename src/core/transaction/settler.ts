@@ -74,7 +74,9 @@ export class Settler {
   ): void {
     if (this.isTelling(of.id)) return;
     const telling: Telling = {
-      ...of,
+      id: of.id,
+      plan: of.plan,
+      outcome: of.outcome,
       done: new Map(),
       told: new Set(),
       answered: new Set(),

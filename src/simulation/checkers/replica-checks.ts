@@ -1,4 +1,5 @@
 import type { ReplicaKeeper } from '../../core/replication/replica-keeper.ts';
+import { viewKey } from '../../core/replication/replica-parts.ts';
 import { isSameEpoch, type View } from '../../core/replication/views/view.ts';
 import { sortedMembers } from './checks.ts';
 import { PlacementCheck } from './placement-checks.ts';
@@ -65,8 +66,10 @@ function findCellFaults(sim: Simulation, holders: readonly Holder[], faults: Fau
   const check = new PlacementCheck(
     sortedMembers(sim).flatMap(({ peer }) => peer?.roster.own ?? []),
   );
+  const verdicts = new Map<string, string | null>(); // Most slots share their view with others.
   for (const [slot, view] of views) {
-    const fault = check.faultOf(view);
+    if (!verdicts.has(viewKey(view))) verdicts.set(viewKey(view), check.faultOf(view));
+    const fault = verdicts.get(viewKey(view));
     if (fault) faults.add(`slot ${slot} of ${view.owners.join(', ')}: ${fault}`);
   }
   const missing = placement.cellCount - active.size;

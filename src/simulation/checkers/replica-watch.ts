@@ -1,5 +1,5 @@
 import { slotsOfBlock } from '../../core/replication/views/slot-records.ts';
-import type { PeerId } from '../../core/kernel/machine.ts';
+import { isSameList, type PeerId } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import { parseItem } from '../../core/replication/content/item-table.ts';
 import { PART_PREFIX, type PartRecord } from '../../core/replication/locks/lock-table.ts';
@@ -318,11 +318,7 @@ function noteDurable(seen: Seen, changed: ReadonlyMap<number, KeptSlot | null>):
 }
 
 function isSameGroup(a: View, b: View): boolean {
-  return (
-    a.owners.length === b.owners.length &&
-    a.owners.every((owner, replica) => owner === b.owners[replica]) &&
-    a.since.every((epoch, replica) => epoch === b.since[replica])
-  );
+  return isSameList(a.owners, b.owners) && isSameList(a.since, b.since);
 }
 
 function nameOf(ballot: Ballot | null): string {

@@ -18,8 +18,8 @@ export function likeLaterRelease(
 function saidMore(value: Value): Value {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   if (Array.isArray(value)) return value.map(saidMore);
-  const more = Object.entries(value as Record<string, Value>).map(
-    ([name, each]) => [name, saidMore(each)] as const,
-  );
-  return { ...Object.fromEntries(more), later: { by: 'a release to come' } };
+  const more: Record<string, Value> = {};
+  for (const [name, each] of Object.entries(value)) more[name] = saidMore(each);
+  more['later'] = { by: 'a release to come' };
+  return more;
 }

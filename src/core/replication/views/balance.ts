@@ -1,5 +1,5 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { Traits } from '../../ring/traits.ts';
+import { isSameList, type PeerId } from '../../kernel/machine.ts';
+import { isSameTraits, type Traits } from '../../ring/traits.ts';
 
 /** One cell of a slot, as placement sees it. */
 export type Seat = {
@@ -74,25 +74,45 @@ export function improvers(situation: Situation): PeerId[] {
   return able.map(({ peer }) => peer);
 }
 
+export function isSameSituation(a: Situation, b: Situation): boolean {
+  return (
+    a.nextEpoch === b.nextEpoch &&
+    isSameList(a.hosted, b.hosted) &&
+    isSameList(a.seats, b.seats, isSameSeat) &&
+    isSameList(a.candidates, b.candidates, isSameCandidate)
+  );
+}
+
+function isSameSeat(a: Seat, b: Seat): boolean {
+  const isSameOwner = a.owner === b.owner && a.since === b.since;
+  return isSameOwner && a.openTo === b.openTo && isSameTraits(a.traits, b.traits);
+}
+
+function isSameCandidate(a: Candidate, b: Candidate): boolean {
+  return a.peer === b.peer && a.home === b.home && isSameTraits(a.traits, b.traits);
+}
+
 function costOf(seats: readonly Seat[]): Cost {
   const degree = seats.length;
   const majority = Math.floor(degree / 2) + 1;
-  const countOf = (role: Traits['role'] | undefined): number =>
-    seats.filter(({ traits }) => traits?.role === role).length;
-  const [vacant, alwaysOn, onProbation] = [
-    countOf(undefined),
-    countOf('always-on'),
-    countOf('probation'),
-  ];
+  let [vacant, alwaysOn, onProbation] = [0, 0, 0];
+  for (const { traits } of seats) {
+    if (!traits) vacant += 1;
+    else if (traits.role === 'always-on') alwaysOn += 1;
+    else if (traits.role === 'probation') onProbation += 1;
+  }
   const probationMax = alwaysOn > 0 ? 0 : Math.floor(degree / 2);
   const senior = seats[seniorSeat(seats, dependability(seats))]?.traits?.browser;
   let [browserPairs, tabPairs, seniorCount, spareAgeMs] = [0, 0, 0, 0];
   seats.forEach(({ owner, traits }, replica) => {
     if (!traits) return;
-    const earlier = seats.slice(0, replica).filter(one => one.traits?.browser === traits.browser);
-    browserPairs += earlier.length;
-    tabPairs += earlier.filter(one => one.owner === owner).length;
-    if (earlier.length > 0) spareAgeMs += traits.sinceMs;
+    const pairsBefore = browserPairs;
+    for (let earlier = 0; earlier < replica; earlier++) {
+      if (seats[earlier]?.traits?.browser !== traits.browser) continue;
+      browserPairs += 1;
+      if (seats[earlier]?.owner === owner) tabPairs += 1;
+    }
+    if (browserPairs > pairsBefore) spareAgeMs += traits.sinceMs;
     if (traits.browser === senior) seniorCount += 1;
   });
   // With an even degree the senior's half outlives any other browser, so spare cells are safest away from the senior.
@@ -124,7 +144,7 @@ function rankOf({ traits }: Pick<Seat, 'traits'>): number {
 }
 
 function dependability(seats: readonly Seat[]): number {
-  return Math.max(...seats.map(rankOf));
+  return seats.reduce((rank, seat) => Math.max(rank, rankOf(seat)), -1);
 }
 
 /** The oldest cell among those of at least this rank. */

@@ -81,8 +81,9 @@ export class Confirmations {
 
   /** The first epoch of the slot for which all these peers have confirmed this run; Infinity if one has not. */
   firstEpoch(slot: number, peers: readonly PeerId[]): number {
-    const others = peers.filter(peer => peer !== this.#parts.ring.self.peer);
-    const epoch = Math.max(0, ...others.map(peer => this.#epochOf(peer, slot)));
+    const self = this.#parts.ring.self.peer;
+    let epoch = 0;
+    for (const peer of peers) if (peer !== self) epoch = Math.max(epoch, this.#epochOf(peer, slot));
     return epoch === NEVER ? Infinity : epoch;
   }
 

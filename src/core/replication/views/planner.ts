@@ -1,11 +1,11 @@
 import { distance, SPACE } from '../../kernel/identifier.ts';
-import { remember, type PeerId } from '../../kernel/machine.ts';
+import { isSameList, type PeerId } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
 import { isEligible, type Card, type Traits } from '../../ring/traits.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ViewOffer } from '../replica-message.ts';
 import { viewKey, type ReplicaParts } from '../replica-parts.ts';
-import { improvers, nextMove } from './balance.ts';
+import { improvers, isSameSituation, nextMove } from './balance.ts';
 import type { Candidate, Move, Seat, Situation } from './balance.ts';
 import { Census } from './census.ts';
 import { Quiet } from './quiet.ts';
@@ -57,7 +57,7 @@ export class Planner {
   /** The offers of the last plan, each as a text. */
   #made = new Set<string>();
   /** A host that waits plans the same situations at every tick. */
-  readonly #moves = new Map<string, Moves>();
+  readonly #moves: (Moves & { readonly situation: Situation })[] = [];
   #hosted: ReadonlyMap<number, readonly number[]> = new Map();
   #isSteady = false;
 
@@ -190,7 +190,7 @@ export class Planner {
       }
       if (!move || awaited.length > 0) continue;
       const { peer, ...wish } = move;
-      if (peer === ring.self.peer) wishes.set(slot, { ...wish, isPlanned: true });
+      if (peer === ring.self.peer) wishes.set(slot, { isPlanned: true, ...wish });
       else {
         const groups = offers.get(peer) ?? new SlotGroups<Offer>();
         const key = `${viewKey(view)} ${wish.replicas.join()} ${wish.renewed.join()}`;
@@ -271,16 +271,16 @@ export class Planner {
     const { ring } = this.#parts;
     const presences = view.owners.map(owner => this.census.presenceOf(owner, nowMs));
     const seats = view.owners.map((owner, replica): Seat => {
-      const seat = { owner, since: view.since[replica] ?? view.epoch };
+      const since = view.since[replica] ?? view.epoch;
       // By its own rule such a peer has no cell in another peer's range, and it never says that it is leaving.
       if (
         this.#roster.isOlder(owner) &&
         hosted.includes(replica) &&
         presences[replica] !== 'unsure'
       ) {
-        return { ...seat, traits: null, openTo: 'all' };
+        return { owner, since, traits: null, openTo: 'all' };
       }
-      return { ...seat, ...this.#standingOf(owner, presences[replica] === 'absent') };
+      return { owner, since, ...this.#standingOf(owner, presences[replica] === 'absent') };
     });
     const cards = [this.#roster.own, ...this.#roster.candidates];
     for (const owner of view.owners) {
@@ -313,13 +313,12 @@ export class Planner {
   }
 
   #movesIn(situation: Situation): Moves {
-    const key = JSON.stringify(situation);
-    const known = this.#moves.get(key);
+    const known = this.#moves.findLast(one => isSameSituation(one.situation, situation));
     if (known) return known;
     const move = nextMove(situation);
-    const moves = { move, rivals: move?.priority === 'urgent' ? [] : improvers(situation) };
-    remember(this.#moves, key, moves, SITUATION_COUNT_MAX);
-    return moves;
+    const rivals = move?.priority === 'urgent' ? [] : improvers(situation);
+    if (this.#moves.push({ situation, move, rivals }) > SITUATION_COUNT_MAX) this.#moves.shift();
+    return { move, rivals };
   }
 
   #standingOf(owner: PeerId, isAbsent: boolean): Pick<Seat, 'traits' | 'openTo'> {
@@ -351,8 +350,7 @@ function fits(verdict: Verdict, slot: number, view: View, hosted: readonly numbe
     slot >= verdict.slot &&
     slot <= verdict.lastSlot &&
     viewKey(view) === viewKey(verdict.view) &&
-    hosted.length === verdict.hosted.length &&
-    hosted.every((replica, i) => replica === verdict.hosted[i])
+    isSameList(hosted, verdict.hosted)
   );
 }
 

@@ -9,6 +9,7 @@ import { accepted, ballot, view, type View } from './view.ts';
  * thousand records than for a few that are larger.
  */
 const BLOCK_SLOTS = 64;
+const OFFSETS = Array.from({ length: BLOCK_SLOTS }, (_, offset) => offset);
 
 const content = {
   view,
@@ -77,7 +78,7 @@ export function blockKey(block: number): string {
 
 /** The slots of a block; the last ones may not exist. */
 export function slotsOfBlock(block: number): number[] {
-  return Array.from({ length: BLOCK_SLOTS }, (_, i) => block * BLOCK_SLOTS + i);
+  return OFFSETS.map(offset => block * BLOCK_SLOTS + offset);
 }
 
 /** The stored state of a slot, with a text that is equal for slots with equal state. */

@@ -366,7 +366,8 @@ export class SlotTable {
       blocks.add(blockOf(slot));
     }
     const changes = [...blocks].map((block): Change => {
-      const records = slotsOfBlock(block).flatMap(slot => this.#kept.get(slot) ?? []);
+      const kept = slotsOfBlock(block).map(slot => this.#kept.get(slot));
+      const records = kept.filter(record => record !== undefined);
       const isTidying = !this.#promising.has(block);
       return { table: 'cells', key: blockKey(block), value: packBlock(records), isTidying };
     });

@@ -273,8 +273,8 @@ export class CommitPeer {
     // A message to itself that is not a request has no trail.
     const trail = from === this.name && request === null ? [] : [from];
     const delivery = { key: 0 as Id, trail, request, incarnation: 1 };
-    if (isOfTransactions(payload)) this.transactions.onDelivery({ ...delivery, payload });
-    else this.keeper.onDelivery({ ...delivery, payload }, this.#out);
+    if (isOfTransactions(payload)) this.transactions.onDelivery({ payload, ...delivery });
+    else this.keeper.onDelivery({ payload, ...delivery }, this.#out);
   }
 
   #close(number: number, answer: Said | null): void {
@@ -341,7 +341,7 @@ export class CommitPeer {
 
   #post(letter: Omit<Mail, 'hash'>): void {
     if (isPromised(letter)) this.#write();
-    const mail = { ...letter, hash: hashOf(letter) };
+    const mail = { hash: hashOf(letter), ...letter };
     if (mail.to === this.name) return void this.#ownMails.push(mail);
     this.#sent = sumHashes(this.#sent, mail.hash);
     this.#office.post(mail);

@@ -327,16 +327,8 @@ export class CommitWorld implements World {
   }
 }
 
-/** Creates a choice. Its text is created on demand, because most choices are never reported. */
 function choice(one: Mail, happen: () => void): Choice {
-  return {
-    get text() {
-      return textOfMail(one);
-    },
-    happen,
-    touches: [one.to],
-    key: one.hash,
-  };
+  return { text: textOfMail(one), happen, touches: [one.to], key: one.hash };
 }
 
 /** A fault, whose number is limited. */

@@ -95,7 +95,7 @@ export class LocalStates {
     const make = node.boot();
     const to = this.#intern(node, local.node, { make, from: { local, input } });
     this.#live[local.node] = { at: to, node };
-    const transition = { ...effects, to };
+    const transition = { to, ...effects };
     local.next.set(input, transition);
     if (local.other) this.#audit(local, local.other, input, transition);
     return transition;

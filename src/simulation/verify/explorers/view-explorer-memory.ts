@@ -12,7 +12,7 @@ export function attemptName({
   readonly type: 'view.prepare' | 'view.accept';
   readonly ballot: Ballot;
 }): string {
-  return `${type} ${JSON.stringify(ballot)}`;
+  return `${type} ${ballot.counter} ${ballot.peer} ${ballot.incarnation}`;
 }
 
 /** An attempt to change the view, as far as it is visible from outside. */

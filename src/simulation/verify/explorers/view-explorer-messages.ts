@@ -33,6 +33,8 @@ type WithoutId<T> = T extends unknown ? Omit<T, 'id'> : never;
 export class MessageTable {
   readonly #ids = new Map<string, number>();
   readonly #messages: ExploredMessage[] = [];
+  /** The results of `oneWay`, by request. */
+  readonly #oneWays: number[] = [];
 
   get(id: number): ExploredMessage {
     const message = this.#messages[id];
@@ -67,7 +69,8 @@ export class MessageTable {
   /** The same request after its sender has stopped waiting for the answer. */
   oneWay(request: number): number {
     const { kind, from, to, incarnation, payload } = this.#requestOf(request);
-    return kind === 'oneWay' ? request : this.request({ from, to, incarnation }, payload, 'oneWay');
+    if (kind === 'oneWay') return request;
+    return (this.#oneWays[request] ??= this.request({ from, to, incarnation }, payload, 'oneWay'));
   }
 
   #requestOf(id: number): Extract<ExploredMessage, { kind: 'request' | 'oneWay' }> {
@@ -83,7 +86,7 @@ export class MessageTable {
     if (known !== undefined) return known;
     const id = this.#messages.length;
     this.#ids.set(key, id);
-    this.#messages.push({ ...message, id });
+    this.#messages.push({ id, ...message });
     return id;
   }
 }

@@ -288,24 +288,26 @@ export class ExploredReplica implements ExploredNode {
       NO_TRANSACTIONS,
     );
     const memory = new ReplicaMemory(slot);
-    const [timers, waiting] = [new Map<string, number>(), new Map<number, []>()];
     this.#nowMs = 0;
     const run: Run = {
-      ...{ keeper, ring, memory, timers, waiting, durableCount: null, record: slot, words },
-      ...{ kept: [], met: new Map<number, number>(), forgotten: new Map<number, number>() },
+      keeper,
+      ring,
+      memory,
+      timers: new Map(),
+      waiting: new Map(),
+      durableCount: null,
+      record: slot,
+      words,
+      kept: [],
+      met: new Map(),
+      forgotten: new Map(),
       isGone: false,
     };
     this.#run = run; // The keeper's first messages need it.
     keeper.joined(this.#out);
     if (!slot) {
       // A peer without a cell of the slot has received its view from another peer.
-      const from = {
-        key: this.#placement.anchor(0),
-        trail: [],
-        request: NO_REQUEST,
-        incarnation: 1,
-      };
-      keeper.onDelivery({ ...from, payload: pullOf(this.#troupe.view) }, this.#out);
+      this.#deliver(pullOf(this.#troupe.view), NO_REQUEST);
     }
     this.#tick();
     return run;
@@ -436,10 +438,13 @@ export class ExploredReplica implements ExploredNode {
     if (isForThisRun && payload.type === 'view.confirm' && payload.confirmation) {
       payload = { ...payload, confirmation: { ...payload.confirmation, to: this.#incarnation } };
     }
-    const to = { key: this.#placement.anchor(0), trail: [], request: id, incarnation: 1 };
-    const delivery = { ...to, payload };
-    run.keeper.onDelivery(delivery, this.#out);
+    this.#deliver(payload, id);
     if (outer) this.#delivered = outer;
+  }
+
+  #deliver(payload: ReplicaRequest, request: number): void {
+    const key = this.#placement.anchor(0);
+    this.#run.keeper.onDelivery({ key, trail: [], request, incarnation: 1, payload }, this.#out);
   }
 
   #conclude(request: number, answer: Parameters<ReplicaMemory['onAnswer']>[2]): void {

@@ -86,8 +86,9 @@ export class StateQueue {
     for (let at = 0; at < this.#end;) {
       const index = this.#words[at++] as number;
       const length = this.#words[at++] as number;
-      yield [index, Array.from(this.#words.subarray(at, at + length))];
-      at += length;
+      const state: number[] = [];
+      while (state.length < length) state.push(this.#words[at++] as number);
+      yield [index, state];
     }
   }
 }
