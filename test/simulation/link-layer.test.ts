@@ -2,26 +2,20 @@ import { expect } from 'chai';
 import type { PeerId } from '../../src/core/kernel/machine.ts';
 import type { PeerInput } from '../../src/core/peer/contract.ts';
 import { Bandwidth } from '../../src/simulation/world/bandwidth.ts';
-import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 import { LinkLayer, type LinkEnd } from '../../src/simulation/world/link-layer.ts';
 import { Network, type SimulatedNetwork } from '../../src/simulation/world/network.ts';
+import { Timeline } from '../../src/simulation/world/timeline.ts';
 
 /** Two ends, `a` and `b`, with a link between them, and what each of them heard, in order. */
 function world(options: SimulatedNetwork = {}) {
-  const queue = new EventQueue<() => void>();
+  const time = new Timeline();
+  const { now, at } = time;
   const network = new Network(options, 1);
-  let nowMs = 0;
   const heard: string[] = [];
   const links = new LinkLayer(network, {
-    get nowMs() {
-      return nowMs;
-    },
-    at: (atMs, happening) => queue.push(atMs, happening),
-    bandwidth: new Bandwidth({
-      now: () => nowMs,
-      at: (atMs, happening) => queue.push(atMs, happening),
-      isLocal: () => false,
-    }),
+    now,
+    at,
+    bandwidth: new Bandwidth({ now, at, isLocal: () => false }),
     step: (end, input) => heard.push(`${end.id}: ${nameOf(input)}`),
     onLinkFailed: () => heard.push('failed'),
   });
@@ -32,15 +26,7 @@ function world(options: SimulatedNetwork = {}) {
     isOver: false,
   })) as [LinkEnd, LinkEnd];
   links.open(a, b);
-  const run = (forMs: number) => {
-    const untilMs = nowMs + forMs;
-    while (queue.nextMs <= untilMs) {
-      const { atMs, item } = queue.pop()!;
-      nowMs = atMs;
-      item();
-    }
-    nowMs = untilMs;
-  };
+  const run = (forMs: number) => time.run(forMs);
   const say = (from: LinkEnd, name: string) =>
     links.send(from, from === a ? b.id : a.id, { type: 'timer', name });
   return { network, links, a, b, run, say, heard };

@@ -100,6 +100,13 @@ export function isSameList<T>(
   return a.length === b.length && a.every((one, i) => isSame(one, b[i] as T));
 }
 
+/** Appends the item to the list of this key. */
+export function pushTo<K, V>(map: Map<K, V[]>, key: K, item: V): void {
+  const list = map.get(key);
+  if (list) list.push(item);
+  else map.set(key, [item]);
+}
+
 /** Adds the entry to the map as the newest; the oldest is removed when there are more than `countMax`. */
 export function remember<K, V>(map: Map<K, V>, key: K, value: V, countMax: number): void {
   map.delete(key);

@@ -63,7 +63,7 @@ export function laneFrom(link: Link, from: LinkEnd): Lane {
 
 /** What the links need of their environment. */
 export interface LinkWorld {
-  readonly nowMs: number;
+  now(): number;
   readonly bandwidth: Bandwidth;
   at(atMs: number, happening: () => void): void;
   step(end: LinkEnd, input: PeerInput): void;
@@ -136,7 +136,7 @@ export class LinkLayer {
     if (!link) return false;
     const lane = laneFrom(link, from);
     if (link.isOver || lane.isCut || lane.isStalled) return true;
-    this.#world.at(this.#world.nowMs + this.#network.delayMs(from, lane.to), () => {
+    this.#world.at(this.#world.now() + this.#network.delayMs(from, lane.to), () => {
       if (!lane.to.isOver && lane.to.links.get(from.id) === link) onArrival(lane.to);
     });
     return true;
@@ -154,7 +154,7 @@ export class LinkLayer {
     };
     const { queue, left } = (lane.transfer ??= {
       queue: new BulkQueue(report =>
-        world.at(world.nowMs, () => step(from, { type: 'bulk', ...report })),
+        world.at(world.now(), () => step(from, { type: 'bulk', ...report })),
       ),
       left: [],
     });
@@ -166,7 +166,7 @@ export class LinkLayer {
     const sendFrame = (): void => {
       const [first] = left;
       if (!first) return;
-      world.at(world.nowMs + (1_000 * Math.min(first.bytes, FRAME_BYTES)) / rate, () => {
+      world.at(world.now() + (1_000 * Math.min(first.bytes, FRAME_BYTES)) / rate, () => {
         if (link.isOver || from.isOver || from.links.get(to) !== link) return;
         if (lane.isCut || lane.isStalled || lane.to.isOver) return sendFrame();
         first.bytes -= FRAME_BYTES;
@@ -174,7 +174,7 @@ export class LinkLayer {
         if (isLast) left.shift();
         this.send(from, to, isLast ? first.input : { type: 'linkHeard', peer: from.id });
         const roundTripMs = 2 * this.#network.delayMs(from, lane.to);
-        world.at(world.nowMs + roundTripMs, () => queue.onProgress(Number(isLast), world.nowMs));
+        world.at(world.now() + roundTripMs, () => queue.onProgress(Number(isLast), world.now()));
         this.send(lane.to, from.id, { type: 'linkHeard', peer: to });
         sendFrame();
       });
@@ -256,7 +256,7 @@ export class LinkLayer {
   #failLater(link: Link): void {
     const { linkFailureMs } = this.#network;
     const { cutCount } = link;
-    this.#world.at(this.#world.nowMs + linkFailureMs, () => {
+    this.#world.at(this.#world.now() + linkFailureMs, () => {
       if (link.cutCount !== cutCount || link.isOver) return;
       link.isOver = true;
       link.toA.held = [];
@@ -265,7 +265,7 @@ export class LinkLayer {
       this.#down(link, link.a, link.b.id);
       const spreadMs =
         (FAILURE_SPREAD * linkFailureMs * ((link.a.number + link.b.number) % 16)) / 16;
-      this.#world.at(this.#world.nowMs + spreadMs, () => this.#down(link, link.b, link.a.id));
+      this.#world.at(this.#world.now() + spreadMs, () => this.#down(link, link.b, link.a.id));
     });
   }
 
@@ -278,7 +278,7 @@ export class LinkLayer {
     if (!isBulk) return this.#whenArrived(link, from, input, arrive);
     if (link.isOver) return;
     const delayMs = BULK_DELAYS * this.#network.delayMs(from, lane.to);
-    lane.lastBulkMs = Math.max(this.#world.nowMs + delayMs, lane.lastBulkMs);
+    lane.lastBulkMs = Math.max(this.#world.now() + delayMs, lane.lastBulkMs);
     this.#world.at(lane.lastBulkMs, arrive);
   }
 

@@ -1,6 +1,7 @@
 import type { Environment } from '../../api/platform/environment.ts';
 import type { PageLifecycleListener } from '../../runtime/lifecycle/page-lifecycle.ts';
 import type { EventLoop } from './event-loop.ts';
+import { TIMER_MS_MIN } from './peer-clocks.ts';
 import type { SimulatedPeer } from './peer-run.ts';
 import type { Random } from './random.ts';
 
@@ -13,9 +14,6 @@ export interface PageClockWorld {
   clockRate(host: SimulatedPeer): number;
   isPaused(host: SimulatedPeer): boolean;
 }
-
-/** Minimum delay of timers that are not due at once: a drifting clock is rounded, and must still advance. */
-const TIMER_MS_MIN = 0.001;
 
 /**
  * One load of a simulated tab. All its timers and events pass through here, so its code waits while the tab is paused,

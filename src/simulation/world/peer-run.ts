@@ -72,6 +72,8 @@ export type PeerRun = {
   readonly timers: Map<string, number>;
   readonly disk: SimulatedDisk;
   readonly calls: Map<number, (result: PeerResult) => void>;
+  /** Peers whose messages are stalled until this one suspects them, and for how long after that. */
+  readonly stalls: Map<PeerId, number>;
   /** Until this time the peer is paused, and its inputs wait in the backlog. */
   pausedUntilMs: number;
   backlog: PeerInput[];

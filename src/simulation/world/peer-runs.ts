@@ -1,0 +1,264 @@
+import type { Id } from '../../core/kernel/identifier.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { PeerCommand, PeerConfig, PeerEvent } from '../../core/peer/contract.ts';
+import * as keeping from '../../core/peer/keeping.ts';
+import { Peer } from '../../core/peer/peer.ts';
+import type { Profile, Tenure } from '../../core/ring/traits.ts';
+import { FirstContacts } from './first-contacts.ts';
+import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
+import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
+import { Stepper } from './stepper.ts';
+import type { WorldParts } from './world-parts.ts';
+
+/** The minimum advance of a peer's clock between two readings, even at the same virtual time. */
+const CLOCK_STEP_MS = 0.001;
+
+/** Delay until tabs of the same profile notice that one is gone. */
+const LOCK_MS = 24;
+
+/** Delay until a tab of the same profile adopts the peer of a closed one. */
+const ADOPTION_MS = 500;
+
+/** Starts and ends the runs of peers, and reacts to their events as a page does. */
+export class PeerRuns {
+  readonly byId = new Map<PeerId, PeerRun>();
+  readonly steps: Stepper;
+  readonly #parts: WorldParts;
+  readonly #contacts: FirstContacts;
+
+  constructor(parts: WorldParts) {
+    const { sim, options, time, network, signaling, tabs, pages } = parts;
+    this.#parts = parts;
+    this.steps = new Stepper(parts, (run, event) => this.#onEvent(run, event));
+    this.#contacts = new FirstContacts({
+      now: time.now,
+      after: time.after,
+      network,
+      random: sim.random,
+      signaling,
+      isMarked: () => signaling.isMarked(pages.network),
+      terms: () => sim.terms,
+      hasManyFounders: options.hasManyFounders ?? false,
+      hasOneNetwork: options.hasOneNetwork ?? false,
+      runs: this.byId,
+      members: this.steps.members,
+      isPlaceKept: () => tabs.isPlaceKept,
+      command: (run, command) => this.steps.step(run, { type: 'command', command }),
+      open: (a, b) => this.steps.open(a, b, null),
+      restart: run => this.#restartRun(run, 'no peer of the ring answers'),
+    });
+  }
+
+  /** Starts a run of the peer, which then looks for members. */
+  start(host: SimulatedPeer, position: Id | null, owner: RunOwner | null): PeerRun {
+    const { sim, options, time, clocks } = this.#parts;
+    const { layout, writeMsMax = 4 } = options;
+    const { incarnation, records, damaged } = host.store.open(layout);
+    const random = sim.random.fork();
+    let readMs = 0;
+    const peer = new Peer({
+      peer: host.id,
+      incarnation,
+      records,
+      damaged,
+      ...(layout && { onDisk: layout }),
+      // The clock advances while the peer works.
+      now: () => (readMs = Math.max(clocks.readMs(host.id), readMs + CLOCK_STEP_MS)),
+      random: () => random.next(),
+      config: this.#configOf(owner),
+      ...(owner?.version && { version: owner.version }),
+      profile: host.profile,
+      keeping: () => keeping,
+    });
+    const process = this.steps.busy?.processOf(host.number) ?? null;
+    const run: PeerRun = {
+      id: host.id,
+      process,
+      outgoing: new Map(),
+      slowness: 1,
+      number: host.number,
+      links: new Map(),
+      peer,
+      host,
+      owner,
+      timers: new Map(),
+      disk: new SimulatedDisk(
+        { store: host.store, incarnation, writeMsMax },
+        {
+          random: sim.random,
+          after: time.after,
+          send: (to, message) => this.steps.deliver(run, to, message),
+          placement: () => peer.keeper?.placement ?? null,
+          count: name => void peer.counters.set(name, (peer.counters.get(name) ?? 0) + 1),
+          lose: () =>
+            time.after(0, () => run.isOver || this.#restartRun(run, 'its store has failed')),
+          ...(owner && { onFull: owner.onStoreFull, onRoom: owner.onStoreRoom }),
+          ...(process && { write: (go: () => void) => this.steps.busy?.write(process, go) }),
+        },
+      ),
+      calls: new Map(),
+      stalls: new Map(),
+      pausedUntilMs: 0,
+      backlog: [],
+      isOver: false,
+    };
+    host.peer = peer;
+    host.incarnation = incarnation;
+    this.byId.set(host.id, run);
+    for (const listener of sim.onUp) listener(host, damaged);
+    this.steps.carryOut(run, peer.start());
+    this.#contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
+    return run;
+  }
+
+  #configOf(owner: RunOwner | null): PeerConfig {
+    const { config: base = {} } = this.#parts.options;
+    if (this.#parts.pages.count === 0) return base;
+    // Among pages, a bare peer is like an adopted one: it has no handlers.
+    const own = owner?.config ?? { messaging: { isAttended: false } };
+    const broadcast = { ...base.messaging?.broadcast, ...own.messaging?.broadcast };
+    return { ...base, ...own, messaging: { ...base.messaging, ...own.messaging, broadcast } };
+  }
+
+  /** Ends the peer's run, but not its page. */
+  kill(host: SimulatedPeer, writes: CrashedWrites = 'lost'): void {
+    const run = this.byId.get(host.id);
+    if (!run) return;
+    run.isOver = true;
+    run.disk.crash(writes);
+    this.byId.delete(host.id);
+    this.steps.members.delete(run);
+    // The other peers keep their ends of the links, which are dead.
+    run.links.clear();
+    run.timers.clear();
+    host.peer = null;
+    if (this.#parts.options.isOneBrowser) {
+      const { id, incarnation } = host;
+      this.#parts.time.after(LOCK_MS, () => this.releaseLock(id, incarnation));
+    }
+    for (const listener of this.#parts.sim.onDown) listener(host);
+  }
+
+  crash(host: SimulatedPeer, writes: CrashedWrites = 'lost'): void {
+    this.#parts.pages.end(host);
+    this.kill(host, writes);
+  }
+
+  releaseLock(peer: PeerId, incarnation: number): void {
+    for (const run of [...this.byId.values()]) {
+      if (!run.links.has(peer)) continue;
+      this.steps.step(run, { type: 'evidence', peer, incarnation, evidence: 'lockReleased' });
+    }
+  }
+
+  adopt(host: SimulatedPeer): void {
+    this.crash(host);
+    this.start(host, null, null);
+    this.#leaveOnceThere(host);
+  }
+
+  /** Does nothing if the peer is down. */
+  command({ id }: SimulatedPeer, command: PeerCommand): void {
+    const run = this.byId.get(id);
+    if (run) this.steps.step(run, { type: 'command', command });
+  }
+
+  setProfile(host: SimulatedPeer, profile: Profile): void {
+    host.profile = profile;
+    this.command(host, { type: 'profile', profile });
+  }
+
+  sayGoodbye(host: SimulatedPeer): void {
+    const run = this.byId.get(host.id);
+    if (!run) return;
+    const isAsleep = run.pausedUntilMs > this.#parts.time.now() || run.backlog.length > 0;
+    if (!isAsleep) {
+      // A closing page sends its goodbye at once, however busy it is.
+      this.steps.stepAwake(run, { type: 'command', command: { type: 'goodbye' } });
+      this.steps.busy?.sendAll(run);
+    }
+  }
+
+  /** Restarts a peer that cannot continue its run. The page, if it has one, continues. */
+  #restartRun(run: PeerRun, why: string): void {
+    if (run.owner) return run.owner.onRestart(why);
+    this.kill(run.host);
+    this.start(run.host, null, null);
+  }
+
+  #onEvent(run: PeerRun, event: PeerEvent): void {
+    for (const listener of this.#parts.sim.onEvent) listener(run.host, event);
+    run.owner?.onEvent(event);
+    switch (event.type) {
+      case 'call.done':
+        run.calls.get(event.call)?.(event.result);
+        return void run.calls.delete(event.call);
+      case 'roster.tenure':
+        return this.#shareTenure(run.host, event.tenure);
+      case 'ring.joinFailed':
+        return this.#parts.time.after(200, () => {
+          if (!run.isOver) this.#contacts.enter(run, run.peer.formerPlace?.position ?? null);
+        });
+      case 'ring.isolated':
+        return this.#contacts.onIsolated(run);
+      case 'detector.suspect':
+        return this.#onSuspect(run, event.peer);
+      case 'ring.probe':
+        return this.#contacts.onProbe(run, event.peers);
+      case 'lineage.over':
+        return this.byId.get(run.id)?.disk.whenDurable(() => {
+          if (!run.owner) this.sayGoodbye(run.host);
+          this.#restartRun(run, 'its network was merged into another one');
+        });
+      case 'replica.drained':
+        return this.#parts.time.after(0, () => this.#onDrained(run, event.isComplete));
+      default:
+        return;
+    }
+  }
+
+  /** All tabs of a browser share its tenure. */
+  #shareTenure({ profile: { browser } }: SimulatedPeer, { servedMs, founder }: Tenure): void {
+    for (const tab of this.#parts.tabs.inBrowser(browser)) {
+      const known = tab.profile;
+      tab.profile = {
+        ...known,
+        servedMs: Math.max(known.servedMs ?? 0, servedMs ?? 0),
+        founder: founder ?? known.founder,
+      };
+      if (known.role === 'auto') this.#parts.time.after(0, () => this.setProfile(tab, tab.profile));
+    }
+  }
+
+  /** Closes the tab. If data is left in its store, another tab of its profile adopts its peer. */
+  #onDrained(run: PeerRun, isComplete: boolean): void {
+    if (run.isOver || run.owner?.isLeaving) return;
+    const { host } = run;
+    this.sayGoodbye(host);
+    this.crash(host);
+    if (isComplete) return;
+    this.#parts.time.after(ADOPTION_MS, () => {
+      if (!host.peer) this.adopt(host);
+    });
+  }
+
+  #leaveOnceThere(host: SimulatedPeer): void {
+    const { peer } = host;
+    if (!peer) return;
+    if (peer.ring.state.standing === 'member') return this.command(host, { type: 'leave' });
+    this.#parts.time.after(ADOPTION_MS, () => {
+      if (host.peer === peer) this.#leaveOnceThere(host);
+    });
+  }
+
+  /** The peer is suspected, as intended: releases the delayed messages some time later. */
+  #onSuspect(run: PeerRun, peer: PeerId): void {
+    const forMs = run.stalls.get(peer);
+    if (forMs === undefined) return;
+    run.stalls.delete(peer);
+    this.#parts.time.after(forMs, () => {
+      const from = this.byId.get(peer);
+      if (from) this.steps.links.stall(from, run.id, false);
+    });
+  }
+}

@@ -1,0 +1,58 @@
+import { pushTo, type PeerId } from '../../core/kernel/machine.ts';
+import { memberProfile } from '../../core/ring/traits.ts';
+import type { Network } from './network.ts';
+import type { SimulatedPeer } from './peer-run.ts';
+import { SimulatedStore } from './simulated-store.ts';
+import type { PeerOptions } from './simulation-options.ts';
+
+type TabWorld = { readonly network: Network; readonly isOneBrowser: boolean; now(): number };
+
+/** All tabs that the simulation ever had, running or not, and their browsers. */
+export class Tabs {
+  readonly hosts = new Map<PeerId, SimulatedPeer>();
+  /** Peers that will not be started again. */
+  readonly abandoned = new Set<SimulatedPeer>();
+  /** Peers whose store was removed with their page: their tab starts a new peer. */
+  readonly discarded = new Set<SimulatedPeer>();
+  readonly #browsers = new Map<string, SimulatedPeer[]>();
+  readonly #world: TabWorld;
+  #nextNumber = 1;
+
+  constructor(world: TabWorld) {
+    this.#world = world;
+  }
+
+  get nextId(): PeerId {
+    return `peer-${String(this.#nextNumber).padStart(4, '0')}` as PeerId;
+  }
+
+  /** Whether a departed peer may return with a store that contains its place. */
+  get isPlaceKept(): boolean {
+    return [...this.hosts.values()].some(
+      host => !host.peer && host.store.recordCount > 0 && !this.abandoned.has(host),
+    );
+  }
+
+  inBrowser(browser: string): readonly SimulatedPeer[] {
+    return this.#browsers.get(browser) ?? [];
+  }
+
+  /** `beside`: the peer that the same tab ran before. */
+  add(options: PeerOptions, beside?: SimulatedPeer): SimulatedPeer {
+    const { network, isOneBrowser, now } = this.#world;
+    const [id, number] = [this.nextId, this.#nextNumber++];
+    const { store = new SimulatedStore(), position: _, role = 'member', ...given } = options;
+    const { browser = beside?.profile.browser ?? (isOneBrowser ? 'browser' : id) } = given;
+    const fresh = { ...memberProfile(browser), sinceMs: now() };
+    const [first] = this.inBrowser(browser);
+    const known = first?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
+    const profile = { ...known, ...given, role };
+    const disk = { store, serviceData: beside?.serviceData ?? new Map<string, unknown>() };
+    const host: SimulatedPeer = { id, number, ...disk, profile, peer: null, incarnation: 0 };
+    this.hosts.set(id, host);
+    pushTo(this.#browsers, browser, host);
+    if (beside) network.placeBeside(id, beside.id);
+    else network.place(id);
+    return host;
+  }
+}
