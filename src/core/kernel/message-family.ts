@@ -31,6 +31,9 @@ export interface MessageFamily<Linked extends Typed, Routed extends Typed = neve
   hold?(payload: Routed, isAnswer: boolean): Hold;
 }
 
+/** The messages that a list of schemas describes. */
+export type MessageOf<Schemas extends readonly v.GenericSchema[]> = v.InferOutput<Schemas[number]>;
+
 export type LinkedOf<Family> = Family extends MessageFamily<infer Linked, infer _> ? Linked : never;
 
 export type RoutedOf<Family> = Family extends MessageFamily<infer _, infer Routed> ? Routed : never;

@@ -1,8 +1,8 @@
-import type { PeerId, PeerRef } from '../kernel/machine.ts';
+import { pushTo, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { FailureDetector } from '../ring/failure-detector.ts';
 import type { LinkTable } from '../ring/link-table.ts';
 import type { RingState } from '../ring/ring-state.ts';
-import type { Directory } from './directory.ts';
+import type { PeerDirectory } from './directory.ts';
 import type { MailFailure, MessagingOut, MessagingRouter } from './messaging-contract.ts';
 import type { MessagingRouted } from './messaging-message.ts';
 
@@ -70,7 +70,7 @@ export class Courier {
   readonly #ring: RingState;
   readonly #links: LinkTable;
   readonly #detector: FailureDetector;
-  readonly #directory: Directory;
+  readonly #directory: PeerDirectory;
   readonly #router: MessagingRouter;
   readonly #config: CourierConfig;
   readonly #going = new Set<Going>();
@@ -82,7 +82,7 @@ export class Courier {
       ring: RingState;
       links: LinkTable;
       detector: FailureDetector;
-      directory: Directory;
+      directory: PeerDirectory;
       router: MessagingRouter;
     },
     config: CourierConfig,
@@ -104,9 +104,7 @@ export class Courier {
     const count = this.#perPeer.get(errand.peer) ?? 0;
     const { errandCountMax, errandPerPeerCountMax } = this.#config;
     if (count >= errandPerPeerCountMax && errand.mayWait) {
-      const waiting = this.#waiting.get(errand.peer);
-      if (waiting) waiting.push(errand);
-      else this.#waiting.set(errand.peer, [errand]);
+      pushTo(this.#waiting, errand.peer, errand);
       return true;
     }
     if (this.#going.size >= errandCountMax || count >= errandPerPeerCountMax) {

@@ -49,7 +49,7 @@ type Clock = Pick<Out, 'now'>;
  * its symmetric points. Records move along when a range is handed over; records lost with a peer come back with
  * the next round.
  */
-export class Directory {
+export class PeerDirectory {
   readonly #ring: RingState;
   readonly #router: DirectoryRouter;
   readonly #config: DirectoryConfig;

@@ -1,26 +1,9 @@
 import * as v from 'valibot';
-import type { MessageFamily } from '../kernel/message-family.ts';
+import type { MessageFamily, MessageOf } from '../kernel/message-family.ts';
 import { count, peerId, peerRef, peerRefs, versionName } from '../kernel/schema.ts';
-import {
-  broadcastDelegate,
-  broadcastDone,
-  type BroadcastDelegate,
-  type BroadcastDone,
-} from './broadcast-message.ts';
-import {
-  groupRecords,
-  groupRoutedSchemas,
-  type GroupAnswer,
-  type GroupDeliver,
-  type GroupRecords,
-  type GroupRequest,
-} from './group-message.ts';
-import {
-  mailRoutedSchemas,
-  type MailAnswer,
-  type MailRequest,
-  type MailSend,
-} from './mail-message.ts';
+import { broadcastDelegate, broadcastDone } from './broadcast-message.ts';
+import { groupRecords, groupRoutedSchemas } from './group-message.ts';
+import { mailRoutedSchemas } from './mail-message.ts';
 
 /** Record my position. Routed to the identifier of the peer's id and its symmetric points. */
 export const directoryPublish = v.object({
@@ -77,18 +60,10 @@ export const messagingRoutedSchemas = [
 export const messagingSchemas = [broadcastDelegate, broadcastDone, groupRecords] as const;
 
 /** The services' messages that travel inside routed messages. */
-export type MessagingRouted =
-  | MailSend
-  | MailRequest
-  | MailAnswer
-  | GroupRequest
-  | GroupAnswer
-  | GroupDeliver
-  | BroadcastDelegate
-  | BroadcastDone;
+export type MessagingRouted = MessageOf<typeof messagingRoutedSchemas>;
 
 /** The services' messages that travel over links. */
-export type MessagingMessage = BroadcastDelegate | BroadcastDone | GroupRecords;
+export type MessagingMessage = MessageOf<typeof messagingSchemas>;
 
 export type DirectoryRouted =
   | v.InferOutput<typeof directoryPublish>

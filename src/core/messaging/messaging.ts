@@ -11,7 +11,7 @@ import {
 } from './broadcast.ts';
 import { Budgets } from './budgets.ts';
 import { Courier, COURIER_CONFIG, type CourierConfig } from './courier.ts';
-import type { Directory } from './directory.ts';
+import type { PeerDirectory } from './directory.ts';
 import { GroupKeeper, GROUP_KEEPER_CONFIG, type GroupKeeperConfig } from './group-keeper.ts';
 import { Groups, GROUPS_CONFIG, type GroupsConfig } from './groups.ts';
 import { Mailbox } from './mailbox.ts';
@@ -66,7 +66,7 @@ export class Messaging {
       ring: RingState;
       links: LinkTable;
       detector: FailureDetector;
-      directory: Directory;
+      directory: PeerDirectory;
       router: MessagingRouter;
       shortcuts: () => Iterable<PeerRef>;
       questions: () => QuestionParts;

@@ -1,6 +1,6 @@
 import type { Id } from '../kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
-import { Directory } from '../messaging/directory.ts';
+import { PeerDirectory } from '../messaging/directory.ts';
 import { Messaging } from '../messaging/messaging.ts';
 import type { DirectoryRouted, MessagingRouted } from '../messaging/messaging-message.ts';
 import { Survey } from '../messaging/survey.ts';
@@ -39,7 +39,7 @@ export class PeerModules {
   readonly router: Router<RoutedPayload>;
   readonly fingers: FingerTable;
   readonly linkKeeper: LinkKeeper;
-  readonly directory: Directory;
+  readonly directory: PeerDirectory;
   readonly messaging: Messaging;
   readonly counters = new Map<string, number>();
   /** Other networks of the same name. */
@@ -110,7 +110,7 @@ export class PeerModules {
       ...(config.router && { config: config.router }),
       ...(config.fingers && { arity: config.fingers.arity }),
     });
-    this.directory = new Directory(state, moduleRouterOf<DirectoryRouted>(routing));
+    this.directory = new PeerDirectory(state, moduleRouterOf<DirectoryRouted>(routing));
     this.messaging = new Messaging(
       {
         ring: state,

@@ -1,6 +1,6 @@
 import type { Id } from '../kernel/identifier.ts';
 import { unreachable, type PeerId, type PeerRef } from '../kernel/machine.ts';
-import type { Directory } from '../messaging/directory.ts';
+import type { PeerDirectory } from '../messaging/directory.ts';
 import type { Messaging } from '../messaging/messaging.ts';
 import type { MessagingOp } from '../messaging/messaging-contract.ts';
 import type { Survey } from '../messaging/survey.ts';
@@ -34,7 +34,7 @@ export type CallParts = {
     readonly keeper: ReplicaKeeper;
     readonly transactions: Transactions;
   } | null;
-  readonly directory: Directory;
+  readonly directory: PeerDirectory;
   readonly links: LinkTable;
   readonly messaging: Messaging;
   readonly survey: Survey;

@@ -1,6 +1,6 @@
 import { decode } from '../kernel/codec.ts';
 import { unreachable, type PeerId } from '../kernel/machine.ts';
-import type { Directory } from '../messaging/directory.ts';
+import type { PeerDirectory } from '../messaging/directory.ts';
 import type { Messaging } from '../messaging/messaging.ts';
 import type { Lineages } from '../replication/lineage/lineages.ts';
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
@@ -37,7 +37,7 @@ export class Peer {
   readonly router: Router<RoutedPayload>;
   readonly fingers: FingerTable;
   readonly linkKeeper: LinkKeeper;
-  readonly directory: Directory;
+  readonly directory: PeerDirectory;
   readonly messaging: Messaging;
   readonly counters: Map<string, number>;
   /** Other networks of the same name. */

@@ -1,26 +1,16 @@
 import * as v from 'valibot';
 import type { Hold } from '../kernel/machine.ts';
-import type { MessageFamily } from '../kernel/message-family.ts';
+import type { MessageFamily, MessageOf } from '../kernel/message-family.ts';
 import { count, key, peerRef, valueBytes } from '../kernel/schema.ts';
 import { card } from '../ring/traits.ts';
+import { lineageAnswers, lineageRequests } from './lineage/lineage-message.ts';
 import {
-  lineageRoutedSchemas,
-  type LineageAnswer,
-  type LineageRequest,
-} from './lineage/lineage-message.ts';
-import {
-  observeSchemas,
-  type ObserveAnswer,
+  observeAnswers,
+  observeRequests,
   type ObserveChange,
-  type ObserveRequest,
 } from './observation/observe-message.ts';
 import { pending, transactionId } from './locks/plan.ts';
-import {
-  viewConfirm,
-  viewConfirmOk,
-  type ViewConfirm,
-  type ViewConfirmOk,
-} from './views/confirmation-message.ts';
+import { viewConfirm, viewConfirmOk } from './views/confirmation-message.ts';
 import { lastWords, type LastWordsMessage } from './views/last-words-message.ts';
 import { groups, slotRuns } from './views/slot-runs.ts';
 import { elementRange } from './content/partition-key.ts';
@@ -385,47 +375,54 @@ export const collectSync = v.object({
 export const collectSyncOk = v.object({ type: v.literal('collect.syncOk'), slots: slotRuns });
 
 /** All these messages are routed: to an anchor, or to an owner by its name. */
-export const replicaRoutedSchemas = [
+const replicaRequests = [
   viewAsk,
-  viewAskOk,
   viewOffer,
   viewPrepare,
-  viewPrepareOk,
   viewAccept,
-  viewAcceptOk,
   viewChosen,
-  viewChosenOk,
   viewActive,
   viewKeep,
-  viewKept,
   viewConfirm,
-  viewConfirmOk,
   replicaPull,
-  replicaPullOk,
   replicaFetch,
-  replicaFetchOk,
   replicaRead,
-  replicaReadOk,
   replicaReadMany,
-  replicaReadManyOk,
   replicaReadSet,
-  replicaReadSetOk,
   replicaReadRange,
-  replicaReadRangeOk,
   replicaWrite,
+  replicaInspect,
+  collectRaise,
+  collectDrop,
+  collectSync,
+  ...lineageRequests,
+  ...observeRequests,
+] as const;
+
+const replicaAnswers = [
+  viewAskOk,
+  viewPrepareOk,
+  viewAcceptOk,
+  viewChosenOk,
+  viewKept,
+  viewConfirmOk,
+  replicaPullOk,
+  replicaFetchOk,
+  replicaReadOk,
+  replicaReadManyOk,
+  replicaReadSetOk,
+  replicaReadRangeOk,
   replicaWriteOk,
   replicaNo,
-  replicaInspect,
   replicaInspectOk,
-  collectRaise,
   collectRaiseOk,
-  collectDrop,
   collectDropOk,
-  collectSync,
   collectSyncOk,
-  ...lineageRoutedSchemas,
-  ...observeSchemas,
+  ...lineageAnswers,
+  ...observeAnswers,
 ] as const;
+
+export const replicaRoutedSchemas = [...replicaRequests, ...replicaAnswers] as const;
 
 export type Item = v.InferOutput<typeof item>;
 export type ViewAsk = v.InferOutput<typeof viewAsk>;
@@ -436,11 +433,9 @@ export type ViewPrepareOk = v.InferOutput<typeof viewPrepareOk>;
 export type ViewAccept = v.InferOutput<typeof viewAccept>;
 export type ViewAcceptOk = v.InferOutput<typeof viewAcceptOk>;
 export type ViewChosen = v.InferOutput<typeof viewChosen>;
-export type ViewActive = v.InferOutput<typeof viewActive>;
 export type ReplicaPull = v.InferOutput<typeof replicaPull>;
 export type ReplicaPullOk = v.InferOutput<typeof replicaPullOk>;
 export type ReplicaFetch = v.InferOutput<typeof replicaFetch>;
-export type ReplicaFetchOk = v.InferOutput<typeof replicaFetchOk>;
 export type ReplicaRead = v.InferOutput<typeof replicaRead>;
 export type ReplicaReadOk = v.InferOutput<typeof replicaReadOk>;
 export type ReplicaReadMany = v.InferOutput<typeof replicaReadMany>;
@@ -459,50 +454,9 @@ export type CollectRaiseOk = v.InferOutput<typeof collectRaiseOk>;
 export type CollectDrop = v.InferOutput<typeof collectDrop>;
 export type CollectSync = v.InferOutput<typeof collectSync>;
 
-export type ReplicaRequest =
-  | ViewAsk
-  | ViewOffer
-  | ViewPrepare
-  | ViewAccept
-  | ViewChosen
-  | ViewActive
-  | ViewConfirm
-  | v.InferOutput<typeof viewKeep>
-  | ReplicaPull
-  | ReplicaFetch
-  | ReplicaRead
-  | ReplicaReadMany
-  | ReplicaReadSet
-  | ReplicaReadRange
-  | ReplicaWrite
-  | ReplicaInspect
-  | CollectRaise
-  | CollectDrop
-  | CollectSync
-  | LineageRequest
-  | ObserveRequest;
+export type ReplicaRequest = MessageOf<typeof replicaRequests>;
 
-export type ReplicaAnswer =
-  | ViewAskOk
-  | ViewPrepareOk
-  | ViewAcceptOk
-  | ViewConfirmOk
-  | v.InferOutput<typeof viewChosenOk>
-  | v.InferOutput<typeof viewKept>
-  | ReplicaPullOk
-  | ReplicaFetchOk
-  | ReplicaReadOk
-  | ReplicaReadManyOk
-  | ReplicaReadSetOk
-  | ReplicaReadRangeOk
-  | ReplicaWriteOk
-  | ReplicaNo
-  | ReplicaInspectOk
-  | CollectRaiseOk
-  | v.InferOutput<typeof collectDropOk>
-  | v.InferOutput<typeof collectSyncOk>
-  | LineageAnswer
-  | ObserveAnswer;
+export type ReplicaAnswer = MessageOf<typeof replicaAnswers>;
 
 export type ReplicaRouted = ReplicaRequest | ReplicaAnswer;
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { MessageFamily } from '../kernel/message-family.ts';
+import type { MessageFamily, MessageOf } from '../kernel/message-family.ts';
 import { count, id, path, peerId, peerRef, peerRefs, quantity } from '../kernel/schema.ts';
 
 /**
@@ -314,31 +314,12 @@ export type RingLeave = v.InferOutput<typeof ringLeave>;
 export type RingLeaveAnswer =
   | v.InferOutput<typeof ringLeaveOk>
   | v.InferOutput<typeof ringLeaveLater>;
-export type RingSuccLeaving = v.InferOutput<typeof ringSuccLeaving>;
 
 /** The ring's messages over links. */
-export type RingMessage =
-  | RingJoinOk
-  | RingNewSucc
-  | RingNewSuccAck
-  | v.InferOutput<typeof ringPredNoMore>
-  | v.InferOutput<typeof ringPlaceRefused>
-  | RingFix
-  | RingFixOk
-  | RingSuccessors
-  | RingPredQuery
-  | RingPredAlive
-  | RingPredHint
-  | RingSuccLeaving
-  | MergeMessage;
+export type RingMessage = MessageOf<typeof ringSchemas>;
 
 /** The ring's messages to a position, routed to the peer there. */
-export type RingRouted =
-  | RingPlacing
-  | v.InferOutput<typeof ringAreYou>
-  | v.InferOutput<typeof ringIAm>
-  | v.InferOutput<typeof ringSample>
-  | RingSampleOk;
+export type RingRouted = MessageOf<typeof ringRoutedSchemas>;
 
 /** The routed messages that concern the places of peers. */
 export type RingPlacing = RingJoin | RingJoinRefusal | RingLeave | RingLeaveAnswer | RingPredHint;

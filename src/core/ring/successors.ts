@@ -1,5 +1,5 @@
 import { distance, inOpenOpen } from '../kernel/identifier.ts';
-import { isSamePeer, type PeerId, type PeerRef } from '../kernel/machine.ts';
+import { isSameList, isSamePeer, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { RingFixOk, RingNewSucc, RingSuccessors } from './ring-message.ts';
 import {
   askForPlace,
@@ -194,12 +194,7 @@ export class Successors {
     const from = state.self.position;
     const behind = others.filter(ref => !inOpenOpen(ref.position, from, succ.position));
     const successors = state.trimSuccessors([succ, ...behind]);
-    const isSame =
-      successors.length === state.successors.length &&
-      successors.every((ref, i) => {
-        const known = state.successors[i];
-        return known?.peer === ref.peer && known.incarnation === ref.incarnation;
-      });
+    const isSame = isSameList(successors, state.successors, isSamePeer);
     state.successors = successors;
     if (isSame) return;
     this.keepReady(out);

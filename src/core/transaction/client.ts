@@ -1,5 +1,5 @@
 import { conflictPauseMs } from '../kernel/conflict-pause.ts';
-import type { PeerId } from '../kernel/machine.ts';
+import { pushTo, type PeerId } from '../kernel/machine.ts';
 import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
 import { EARLIER_MAX } from '../replication/locks/written.ts';
 import type { RegisterClient } from '../replication/content/register-client.ts';
@@ -85,9 +85,7 @@ export class TransactionClient {
     out: TransactionOut,
   ): void {
     const deadlineMs = out.now + timeoutMs;
-    const before = this.#gathered.get(key);
-    if (before) before.push({ value, onResult, deadlineMs });
-    else this.#gathered.set(key, [{ value, onResult, deadlineMs }]);
+    pushTo(this.#gathered, key, { value, onResult, deadlineMs });
   }
 
   /**

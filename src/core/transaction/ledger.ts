@@ -27,7 +27,7 @@ type Run = { floor: number; readonly settled: Set<number> };
  * Which transactions are over everywhere, as told by the peer that settled them: for each run of a manager all below a
  * floor, and some above it. They must never be started again: any further message about them is old.
  */
-export class Ledger {
+export class SettledLedger {
   readonly #runs = new Map<string, Run>();
   /** The latest known run of each manager. */
   readonly #latest = new Map<PeerId, number>();

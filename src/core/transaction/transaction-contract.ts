@@ -7,7 +7,7 @@ import type { NameRouter, ReplicaEvent } from '../replication/replica-contract.t
 import type { ReplicaParts } from '../replication/replica-parts.ts';
 import type { Version } from '../replication/content/version.ts';
 import type { ViewFinder } from '../replication/views/view-finder.ts';
-import type { Ledger } from './ledger.ts';
+import type { SettledLedger } from './ledger.ts';
 import type { SettledOf, TransactionRequest, TransactionRouted } from './transaction-message.ts';
 
 export type TransactionConfig = {
@@ -153,7 +153,7 @@ export type TransactionParts = {
   readonly finder: ViewFinder;
   readonly router: NameRouter<TransactionRequest, TransactionRouted>;
   readonly post: OwnerPost<TransactionRequest, TransactionRouted>;
-  readonly ledger: Ledger;
+  readonly ledger: SettledLedger;
   readonly config: TransactionConfig;
   /**
    * The usual time from a transaction's first message to its outcome, as this peer has measured it: longer when peers

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { Hold } from '../kernel/machine.ts';
-import type { MessageFamily } from '../kernel/message-family.ts';
+import type { MessageFamily, MessageOf } from '../kernel/message-family.ts';
 import { count, key, peerId } from '../kernel/schema.ts';
 import {
   acceptedEnd,
@@ -243,38 +243,42 @@ export const transactionRunsOk = v.object({
 
 export const transactionForgetOk = v.object({ type: v.literal('transaction.forgetOk') });
 
-export const transactionSchemas = [
+const transactionRequests = [
   transactionPrepare,
   transactionMoved,
   transactionVote,
   transactionWithdraw,
   transactionClaim,
-  transactionClaimOk,
   transactionAccept,
-  transactionAcceptOk,
-  transactionEnded,
   transactionLead,
-  transactionLeadOk,
   transactionPropose,
-  transactionProposeOk,
-  transactionSettled,
   transactionDecide,
-  transactionDecideOk,
   transactionResolve,
   transactionAsk,
   transactionKnown,
+  transactionForget,
+  transactionRuns,
+] as const;
+
+const transactionAnswers = [
+  transactionClaimOk,
+  transactionAcceptOk,
+  transactionEnded,
+  transactionLeadOk,
+  transactionProposeOk,
+  transactionSettled,
+  transactionDecideOk,
   transactionKnownOk,
   transactionResolveOk,
-  transactionForget,
   transactionForgetOk,
-  transactionRuns,
   transactionRunsOk,
 ] as const;
+
+export const transactionSchemas = [...transactionRequests, ...transactionAnswers] as const;
 
 export type SettledOf = v.InferOutput<typeof settledOf>;
 export type TransactionPrepare = v.InferOutput<typeof transactionPrepare>;
 export type TransactionMoved = v.InferOutput<typeof transactionMoved>;
-export type TransactionVote = v.InferOutput<typeof transactionVote>;
 export type TransactionWithdraw = v.InferOutput<typeof transactionWithdraw>;
 export type TransactionClaim = v.InferOutput<typeof transactionClaim>;
 export type TransactionClaimOk = v.InferOutput<typeof transactionClaimOk>;
@@ -283,46 +287,16 @@ export type TransactionAcceptOk = v.InferOutput<typeof transactionAcceptOk>;
 export type TransactionLead = v.InferOutput<typeof transactionLead>;
 export type TransactionLeadOk = v.InferOutput<typeof transactionLeadOk>;
 export type TransactionPropose = v.InferOutput<typeof transactionPropose>;
-export type TransactionProposeOk = v.InferOutput<typeof transactionProposeOk>;
 export type TransactionDecide = v.InferOutput<typeof transactionDecide>;
 export type TransactionDecideOk = v.InferOutput<typeof transactionDecideOk>;
-export type TransactionResolve = v.InferOutput<typeof transactionResolve>;
 export type TransactionKnown = v.InferOutput<typeof transactionKnown>;
 export type TransactionKnownOk = v.InferOutput<typeof transactionKnownOk>;
-export type TransactionAsk = v.InferOutput<typeof transactionAsk>;
-export type TransactionRuns = v.InferOutput<typeof transactionRuns>;
 export type TransactionRunsOk = v.InferOutput<typeof transactionRunsOk>;
-export type TransactionForget = v.InferOutput<typeof transactionForget>;
 
 /** Messages that want an answer or a reaction. */
-export type TransactionRequest =
-  | TransactionPrepare
-  | TransactionMoved
-  | TransactionVote
-  | TransactionWithdraw
-  | TransactionClaim
-  | TransactionAccept
-  | TransactionLead
-  | TransactionPropose
-  | TransactionDecide
-  | TransactionResolve
-  | TransactionAsk
-  | TransactionKnown
-  | TransactionForget
-  | TransactionRuns;
+export type TransactionRequest = MessageOf<typeof transactionRequests>;
 
-export type TransactionAnswer =
-  | TransactionRunsOk
-  | TransactionClaimOk
-  | TransactionAcceptOk
-  | v.InferOutput<typeof transactionEnded>
-  | TransactionLeadOk
-  | TransactionProposeOk
-  | v.InferOutput<typeof transactionSettled>
-  | TransactionDecideOk
-  | v.InferOutput<typeof transactionResolveOk>
-  | TransactionKnownOk
-  | v.InferOutput<typeof transactionForgetOk>;
+export type TransactionAnswer = MessageOf<typeof transactionAnswers>;
 
 export type TransactionRouted = TransactionRequest | TransactionAnswer;
 

@@ -25,7 +25,7 @@ import { CASE_PREFIX, ReplicatedManager } from './former/replicated-manager.ts';
 import type { LeadResult } from './ballots.ts';
 import { HeldRequests } from './held-requests.ts';
 import { Leader } from './leader.ts';
-import { Ledger, onlyOf } from './ledger.ts';
+import { SettledLedger, onlyOf } from './ledger.ts';
 import { TransactionManager } from './manager.ts';
 import { Orphans } from './orphans.ts';
 import { Participant } from './participant.ts';
@@ -76,7 +76,7 @@ export class Transactions {
   readonly #settler: Settler;
   readonly #leader: Leader;
   readonly #forgetting: Forgetting;
-  readonly #ledger: Ledger;
+  readonly #ledger: SettledLedger;
   readonly #out: TransactionOut;
   /** When the next check of work in progress is due. */
   #tickMs = Infinity;
@@ -99,7 +99,7 @@ export class Transactions {
     const { terms } = replicas.ring;
     if (!terms) throw new Error('invariant broken: a peer with replicas knows the terms');
     const { cases, strangeKeys } = ofNetwork(records, lineageOf(terms));
-    this.#ledger = new Ledger(records.settled);
+    this.#ledger = new SettledLedger(records.settled);
     for (const { id, plan, outcome } of records.parts) {
       if (outcome) this.#ledger.noteOutcome(id, outcome, plan);
     }

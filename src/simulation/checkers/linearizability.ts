@@ -1,3 +1,5 @@
+import { round } from './list-history.ts';
+import { pushTo } from '../../core/kernel/machine.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { INITIAL, labelled } from './linearization-labels.ts';
 import type { RegisterOperation } from './register-operation.ts';
@@ -46,9 +48,7 @@ export function checkLinearizability(
   const keys = new Map<string, RegisterOperation[]>();
   for (const operation of history) {
     checkOperation(operation);
-    const own = keys.get(operation.key);
-    if (own) own.push(operation);
-    else keys.set(operation.key, [operation]);
+    pushTo(keys, operation.key, operation);
   }
   let undecided: LinearizabilityVerdict | null = null;
   let first: Finding | null = null;
@@ -320,8 +320,4 @@ function name(value: string | null): string {
 
 function quote(value: string | null): string {
   return JSON.stringify(value);
-}
-
-function round(ms: number): number {
-  return Math.round(ms * 1_000) / 1_000;
 }

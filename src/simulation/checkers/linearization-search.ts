@@ -46,10 +46,10 @@ export function searchOrder(
   initial: string | null,
   stateCountMax: number,
 ): Misfit | 'undecided' | null {
-  return new Search(operations, stateCountMax).run(initial);
+  return new LinearizationSearch(operations, stateCountMax).run(initial);
 }
 
-class Search {
+class LinearizationSearch {
   readonly #operations: readonly SearchOperation[];
   readonly #stateCountMax: number;
   /** Open reads. */

@@ -1,3 +1,4 @@
+import { pushTo } from '../../core/kernel/machine.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 
 /** The outcome of a transaction as known to its caller. */
@@ -156,12 +157,7 @@ export class ListHistory {
       done.baseCount = list.length - done.appended.length;
       done.list = list;
     }
-    for (const [key, done] of own) {
-      const accesses = this.accesses.get(key);
-      const access = { transaction, ...done };
-      if (accesses) accesses.push(access);
-      else this.accesses.set(key, [access]);
-    }
+    for (const [key, done] of own) pushTo(this.accesses, key, { transaction, ...done });
   }
 }
 

@@ -1,3 +1,4 @@
+import { pushTo } from '../../core/kernel/machine.ts';
 import type { DependencyGraph } from './dependency-graph.ts';
 import {
   commonCount,
@@ -268,9 +269,7 @@ export class ListVersions {
     for (const { transaction, list, baseCount, appended } of this.#accesses) {
       if (!list || appended.length === 0) continue;
       const base = this.#isOrdered ? `${baseCount}` : list.slice(0, baseCount).join();
-      const others = updates.get(base);
-      if (others) others.push(transaction);
-      else updates.set(base, [transaction]);
+      pushTo(updates, base, transaction);
     }
     for (const transactions of updates.values()) {
       const [first, ...others] = transactions;

@@ -1,3 +1,4 @@
+import { pushTo } from '../../core/kernel/machine.ts';
 import { compareVersions, type Version } from '../../core/replication/content/version.ts';
 import { checkLinearizability, describeOperation } from './linearizability.ts';
 import type { RegisterOperation } from './register-operation.ts';
@@ -24,9 +25,7 @@ export class RegisterHistory {
 
   begin(operation: Pick<Recorded, 'process' | 'key' | 'kind' | 'value' | 'invokedMs'>): Recorded {
     const recorded: Recorded = { ...operation, endedMs: null, outcome: null, version: null };
-    const own = this.#keys.get(operation.key);
-    if (own) own.push(recorded);
-    else this.#keys.set(operation.key, [recorded]);
+    pushTo(this.#keys, operation.key, recorded);
     return recorded;
   }
 

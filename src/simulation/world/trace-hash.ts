@@ -1,3 +1,4 @@
+import { fnv } from '../../core/kernel/bytes.ts';
 import type { PeerInput } from '../../core/peer/contract.ts';
 
 const PRIME = 0x01000193;
@@ -40,8 +41,7 @@ export class TraceHash {
   #hashOf(text: string): number {
     const known = this.#texts.get(text);
     if (known !== undefined) return known;
-    let hash = BASIS;
-    for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), PRIME);
+    const hash = fnv(text);
     this.#texts.set(text, hash);
     return hash;
   }

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
-import { Ledger, parseSettled } from '../../../src/core/transaction/ledger.ts';
+import { SettledLedger, parseSettled } from '../../../src/core/transaction/ledger.ts';
 import type { SettledOf } from '../../../src/core/transaction/transaction-message.ts';
 import { idOf, MANAGER } from './handmade-plans.ts';
 
@@ -9,14 +9,14 @@ function settled(floor: number, above: readonly number[] = [], incarnation = 1):
 }
 
 /** Those of the first ten transactions that are over. */
-function overOf(ledger: Ledger, incarnation = 1): number[] {
+function overOf(ledger: SettledLedger, incarnation = 1): number[] {
   const counters = Array.from({ length: 10 }, (_, i) => i + 1);
   return counters.filter(counter => ledger.isSettled(idOf(counter, MANAGER, incarnation)));
 }
 
-describe('Ledger', () => {
+describe('SettledLedger', () => {
   it('takes for settled what is below the floor, and what was named above it', () => {
-    const ledger = new Ledger();
+    const ledger = new SettledLedger();
     expect(overOf(ledger)).to.deep.equal([]);
     ledger.note(settled(3, [5, 7]));
     expect(overOf(ledger)).to.deep.equal([1, 2, 5, 7]);
@@ -25,20 +25,20 @@ describe('Ledger', () => {
   });
 
   it('never lowers a floor, however late an older one comes', () => {
-    const ledger = new Ledger([settled(6)]);
+    const ledger = new SettledLedger([settled(6)]);
     expect(ledger.note(settled(3, [4]))).to.equal(false);
     expect(overOf(ledger)).to.deep.equal([1, 2, 3, 4, 5]);
   });
 
   it('tells the runs of a manager apart, and managers', () => {
-    const ledger = new Ledger([settled(4, [], 2)]);
+    const ledger = new SettledLedger([settled(4, [], 2)]);
     expect(overOf(ledger, 1)).to.deep.equal([]);
     expect(overOf(ledger, 2)).to.deep.equal([1, 2, 3]);
     expect(ledger.isSettled(idOf(1, 'another', 2))).to.equal(false);
   });
 
   it('knows which runs are former ones by whatever it has heard of later ones', () => {
-    const ledger = new Ledger([settled(4, [], 2)]);
+    const ledger = new SettledLedger([settled(4, [], 2)]);
     expect(ledger.isFormer(idOf(9, MANAGER, 1))).to.equal(true);
     expect(ledger.isFormer(idOf(9, MANAGER, 2))).to.equal(false);
     ledger.meet(idOf(1, MANAGER, 3));
@@ -49,7 +49,7 @@ describe('Ledger', () => {
   });
 
   it('writes what is news, once, and is the same again when it is read', () => {
-    const ledger = new Ledger();
+    const ledger = new SettledLedger();
     ledger.note(settled(3, [5]));
     ledger.note(settled(3, [7]));
     ledger.note(settled(2, [], 4));
@@ -59,14 +59,14 @@ describe('Ledger', () => {
     expect(ledger.takeChanges()).to.deep.equal([]);
     const records = changes.map(({ value }) => parseSettled(value));
     expect(records).to.have.length(2).and.to.not.include(null);
-    const again = new Ledger(records.flatMap(record => record ?? []));
+    const again = new SettledLedger(records.flatMap(record => record ?? []));
     expect(overOf(again)).to.deep.equal([1, 2, 5, 7]);
     expect(overOf(again, 4)).to.deep.equal([1]);
     expect(again.takeChanges(), 'that is written already').to.deep.equal([]);
   });
 
   it('forgets the runs that it has heard of least lately, and their records', () => {
-    const ledger = new Ledger();
+    const ledger = new SettledLedger();
     const note = (i: number, floor: number): void => {
       ledger.note({ manager: `m${i}` as PeerId, incarnation: 1, floor, settled: [] });
     };

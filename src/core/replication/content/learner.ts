@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { Copied, Copier } from './copier.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { patience } from '../views/owner-post.ts';
@@ -100,9 +100,7 @@ export class Learner {
       }
       if (source === null) continue;
       lesson.source = source;
-      const asked = toAsk.get(source);
-      if (asked) asked.push(known.slot);
-      else toAsk.set(source, [known.slot]);
+      pushTo(toAsk, source, known.slot);
     }
     this.#activate(complete, out);
     for (const [source, asked] of toAsk) {

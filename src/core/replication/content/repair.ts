@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { Copier } from './copier.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
@@ -26,9 +26,7 @@ export class Repair {
       if (accepted || ![...cells.values()].includes('holding')) continue;
       for (const owner of new Set(view.owners)) {
         if (owner === ring.self.peer) continue;
-        const asked = bySource.get(owner);
-        if (asked) asked.push(slot);
-        else bySource.set(owner, [slot]);
+        pushTo(bySource, owner, slot);
       }
     }
     this.#isRunning = true;

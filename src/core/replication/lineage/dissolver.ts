@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { Delivery } from '../../routing/router.ts';
 import type { Copier } from '../content/copier.ts';
 import { PutBack, type Gate } from './put-back.ts';
@@ -185,9 +185,7 @@ export class Dissolver {
       if (work.have.size >= placement.recoveryQuorum) continue;
       for (const owner of distinctOwners(work.view)) {
         if (owner === ring.self.peer) continue;
-        const own = bySource.get(owner);
-        if (own) own.push(work);
-        else bySource.set(owner, [work]);
+        pushTo(bySource, owner, work);
       }
     }
     let openCount = bySource.size + 1;
@@ -244,11 +242,7 @@ export class Dissolver {
     const { post, placement, config } = this.#parts;
     const byOwner = new Map<PeerId, Work[]>();
     for (const work of works) {
-      for (const owner of distinctOwners(work.view)) {
-        const own = byOwner.get(owner);
-        if (own) own.push(work);
-        else byOwner.set(owner, [work]);
-      }
+      for (const owner of distinctOwners(work.view)) pushTo(byOwner, owner, work);
     }
     const counts = new Map(works.map(({ slot }) => [slot, new Set<number>()]));
     const views = new Map(works.map(({ slot, view }) => [slot, view]));
@@ -293,9 +287,7 @@ export class Dissolver {
       }
       const owners = distinctOwners(view);
       const owner = owners[this.#surveyCount % owners.length] as PeerId;
-      const asked = toAsk.get(owner);
-      if (asked) asked.push(slot);
-      else toAsk.set(owner, [slot]);
+      pushTo(toAsk, owner, slot);
     }
     if (unknown !== null) {
       this.#finder.find(unknown, null, out.now + config.requestTimeoutMs, out, () => {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { MessageFamily } from '../../kernel/message-family.ts';
+import type { MessageFamily, MessageOf } from '../../kernel/message-family.ts';
 import { count, key, path, peerId, quantity, valueBytes } from '../../kernel/schema.ts';
 import { groups, slotRuns } from '../views/slot-runs.ts';
 import { CONTINUED_COUNT_MAX } from '../../ring/ring-message.ts';
@@ -186,14 +186,9 @@ const lineageSchemas = [
   lineageSettleOk,
 ] as const;
 
-export const lineageRoutedSchemas = [
-  lineageMark,
-  lineageMarkOk,
-  lineageSurvey,
-  lineageSurveyOk,
-  lineageBlocked,
-  lineageReport,
-] as const;
+export const lineageRequests = [lineageMark, lineageSurvey, lineageBlocked, lineageReport] as const;
+
+export const lineageAnswers = [lineageMarkOk, lineageSurveyOk] as const;
 
 export type Heir = v.InferOutput<typeof heir>;
 export type LineageMet = v.InferOutput<typeof lineageMet>;
@@ -212,18 +207,7 @@ export type LineageMarkOk = v.InferOutput<typeof lineageMarkOk>;
 export type LineageSurvey = v.InferOutput<typeof lineageSurvey>;
 
 /** Messages over links about networks of the same name. */
-export type LineageMessage =
-  | LineageMet
-  | LineageAway
-  | LineageKin
-  | LineageAsk
-  | LineageAskOk
-  | LineageSettle
-  | LineageSettleOk;
-
-/** Routed messages about closed and blocked slots, and reports of merges. */
-export type LineageRequest = LineageMark | LineageSurvey | LineageBlocked | LineageReport;
-export type LineageAnswer = LineageMarkOk | v.InferOutput<typeof lineageSurveyOk>;
+export type LineageMessage = MessageOf<typeof lineageSchemas>;
 
 /** The routed messages of this file belong to `REPLICA_MESSAGES`. */
 export const LINEAGE_MESSAGES: MessageFamily<LineageMessage> = { linked: lineageSchemas };

@@ -19,7 +19,6 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
 import { isItemOf, partitionOf, type ElementRange } from '../content/partition-key.ts';
 import { isIn, WHOLE } from '../content/sort-key.ts';
-import type { Version } from '../content/version.ts';
 import { compareBallots, type Ballot } from '../views/view.ts';
 
 /** Prefix of the store keys of a participant's records. */
@@ -211,11 +210,6 @@ export class LockTable {
     return [...(this.#bySlot.get(slot) ?? [])].some(([{ rowKeys }, numbers]) =>
       [...numbers].some(number => rowKeys.has(number)),
     );
-  }
-
-  /** Whether a transaction that has locked the key may still write a version before this one. */
-  isOlderPending(key: string, { counter }: Version): boolean {
-    return this.pendingCounter(key) < counter;
   }
 
   /** The lowest counter that a transaction holding the key's lock may write; Infinity without one. */

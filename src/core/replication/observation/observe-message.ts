@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageOf } from '../../kernel/message-family.ts';
 import { count, key, peerRef, valueBytes } from '../../kernel/schema.ts';
 import { elementRange } from '../content/partition-key.ts';
 import { version } from '../content/version.ts';
@@ -121,20 +122,17 @@ export const observeRecallOk = v.object({
   open: v.pipe(v.array(key), v.maxLength(KEYS_MAX)),
 });
 
-export const observeSchemas = [
-  observeSubscribe,
+export const observeRequests = [observeSubscribe, observeChanges, observeRecall] as const;
+
+export const observeAnswers = [
   observeSubscribeOk,
   observeGone,
-  observeChanges,
   observeChangesOk,
-  observeRecall,
   observeRecallOk,
 ] as const;
 
 export type ObserveSubscribe = v.InferOutput<typeof observeSubscribe>;
-export type ObserveSubscribeOk = v.InferOutput<typeof observeSubscribeOk>;
 export type ObserveChanges = v.InferOutput<typeof observeChanges>;
-export type ObserveChangesOk = v.InferOutput<typeof observeChangesOk>;
 export type ObserveRecall = v.InferOutput<typeof observeRecall>;
 export type ObserveRecallOk = v.InferOutput<typeof observeRecallOk>;
 export type ObserveVersion = v.InferOutput<typeof change>;
@@ -146,9 +144,4 @@ export type ObserveChange =
   | ObserveCommit;
 export type Hole = ObserveRecall['holes'][number];
 
-export type ObserveRequest = ObserveSubscribe | ObserveChanges | ObserveRecall;
-export type ObserveAnswer =
-  | ObserveSubscribeOk
-  | v.InferOutput<typeof observeGone>
-  | ObserveChangesOk
-  | ObserveRecallOk;
+export type ObserveRequest = MessageOf<typeof observeRequests>;

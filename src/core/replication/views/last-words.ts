@@ -11,7 +11,7 @@ import type { Placement } from './placement.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { SlotGroups, slotsOf } from './slot-runs.ts';
 import type { SlotTable } from './slot-table.ts';
-import { compareBallots, isSameLineage, type Ballot, type View } from './view.ts';
+import { higher, isSameLineage, type Ballot, type View } from './view.ts';
 
 type Note = Omit<LastWordsRecord[number], 'epochs'> & {
   readonly epochs: ReadonlyMap<number, number>;
@@ -174,8 +174,4 @@ export class LastWords {
     const kept = value.length > 0 ? value : undefined;
     out.persist([{ table: 'meta', key: LAST_WORDS_KEY, value: kept }], 'strict');
   }
-}
-
-function higher(a: Ballot | null, b: Ballot | null): Ballot | null {
-  return compareBallots(a, b) >= 0 ? a : b;
 }

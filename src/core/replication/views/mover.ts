@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { Copier } from '../content/copier.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { KeeperPorts, ReplicaParts } from '../replica-parts.ts';
@@ -80,9 +80,7 @@ export class Mover {
       } else if (!copy || (copy.state === 'failed' && copy.retryMs <= out.now)) {
         const failureCount = copy?.failureCount ?? 0;
         this.#copies.set(slot, { epoch: view.epoch, state: 'running', failureCount, retryMs: 0 });
-        const asked = toCopy.get(source);
-        if (asked) asked.push(slot);
-        else toCopy.set(source, [slot]);
+        pushTo(toCopy, source, slot);
       }
     }
     if (urgent.size > 0) this.#changer.start(urgent, out);

@@ -116,11 +116,6 @@ export class Placement {
     return (cell - run.first + this.cellCount) % this.cellCount < this.size(run);
   }
 
-  /** Whether both ends are valid cells: a received run may be of a network with other terms. */
-  isRun(run: CellRun): boolean {
-    return run.first < this.cellCount && run.last < this.cellCount;
-  }
-
   /** The cell `steps` further on. */
   step(cell: Cell, steps: number): Cell {
     return (cell + steps) % this.cellCount;

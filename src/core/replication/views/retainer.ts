@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { slotsOf, toRuns } from './slot-runs.ts';
@@ -60,9 +60,7 @@ export class Retainer {
     for (const slot of kept) {
       for (const owner of new Set(slots.get(slot)?.view.owners)) {
         if (owner === ring.self.peer) continue;
-        const asked = toAsk.get(owner);
-        if (asked) asked.push(slot);
-        else toAsk.set(owner, [slot]);
+        pushTo(toAsk, owner, slot);
       }
     }
     for (const [owner, asked] of toAsk) {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { Change } from '../../kernel/machine.ts';
+import { pushTo, type Change } from '../../kernel/machine.ts';
 import { count } from '../../kernel/schema.ts';
 import { SlotGroups, slotRuns, slotsOf } from './slot-runs.ts';
 import { accepted, ballot, view, type View } from './view.ts';
@@ -131,11 +131,7 @@ export function deletionOf(
 /** The store's records of these slots. */
 export function recordsOf(records: readonly SlotRecord[]): Change[] {
   const blocks = new Map<number, SlotRecord[]>();
-  for (const record of records) {
-    const own = blocks.get(blockOf(record.slot));
-    if (own) own.push(record);
-    else blocks.set(blockOf(record.slot), [record]);
-  }
+  for (const record of records) pushTo(blocks, blockOf(record.slot), record);
   return [...blocks].map(([number, own]) => ({
     table: 'cells',
     key: blockKey(number),

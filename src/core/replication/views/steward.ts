@@ -1,4 +1,4 @@
-import { anyOf, type PeerId } from '../../kernel/machine.ts';
+import { anyOf, pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { Mover } from './mover.ts';
 import { Orphans } from './orphans.ts';
 import type { Cell } from './placement.ts';
@@ -115,9 +115,7 @@ export class Steward {
     for (const cell of this.#range()) {
       const slot = placement.slotOfCell(cell);
       if (!slots.get(slot)) unknown.push(cell);
-      const replicas = hosted.get(slot);
-      if (replicas) replicas.push(placement.replicaOf(cell));
-      else hosted.set(slot, [placement.replicaOf(cell)]);
+      pushTo(hosted, slot, placement.replicaOf(cell));
     }
     const { wishes, isBusy } = this.#planner?.plan(hosted, out) ?? this.#wishRange(hosted);
     for (const { slot, replicas } of [...this.#lost(), ...this.orphans.all()]) {

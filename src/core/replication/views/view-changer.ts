@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type {
   ReplicaAnswer,
@@ -535,11 +535,7 @@ function byOwner(
 ): Map<PeerId, Change[]> {
   const owners = new Map<PeerId, Change[]>();
   for (const change of changes) {
-    for (const owner of new Set(ownersOf(change))) {
-      const own = owners.get(owner);
-      if (own) own.push(change);
-      else owners.set(owner, [change]);
-    }
+    for (const owner of new Set(ownersOf(change))) pushTo(owners, owner, change);
   }
   return owners;
 }

@@ -86,6 +86,10 @@ export function compareBallots(a: Ballot | null, b: Ballot | null): number {
   return a.incarnation - b.incarnation;
 }
 
+export function higher(a: Ballot | null, b: Ballot | null): Ballot | null {
+  return compareBallots(a, b) >= 0 ? a : b;
+}
+
 export function isSameLineage(a: Lineage, b: Lineage): boolean {
   return a.id === b.id && a.foundedAtMs === b.foundedAtMs;
 }

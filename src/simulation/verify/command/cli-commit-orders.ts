@@ -1,4 +1,4 @@
-import { integer, scheduleOf, UsageError, type Values } from './cli-options.ts';
+import { integer, oneOf, scheduleOf, type Values } from './cli-options.ts';
 import {
   COMMIT_SCENARIOS,
   exploreCommitOrders,
@@ -8,14 +8,8 @@ import {
 
 /** Parses the options. Throws `UsageError`. */
 function commitOrdersOptionsOf(values: Values, seed: number): CommitOrdersOptions {
-  const name = values['explore-commit-orders'];
-  const scenario = COMMIT_SCENARIOS.find(one => one === name);
-  if (!scenario) {
-    const known = COMMIT_SCENARIOS.join(', ');
-    throw new UsageError(`--explore-commit-orders must be one of ${known}, got "${name}"`);
-  }
   return {
-    scenario,
+    scenario: oneOf('explore-commit-orders', values['explore-commit-orders'], COMMIT_SCENARIOS),
     seed,
     degree: integer('degree', values.degree, [2, 5]) ?? 3,
     lateCount: integer('late', values.late, [0, 3]) ?? 0,
@@ -32,7 +26,7 @@ export function commitOrdersRun(
   seed: number,
   onProgress: (text: string, share: number) => void,
 ): {
-  readonly figures: object;
+  readonly figures: { readonly violations: number };
   readonly steps: readonly string[];
   readonly violations: readonly { readonly text: string; readonly schedule: readonly number[] }[];
 } {

@@ -115,6 +115,13 @@ function outOfRange(
   return new UsageError(`--${name} must be ${kind} from ${least} to ${most}, got "${text}"`);
 }
 
+/** Throws `UsageError` unless the text is one of the known names. */
+export function oneOf<T extends string>(name: string, text: unknown, known: readonly T[]): T {
+  const found = known.find(one => one === text);
+  if (found) return found;
+  throw new UsageError(`--${name} must be one of ${known.join(', ')}, got "${String(text)}"`);
+}
+
 /** Parses `A..B`; null for any other form. */
 export function range(
   name: string,
@@ -221,11 +228,7 @@ export function workloadOf(values: Values): WorkloadName | 'store' {
   const overlay = [values.duration, values.faults, values.plan, values.seeds, values.sessions];
   const isOverlay = overlay.some(value => value !== undefined);
   const name = values.workload ?? (isOverlay ? 'none' : 'store');
-  const known = [...WORKLOADS, 'store'] as const;
-  const workload = known.find(one => one === name);
-  if (!workload) {
-    throw new UsageError(`--workload must be one of ${known.join(', ')}, got "${name}"`);
-  }
+  const workload = oneOf('workload', name, [...WORKLOADS, 'store'] as const);
   refuseStrange(values, workload);
   return workload;
 }

@@ -25,3 +25,19 @@ export function progressOn(screen: Screen, now: () => number = Date.now): Progre
 export function partOf(progress: Progress, index: number, count: number, name: string): Progress {
   return (text, share) => progress(`${name}: ${text}`, Math.min(0.999, (index + share) / count));
 }
+
+/** Makes one run for each seed. `run` returns whether it has failed. Returns the seeds that have. */
+export function forSeeds(
+  [first, last]: readonly [number, number],
+  progress: Progress,
+  run: (seed: number, onProgress: Progress) => boolean,
+): number[] {
+  const failed: number[] = [];
+  for (let seed = first; seed <= last; seed++) {
+    const name = `seed ${seed}, ${failed.length} failed`;
+    progress(name, (seed - first) / (last - first + 1));
+    if (run(seed, partOf(progress, seed - first, last - first + 1, name))) failed.push(seed);
+  }
+  progress('', 1);
+  return failed;
+}

@@ -1,4 +1,4 @@
-import { integer, UsageError, type Values } from './cli-options.ts';
+import { integer, oneOf, type Values } from './cli-options.ts';
 import { isShared } from '../explorers/view-explorer-cast.ts';
 import {
   exploreViews,
@@ -9,13 +9,7 @@ import {
 
 /** Parses the options. Throws `UsageError`. */
 export function viewOptionsOf(values: Values): ViewExploreOptions {
-  const name = values['explore-views'];
-  const scenario = VIEW_SCENARIOS.find(one => one === name);
-  if (!scenario) {
-    throw new UsageError(
-      `--explore-views must be one of ${VIEW_SCENARIOS.join(', ')}, got "${name}"`,
-    );
-  }
+  const scenario = oneOf('explore-views', values['explore-views'], VIEW_SCENARIOS);
   const hasWriter = values.writer === true;
   const isOfPeople = isShared(scenario);
   return {
@@ -40,7 +34,10 @@ export function viewOptionsOf(values: Values): ViewExploreOptions {
 export function viewRun(
   values: Values,
   onProgress: (text: string, share: number) => void,
-): { readonly figures: object; readonly violations: ViewExploreReport['found'] } {
+): {
+  readonly figures: { readonly violations: number };
+  readonly violations: ViewExploreReport['found'];
+} {
   const options = viewOptionsOf(values);
   const { found, ...figures } = exploreViews({ ...options, onProgress });
   return { figures: { ...options, ...figures, violations: found.length }, violations: found };

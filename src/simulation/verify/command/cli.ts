@@ -6,6 +6,7 @@ import {
   integer,
   networkOf,
   number,
+  oneOf,
   parse,
   planOf,
   range,
@@ -17,11 +18,8 @@ import {
   type Values,
 } from './cli-options.ts';
 import { AVAILABILITY_SCENARIOS } from '../workloads/availability-run.ts';
-import { availabilityRuns } from './cli-availability.ts';
-import { loadRuns } from './cli-load.ts';
-import { peopleRuns } from './cli-people.ts';
-import type { PeopleReport } from '../workloads/people-run.ts';
-import { partOf, progressOn } from './cli-progress.ts';
+import { availabilityRuns, loadRuns, peopleRuns, type Batch } from './cli-batches.ts';
+import { forSeeds, progressOn } from './cli-progress.ts';
 import { USAGE } from './cli-usage.ts';
 import { viewRun } from './cli-views.ts';
 import { commitOrdersRun } from './cli-commit-orders.ts';
@@ -46,11 +44,18 @@ const CODEC_NODES_MAX = 256;
 /** Time limit of the search for a smaller failing run. */
 const SHRINK_MS = 60_000;
 
-function print(values: Values, figures: object): void {
-  if (values.json) return console.log(JSON.stringify(figures));
-  for (const [name, value] of Object.entries(figures)) {
-    console.log(`${name}: ${typeof value === 'object' ? JSON.stringify(value) : value}`);
+/** Prints the figures, and returns the exit code. */
+function print<Figures extends { readonly violations: number }>(
+  values: Values,
+  figures: Figures,
+): number {
+  if (values.json) console.log(JSON.stringify(figures));
+  else {
+    for (const [name, value] of Object.entries(figures)) {
+      console.log(`${name}: ${typeof value === 'object' ? JSON.stringify(value) : value}`);
+    }
   }
+  return figures.violations > 0 ? 1 : 0;
 }
 
 type Changes = Readonly<Record<string, string | true | null>>;
@@ -103,8 +108,7 @@ function storeRun(values: Values, seed: number): number {
   const { faults, ...figures } = growStoreCrash(options);
   for (const fault of faults) console.error(`violation: ${fault}`);
   if (figures.violations > 0) console.error(`again: ${commandWith({ seed: String(seed) })}`);
-  print(values, figures);
-  return figures.violations > 0 ? 1 : 0;
+  return print(values, figures);
 }
 
 function overlayOptions(values: Values, seed: number, nodes: number): OverlayRunOptions {
@@ -180,7 +184,7 @@ function overlayRun(values: Values, seed: number): number {
   }
   const { found: _, plan, work, cycleStride, ...figures } = report;
   const { heapUsed, rss } = process.memoryUsage();
-  print(values, {
+  return print(values, {
     ...figures,
     workload: options.workload,
     planned: plan.length,
@@ -191,7 +195,6 @@ function overlayRun(values: Values, seed: number): number {
     memoryMiB: Math.round(rss / 2 ** 20),
     heapKiBPerPeer: Math.round(heapUsed / 2 ** 10 / Math.max(1, report.peers)),
   });
-  return report.violations > 0 ? 1 : 0;
 }
 
 function shrink(options: OverlayRunOptions, report: OverlayReport): void {
@@ -235,16 +238,12 @@ const SUMMED = [
 function batch(values: Values, seeds: readonly [number, number]): number {
   const sizes = range('nodes', values.nodes, NODES);
   const size = sizes ? null : (integer('nodes', values.nodes, NODES) ?? 32);
-  const progress = progressOn(process.stderr);
-  const totals: Record<string, number> = {};
+  const totals: Record<string, number> & { violations: number } = { events: 0, violations: 0 };
   let cycleStride = 1;
   const heals: number[] = [];
-  const failed: number[] = [];
   const [first, last] = seeds;
-  for (let seed = first; seed <= last; seed++) {
+  const failed = forSeeds(seeds, progressOn(process.stderr), (seed, onProgress) => {
     const nodes = size ?? sizeOf(seed, sizes ?? [1, 1]);
-    const name = `seed ${seed}, ${failed.length} failed`;
-    const onProgress = partOf(progress, seed - first, last - first + 1, name);
     const report = runOverlay({ ...overlayOptions(values, seed, nodes), onProgress });
     cycleStride = Math.max(cycleStride, report.cycleStride);
     for (const figure of SUMMED) totals[figure] = (totals[figure] ?? 0) + report[figure];
@@ -255,17 +254,16 @@ function batch(values: Values, seeds: readonly [number, number]): number {
         : (totals[figure] ?? 0) + value;
     }
     if (report.healMs !== null) heals.push(report.healMs);
-    if (report.violations === 0) continue;
-    failed.push(seed);
+    if (report.violations === 0) return false;
     tellViolations(report);
     // Named explicitly, because the default workload differs without a range of seeds.
     const workload = workloadOf(values);
     const again = { seeds: null, seed: String(seed), nodes: String(nodes), workload };
     console.error(`again: ${commandWith(again)}`);
-  }
-  progress('', 1);
+    return true;
+  });
   heals.sort((a, b) => a - b);
-  print(values, {
+  return print(values, {
     seeds: `${first}..${last}`,
     runs: last - first + 1,
     nodes: size ?? values.nodes,
@@ -276,7 +274,6 @@ function batch(values: Values, seeds: readonly [number, number]): number {
     healMsMedian: heals[heals.length >> 1] ?? null,
     healMsMax: heals.at(-1) ?? null,
   });
-  return failed.length > 0 ? 1 : 0;
 }
 
 /** Draws a size, uniform in its logarithm, because small rings have most of the special cases. */
@@ -285,8 +282,7 @@ function sizeOf(seed: number, [least, most]: readonly [number, number]): number 
 }
 
 function exploreRun(values: Values, seed: number): number {
-  const scenario = EXPLORE_SCENARIOS.find(name => name === (values.scenario ?? 'join'));
-  if (!scenario) throw new UsageError(`--scenario must be one of ${EXPLORE_SCENARIOS.join(', ')}`);
+  const scenario = oneOf('scenario', values.scenario ?? 'join', EXPLORE_SCENARIOS);
   const options = {
     scenario,
     seed,
@@ -299,13 +295,12 @@ function exploreRun(values: Values, seed: number): number {
     const { steps, violations } = replaySchedule(options, choices);
     for (const step of steps) console.error(step);
     for (const text of violations) console.error(`violation: ${text}`);
-    print(values, {
+    return print(values, {
       seed,
       nodes: options.nodes,
       events: steps.length,
       violations: violations.length,
     });
-    return violations.length > 0 ? 1 : 0;
   }
   const progress = progressOn(process.stderr);
   const { found, ...figures } = explore({ ...options, onProgress: progress });
@@ -313,8 +308,13 @@ function exploreRun(values: Values, seed: number): number {
     console.error(`violation: ${text}`);
     console.error(`again: ${commandWith({ schedule: schedule.join(','), seed: String(seed) })}`);
   }
-  print(values, { seed, nodes: options.nodes, scenario, ...figures, violations: found.length });
-  return found.length > 0 ? 1 : 0;
+  return print(values, {
+    seed,
+    nodes: options.nodes,
+    scenario,
+    ...figures,
+    violations: found.length,
+  });
 }
 
 function exploreViewsRun(values: Values): number {
@@ -324,8 +324,7 @@ function exploreViewsRun(values: Values): number {
     console.error(`violation: ${text}`);
   }
   if (violations.length > 0) console.error(`again: ${commandWith({})}`);
-  print(values, figures);
-  return violations.length > 0 ? 1 : 0;
+  return print(values, figures);
 }
 
 function exploreCommitOrdersRun(values: Values, seed: number): number {
@@ -336,8 +335,7 @@ function exploreCommitOrdersRun(values: Values, seed: number): number {
     console.error(`violation: ${text}`);
     console.error(`again: ${commandWith({ schedule: schedule.join(','), seed: String(seed) })}`);
   }
-  print(values, figures);
-  return violations.length > 0 ? 1 : 0;
+  return print(values, figures);
 }
 
 function exploreCommitRun(values: Values, seed: number): number {
@@ -347,52 +345,27 @@ function exploreCommitRun(values: Values, seed: number): number {
   const { violations, ...figures } = exploreCommit({ seed, degree, onProgress });
   for (const text of violations) console.error(`violation: ${text}`);
   if (violations.length > 0) console.error(`again: ${commandWith({ seed: String(seed) })}`);
-  print(values, { seed, degree, ...figures, violations: violations.length });
-  return violations.length > 0 ? 1 : 0;
+  return print(values, { seed, degree, ...figures, violations: violations.length });
 }
 
-function loadRun(values: Values, seeds: readonly [number, number]): number {
-  const figures = loadRuns(seeds, progressOn(process.stderr), ({ seed, found }) => {
-    for (const { check, text } of found) console.error(`violation (${check}): ${text}`);
+function batchOf(seeds: readonly [number, number]): Batch {
+  const onFailed: Batch['onFailed'] = (seed, violations) => {
+    for (const { check, atMs, text } of violations) {
+      console.error(`violation (${check}, ${Math.round(atMs)} ms): ${text}`);
+    }
     console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
-  });
-  print(values, figures);
-  return figures.violations > 0 ? 1 : 0;
+  };
+  return { seeds, progress: progressOn(process.stderr), onFailed };
 }
 
-function peopleRun(values: Values, seeds: readonly [number, number]): number {
+function peopleRun(values: Values, runs: Batch): number {
   const durationS = number('duration', values.duration, [0, 86_400]);
-  const figures = peopleRuns(
-    seeds,
-    {
-      hasCodec: values.plain !== true,
-      hasAlwaysOn: values['always-on'] === true,
-      ...(durationS !== null && { durationMs: 1_000 * durationS }),
-    },
-    progressOn(process.stderr),
-    printFailedSeed,
-  );
-  print(values, figures);
-  return figures.violations > 0 ? 1 : 0;
-}
-
-function availabilityRun(values: Values, seeds: readonly [number, number]): number {
-  const scenario = AVAILABILITY_SCENARIOS.find(name => name === values.availability);
-  if (!scenario) {
-    const names = AVAILABILITY_SCENARIOS.join(', ');
-    throw new UsageError(`--availability must be one of ${names}, got "${values.availability}"`);
-  }
-  const options = { scenario, hasCodec: values.plain !== true };
-  const figures = availabilityRuns(seeds, options, progressOn(process.stderr), printFailedSeed);
-  print(values, figures);
-  return figures.violations > 0 ? 1 : 0;
-}
-
-function printFailedSeed({ seed, violations }: Pick<PeopleReport, 'seed' | 'violations'>): void {
-  for (const { check, atMs, text } of violations) {
-    console.error(`violation (${check}, ${Math.round(atMs)} ms): ${text}`);
-  }
-  console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
+  const options = {
+    hasCodec: values.plain !== true,
+    hasAlwaysOn: values['always-on'] === true,
+    ...(durationS !== null && { durationMs: 1_000 * durationS }),
+  };
+  return print(values, peopleRuns(runs, options));
 }
 
 export function main(): number {
@@ -422,17 +395,19 @@ export function main(): number {
   if (values.seeds !== undefined && !seeds) {
     throw new UsageError(`--seeds must be a range A..B, got "${values.seeds}"`);
   }
+  const runs = batchOf(seeds ?? [seed, seed]);
   if (values.load) {
     refuseStrange(values, 'load');
-    return loadRun(values, seeds ?? [seed, seed]);
+    return print(values, loadRuns(runs));
   }
   if (values.availability !== undefined) {
     refuseStrange(values, 'availability');
-    return availabilityRun(values, seeds ?? [seed, seed]);
+    const scenario = oneOf('availability', values.availability, AVAILABILITY_SCENARIOS);
+    return print(values, availabilityRuns(runs, { scenario, hasCodec: values.plain !== true }));
   }
   if (values.people) {
     refuseStrange(values, 'people');
-    return peopleRun(values, seeds ?? [seed, seed]);
+    return peopleRun(values, runs);
   }
   if (!seeds && range('nodes', values.nodes, NODES)) {
     throw new UsageError('--nodes can be a range only together with --seeds');

@@ -1,3 +1,4 @@
+import { fnv } from '../../../core/kernel/bytes.ts';
 import { inOpenOpen, SPACE, type Id } from '../../../core/kernel/identifier.ts';
 import type { PeerId, SessionId } from '../../../core/kernel/machine.ts';
 import type { PeerConfig, PeerEffect, PeerEvent, PeerInput } from '../../../core/peer/contract.ts';
@@ -419,9 +420,5 @@ function hashOfPeer({ peer, timers, links }: Actor): number {
 }
 
 function hashOf(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) {
-    hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  }
-  return hash >>> 0;
+  return fnv(text) >>> 0;
 }

@@ -83,7 +83,7 @@ const FOUND_COUNT_MAX = 5;
  * last choice everything happens in the usual, fair order, and the world must settle.
  */
 export function searchOrders(options: SearchOptions): SearchReport {
-  return new Search(options).run();
+  return new OrderSearch(options).run();
 }
 
 /** Replays one order, step by step. */
@@ -100,7 +100,7 @@ export function replayOrder(
   return { steps, violations: violation === null ? [] : [violation] };
 }
 
-class Search {
+class OrderSearch {
   readonly #options: SearchOptions;
   readonly #random: Random;
   /** The expanded states, with the choices that were asleep there. */

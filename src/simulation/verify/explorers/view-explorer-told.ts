@@ -1,7 +1,7 @@
 import type { PeerId } from '../../../core/kernel/machine.ts';
 import type { SlotView } from '../../../core/replication/replica-contract.ts';
 import type { ReplicaAnswer, ReplicaRequest } from '../../../core/replication/replica-message.ts';
-import { compareBallots, type Ballot } from '../../../core/replication/views/view.ts';
+import { compareBallots, higher, type Ballot } from '../../../core/replication/views/view.ts';
 import type { NodeState } from './view-explorer-contract.ts';
 
 /** The statements of a peer about a slot, which it must not revoke, even after a crash. */
@@ -55,10 +55,6 @@ function saidBy(asked: ReplicaRequest, answer: ReplicaAnswer): Told | null {
 
 function epochOnly(epoch: number): Told {
   return { epoch, promised: null, accepted: null };
-}
-
-function higher(a: Ballot | null, b: Ballot | null): Ballot | null {
-  return compareBallots(a, b) >= 0 ? a : b;
 }
 
 /** Describes a revoked statement, or a cell that the peer does not own; null when there is neither. */

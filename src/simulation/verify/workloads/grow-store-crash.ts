@@ -2,6 +2,7 @@ import { randomId } from '../../../core/kernel/identifier.ts';
 import { OverlapCounter, ringFaults } from '../../checkers/checks.ts';
 import { cellFaults } from '../../checkers/replica-checks.ts';
 import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
+import { Tally } from './workload.ts';
 
 export type GrowOptions = {
   readonly nodes: number;
@@ -66,13 +67,13 @@ class GrowStoreCrash {
   readonly #overlaps: OverlapCounter;
   readonly #expected = new Map<string, string>();
   readonly #faults: string[] = [];
-  readonly #healMs: number[] = [];
+  readonly #healMs = new Tally();
   #overlapsGrowing = 0;
   #joinMessages = 0;
   #readRight = 0;
   #readWrong = 0;
   #readRefused = 0;
-  #hops: readonly number[] = [];
+  readonly #hops = new Tally();
 
   constructor(options: GrowOptions) {
     this.#options = options;
@@ -88,7 +89,7 @@ class GrowStoreCrash {
       this.#store();
       this.#crash();
       this.#readBack();
-      this.#hops = this.#measureHops();
+      this.#measureHops();
       this.#faults.push(...ringFaults(this.#sim));
     } catch (error) {
       this.#faults.push(error instanceof Error ? (error.stack ?? error.message) : String(error));
@@ -127,7 +128,7 @@ class GrowStoreCrash {
       const beganMs = this.#sim.nowMs;
       this.#sim.crash(this.#anyone());
       if (!this.#settle(`after crash ${i + 1}`)) return;
-      this.#healMs.push(this.#sim.nowMs - beganMs);
+      this.#healMs.add(this.#sim.nowMs - beganMs);
       onProgress(`${i + 1} of ${crashes} crashes`, (i + 1) / crashes);
     }
   }
@@ -148,7 +149,6 @@ class GrowStoreCrash {
   }
 
   report(): GrowReport {
-    const hops = this.#hops;
     const { seed, nodes, keys } = this.#options;
     return {
       seed,
@@ -161,13 +161,13 @@ class GrowStoreCrash {
       readRight: this.#readRight,
       readWrong: this.#readWrong,
       readRefused: this.#readRefused,
-      crashes: this.#healMs.length,
-      healMsMean: Math.round(mean(this.#healMs)),
-      healMsMax: Math.round(Math.max(0, ...this.#healMs)),
+      crashes: this.#healMs.count,
+      healMsMean: Math.round(this.#healMs.mean),
+      healMsMax: Math.round(this.#healMs.max),
       overlapsGrowing: this.#overlapsGrowing,
       overlapsCrashing: this.#overlaps.count - this.#overlapsGrowing,
-      lookupHopsMean: Math.round(mean(hops) * 100) / 100,
-      lookupHopsMax: Math.max(0, ...hops),
+      lookupHopsMean: this.#hops.mean,
+      lookupHopsMax: this.#hops.max,
       joinMessagesMean: Math.round(this.#joinMessages / nodes),
       messages: this.#sim.messageCount,
       bytes: this.#sim.messageBytes,
@@ -180,16 +180,14 @@ class GrowStoreCrash {
     return this.#sim.random.pick(this.#sim.members);
   }
 
-  #measureHops(): number[] {
+  #measureHops(): void {
     this.#sim.run(5_000); // Fingers are looked up in the background.
-    const hops: number[] = [];
     for (let i = 0; i < 200; i++) {
       const key = randomId(() => this.#sim.random.next());
       const found = this.#sim.await(this.#anyone(), { type: 'lookup', key });
-      if (found.type === 'found') hops.push(found.hops);
+      if (found.type === 'found') this.#hops.add(found.hops);
       else this.#faults.push(`a lookup found nobody: ${found.type}`);
     }
-    return hops;
   }
 
   /** Runs the simulation until there are no faults, or until the time limit. */
@@ -206,8 +204,4 @@ class GrowStoreCrash {
     );
     return false;
   }
-}
-
-function mean(numbers: readonly number[]): number {
-  return numbers.length === 0 ? 0 : numbers.reduce((sum, next) => sum + next, 0) / numbers.length;
 }

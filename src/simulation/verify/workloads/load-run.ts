@@ -8,7 +8,7 @@ import { replicaFaults, transactionFaults } from '../../checkers/replica-checks.
 import { ReplicaWatch } from '../../checkers/replica-watch.ts';
 import { RingWatch, type Violation } from '../../checkers/ring-watch.ts';
 import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
-import { Tally } from './workload.ts';
+import { Tally, tenths } from './workload.ts';
 
 export type LoadRunOptions = {
   readonly seed: number;
@@ -349,10 +349,6 @@ function slowed(factor: number, coreCount: number): ProcessorOptions {
     stepMs: factor * stepMs,
     writeMs: factor * writeMs,
   };
-}
-
-function tenths(number: number): number {
-  return Math.round(number * 10) / 10;
 }
 
 function bytes(value: string): Uint8Array {

@@ -18,7 +18,7 @@ import { RingWatch, type Violation } from '../../checkers/ring-watch.ts';
 import { stormLayout } from '../../world/simulated-blocks.ts';
 import { Simulation, type SimulationOptions } from '../../world/simulation.ts';
 import { TransactionWorkload } from './transaction-workload.ts';
-import { LookupWorkload, type Workload } from './workload.ts';
+import { LookupWorkload, tenths, type Workload } from './workload.ts';
 
 export const WORKLOADS = [
   ...(['none', 'lookup', 'broadcast'] as const),
@@ -439,8 +439,4 @@ class OverlayRun {
     const seconds = Math.round(this.#sim.nowMs / 1_000);
     this.#options.onProgress?.(`${text} (${seconds} s, ${this.#sim.liveCount} peers)`, share);
   }
-}
-
-function tenths(number: number): number {
-  return Math.round(number * 10) / 10;
 }

@@ -1,10 +1,45 @@
+import type { PeerOp, PeerResult } from '../../../core/peer/contract.ts';
 import { RegisterHistory, type Recorded } from '../../checkers/register-history.ts';
 import { ReplicaWatch } from '../../checkers/replica-watch.ts';
 import { RingWatch } from '../../checkers/ring-watch.ts';
 import { isInVain } from '../../world/simulated-transaction.ts';
 import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
 
-const OPERATION_MS = 10_000;
+export const OPERATION_MS = 10_000;
+
+type Parts = {
+  readonly sim: Simulation;
+  readonly history: RegisterHistory;
+  readonly replicas: ReplicaWatch;
+};
+
+/** Starts an operation, and records it in the history. `onEnd` is not called if the peer goes down first. */
+export function callRecorded(
+  { sim, history, replicas }: Parts,
+  host: SimulatedPeer,
+  { kind, key, value }: Pick<Recorded, 'kind' | 'key' | 'value'>,
+  onEnd: (recorded: Recorded, result: PeerResult) => void,
+): Recorded {
+  const process = `${host.id}.${host.incarnation}`;
+  const recorded = history.begin({ process, key, kind, value, invokedMs: sim.nowMs });
+  const op: PeerOp =
+    kind === 'read'
+      ? { type: 'get', key, isLocal: false }
+      : { type: 'put', key, value: value === null ? null : new TextEncoder().encode(value) };
+  const onResult = (result: PeerResult): void => {
+    recorded.endedMs = sim.nowMs;
+    const isDone = result.type === (kind === 'read' ? 'value' : 'written');
+    recorded.outcome = isDone ? 'acknowledged' : isInVain(result) ? 'refused' : 'unknown';
+    if (result.type === 'value') {
+      recorded.value = result.value && new TextDecoder().decode(result.value);
+    }
+    if (result.type === 'value' || result.type === 'written') recorded.version = result.version;
+    if (result.type === 'written') replicas.onAcknowledged(key, result.version);
+    onEnd(recorded, result);
+  };
+  sim.call(host, op, onResult, OPERATION_MS);
+  return recorded;
+}
 
 /** Makes reads and writes of single keys in a simulation, and checks views, disks and the history of each key. */
 export class RecordedCalls {
@@ -26,31 +61,9 @@ export class RecordedCalls {
     { kind, key }: Pick<Recorded, 'kind' | 'key'>,
     onEnd: (recorded: Recorded) => void = () => {},
   ): Recorded {
-    const sim = this.#sim;
     const value = kind === 'write' ? String(++this.#valueCount) : null;
-    const process = `${host.id}.${host.incarnation}`;
-    const recorded = this.history.begin({ process, key, kind, value, invokedMs: sim.nowMs });
-    const op =
-      value === null
-        ? ({ type: 'get', key, isLocal: false } as const)
-        : ({ type: 'put', key, value: new TextEncoder().encode(value) } as const);
-    sim.call(
-      host,
-      op,
-      result => {
-        recorded.endedMs = sim.nowMs;
-        const isDone = result.type === (kind === 'read' ? 'value' : 'written');
-        recorded.outcome = isDone ? 'acknowledged' : isInVain(result) ? 'refused' : 'unknown';
-        if (result.type === 'value') {
-          recorded.value = result.value && new TextDecoder().decode(result.value);
-        }
-        if (result.type === 'value' || result.type === 'written') recorded.version = result.version;
-        if (result.type === 'written') this.replicas.onAcknowledged(key, result.version);
-        onEnd(recorded);
-      },
-      OPERATION_MS,
-    );
-    return recorded;
+    const parts = { sim: this.#sim, history: this.history, replicas: this.replicas };
+    return callRecorded(parts, host, { kind, key, value }, onEnd);
   }
 
   /** Runs the simulation until the peer has made this operation on all keys. Reports those that fail. */

@@ -1,15 +1,12 @@
-import type { PeerOp, PeerResult } from '../../../core/peer/contract.ts';
+import type { PeerResult } from '../../../core/peer/contract.ts';
 import type { Random } from '../../world/random.ts';
 import { RegisterHistory, type Recorded } from '../../checkers/register-history.ts';
 import { replicaFaults, transactionFaults } from '../../checkers/replica-checks.ts';
 import type { ReplicaWatch } from '../../checkers/replica-watch.ts';
 import type { RingWatch } from '../../checkers/ring-watch.ts';
-import { isInVain } from '../../world/simulated-transaction.ts';
 import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
+import { callRecorded, OPERATION_MS } from './recorded-calls.ts';
 import { Tally, type Workload } from './workload.ts';
-
-/** Timeout of an operation. */
-const OPERATION_MS = 10_000;
 
 /** Number of keys that half of the operations use, so that many conflict. */
 const HOT_COUNT = 2;
@@ -156,27 +153,16 @@ export class RegisterWorkload implements Workload {
 
   #call(host: SimulatedPeer, key: string, kind: Recorded['kind']): Recorded {
     const value = kind === 'write' ? String(++this.#valueCount) : null;
-    const { nowMs } = this.#sim;
-    const process = `${host.id}.${host.incarnation}`;
-    const operation = this.#history.begin({ process, key, kind, value, invokedMs: nowMs });
-    const op: PeerOp =
-      kind === 'read'
-        ? { type: 'get', key, isLocal: false }
-        : { type: 'put', key, value: value === null ? null : new TextEncoder().encode(value) };
-    this.#open.set(operation, { host, incarnation: host.incarnation });
-    this.#sim.call(host, op, result => this.#onResult(operation, result), OPERATION_MS);
+    const parts = { sim: this.#sim, history: this.#history, replicas: this.#replicas };
+    const operation = callRecorded(parts, host, { kind, key, value }, (ended, result) =>
+      this.#onResult(ended, result),
+    );
+    if (!operation.outcome) this.#open.set(operation, { host, incarnation: host.incarnation });
     return operation;
   }
 
   #onResult(operation: Recorded, result: PeerResult): void {
     this.#open.delete(operation);
-    operation.endedMs = this.#sim.nowMs;
-    operation.outcome = outcomeOf(operation, result);
-    if (result.type === 'value') {
-      operation.value = result.value && new TextDecoder().decode(result.value);
-    }
-    if (result.type === 'value' || result.type === 'written') operation.version = result.version;
-    if (result.type === 'written') this.#replicas.onAcknowledged(operation.key, result.version);
     if (operation.outcome === 'acknowledged') {
       this.#answerMs.add(this.#sim.nowMs - operation.invokedMs);
     } else if (operation.invokedMs >= this.#calmMs) {
@@ -196,9 +182,4 @@ export class RegisterWorkload implements Workload {
   #report(text: string): void {
     this.#watch.report({ check: 'register', text });
   }
-}
-
-function outcomeOf({ kind }: Recorded, result: PeerResult): Recorded['outcome'] {
-  if (result.type === (kind === 'read' ? 'value' : 'written')) return 'acknowledged';
-  return isInVain(result) ? 'refused' : 'unknown';
 }

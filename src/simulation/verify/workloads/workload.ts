@@ -169,3 +169,7 @@ export class Tally {
     return Math.round((sorted[at] ?? 0) * 100) / 100;
   }
 }
+
+export function tenths(number: number): number {
+  return Math.round(number * 10) / 10;
+}
