@@ -1,11 +1,12 @@
 import { expect } from 'chai';
+import { addPeers, overlay } from '../core/scenario/helpers.ts';
 import {
   cycleFault,
   fingerFaults,
   overlayFaults,
   OwnerIndex,
   RingWatch,
-  Simulation,
+  type Simulation,
   sortedMembers,
   type Id,
   type PeerId,
@@ -13,11 +14,8 @@ import {
 } from '../../src/simulation/index.ts';
 
 function ringOf(count: number): Simulation {
-  const sim = new Simulation({ seed: 2, hasCodec: false, config: { hasReplicas: false } });
-  for (let i = 0; i < count; i++) {
-    sim.addPeer();
-    sim.run(i === 0 ? 500 : 100);
-  }
+  const sim = overlay({ seed: 2 });
+  addPeers(sim, count);
   sim.run(20_000);
   expect(overlayFaults(sim)).to.deep.equal([]);
   return sim;
@@ -39,12 +37,9 @@ function faultOf(sim: Simulation, members: readonly SimulatedPeer[]): string | n
 
 /** A ring that has been watched from its first peer on. */
 function watchedRingOf(count: number): { sim: Simulation; watch: RingWatch } {
-  const sim = new Simulation({ seed: 4, hasCodec: false, config: { hasReplicas: false } });
+  const sim = overlay({ seed: 4 });
   const watch = new RingWatch(sim);
-  for (let i = 0; i < count; i++) {
-    sim.addPeer();
-    sim.run(i === 0 ? 500 : 100);
-  }
+  addPeers(sim, count);
   sim.run(10_000);
   return { sim, watch };
 }
@@ -99,16 +94,13 @@ describe('checks of the whole ring', function () {
   });
 
   it('holds claims to that though links that nobody needs are closed', () => {
-    const sim = new Simulation({ seed: 1, hasCodec: false, config: { hasReplicas: false } });
+    const sim = overlay({ seed: 1 });
     const watch = new RingWatch(sim);
     let closedCount = 0;
     sim.onEvent.push((_, event) => {
       if (event.type === 'link.down') closedCount += 1;
     });
-    for (let i = 0; i < 40; i++) {
-      sim.addPeer();
-      sim.run(i === 0 ? 500 : 100);
-    }
+    addPeers(sim, 40);
     sim.run(90_000);
     expect(closedCount).to.be.above(0);
     expect(watch.onlyJoinsMs).to.equal(sim.nowMs);

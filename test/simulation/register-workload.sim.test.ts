@@ -9,7 +9,7 @@ import {
   type PeerMessage,
   type PeerResult,
 } from '../../src/simulation/index.ts';
-import { seeds } from '../support/scale.ts';
+import { isLong, seeds } from '../support/scale.ts';
 import { anyone, bytes, get, grow, put, settle } from '../core/scenario/helpers.ts';
 
 const RUN: OverlayRunOptions = {
@@ -22,6 +22,12 @@ const RUN: OverlayRunOptions = {
   degree: 3,
   hasCodec: false,
 };
+
+/**
+ * For tests of the workload itself, which need no long storm. The work goes on while the ring heals, for longer than
+ * a link takes to fail.
+ */
+const BRIEF = isLong ? RUN : { ...RUN, durationMs: 4_000, network: { linkFailureMs: 3_000 } };
 
 const ALL = [...FAULT_KINDS, ...STORE_FAULT_KINDS];
 
@@ -47,7 +53,7 @@ describe('the register workload', function () {
   });
 
   it('repeats itself from a seed, and from the plan it made', () => {
-    const options = { ...RUN, faults: ALL };
+    const options = { ...BRIEF, faults: ALL };
     const report = runOverlay(options);
     expect(runOverlay(options)).to.deep.equal(report);
     expect(runOverlay({ ...options, faults: [], plan: report.plan })).to.deep.equal(report);
@@ -64,14 +70,15 @@ describe('the register workload', function () {
     }
   }
 
+  const larger = { ...BRIEF, nodes: 12, durationMs: 20_000 };
   let calmHash: string | undefined;
   for (const kind of STORE_FAULT_KINDS) {
     it(`lets ${kind} happen, and what happens bites`, () => {
       const faults = [kind] as const;
-      const report = runOverlay({ ...RUN, nodes: 12, durationMs: 20_000, faults });
+      const report = runOverlay({ ...larger, faults });
       expect(report.faults[kind]).to.be.above(0);
       expect(report.found).to.deep.equal([]);
-      calmHash ??= runOverlay({ ...RUN, nodes: 12, durationMs: 20_000 }).traceHash;
+      calmHash ??= runOverlay(larger).traceHash;
       expect(report.traceHash).to.not.equal(calmHash);
     });
   }
@@ -106,7 +113,7 @@ describe('the register workload', function () {
   it('finds replicas that forget, and shrinks the run', () => {
     let count = 0;
     const options: OverlayRunOptions = {
-      ...RUN,
+      ...BRIEF,
       faults: ['drift'],
       tamper: (_, __, message) => (++count % 2 === 0 ? forget(message) : message),
     };

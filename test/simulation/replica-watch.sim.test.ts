@@ -7,17 +7,14 @@ import {
   type SimulatedPeer,
   type Violation,
 } from '../../src/simulation/index.ts';
-import { anyone, put, settle } from '../core/scenario/helpers.ts';
+import { addPeers, anyone, put, settle } from '../core/scenario/helpers.ts';
 
 /** A ring that is watched, and in which one can make a peer's records look otherwise. */
 function watched(count: number) {
   const sim = new Simulation({ seed: 3, degree: 3, slotCount: 8, hasCodec: false });
   const found: Omit<Violation, 'atMs'>[] = [];
   const watch = new ReplicaWatch(sim, violation => found.push(violation));
-  for (let i = 0; i < count; i++) {
-    sim.addPeer();
-    sim.run(i === 0 ? 500 : 100);
-  }
+  addPeers(sim, count);
   settle(sim);
   sim.run(5_000);
   expect(found).to.deep.equal([]);

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { addPeers, overlay, untilRight } from '../core/scenario/helpers.ts';
 import {
   FaultPlayer,
   overlayFaults,
@@ -14,20 +15,13 @@ import {
 } from '../../src/simulation/index.ts';
 
 function ringOf(count: number, options: Partial<SimulationOptions> = {}): Simulation {
-  const config = { hasReplicas: false };
-  const sim = new Simulation({ seed: 1, hasCodec: false, config, ...options });
-  for (let i = 0; i < count; i++) {
-    sim.addPeer();
-    sim.run(i === 0 ? 500 : 50);
-  }
+  const sim = addPeers(overlay({ seed: 1, ...options }), count, 50);
   untilPerfect(sim);
   return sim;
 }
 
 function untilPerfect(sim: Simulation, withinMs = 60_000): void {
-  const untilMs = sim.nowMs + withinMs;
-  while (overlayFaults(sim).length > 0 && sim.nowMs < untilMs) sim.run(50);
-  expect(overlayFaults(sim)).to.deep.equal([]);
+  untilRight(sim, overlayFaults, { withinMs });
 }
 
 function follower(sim: Simulation, host: SimulatedPeer): SimulatedPeer {
@@ -177,10 +171,7 @@ describe('faults of the simulated world', function () {
     const network = { canLink: (a: PeerId, b: PeerId) => !isPair(a, b) };
     const sim = new Simulation({ seed: 5, hasCodec: false, config, network });
     const watch = new RingWatch(sim);
-    for (let i = 0; i < 12; i++) {
-      sim.addPeer();
-      sim.run(i === 0 ? 500 : 200);
-    }
+    addPeers(sim, 12, 200);
     sim.run(40_000);
     expect(sim.memberCount).to.equal(12);
     for (const host of sim.livePeers) {

@@ -1,17 +1,16 @@
 import { expect } from 'chai';
 import type { HandlerOutcome } from '../../../src/core/messaging/messaging-contract.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
-import {
-  LAN,
+import type {
   Simulation,
-  type PeerMessage,
-  type PeerResult,
-  type SimulatedPeer,
-  type SimulationOptions,
+  PeerMessage,
+  PeerResult,
+  SimulatedPeer,
+  SimulationOptions,
 } from '../../../src/simulation/index.ts';
-import { anyone, grow } from '../scenario/helpers.ts';
+import { anyone, bytes, text } from '../scenario/helpers.ts';
 import { isLong, seeds, seedsTo } from '../../support/scale.ts';
-import { begin, bytes, countSent, text } from './helpers.ts';
+import { begin, countSent, grow, growBranched } from './helpers.ts';
 
 const OP = { type: 'ask', handler: 'who/1', payload: bytes('who is there?') } as const;
 
@@ -81,13 +80,7 @@ describe('questions to all (simulated)', function () {
 
   for (const seed of seeds([6, 8, 11, 24])) {
     it(`counts nobody in a branch twice (seed ${seed})`, () => {
-      const network = { ...LAN, unlinkableShare: 0.3 };
-      const sim = new Simulation({ seed, network, config: { hasReplicas: false, ...MERGING } });
-      for (let i = 0; i < 20; i++) {
-        sim.addPeer();
-        sim.run(i === 0 ? 500 : 300);
-      }
-      sim.run(60_000);
+      const sim = growBranched({ seed, config: MERGING }, 0.3);
       answer(sim);
       for (const origin of sim.random.sample(sim.members, 3)) {
         const { names, reached } = spread(sim.await(origin, OP));

@@ -8,9 +8,9 @@ import {
   type SimulatedPeer,
   type Simulation,
 } from '../../../src/simulation/index.ts';
-import { anyone, grow } from '../scenario/helpers.ts';
+import { anyone, bytes, grow } from '../scenario/helpers.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { begin, bytes, Received } from './helpers.ts';
+import { begin, Received } from './helpers.ts';
 
 const OP = { type: 'broadcast', payload: bytes('to all') } as const;
 

@@ -3,36 +3,20 @@ import { inClosedOpen, toId } from '../../../src/core/kernel/identifier.ts';
 import type { BroadcastDelegate } from '../../../src/core/messaging/broadcast-message.ts';
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
 import {
-  LAN,
   Simulation,
   type PeerResult,
   type SimulatedPeer,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
-import { anyone, grow } from '../scenario/helpers.ts';
+import { addPeers, anyone, bytes } from '../scenario/helpers.ts';
 import { seeds, seedsTo } from '../../support/scale.ts';
-import { begin, bytes, countSent, Received } from './helpers.ts';
+import { begin, countSent, grow, growBranched, Received } from './helpers.ts';
 
 const OP = { type: 'broadcast', payload: bytes('to all') } as const;
 
 function spread(result: PeerResult | null): Extract<PeerResult, { type: 'spread' }> {
   if (result?.type !== 'spread') throw new Error(`a broadcast ended as ${result?.type}`);
   return result;
-}
-
-/** A ring in which some pairs can never have a link, so that it has branches. */
-function growBranched(count: number, seed: number, unlinkableShare: number): Simulation {
-  const sim = new Simulation({
-    seed,
-    network: { ...LAN, unlinkableShare },
-    config: { hasReplicas: false },
-  });
-  for (let i = 0; i < count; i++) {
-    sim.addPeer();
-    sim.run(i === 0 ? 500 : 300);
-  }
-  sim.run(60_000);
-  return sim;
 }
 
 /**
@@ -73,7 +57,7 @@ describe('broadcast (simulated)', function () {
   ];
   for (const { seed, share } of branched) {
     it(`reaches branches where ${share} of the links cannot open (seed ${seed})`, () => {
-      const sim = growBranched(20, seed, share);
+      const sim = growBranched({ seed }, share);
       for (const { peer } of sim.members) branchCount += peer!.ring.state.branches.length;
       for (const origin of sim.random.sample(sim.members, 3)) {
         const received = new Received(sim);
@@ -166,10 +150,7 @@ describe('broadcast (simulated)', function () {
         return message;
       },
     });
-    for (let i = 0; i < 48; i++) {
-      sim.addPeer();
-      sim.run(i === 0 ? 500 : 100);
-    }
+    addPeers(sim, 48);
     sim.run(30_000);
     expect(calls.length, 'links closed when they were needed').to.be.above(3);
     for (const { result, sinceMs, endMs } of calls) {

@@ -6,9 +6,9 @@ import type {
   SimulatedPeer,
   Simulation,
 } from '../../../src/simulation/index.ts';
-import { anyone, grow, settle } from '../scenario/helpers.ts';
+import { anyone, bytes, settle } from '../scenario/helpers.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { begin, bytes, Received, typeOf } from './helpers.ts';
+import { begin, grow, Received, typeOf } from './helpers.ts';
 
 const GROUP = 'room-7';
 const JOIN: PeerOp = { type: 'groupJoin', group: GROUP };

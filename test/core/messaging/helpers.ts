@@ -1,11 +1,14 @@
 import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
-import type {
-  PeerOp,
-  PeerResult,
-  SimulatedPeer,
+import {
   Simulation,
+  type PeerOp,
+  type PeerResult,
+  type SimulatedPeer,
+  type SimulationOptions,
 } from '../../../src/simulation/index.ts';
+import { isLong } from '../../support/scale.ts';
+import { addPeers, bytes, grow as growRing, text } from '../scenario/helpers.ts';
 
 /** What applications on top of simulated peers got to see. */
 export class Received {
@@ -111,10 +114,15 @@ export function replyOf(result: PeerResult | null): string {
   return result?.type === 'mailFailed' ? result.reason : String(result?.type);
 }
 
-export function bytes(said: string): Uint8Array {
-  return new TextEncoder().encode(said);
+/** Messages do not depend on the replicas, whose slots would take most of the time of a join. */
+export function grow(count: number, options: SimulationOptions): Simulation {
+  return growRing(count, { ...(!isLong && { slotCount: 1 }), ...options });
 }
 
-export function text(payload: Uint8Array): string {
-  return new TextDecoder().decode(payload);
+/** A ring in which some pairs can never have a link, so that it has branches. */
+export function growBranched(options: SimulationOptions, unlinkableShare: number): Simulation {
+  const config = { hasReplicas: false, ...options.config };
+  const sim = new Simulation({ ...options, network: { unlinkableShare }, config });
+  addPeers(sim, 20, 300).run(60_000);
+  return sim;
 }

@@ -2,9 +2,9 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { encodeMessage } from '../../../src/core/peer/protocol.ts';
-import { anyone, grow, settle } from '../scenario/helpers.ts';
+import { anyone, bytes, settle } from '../scenario/helpers.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { ask, begin, bytes, handle, replyOf, typeOf } from './helpers.ts';
+import { ask, begin, grow, handle, replyOf, typeOf } from './helpers.ts';
 
 /** Two peers without a link to each other, so that what they say takes a way that can be cut. */
 function strangers(sim: Simulation): [SimulatedPeer, SimulatedPeer] {

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
-import { anyone, grow, settle } from '../scenario/helpers.ts';
+import { anyone, bytes, settle } from '../scenario/helpers.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { begin, bytes, countSent, Received, send, typeOf } from './helpers.ts';
+import { begin, countSent, grow, Received, send, typeOf } from './helpers.ts';
 
 /**
  * Goal: a message reaches the peer that it names, once, wherever that one stands and whatever

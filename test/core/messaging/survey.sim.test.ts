@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { addPeers } from '../scenario/helpers.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 
 /** Grows a ring of six; the first `lostCount` messages of surveys are lost. */
@@ -10,10 +11,7 @@ function ring(lostCount: number) {
     tamper: (_host, _to, message) =>
       message.type === 'survey.visit' && leftCount-- > 0 ? null : message,
   });
-  for (let i = 0; i < 6; i++) {
-    sim.addPeer();
-    sim.run(500);
-  }
+  addPeers(sim, 6, 500);
   return sim;
 }
 

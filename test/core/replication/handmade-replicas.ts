@@ -17,7 +17,6 @@ import {
   type ReplicaConfig,
   type NameRouter,
   type ReplicaEvent,
-  type ReplicaOut,
   type Whereabouts,
 } from '../../../src/core/replication/replica-contract.ts';
 import { ReplicaKeeper } from '../../../src/core/replication/replica-keeper.ts';
@@ -132,22 +131,6 @@ export function itemOf(key: string, counter: number, writer: Name = 'w', isDelet
   const text = `${counter} of ${writer}`;
   const value = isDeleted ? null : new TextEncoder().encode(text);
   return { key, version: versionOf(counter, writer), value };
-}
-
-/** For a machine by itself, whose effects do not matter. */
-export function silentOut(now: () => number): ReplicaOut {
-  return {
-    get now() {
-      return now();
-    },
-    random: () => 0.5,
-    send: () => {},
-    setTimer: () => {},
-    clearTimer: () => {},
-    persist: () => {},
-    emit: () => {},
-    count: () => {},
-  };
 }
 
 /** A slot's record as a peer would have written it. */

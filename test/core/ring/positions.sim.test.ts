@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { ringFaults, Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
+import { addPeers, overlay } from '../scenario/helpers.ts';
+import { ringFaults, type Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { Placement } from '../../../src/core/replication/views/placement.ts';
 import { balanceOf, rangesOf, type Balance } from '../../../bench/balance.ts';
 
@@ -8,13 +9,8 @@ const SLOT_COUNT = 1_024;
 /** Grows a ring without data; all but the founder come at once if the interval is 0. */
 function grow(count: number, options: { seed: number; degree: number; intervalMs: number }) {
   const { seed, degree, intervalMs } = options;
-  const config = { hasReplicas: false };
-  const sim = new Simulation({ seed, degree, slotCount: SLOT_COUNT, hasCodec: false, config });
-  for (let i = 0; i < count; i++) {
-    sim.addPeer();
-    sim.run(i === 0 ? 500 : intervalMs);
-  }
-  return settle(sim, count);
+  const sim = overlay({ seed, degree, slotCount: SLOT_COUNT });
+  return settle(addPeers(sim, count, intervalMs), count);
 }
 
 function settle(sim: Simulation, count: number): Simulation {

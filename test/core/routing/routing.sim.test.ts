@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { addPeers, overlay, untilRight } from '../scenario/helpers.ts';
 import { randomId, type Id } from '../../../src/core/kernel/identifier.ts';
 import { FINGER_CONFIG } from '../../../src/core/routing/finger-table.ts';
 import {
@@ -8,7 +9,7 @@ import {
 } from '../../../src/simulation/checkers/checks.ts';
 import {
   ringFaults,
-  Simulation,
+  type Simulation,
   type SimulatedPeer,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
@@ -25,25 +26,15 @@ type Found = {
 const SEEDS_WITH_BRANCHES = [1, 2, 3, 5];
 
 function grown(count: number, options: SimulationOptions): Simulation {
-  const config = { hasReplicas: false, ...options.config };
-  const sim = new Simulation({ hasCodec: false, ...options, config });
-  for (let i = 0; i < count; i++) {
-    sim.addPeer();
-    sim.run(i === 0 ? 500 : 50);
-  }
-  return sim;
+  return addPeers(overlay(options), count, 50);
 }
 
 function untilPerfect(sim: Simulation, withinMs = 60_000): void {
-  const untilMs = sim.nowMs + withinMs;
-  while (ringFaults(sim).length > 0 && sim.nowMs < untilMs) sim.run(50);
-  expect(ringFaults(sim)).to.deep.equal([]);
+  untilRight(sim, ringFaults, { withinMs });
 }
 
 function untilFingersAreRight(sim: Simulation): void {
-  const untilMs = sim.nowMs + FINGERS_MS;
-  while (fingerFaults(sim).length > 0 && sim.nowMs < untilMs) sim.run(250);
-  expect(fingerFaults(sim), `after ${FINGERS_MS} ms`).to.deep.equal([]);
+  untilRight(sim, fingerFaults, { withinMs: FINGERS_MS, everyMs: 250 });
 }
 
 /** So many lookups of random keys by random peers; `check` sees each answer as it comes. */

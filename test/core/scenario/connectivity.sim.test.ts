@@ -1,16 +1,22 @@
 import { expect } from 'chai';
+import { overlay } from './helpers.ts';
 import { randomId, SPACE, toId } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { encodeMessage } from '../../../src/core/peer/protocol.ts';
 import { OverlapCounter } from '../../../src/simulation/checkers/checks.ts';
-import {
+import type {
   Simulation,
-  type SimulatedPeer,
-  type SimulationOptions,
+  SimulatedPeer,
+  SimulationOptions,
 } from '../../../src/simulation/index.ts';
 
 const PEERS = 25;
 const LOOKUPS = 60;
+
+/** Allows all links, except those between these pairs of peer numbers. */
+function allBut(...pairs: string[]): (a: PeerId, b: PeerId) => boolean {
+  return (a, b) => !pairs.includes([a.slice(-1), b.slice(-1)].sort().join(''));
+}
 
 /**
  * Goal: the theorem of the relaxed ring. With joins only, however many at once, no identifier ever
@@ -24,12 +30,7 @@ describe('a ring that peers only join', () => {
     for (let seed = 1; seed <= 6; seed++) {
       it(`has one owner for each identifier, with ${percent} % of pairs (seed ${seed})`, () => {
         const network = { unlinkableShare };
-        const sim = new Simulation({
-          seed,
-          hasCodec: false,
-          network,
-          config: { hasReplicas: false },
-        });
+        const sim = overlay({ seed, network });
         const claims = new OverlapCounter(sim);
         sim.addPeer();
         sim.run(500);
@@ -59,12 +60,8 @@ describe('a ring that peers only join', () => {
   /** Five peers, the fourth of which can connect to neither of those that stand beside it. */
   function cornered(seed: number, maxMs: number): { sim: Simulation; claims: OverlapCounter } {
     const latency = { type: 'uniform', minMs: maxMs * 0.7, maxMs } as const;
-    const canLink = (a: PeerId, b: PeerId): boolean => {
-      const pair = [a, b].map(id => id.slice(-1)).sort();
-      return !['14', '45'].includes(pair.join(''));
-    };
-    const network = { latency, canLink };
-    const sim = new Simulation({ seed, hasCodec: false, network, config: { hasReplicas: false } });
+    const network = { latency, canLink: allBut('14', '45') };
+    const sim = overlay({ seed, network });
     const claims = new OverlapCounter(sim);
     for (const place of [0.1, 0.6, 0.8, 0.2, 0.4]) {
       sim.addPeer({ position: toId(Math.floor(place * SPACE)) });
@@ -75,21 +72,8 @@ describe('a ring that peers only join', () => {
 
   it('has one owner for each when a peer is gone between two that cannot connect', () => {
     for (let seed = 1; seed <= 3; seed++) {
-      const canLink = (a: PeerId, b: PeerId): boolean => {
-        return (
-          [a, b]
-            .map(id => id.slice(-1))
-            .sort()
-            .join('') !== '24'
-        );
-      };
-      const network = { canLink };
-      const sim = new Simulation({
-        seed,
-        hasCodec: false,
-        network,
-        config: { hasReplicas: false },
-      });
+      const network = { canLink: allBut('24') };
+      const sim = overlay({ seed, network });
       for (const place of [0.1, 0.3, 0.4, 0.5, 0.7]) {
         sim.addPeer({ position: toId(Math.floor(place * SPACE)) });
         sim.run(5_000);
@@ -134,8 +118,7 @@ describe('a ring that peers only join', () => {
   ): { sim: Simulation; hosts: SimulatedPeer[] } {
     const parted: PeerId[] = [];
     const canLink = (a: PeerId, b: PeerId): boolean => !(parted.includes(a) && parted.includes(b));
-    const config = { hasReplicas: false };
-    const sim = new Simulation({ hasCodec: false, network: { canLink }, config, ...options });
+    const sim = overlay({ network: { canLink }, ...options });
     for (let i = 0; i < 6; i++) {
       sim.addPeer({ position: toId(Math.floor((i * SPACE) / 6)) });
       sim.run(i === 0 ? 500 : 150);

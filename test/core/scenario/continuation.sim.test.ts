@@ -1,14 +1,8 @@
 import { expect } from 'chai';
-import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { PeerConfig } from '../../../src/core/peer/contract.ts';
-import {
-  cellFaults,
-  ringFaults,
-  Simulation,
-  type SimulatedPeer,
-} from '../../../src/simulation/index.ts';
-import { goOn } from './go-on.ts';
-import { bytes, fill, get, put, settle } from './helpers.ts';
+import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
+import { conflictsOf, founderOf, founders, goOn, ONE_MS, untilOne } from './networks.ts';
+import { bytes, expectAll, fill, get, put, settle, text } from './helpers.ts';
 import { seeds } from '../../support/scale.ts';
 
 /**
@@ -18,58 +12,24 @@ import { seeds } from '../../support/scale.ts';
  * no slot has a majority; a peer that is left goes on with a copy of its store, beside the former one, as a
  * page does; both sides write; the others come back; in the end there must be one network with every value.
  */
-type Conflict = { readonly key: string; readonly mine: string; readonly theirs: string | null };
-
-const ONE_MS = 120_000;
-
-const text = (value: Uint8Array | null): string => (value ? new TextDecoder().decode(value) : '');
 
 function world(seed: number, size: number, config: PeerConfig = {}, degree = 4) {
   const sim = new Simulation({ seed, degree, slotCount: 16, config });
-  const conflicts: Conflict[] = [];
-  sim.onEvent.push((_host, event) => {
-    if (event.type !== 'lineage.conflict') return;
-    const { key, mine, theirs } = event;
-    conflicts.push({ key, mine: text(mine), theirs: theirs && text(theirs) });
-  });
+  const conflicts = conflictsOf(sim);
   for (let i = 0; i < size; i++) {
     sim.addPeer();
     sim.run(300);
   }
   settle(sim);
-  return { sim, conflicts };
-}
-
-function founders(sim: Simulation): PeerId[] {
-  const all = sim.members.map(host => host.peer?.ring.state.terms?.founder);
-  return [...new Set(all)].filter(founder => founder !== undefined);
-}
-
-function expectOne(sim: Simulation, founder: PeerId): void {
-  const isOne = (): boolean =>
-    sim.eventCount % 50 === 0 &&
-    sim.memberCount === sim.liveCount &&
-    founders(sim).length === 1 &&
-    ringFaults(sim).length === 0 &&
-    cellFaults(sim).length === 0;
-  sim.runUntil(isOne, ONE_MS);
-  expect(founders(sim)).to.deep.equal([founder]);
-  expect([...ringFaults(sim), ...cellFaults(sim)]).to.deep.equal([]);
-}
-
-function expectValues(sim: Simulation, expected: ReadonlyMap<string, string | null>): void {
-  for (const [key, value] of expected) {
-    expect(get(sim, sim.random.pick(sim.members), key), key).to.equal(value);
-  }
+  return { sim, conflicts, founder: founders(sim)[0] };
 }
 
 describe('a network that goes on without its majority (simulated)', () => {
   for (const seed of seeds([1, 2, 3])) {
     it(`has all values, and gives its own back when the others return (seed ${seed})`, () => {
-      const { sim, conflicts } = world(seed, 2);
+      const { sim, conflicts, founder } = world(seed, 2);
       const expected = new Map<string, string | null>(fill(sim, 30));
       const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
-      const founder = first.peer?.ring.state.terms?.founder as PeerId;
       sim.crash(second);
       sim.run(5_000);
       const alone = goOn(sim, first);
@@ -87,8 +47,8 @@ describe('a network that goes on without its majority (simulated)', () => {
       expected.set('new', 'here');
       sim.run(90_000); // Deletions are forgotten by then.
       sim.restart(second);
-      expectOne(sim, founder);
-      expectValues(sim, expected);
+      expect(untilOne(sim)).to.equal(founder);
+      expectAll(sim, expected);
       expect(conflicts).to.deep.equal([]);
     });
   }
@@ -96,12 +56,11 @@ describe('a network that goes on without its majority (simulated)', () => {
   it('tells what both sides have changed, and keeps what only one has (seed 4)', () => {
     const keepBoth: PeerConfig = {
       onLineageConflict: (_key, mine, theirs) =>
-        bytes([text(mine), theirs ? text(theirs) : ''].sort().join('+')),
+        bytes([mine ? text(mine) : '', theirs ? text(theirs) : ''].sort().join('+')),
     };
-    const { sim, conflicts } = world(4, 4, keepBoth);
+    const { sim, conflicts, founder } = world(4, 4, keepBoth);
     const expected = new Map<string, string | null>(fill(sim, 30));
     const keys = [...expected.keys()];
-    const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
     const [cutOff, ...others] = sim.members as [SimulatedPeer, ...SimulatedPeer[]];
     sim.partition([[cutOff.id], others.map(({ id }) => id)]);
     sim.run(5_000);
@@ -117,17 +76,16 @@ describe('a network that goes on without its majority (simulated)', () => {
     changed.forEach((value, i) => expected.set(keys[i] as string, value));
     for (const i of [6, 7]) expected.set(keys[i] as string, null);
     sim.heal();
-    expectOne(sim, founder);
-    expectValues(sim, expected);
+    expect(untilOne(sim)).to.equal(founder);
+    expectAll(sim, expected);
     expect(new Set(conflicts.map(({ key }) => key))).to.deep.equal(new Set(keys.slice(2, 4)));
   });
 
   for (const seed of seeds([5, 6, 7, 19])) {
     it(`may be what each of those who are left does (seed ${seed})`, () => {
-      const { sim, conflicts } = world(seed, 4);
+      const { sim, conflicts, founder } = world(seed, 4);
       const expected = new Map<string, string | null>(fill(sim, 30));
       const keys = [...expected.keys()];
-      const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
       const [a, b, ...gone] = sim.members.toReversed() as [
         SimulatedPeer,
         SimulatedPeer,
@@ -138,12 +96,11 @@ describe('a network that goes on without its majority (simulated)', () => {
       const [first, second] = [goOn(sim, a), goOn(sim, b)];
       put(sim, first, keys[0] as string, 'changed');
       expected.set(keys[0] as string, 'changed');
-      const networkOf = ({ peer }: SimulatedPeer) => peer?.ring.state.terms?.founder;
       // The younger one gives way, and needs a new place. In the former network, where the two others still wait, it
       // could neither read nor write, nor would its page know that it has to go on from there.
-      const hasMoved = (): boolean => ![undefined, second.id].includes(networkOf(second));
+      const hasMoved = (): boolean => ![undefined, second.id].includes(founderOf(second));
       expect(sim.runUntil(hasMoved, ONE_MS), 'the younger one gives way').to.equal(true);
-      expect([first, second].map(networkOf), 'the two become one').to.deep.equal([
+      expect([first, second].map(founderOf), 'the two become one').to.deep.equal([
         first.id,
         first.id,
       ]);
@@ -152,16 +109,15 @@ describe('a network that goes on without its majority (simulated)', () => {
       expected.set(keys[1] as string, 'changed later');
       for (const [key, value] of expected) expect(get(sim, first, key), key).to.equal(value);
       for (const host of gone) sim.restart(host);
-      expectOne(sim, founder);
-      expectValues(sim, expected);
+      expect(untilOne(sim)).to.equal(founder);
+      expectAll(sim, expected);
       expect(conflicts).to.deep.equal([]);
     });
   }
 
   it('gives way however many have joined it meanwhile (seed 8)', () => {
-    const { sim, conflicts } = world(8, 2, { settledMs: 0 });
+    const { sim, conflicts, founder } = world(8, 2, { settledMs: 0 });
     const expected = new Map<string, string | null>(fill(sim, 30));
-    const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
     const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
     sim.crash(second);
     sim.run(5_000);
@@ -172,25 +128,23 @@ describe('a network that goes on without its majority (simulated)', () => {
       sim.run(2_000);
       return host;
     });
-    const isWithIt = (host: SimulatedPeer): boolean =>
-      host.peer?.ring.state.terms?.founder === alone.id;
+    const isWithIt = (host: SimulatedPeer): boolean => founderOf(host) === alone.id;
     expect(joined.filter(isWithIt).length, 'newcomers').to.be.above(2);
     const [key] = [...expected.keys()] as [string];
     put(sim, joined.find(isWithIt) as SimulatedPeer, key, 'changed');
     expected.set(key, 'changed');
     sim.restart(second);
-    expectOne(sim, founder);
-    expectValues(sim, expected);
+    expect(untilOne(sim)).to.equal(founder);
+    expectAll(sim, expected);
     expect(conflicts).to.deep.equal([]);
   });
 
   for (const seed of [1, 2]) {
     it(`refuses reads of keys without a copy, and lets their changes win (seed ${seed})`, () => {
-      const { sim, conflicts } = world(seed, 8, {
+      const { sim, conflicts, founder } = world(seed, 8, {
         replicas: { deletedMs: 4_000, repairMs: 2_000 },
       });
       const expected = new Map<string, string | null>(fill(sim, 40));
-      const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
       const [last, ...gone] = sim.members.toReversed() as [SimulatedPeer, ...SimulatedPeer[]];
       for (const host of gone) sim.crash(host);
       sim.run(15_000);
@@ -209,8 +163,8 @@ describe('a network that goes on without its majority (simulated)', () => {
       sim.run(20_000); // Other deletions are forgotten by then.
       for (const key of changed) expect(get(sim, alone, key), key).to.equal(expected.get(key));
       for (const host of gone) sim.restart(host);
-      expectOne(sim, founder);
-      expectValues(sim, expected);
+      expect(untilOne(sim)).to.equal(founder);
+      expectAll(sim, expected);
       expect(conflicts.map(({ key, theirs }) => ({ key, theirs }))).to.have.deep.members(replaced);
     });
   }
@@ -225,7 +179,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     const expected = new Map<string, string | null>(fill(sim, 20));
     sim.run(5_000);
     const [last, ...gone] = all.toReversed() as [SimulatedPeer, ...SimulatedPeer[]];
-    const founder = last.peer?.ring.state.terms?.founder as PeerId;
+    const founder = founderOf(last);
     for (const host of gone) sim.crash(host);
     sim.run(10_000);
     expect(last.peer?.keeper?.awaited().share).to.equal(1);
@@ -233,8 +187,8 @@ describe('a network that goes on without its majority (simulated)', () => {
     [...expected.keys()].forEach((key, i) => expected.set(key, i % 2 ? null : 'new'));
     for (const [key, value] of expected) put(sim, alone, key, value);
     for (const host of gone) sim.restart(host);
-    expectOne(sim, founder);
-    expectValues(sim, expected);
+    expect(untilOne(sim)).to.equal(founder);
+    expectAll(sim, expected);
   });
 
   it('tells every peer who is missing, and takes the copies of all that are left (seed 3)', () => {
@@ -253,9 +207,8 @@ describe('a network that goes on without its majority (simulated)', () => {
   });
 
   it('gives a place to peers of another network that return together (seed 4)', () => {
-    const { sim } = world(4, 5);
+    const { sim, founder } = world(4, 5);
     const expected = new Map<string, string | null>(fill(sim, 20));
-    const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
     const all = [...sim.members];
     const last = all.at(-1) as SimulatedPeer;
     for (const host of all.slice(0, -1)) sim.crash(host);
@@ -265,8 +218,8 @@ describe('a network that goes on without its majority (simulated)', () => {
     sim.crash(last);
     sim.run(5_000);
     for (const host of all) sim.restart(host);
-    expectOne(sim, founder);
-    expectValues(sim, expected);
+    expect(untilOne(sim)).to.equal(founder);
+    expectAll(sim, expected);
   });
 
   for (const degree of seeds([4, 3, 5])) {
@@ -283,9 +236,8 @@ describe('a network that goes on without its majority (simulated)', () => {
  */
 function storm(seed: number, degree: number): boolean {
   const replicas = { deletedMs: 4_000, repairMs: 2_000 };
-  const { sim, conflicts } = world(seed, 2 + (seed % 4), { replicas }, degree);
+  const { sim, conflicts, founder } = world(seed, 2 + (seed % 4), { replicas }, degree);
   const { random } = sim;
-  const founder = sim.members[0]?.peer?.ring.state.terms?.founder as PeerId;
   const keys = Array.from({ length: 10 }, (_, i) => `key-${i}`);
   /** What each key may have in the end: the last that was confirmed, and what may have been written since. */
   const expected = new Map(keys.map(key => [key, new Set<string | null>([null])]));
@@ -310,7 +262,6 @@ function storm(seed: number, degree: number): boolean {
     next.push(goOn(sim, host));
   }
   // Where several go on, each for itself, they have to find each other before they see the same.
-  const founderOf = ({ peer }: SimulatedPeer) => peer?.ring.state.terms?.founder;
   const isOne = (): boolean => {
     const [one, ...others] = new Set(next.map(founderOf));
     return others.length === 0 && one !== undefined && one !== founder;
@@ -323,7 +274,7 @@ function storm(seed: number, degree: number): boolean {
     sim.restart(host);
     sim.run(random.between(0, 4_000));
   }
-  expectOne(sim, founder);
+  expect(untilOne(sim)).to.equal(founder);
   sim.run(3_000);
   for (const [key, may] of expected) {
     const value = get(sim, random.pick(sim.members), key);

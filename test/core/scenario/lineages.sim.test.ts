@@ -2,16 +2,14 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { PeerConfig } from '../../../src/core/peer/contract.ts';
 import {
-  cellFaults,
-  ringFaults,
   Simulation,
   type Random,
   type PeerMessage,
   type SimulatedPeer,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
-import { goOn } from './go-on.ts';
-import { bytes, get, put } from './helpers.ts';
+import { conflictsOf, founders, goOn, untilOne, type Conflict } from './networks.ts';
+import { bytes, expectAll, get, put, text } from './helpers.ts';
 import { seeds } from '../../support/scale.ts';
 
 /**
@@ -28,7 +26,6 @@ type World = {
   readonly sides: readonly (readonly PeerId[])[];
   readonly conflicts: Conflict[];
 };
-type Conflict = { readonly key: string; readonly mine: string; readonly theirs: string | null };
 type Options = {
   readonly seed: number;
   readonly sizes: readonly number[];
@@ -40,15 +37,8 @@ type Options = {
   readonly network?: NonNullable<SimulationOptions['network']>;
 };
 
-/** How long it may take until two networks are one, once nothing happens any more. */
-const ONE_MS = 120_000;
-
 /** Lets the younger networks of these scenarios displace older ones. */
 const SETTLED: PeerConfig = { settledMs: 5_000 };
-
-function text(value: Uint8Array | null): string {
-  return value ? new TextDecoder().decode(value) : '';
-}
 
 function foundApart({ seed, sizes, degree = 4, otherTerms, ...rest }: Options): World {
   const sim = new Simulation({ seed, degree, slotCount: 16, hasManyFounders: true, ...rest });
@@ -56,12 +46,7 @@ function foundApart({ seed, sizes, degree = 4, otherTerms, ...rest }: Options): 
   const sides = sizes.map(size =>
     Array.from({ length: size }, () => `peer-${String(++count).padStart(4, '0')}` as PeerId),
   );
-  const conflicts: Conflict[] = [];
-  sim.onEvent.push((_host, event) => {
-    if (event.type !== 'lineage.conflict') return;
-    const { key, mine, theirs } = event;
-    conflicts.push({ key, mine: text(mine), theirs: theirs && text(theirs) });
-  });
+  const conflicts = conflictsOf(sim);
   sim.partition(sides);
   for (const [i, side] of sides.entries()) {
     if (i > 0 && otherTerms) sim.terms = otherTerms;
@@ -74,11 +59,6 @@ function foundApart({ seed, sizes, degree = 4, otherTerms, ...rest }: Options): 
   sim.run(8_000);
   expect(founders(sim), 'each side is a network of its own').to.have.length(sizes.length);
   return { sim, sides, conflicts };
-}
-
-function founders(sim: Simulation): PeerId[] {
-  const all = sim.members.map(host => host.peer?.ring.state.terms?.founder);
-  return [...new Set(all)].filter(founder => founder !== undefined);
 }
 
 function oneOf({ sim, sides }: World, side: number): SimulatedPeer {
@@ -102,30 +82,17 @@ function expectOne(
   peerCount = sides.flat().length,
   stays: 0 | 1 | 'either' = 0,
 ): void {
-  const isOne = () =>
-    sim.eventCount % 50 === 0 &&
-    sim.memberCount === peerCount &&
-    founders(sim).length === 1 &&
-    ringFaults(sim).length === 0 &&
-    cellFaults(sim).length === 0;
-  sim.runUntil(isOne, ONE_MS);
   const may = stays === 'either' ? sides : [sides[stays]];
-  expect(founders(sim), 'networks').to.have.length(1);
-  expect(founders(sim)[0]).to.be.oneOf(may.map(side => side?.[0]));
-  expect([...ringFaults(sim), ...cellFaults(sim)]).to.deep.equal([]);
+  expect(untilOne(sim, peerCount)).to.be.oneOf(may.map(side => side?.[0]));
   expect(sim.memberCount).to.equal(peerCount);
-}
-
-function expectValues({ sim }: World, expected: ReadonlyMap<string, string | null>): void {
-  for (const [key, value] of expected) {
-    expect(get(sim, sim.random.pick(sim.members), key), key).to.equal(value);
-  }
 }
 
 /** Both values, in order: the same however often, and in whatever order, it is asked. */
 const KEEP_BOTH: PeerConfig = {
   onLineageConflict: (_key, mine, theirs) => {
-    const all = new Set([text(mine), theirs ? text(theirs) : ''].flatMap(one => one.split('+')));
+    const all = new Set(
+      [mine ? text(mine) : '', theirs ? text(theirs) : ''].flatMap(one => one.split('+')),
+    );
     all.delete('');
     return bytes([...all].sort().join('+'));
   },
@@ -169,7 +136,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
       const expected = new Map([...fillSide(world, 0, 12), ...fillSide(world, 1, 12)]);
       world.sim.heal();
       expectOne(world);
-      expectValues(world, expected);
+      expectAll(world.sim, expected);
       expect(world.conflicts).to.deep.equal([]);
     });
   }
@@ -214,7 +181,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
       const isOlder = founders(sim)[0] === world.sides[0]?.[0];
       sim.run(4_000);
       expect(written.size, 'written while it went on').to.be.above(earlyCount);
-      expectValues(world, written);
+      expectAll(world.sim, written);
       for (const [key, values] of shared) {
         const [theirs = '', mine = ''] = isOlder ? values : values.toReversed();
         expect(get(sim, sim.random.pick(sim.members), key), key).to.equal(theirs);
@@ -229,7 +196,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     const expected = new Map([...fillSide(world, 0, 10), ...fillSide(world, 1, 20)]);
     world.sim.heal();
     expectOne(world);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
     for (const host of world.sim.members) {
       expect(host.peer?.keeper?.placement.degree).to.equal(3);
     }
@@ -240,7 +207,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     const expected = new Map([0, 1, 2].flatMap(side => [...fillSide(world, side, 8)]));
     world.sim.heal();
     expectOne(world);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
   });
 
   it('go on to another one when the one they were going to is no more (seed 1)', () => {
@@ -261,7 +228,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(sim.runUntil(isGone, 60_000), 'the youngest has given way itself').to.equal(true);
     sim.heal();
     expectOne(world, 11, 1);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
   });
 
   it('settle keys that both have as the application wants it (seed 6)', () => {
@@ -274,8 +241,8 @@ describe('networks of one name that were founded apart (simulated)', () => {
     put(world.sim, oneOf(world, 1), 'same', 'same');
     world.sim.heal();
     expectOne(world);
-    for (let i = 0; i < 6; i++) expectValues(world, new Map([[`shared-${i}`, `${i}-a+${i}-b`]]));
-    expectValues(world, new Map([['same', 'same']]));
+    for (let i = 0; i < 6; i++) expectAll(world.sim, new Map([[`shared-${i}`, `${i}-a+${i}-b`]]));
+    expectAll(world.sim, new Map([['same', 'same']]));
     expect(world.conflicts.map(({ key }) => key)).to.not.include('same');
   });
 
@@ -294,7 +261,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     sim.heal();
     expectOne(world);
     const absent = ['deleted-0', 'deleted-1', 'there'].map(key => [key, null] as const);
-    expectValues(world, new Map<string, string | null>([...absent, ['both', '0']]));
+    expectAll(world.sim, new Map<string, string | null>([...absent, ['both', '0']]));
     expect(world.conflicts).to.deep.equal([{ key: 'there', mine: 'mine', theirs: null }]);
   });
 
@@ -303,7 +270,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     const expected = fillSide(world, 0, 8);
     world.sim.heal();
     expectOne(world);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
   });
 
   it('name the lost partner of a merge, and recover closed slots by decision (seed 16)', () => {
@@ -325,7 +292,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     sim.run(10_000);
     sim.restart(partner);
     expectOne(world, 4);
-    expectValues(world, new Map([...older, ...expected]));
+    expectAll(world.sim, new Map([...older, ...expected]));
     expect(world.conflicts).to.deep.equal([]);
   });
 
@@ -334,7 +301,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     const expected = fillSide(world, 0, 8);
     world.sim.heal();
     expectOne(world);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
     expect(world.conflicts).to.deep.equal([]);
   });
 
@@ -366,7 +333,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     isApart = false;
     sim.heal();
     expectOne(world);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
   });
 
   it('bring back nothing by a peer that was away until it was over (seed 9)', () => {
@@ -388,7 +355,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     sim.run(150_000); // Deletions are forgotten by then.
     sim.restart(away);
     expectOne(world, 9);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
     expect(world.conflicts).to.deep.equal([]);
   });
 
@@ -412,7 +379,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
       sim.run(5_000);
     }
     expectOne(world);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
   });
 
   it('keep a large one from who comes back alone to what he once founded (seed 13)', () => {
@@ -431,11 +398,11 @@ describe('networks of one name that were founded apart (simulated)', () => {
       sim.crash(first);
       sim.run(20_000);
       expect(founders(sim), `after ${visitMs} ms`).to.deep.equal([sides[1]?.[0]]);
-      expectValues(world, expected);
+      expectAll(world.sim, expected);
       put(sim, oneOf(world, 1), 'meanwhile', 'served');
       sim.restart(first);
       expectOne(world, 5, 1);
-      expectValues(world, new Map([...alone, ...expected, ['meanwhile', 'served']]));
+      expectAll(world.sim, new Map([...alone, ...expected, ['meanwhile', 'served']]));
       expect(world.conflicts).to.deep.equal([]);
     }
   });
@@ -466,7 +433,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
       sim.restart(host);
     }
     expectOne(world);
-    expectValues(world, expected);
+    expectAll(world.sim, expected);
     expect(world.conflicts).to.deep.equal([]);
   });
 
@@ -489,6 +456,6 @@ describe('networks of one name that were founded apart (simulated)', () => {
     // The older one stays. With other seeds it is asked while one of its peers knows just one other, takes itself for
     // half as large as the younger one, and gives way.
     expectOne(world, 8, 0);
-    expectValues(world, new Map([...older, ...expected, ['meanwhile', 'served']]));
+    expectAll(world.sim, new Map([...older, ...expected, ['meanwhile', 'served']]));
   });
 });

@@ -8,8 +8,8 @@ import {
   type SimulatedPeer,
   type Simulation,
 } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
-import { grow, settle } from './helpers.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
+import { addPeers, overlay, settle, untilRight } from './helpers.ts';
 
 /** After this every link across a cut has failed, and been given up. */
 const LONG_CUT_MS = 40_000;
@@ -19,7 +19,11 @@ const MERGE_MS = 30_000;
 
 /** A ring for its shape alone. */
 function ring(count: number, seed: number, merge: { isAutomatic?: boolean; fanOut?: number } = {}) {
-  return grow(count, { seed, hasCodec: false, config: { hasReplicas: false, merge } });
+  // A large ring spends most of its growth on the upkeep of the peers that are already there.
+  const intervalMs = count > 100 && !isLong ? 25 : 100;
+  const sim = addPeers(overlay({ seed, config: { merge } }), count, intervalMs);
+  settle(sim);
+  return sim;
 }
 
 function ids(sim: Simulation): PeerId[] {
@@ -60,9 +64,7 @@ function expectRingEach(sim: Simulation, groups: readonly (readonly PeerId[])[])
 }
 
 function expectOneRing(sim: Simulation): void {
-  const untilMs = sim.nowMs + MERGE_MS;
-  while (ringFaults(sim).length > 0 && sim.nowMs < untilMs) sim.run(100);
-  expect(ringFaults(sim)).to.deep.equal([]);
+  untilRight(sim, ringFaults, { withinMs: MERGE_MS, everyMs: 100 });
 }
 
 describe('rings that a cut has made of one', () => {
@@ -254,10 +256,8 @@ describe('a ring that winds around the circle twice', () => {
       });
       expect(circle(sim, sorted[0]!.id)).to.have.length(21);
       expect(ringFaults(sim)).to.have.length.above(0);
-      const untilMs = sim.nowMs + 300_000; // The ring is patrolled slowly.
       const faults = () => [...overlayFaults(sim), ...fingerFaults(sim)];
-      while (faults().length > 0 && sim.nowMs < untilMs) sim.run(500);
-      expect(faults()).to.deep.equal([]);
+      untilRight(sim, faults, { withinMs: 300_000, everyMs: 500 }); // The ring is patrolled slowly.
     });
   }
 });

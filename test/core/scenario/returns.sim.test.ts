@@ -1,7 +1,18 @@
 import { expect } from 'chai';
 import { ringFaults, Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { seeds, seedsTo } from '../../support/scale.ts';
-import { anyone, bytes, expectAll, fill, get, grow, put, settle } from './helpers.ts';
+import {
+  addPeers,
+  anyone,
+  bytes,
+  expectAll,
+  fill,
+  get,
+  grow,
+  put,
+  settle,
+  SLOT_COUNT,
+} from './helpers.ts';
 
 /** Between tabs of one machine. */
 const NEAR = { type: 'uniform', minMs: 0.5, maxMs: 2 } as const;
@@ -109,11 +120,8 @@ describe('peers that return, and slow networks (simulated)', function () {
 
   for (const seed of seedsTo(5)) {
     it(`forms over a network that is slower than its patience (seed ${seed})`, () => {
-      const sim = new Simulation({ seed, slotCount: 128, network: { latency: SLOW } });
-      for (let i = 0; i < 6; i++) {
-        sim.addPeer();
-        sim.run(i === 0 ? 500 : 50);
-      }
+      const sim = new Simulation({ seed, slotCount: SLOT_COUNT, network: { latency: SLOW } });
+      addPeers(sim, 6, 50);
       settle(sim, 60_000);
     });
 

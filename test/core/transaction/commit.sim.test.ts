@@ -1,11 +1,12 @@
 import { expect } from 'chai';
+import { typeOf } from '../messaging/helpers.ts';
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
 import { PART_PREFIX } from '../../../src/core/replication/locks/lock-table.ts';
 import { textOf } from '../../../src/core/replication/locks/plan.ts';
 import { compareVersions, type Version } from '../../../src/core/replication/content/version.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { anyone, bytes, get, grow, put, settle } from '../scenario/helpers.ts';
-import { commit, finish, readAll, typeOf } from './helpers.ts';
+import { commit, finish, readAll } from './helpers.ts';
 
 const KEYS = ['x', 'y'] as const;
 

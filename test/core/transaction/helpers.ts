@@ -1,5 +1,3 @@
-import { expect } from 'chai';
-import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
 import {
   replicaFaults,
   transactionFaults,
@@ -10,17 +8,10 @@ import type {
   CommitItem,
   CommitResult,
 } from '../../../src/core/transaction/transaction-contract.ts';
-import { bytes } from '../scenario/helpers.ts';
+import { bytes, untilRight } from '../scenario/helpers.ts';
 
 /** Locks of a manager that is gone are old after some seconds; then others end what it had begun. */
 const END_MS = 60_000;
-
-/** The type of what a message brings, if it is routed; else its own. */
-export function typeOf(message: PeerMessage): string {
-  return 'payload' in message && message.payload !== null && typeof message.payload === 'object'
-    ? String((message.payload as { type?: unknown }).type)
-    : message.type;
-}
 
 /** What a transaction would commit that has read these keys and writes some of them. */
 export function readAll(
@@ -55,7 +46,5 @@ export function commit(
 /** Lets time pass until nobody has anything of a transaction any more, and all replicas are equal. */
 export function finish(sim: Simulation): void {
   const faults = (): string[] => [...transactionFaults(sim), ...replicaFaults(sim)];
-  const untilMs = sim.nowMs + END_MS;
-  while (faults().length > 0 && sim.nowMs < untilMs) sim.run(200);
-  expect(faults(), `after ${END_MS} ms`).to.deep.equal([]);
+  untilRight(sim, faults, { withinMs: END_MS, everyMs: 200 });
 }

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
+import { typeOf } from '../messaging/helpers.ts';
 import type { SimulatedPeer } from '../../../src/simulation/index.ts';
 import { anyone, bytes, grow, put } from '../scenario/helpers.ts';
-import { finish, typeOf } from './helpers.ts';
+import { finish } from './helpers.ts';
 
 const PEER_COUNT = 8;
 const WRITING_MS = 10_000;

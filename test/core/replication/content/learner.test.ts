@@ -1,5 +1,8 @@
 import { expect } from 'chai';
-import type { ReplicaAnswer } from '../../../../src/core/replication/replica-message.ts';
+import type {
+  ReplicaAnswer,
+  ReplicaPullOk,
+} from '../../../../src/core/replication/replica-message.ts';
 import {
   HandmadeReplicas,
   itemOf,
@@ -17,7 +20,7 @@ const KEY = new HandmadeReplicas().keyIn(0);
 type Holder = { epoch: number; replicas: number[] };
 
 /** A source that has the same as the asker, as these replicas. */
-function same(...holders: Holder[]): ReplicaAnswer {
+function same(...holders: Holder[]): ReplicaPullOk {
   return {
     type: 'replica.pullOk',
     newer: [],
@@ -35,6 +38,12 @@ function learning(parts: Parameters<typeof slotRecord>[2] = {}, degree = 3): Han
   return world;
 }
 
+/** Answers the request of X to this source, and lets X go on. */
+function give(world: HandmadeReplicas, source: Name, answer: ReplicaAnswer | null): void {
+  world.take(source, 'replica.pull').answer(answer);
+  world.run(10);
+}
+
 /** Answers what X wants to copy for a while, as each source would. */
 function answerPulls(world: HandmadeReplicas, say: (peer: Name) => ReplicaAnswer | null): void {
   for (let i = 0; i < 20; i++) {
@@ -49,11 +58,9 @@ describe('Learner', () => {
   it('asks the former owner first, and holds when two of three replicas’ data is here', () => {
     const world = learning();
     expect(world.cells('X', 0)).to.equal('--l');
-    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
-    world.run(10);
+    give(world, 'C', same({ epoch: 3, replicas: [2] }));
     expect(world.cells('X', 0), 'with one source').to.equal('--l');
-    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
-    world.run(10);
+    give(world, 'A', same({ epoch: 4, replicas: [0] }));
     expect(world.cells('X', 0)).to.equal('--a');
     expect(world.stored('X', 0)?.cells).to.deep.equal([{ replica: 2, state: 'holding' }]);
   });
@@ -62,7 +69,6 @@ describe('Learner', () => {
     const world = learning();
     const read = { type: 'replica.read' as const, key: KEY, view: VIEW, replicas: [2] };
     const pulled = same({ epoch: 3, replicas: [2] });
-    if (pulled.type !== 'replica.pullOk') throw new Error('never');
     const different = [
       { slot: 0, collected: 0, raised: 0, items: [itemOf(KEY, 7)], versions: [], next: null },
     ];
@@ -70,8 +76,7 @@ describe('Learner', () => {
     const early = world.ask('X', { ...read, valueBytesMax: 1_000 }, 'replica.no');
     expect(early.reason).to.equal('busy');
     world.run(10);
-    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
-    world.run(10);
+    give(world, 'A', same({ epoch: 4, replicas: [0] }));
     const said = world.ask('X', { ...read, valueBytesMax: 1_000 }, 'replica.readOk');
     expect(said.version).to.deep.equal(versionOf(7));
   });
@@ -81,60 +86,46 @@ describe('Learner', () => {
     const versions = [{ key: KEY, version: versionOf(7) }];
     const different = [{ slot: 0, collected: 0, raised: 0, items: [], versions, next: null }];
     const listed = same({ epoch: 3, replicas: [2] });
-    if (listed.type !== 'replica.pullOk') throw new Error('never');
     world.take('C', 'replica.pull').answer({ ...listed, same: [], different });
     world.take('C', 'replica.fetch').answer(null);
     world.run(10);
-    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
-    world.run(10);
+    give(world, 'A', same({ epoch: 4, replicas: [0] }));
     expect(world.cells('X', 0)).to.equal('--l');
-    world.take('B', 'replica.pull').answer(same({ epoch: 4, replicas: [1] }));
-    world.run(10);
+    give(world, 'B', same({ epoch: 4, replicas: [1] }));
     expect(world.cells('X', 0)).to.equal('--a');
   });
 
   it('counts replicas, not sources: one peer may have several, and say so twice', () => {
     const world = learning();
-    world.take('C', 'replica.pull').answer(null);
-    world.run(10);
-    world
-      .take('A', 'replica.pull')
-      .answer(same({ epoch: 4, replicas: [0] }, { epoch: 3, replicas: [0] }));
-    world.run(10);
+    give(world, 'C', null);
+    give(world, 'A', same({ epoch: 4, replicas: [0] }, { epoch: 3, replicas: [0] }));
     expect(world.cells('X', 0)).to.equal('--l');
-    world.take('B', 'replica.pull').answer(same({ epoch: 4, replicas: [1] }));
-    world.run(10);
+    give(world, 'B', same({ epoch: 4, replicas: [1] }));
     expect(world.cells('X', 0)).to.equal('--a');
   });
 
   it('counts no copy of an epoch before the last', () => {
     const world = learning();
-    world.take('C', 'replica.pull').answer(same({ epoch: 2, replicas: [2] }));
-    world.run(10);
-    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
-    world.run(10);
+    give(world, 'C', same({ epoch: 2, replicas: [2] }));
+    give(world, 'A', same({ epoch: 4, replicas: [0] }));
     expect(world.cells('X', 0)).to.equal('--l');
   });
 
   it('asks again whoever had nothing to give, round after round', () => {
     const world = learning();
     for (const peer of ['C', 'A', 'B']) {
-      world.take(peer, 'replica.pull').answer(null);
-      world.run(10);
+      give(world, peer, null);
     }
     expect(world.questions).to.deep.equal([]);
     world.run(1_000);
-    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
-    world.run(10);
-    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
-    world.run(10);
+    give(world, 'C', same({ epoch: 3, replicas: [2] }));
+    give(world, 'A', same({ epoch: 4, replicas: [0] }));
     expect(world.cells('X', 0)).to.equal('--a');
   });
 
   it('begins anew in a newer epoch, with what an answer of the old one says left out', () => {
     const world = learning();
-    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
-    world.run(10);
+    give(world, 'C', same({ epoch: 3, replicas: [2] }));
     const late = world.take('A', 'replica.pull');
     const view = viewOf(5, 'A D X', [1, 5, 4]);
     const groups = [{ slots: [[0, 0]] as [number, number][], view, before: VIEW }];
@@ -151,15 +142,13 @@ describe('Learner', () => {
     const [first, second] = [KEY, world.keyIn(0, 1)].sort() as [string, string];
     const answer = (replicas: number[], key: string, next: string | null): ReplicaAnswer => {
       const pulled = same({ epoch: 3, replicas });
-      if (pulled.type !== 'replica.pullOk') throw new Error('never');
       const items = [itemOf(key, 1)];
       const different = [{ slot: 0, collected: 0, raised: 0, items, versions: [], next }];
       return { ...pulled, same: [], different };
     };
     world.take('C', 'replica.pull').answer(answer([2], first, first));
     // It has learned replica 1 in the meantime, and with it perhaps a newer version of the first key.
-    world.take('C', 'replica.pull').answer(answer([1, 2], second, null));
-    world.run(10);
+    give(world, 'C', answer([1, 2], second, null));
     expect(world.cells('X', 0)).to.equal('--l');
   });
 
@@ -171,8 +160,7 @@ describe('Learner', () => {
     });
     const world = new HandmadeReplicas().add('X', { slots: [record] });
     world.run(10);
-    world.take('B', 'replica.pull').answer(same({ epoch: 3, replicas: [1] }));
-    world.run(10);
+    give(world, 'B', same({ epoch: 3, replicas: [1] }));
     expect(world.cells('X', 0)).to.equal('-a-');
   });
 
@@ -187,8 +175,7 @@ describe('Learner', () => {
       world.run(10);
       ['A', 'B', 'C'].slice(0, needed).forEach((peer, replica) => {
         expect(world.cells('X', 0).at(-1)).to.equal('l');
-        world.take(peer, 'replica.pull').answer(same({ epoch: 4, replicas: [replica] }));
-        world.run(10);
+        give(world, peer, same({ epoch: 4, replicas: [replica] }));
       });
       expect(world.cells('X', 0).at(-1)).to.equal('a');
     });
@@ -248,10 +235,8 @@ describe('Learner', () => {
 
   it('tells those who keep the data that it is here', () => {
     const world = learning();
-    world.take('C', 'replica.pull').answer(same({ epoch: 3, replicas: [2] }));
-    world.run(10);
-    world.take('A', 'replica.pull').answer(same({ epoch: 4, replicas: [0] }));
-    world.run(10);
+    give(world, 'C', same({ epoch: 3, replicas: [2] }));
+    give(world, 'A', same({ epoch: 4, replicas: [0] }));
     expect(world.take('C', 'view.active').payload.slots).to.deep.equal([[0, 0]]);
   });
 });

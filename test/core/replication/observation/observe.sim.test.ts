@@ -87,7 +87,8 @@ function storm(seed: number, degree: number, tamper?: Tamper) {
     // It went with cells that nobody took: whoever has its store is to go on.
     if (event.type === 'replica.drained' && !event.isComplete) down.push(host);
   });
-  for (let i = 0; i < 16; i++) {
+  // A planted defect shows without many faults.
+  for (let i = 0; i < (tamper ? 2 : 16); i++) {
     sim.run(random.between(200, 1_500));
     strike(sim, trial, random, down);
   }

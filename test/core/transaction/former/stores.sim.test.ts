@@ -1,7 +1,8 @@
 import { expect } from 'chai';
+import { typeOf } from '../../messaging/helpers.ts';
 import { Simulation, type SimulatedPeer } from '../../../../src/simulation/index.ts';
 import { get, put, settle } from '../../scenario/helpers.ts';
-import { commit, finish, readAll, typeOf } from '../helpers.ts';
+import { commit, finish, readAll } from '../helpers.ts';
 import { recordedCommits, type RecordedCommit } from './recorded-commits.ts';
 
 const KEYS = ['one', 'two'];
