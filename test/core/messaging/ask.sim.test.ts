@@ -91,7 +91,7 @@ describe('questions to all (simulated)', function () {
   }
 
   let repeatedCount = 0;
-  for (const seed of isLong ? seedsTo(12) : [1, 2, 3, 4]) {
+  for (const seed of isLong ? seedsTo(12) : [1, 2, 3, 4, 5]) {
     it(`has the answers of all that stay, each once, while peers crash under it (seed ${seed})`, () => {
       const sim = grow(32, { seed, config: MERGING });
       sim.run(10_000);

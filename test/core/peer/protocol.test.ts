@@ -5,9 +5,9 @@ import { ROOT } from '../../../scripts/root.ts';
 import { HANDLERS } from '../../../src/core/peer/message-handlers.ts';
 import { LINKED, ROUTED } from '../../../src/core/peer/protocol.ts';
 
-/** The types of all message schemas in a folder of src/. */
+/** The types of all message schemas in a folder of src/core. */
 function declaredIn(folder: string): string[] {
-  const path = join(ROOT, 'src', folder);
+  const path = join(ROOT, 'src/core', folder);
   return readdirSync(path, { recursive: true, encoding: 'utf8' })
     .filter(name => name.endsWith('.ts'))
     .flatMap(name => [
