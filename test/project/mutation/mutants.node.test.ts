@@ -23,6 +23,13 @@ const HARMLESS: Area = {
       why: 'It is not wrong: it has to survive.',
     },
     {
+      name: 'waits',
+      file: 'src/core/ring/ring-state.ts',
+      source: 'const GONE_COUNT_MAX = 256;',
+      replacement: 'const GONE_COUNT_MAX = await new Promise(() => {});',
+      why: 'It has no end.',
+    },
+    {
       name: 'not-there',
       file: 'src/core/ring/ring-state.ts',
       source: 'no such text',
@@ -60,7 +67,7 @@ describe('the mutants', () => {
 });
 
 describe('the check by mutants', () => {
-  it('tells what survives, what cannot be tried, and that the source as it is passes', async () => {
+  it('tells what survives, what has no end, what cannot be tried, and that the source as it is passes', async () => {
     const trials = await runMutants([HARMLESS], { jobs: 1 });
     const outcomes = trials.map(({ mutant, caughtBy, isVoid }) => ({
       name: mutant?.name ?? null,
@@ -70,6 +77,7 @@ describe('the check by mutants', () => {
     assert.deepEqual(outcomes, [
       { name: null, isCaught: false, isVoid: false },
       { name: 'a-comment', isCaught: false, isVoid: false },
+      { name: 'waits', isCaught: true, isVoid: false },
       { name: 'not-there', isCaught: false, isVoid: true },
     ]);
   });

@@ -1,10 +1,25 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFile } from 'node:child_process';
+import { basename } from 'node:path';
 import type { Area, Mutant } from './mutant.ts';
 import type { SuiteReport } from './suite.ts';
 import { Tree } from './tree.ts';
 
-/** The right source takes some ten seconds; a mutant that needs longer than this hangs. */
-const SUITE_MS_MAX = 60_000;
+/** A file has no end when it uses so many times its processor time without a mutant, and the allowance. */
+const COST_FACTOR = 3;
+/** Covers loading and compiling, which an earlier file may have done in the run without a mutant. */
+const ALLOWANCE_MS = 30_000;
+
+/** Ends a process that hangs without using the processor. Such a trial is void. */
+const WALL_MS_MAX = 60 * 60_000;
+
+/** Most of these processes are short: inlining would cost the compiler more time than it saves. */
+const NODE = [
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--no-turbo-inlining',
+  '--import',
+  './test/support/runner/strip-types.mjs',
+];
 
 export type Trial = {
   /** Null: the source as it is, which must pass. */
@@ -26,25 +41,54 @@ export type RunOptions = {
   readonly signal?: AbortSignal;
 };
 
-type Task = { readonly area: Area; readonly mutant: Mutant | null };
+type Outcome = Pick<Trial, 'caughtBy' | 'message' | 'isVoid'> & { readonly report?: SuiteReport };
 
 /**
  * Tries each area's source as it is, and each of its mutants, in copies of the tree. Trials come in
  * the order in which they end. Rejects when a tree cannot be made.
  */
 export async function runMutants(areas: readonly Area[], options: RunOptions): Promise<Trial[]> {
-  const tasks: Task[] = areas.flatMap(area => [
-    { area, mutant: null },
-    ...area.mutants.map(mutant => ({ area, mutant })),
-  ]);
+  // The runs without a mutant come first: they give the limits of the others.
+  const tasks = [
+    ...areas.map(area => ({ area, mutant: null })),
+    ...areas.flatMap(area => area.mutants.map(mutant => ({ area, mutant }))),
+  ];
+  const plain = new Map<Area, Promise<Outcome>>();
+  /** By source file, the test file that has caught its last mutant. */
+  const catchers = new Map<string, string>();
+  const tryOut = async (tree: Tree, area: Area, mutant: Mutant): Promise<Outcome> => {
+    const { report } = (await plain.get(area)) ?? {};
+    if (!report || report.failure) return voidOf('the source as it is does not pass');
+    const files = likeliestFirst(area.tests, mutant, catchers.get(mutant.file)).map(
+      file => `${file}=${COST_FACTOR * (report.costsMs[file] ?? 0) + ALLOWANCE_MS}`,
+    );
+    let takeOut: () => void;
+    try {
+      takeOut = tree.plant(mutant);
+    } catch (error) {
+      return voidOf(error instanceof Error ? error.message : String(error));
+    }
+    const outcome = await runSuite(tree.folder, files, options.signal);
+    takeOut();
+    if (outcome.report?.failure) catchers.set(mutant.file, outcome.report.failure.file);
+    return outcome;
+  };
   const trials: Trial[] = [];
   const work = async (): Promise<void> => {
     const tree = new Tree();
     try {
       for (let task = tasks.shift(); task; task = tasks.shift()) {
         if (options.signal?.aborted) return;
-        const trial = await tryOut(tree, task, options.signal);
+        const { area, mutant } = task;
+        const startMs = performance.now();
+        const outcome = mutant
+          ? tryOut(tree, area, mutant)
+          : runSuite(tree.folder, area.tests, options.signal);
+        if (!mutant) plain.set(area, outcome);
+        const { caughtBy, message, isVoid } = await outcome;
         if (options.signal?.aborted) return;
+        const seconds = (performance.now() - startMs) / 1_000;
+        const trial = { mutant, area, caughtBy, message, isVoid, seconds };
         trials.push(trial);
         options.onTrial?.(trial);
       }
@@ -57,76 +101,46 @@ export async function runMutants(areas: readonly Area[], options: RunOptions): P
   return trials;
 }
 
-async function tryOut(
-  tree: Tree,
-  { area, mutant }: Task,
-  signal: AbortSignal | undefined,
-): Promise<Trial> {
-  const startMs = performance.now();
-  const seconds = () => (performance.now() - startMs) / 1_000;
-  let takeOut = () => {};
-  try {
-    if (mutant) takeOut = tree.plant(mutant);
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    return { mutant, area, caughtBy: null, message, isVoid: true, seconds: seconds() };
-  }
-  const outcome = await runSuite(tree.folder, area.tests, signal);
-  takeOut();
-  return { mutant, area, ...outcome, seconds: seconds() };
+/** Puts the tests of the mutated file first, and then those that have caught its last mutant. */
+function likeliestFirst(tests: readonly string[], { file }: Mutant, catcher?: string): string[] {
+  const isNamesake = (test: string) => basename(test).startsWith(`${basename(file, '.ts')}.`);
+  return [
+    ...new Set([
+      ...tests.filter(isNamesake),
+      ...(catcher && tests.includes(catcher) ? [catcher] : []),
+      ...tests,
+    ]),
+  ];
 }
-
-type Outcome = Pick<Trial, 'caughtBy' | 'message' | 'isVoid'>;
 
 function runSuite(
-  folder: string,
-  tests: readonly string[],
+  cwd: string,
+  files: readonly string[],
   signal: AbortSignal | undefined,
 ): Promise<Outcome> {
-  // With tsx's CommonJS hook Mocha would load the sources as CommonJS, and `import()` a second copy of them.
-  const args = ['--import', 'tsx/esm', 'test/project/mutation/suite.ts', ...tests];
-  const child = spawn(process.execPath, args, {
-    cwd: folder,
-    env: { ...process.env, TABRING_LONG: '1' }, // With all seeds of each scenario.
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let stdout = '';
-  let stderr = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
-  let isLate = false;
-  const timer = setTimeout(() => {
-    isLate = true;
-    child.kill('SIGKILL');
-  }, SUITE_MS_MAX);
-  const stop = () => child.kill('SIGKILL');
-  signal?.addEventListener('abort', stop);
+  const args = [...NODE, 'test/project/mutation/suite.ts', ...files];
+  const env = { ...process.env, TABRING_LONG: '1' }; // With all seeds of each scenario.
+  const limits = { timeout: WALL_MS_MAX, killSignal: 'SIGKILL', maxBuffer: 2 ** 26 } as const;
   return new Promise(done => {
-    const finish = (outcome: Outcome): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', stop);
-      done(outcome);
-    };
-    child.on('error', error => finish({ caughtBy: null, message: error.message, isVoid: true }));
-    child.on('close', () => finish(isLate ? LATE : read(child, stdout, stderr)));
+    execFile(process.execPath, args, { cwd, env, signal, ...limits }, (_, stdout, stderr) =>
+      done(read(stdout, stderr)),
+    );
   });
 }
 
-const LATE: Outcome = {
-  caughtBy: 'no end',
-  message: `the suite was still running after ${SUITE_MS_MAX / 1_000} s`,
-  isVoid: false,
-};
-
-function read({ exitCode }: ChildProcess, stdout: string, stderr: string): Outcome {
+function read(stdout: string, stderr: string): Outcome {
   const line = stdout.trimEnd().split('\n').at(-1) ?? '';
-  if (exitCode !== 0 || line === '') {
+  if (!line.startsWith('{"passed":')) {
     // It was not a test that failed: the process did, before it could report.
-    const message = stderr.trim().split('\n').slice(-8).join('\n');
-    return { caughtBy: null, message: `the suite did not run: ${message}`, isVoid: true };
+    return voidOf(`the suite did not run: ${stderr.trim().split('\n').slice(-8).join('\n')}`);
   }
-  const { passed, failure } = JSON.parse(line) as SuiteReport;
-  if (failure) return { caughtBy: failure.name, message: failure.message, isVoid: false };
-  const message = passed === 0 ? 'there was no test' : `${passed} tests passed`;
-  return { caughtBy: null, message, isVoid: passed === 0 };
+  const report = JSON.parse(line) as SuiteReport;
+  const { passed, failure } = report;
+  if (failure) return { caughtBy: failure.name, message: failure.message, isVoid: false, report };
+  if (passed === 0) return voidOf('there was no test');
+  return { caughtBy: null, message: `${passed} tests passed`, isVoid: false, report };
+}
+
+function voidOf(message: string): Outcome {
+  return { caughtBy: null, message, isVoid: true };
 }
