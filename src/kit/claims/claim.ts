@@ -31,6 +31,14 @@ export const peerSchema = v.pipe(
   v.maxLength(128),
 ) as unknown as v.GenericSchema<PeerId>;
 
+/** The schema of an array that its readers must not change. */
+export function listSchema<T>(item: v.GenericSchema<T>): v.GenericSchema<readonly T[]> {
+  return v.array(item);
+}
+
+/** The type of a valid row or message. */
+export type Valid<Schema extends v.GenericSchema> = Readonly<v.InferOutput<Schema>>;
+
 /** Spread these into the schema of a head row. */
 export const claimEntries: { readonly [K in keyof Claim]: v.GenericSchema<Claim[K]> } = {
   holder: v.nullable(peerSchema),

@@ -3,5 +3,5 @@
  */
 
 export * from './claim.ts';
-export { HeadRow, type Draft, type HeadPlace, type Known, type Stamped } from './head-row.ts';
-export { watchHolder, type Loss, type WatchHolderOptions } from './watch-holder.ts';
+export { HeadRow, type Draft, type Known } from './head-row.ts';
+export { watchHolder, type Loss } from './watch-holder.ts';

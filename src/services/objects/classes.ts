@@ -123,11 +123,7 @@ export class ClassInfo {
 function methodsOf(Class: ObjectClass): Set<string> {
   const methods = new Set<string>();
   let prototype = Class.prototype as object;
-  for (
-    ;
-    prototype !== RingObject.prototype;
-    prototype = Object.getPrototypeOf(prototype) as object
-  ) {
+  while (prototype !== RingObject.prototype) {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
       if (HOOKS.has(name)) continue;
       if (name === 'then' || Object.hasOwn(RingObject.prototype, name)) {
@@ -135,6 +131,7 @@ function methodsOf(Class: ObjectClass): Set<string> {
       }
       if (typeof value === 'function') methods.add(name);
     }
+    prototype = Object.getPrototypeOf(prototype) as object;
   }
   return methods;
 }

@@ -1,7 +1,6 @@
 import * as v from 'valibot';
-import { countSchema as count } from '../../kit/claims/index.ts';
-import type { ErrorData } from './errors.ts';
-import { birthSchema, SCHEMAS, valueSchema, type Location, type Reply } from './rows.ts';
+import { countSchema as count, listSchema } from '../../kit/claims/index.ts';
+import { birthSchema, SCHEMAS, valueSchema } from './rows.ts';
 
 /** The name of the handler for requests to hosts. */
 export const HANDLER = 'tabring/objects/1';
@@ -77,28 +76,21 @@ const REASONS = [
 
 export type Reason = (typeof REASONS)[number];
 
-export type Answer = {
-  /** The object's head as the host knows it; null if there is none. */
-  readonly location?: Location | null;
-} & (
-  | { readonly kind: 'done'; readonly replies?: readonly Reply[] }
-  /** `mayHaveRun` is about this request alone, not about earlier tries. */
-  | { readonly kind: 'refused'; readonly reason: Reason; readonly mayHaveRun: boolean }
-  | { readonly kind: 'failed'; readonly error: ErrorData; readonly mayHaveRun: boolean }
-);
-
+/** The object's head as the host knows it; null if there is none. */
 const located = { location: v.exactOptional(v.nullable(SCHEMAS.location)) };
+/** `mayHaveRun` is about this request alone, not about earlier tries. */
 const unfinished = { ...located, mayHaveRun: v.boolean() };
 
-export const answerSchema: v.GenericSchema<Answer> = v.variant('kind', [
+export const answerSchema = v.variant('kind', [
   v.object({
     ...located,
     kind: v.literal('done'),
-    replies: v.exactOptional(v.array(SCHEMAS.reply)),
+    replies: v.exactOptional(listSchema(SCHEMAS.reply)),
   }),
   v.object({ ...unfinished, kind: v.literal('refused'), reason: v.picklist(REASONS) }),
   v.object({ ...unfinished, kind: v.literal('failed'), error: SCHEMAS.error }),
 ]);
+export type Answer = v.InferOutput<typeof answerSchema>;
 
 export function refusal(reason: Reason, mayHaveRun = false): Answer {
   return { kind: 'refused', reason, mayHaveRun };

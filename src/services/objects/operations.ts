@@ -38,14 +38,11 @@ export function editHead(
   head: Partial<Head>,
   options: WaitOptions,
 ): Promise<void> {
-  return assemble(
-    tab,
-    async (assembly, workspace) => {
-      await assembly.create(ref);
-      workspace.change(ref, { head });
-    },
-    options,
-  );
+  const edit = async (assembly: Assembly, workspace: Workspace): Promise<void> => {
+    await assembly.create(ref);
+    workspace.change(ref, { head });
+  };
+  return assemble(tab, edit, options);
 }
 
 const workspaces = new WeakMap<
@@ -154,10 +151,8 @@ function byCodePoints(a: string, b: string): number {
 /** Renews a lease a few times in each period, until the signal fires. */
 export async function renewLease(tab: Tab, ref: Ref, signal: AbortSignal): Promise<void> {
   const { environment, classes } = tab;
-  for (
-    let leaseMs = classes.find(ref.type)?.leaseMs ?? null;
-    leaseMs !== null && !signal.aborted;
-  ) {
+  let leaseMs = classes.find(ref.type)?.leaseMs ?? null;
+  while (leaseMs !== null && !signal.aborted) {
     const renew = async (workspace: Workspace): Promise<number | null> => {
       const head = await workspace.open(byName(ref));
       await checkReaches(tab, ref, head);

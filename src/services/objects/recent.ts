@@ -10,10 +10,6 @@ export class Recent<T> {
     this.#canForget = canForget;
   }
 
-  get size(): number {
-    return this.#entries.size;
-  }
-
   get(key: string): T | undefined {
     const entry = this.#entries.get(key);
     if (entry && this.#entries.delete(key)) this.#entries.set(key, entry);

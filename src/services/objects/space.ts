@@ -10,7 +10,7 @@ import { Peers } from './caller/peers.ts';
 import type { Network } from './caller/route.ts';
 import { Classes, ClassInfo } from './classes.ts';
 import { Keeper } from './due/keeper.ts';
-import { checks, invalid, ObjectsError } from './errors.ts';
+import { checks, hasCode, invalid } from './errors.ts';
 import { Activations } from './host/activations.ts';
 import { Host } from './host/host.ts';
 import { refusal, type Answer, type Request } from './messages.ts';
@@ -18,7 +18,7 @@ import { assemble, editHead, inspect, inTransaction, list } from './operations.t
 import { fromTicket, refOf, refTo, toTicket } from './refs.ts';
 import type * as Api from './space-types.ts';
 import { Backlogs } from './store/backlogs.ts';
-import { collectSteps } from './store/components.ts';
+import { collectSteps, type Assembly } from './store/components.ts';
 import { Copies } from './store/copies.ts';
 import { deadLetters } from './store/dead-letters.ts';
 import { Rivalry } from './store/rivalry.ts';
@@ -135,10 +135,8 @@ class RingSpace extends Resource implements Api.Space {
     if (objectsPerCommit) this.#host.objectsPerCommit = objectsPerCommit;
     if (onError) this.#onError = onError;
     for (const info of infos) {
-      classes.add(
-        info,
-        typeof host === 'object' ? host.includes(info.Class) : this.#hostsByDefault,
-      );
+      const isHosted = typeof host === 'object' ? host.includes(info.Class) : this.#hostsByDefault;
+      classes.add(info, isHosted);
     }
     this.#review();
   }
@@ -236,13 +234,10 @@ class RingSpace extends Resource implements Api.Space {
     options: Api.WaitOptions = {},
   ): Promise<void> {
     const steps = collectSteps(this.#open, describeSteps);
-    await assemble(
-      this.#tab,
-      async assembly => {
-        for (const step of steps) await step(assembly);
-      },
-      options,
-    );
+    const run = async (assembly: Assembly): Promise<void> => {
+      for (const step of steps) await step(assembly);
+    };
+    await assemble(this.#tab, run, options);
   }
 
   async move(target: Target, peer: PeerId, options: Api.WaitOptions = {}): Promise<void> {
@@ -351,9 +346,7 @@ class RingSpace extends Resource implements Api.Space {
         await this.#callers.move(ref, peer, options, this.ring.id);
         return true;
       } catch (error) {
-        const isRefused =
-          error instanceof ObjectsError &&
-          (error.code === 'pinned' || error.code === 'migration-failed');
+        const isRefused = hasCode(error, 'pinned') || hasCode(error, 'migration-failed');
         if (!isRefused && !isPassing(error)) throw error;
       }
     }

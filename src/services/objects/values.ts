@@ -20,6 +20,11 @@ export function pack(data: unknown, what: string, bytesMax: number): Packed {
   return { value: packer.copy(data), bytes: packer.bytes };
 }
 
+/** Like `pack`, for a reply or a variable, which may be undefined. */
+export function packSlot(data: unknown, what: string): { readonly value?: Value } {
+  return data === undefined ? {} : { value: pack(data, what, LIMITS.valueBytes).value };
+}
+
 /** A deep copy of a valid value. */
 export function clone<T extends Value | undefined>(value: T): T {
   if (typeof value !== 'object' || value === null) return value;

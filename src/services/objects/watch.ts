@@ -112,15 +112,10 @@ export class Watch {
       if (value === undefined) this.#rows.delete(sortKey);
       else this.#rows.set(sortKey, value);
     }
-    this.#update();
-  }
-
-  #update(): void {
-    const heads = [...this.#rows].filter(([key]) => key.startsWith(KEYS.head('')));
-    const head = currentHead(
-      this.#tab,
-      heads.map(([, value]) => parseRow('head', value) as Head),
-    );
+    const heads = [...this.#rows]
+      .filter(([key]) => key.startsWith(KEYS.head('')))
+      .map(([, value]) => parseRow('head', value) as Head);
+    const head = currentHead(this.#tab, heads);
     // The birth of another network waits for its adoption.
     if (!head && heads.length > 0) return;
     const isLive = head?.status === 'live';

@@ -42,9 +42,9 @@ export const objectsArea: Area = {
     {
       name: 'objects-session-by-run',
       file: 'src/services/objects/caller/link.ts',
-      source: '      session: this.#session,\n      number,',
+      source: 'const { session, number, birth, since, encoded: calls } = batch;',
       replacement:
-        '      session: `${this.#tab.ring.id} ${this.#tab.ring.metrics().incarnation}`,\n      number,',
+        'const { number, birth, since, encoded: calls } = batch;\nconst session = `${this.#tab.ring.id} ${this.#tab.ring.metrics().incarnation}`;',
       why: 'A page that thaws repeats its batch under another name, and it runs again.',
     },
     {

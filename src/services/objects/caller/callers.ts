@@ -7,7 +7,7 @@ import { renewLease } from '../operations.ts';
 import { methodProxy } from '../proxy.ts';
 import { Recent } from '../recent.ts';
 import { byName, checkName, keyOf, markProxy } from '../refs.ts';
-import type { ObjectCallOptions, WaitOptions, Watcher } from '../space-types.ts';
+import type { Fault, ObjectCallOptions, WaitOptions, Watcher } from '../space-types.ts';
 import { checkReaches, reaches } from '../store/directory.ts';
 import { checkOpen, isPassing, whileOpen, type Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
@@ -111,23 +111,19 @@ export class Callers {
   /** With `from`, an object that has another host by now stays there. */
   async move(ref: Ref, peer: PeerId, options: WaitOptions, from?: PeerId): Promise<void> {
     const isFinal = (error: unknown): boolean => hasCode(error, 'no-host');
-    await this.#retry(
-      ref,
-      options,
-      async route => {
-        const seen = await route.read();
-        await checkReaches(this.#tab, ref, seen);
-        if (from !== undefined && seen?.holder !== from) return true;
-        try {
-          const { holder, epoch } = await route.claim(peer, seen, 'move');
-          await route.read(); // If this tab was the host, its cached head now says that it is not.
-          return holder === peer && epoch !== seen?.epoch;
-        } catch (error) {
-          throw hasCode(error, 'outdated') ? new ObjectsError('no-host', error.message) : error;
-        }
-      },
-      isFinal,
-    );
+    const step = async (route: Route): Promise<boolean> => {
+      const seen = await route.read();
+      await checkReaches(this.#tab, ref, seen);
+      if (from !== undefined && seen?.holder !== from) return true;
+      try {
+        const { holder, epoch } = await route.claim(peer, seen, 'move');
+        await route.read(); // If this tab was the host, its cached head now says that it is not.
+        return holder === peer && epoch !== seen?.epoch;
+      } catch (error) {
+        throw hasCode(error, 'outdated') ? new ObjectsError('no-host', error.message) : error;
+      }
+    };
+    await this.#retry(ref, options, step, isFinal);
   }
 
   /** Births and versions of the former lineage mean nothing in the new one. */
@@ -142,13 +138,9 @@ export class Callers {
 
   #linkOf(ref: Ref): Link {
     const key = keyOf(ref);
-    const link = this.#links.get(key);
+    const onFault = (fault: Fault): void => this.#watches.get(key)?.setFault(fault);
     return (
-      link ??
-      this.#links.set(
-        key,
-        new Link(this.#network, byName(ref), fault => this.#watches.get(key)?.setFault(fault)),
-      )
+      this.#links.get(key) ?? this.#links.set(key, new Link(this.#network, byName(ref), onFault))
     );
   }
 

@@ -23,7 +23,7 @@ const BATCH_BYTES_MAX = 48 * 1024;
 const CALL_BYTES = 32;
 const READ_TIMEOUT_MS = 5_000;
 
-interface Batch extends Omit<Sent, 'session'> {
+interface Batch extends Sent {
   readonly calls: readonly Call[];
   readonly encoded: readonly BatchCall[];
   /** A try may have run. The batch must then be repeated unchanged, or settled. */
@@ -182,16 +182,9 @@ export class Link {
     if (calls.length === 0) return null;
     this.#queue.splice(0, calls.length);
     const { origin, birth, revision: since } = location;
+    const sent = { session: this.#session, number: ++this.#number, origin, birth, since };
     const flags = { isUnsure: false, mustSettle: false, controller: new AbortController() };
-    return (this.#batch = {
-      number: ++this.#number,
-      origin,
-      birth,
-      since,
-      calls,
-      encoded,
-      ...flags,
-    });
+    return (this.#batch = { ...sent, calls, encoded, ...flags });
   }
 
   async #repeat(batch: Batch): Promise<void> {
@@ -199,10 +192,7 @@ export class Link {
     checkWritable(this.#tab);
     if (batch.mustSettle || batch.calls.every(call => call.isEnded)) {
       batch.mustSettle = true;
-      return this.#conclude(
-        batch,
-        await settle(this.#tab, this.#ref, { ...batch, session: this.#session }),
-      );
+      return this.#conclude(batch, await settle(this.#tab, this.#ref, batch));
     }
     const isSame = (location: Location | null | undefined): boolean =>
       location?.birth === batch.birth && location.status !== 'deleted';
@@ -219,16 +209,8 @@ export class Link {
   }
 
   async #send(batch: Batch, peer: PeerId): Promise<void> {
-    const { number, birth, since, encoded: calls } = batch;
-    const request = {
-      kind: 'batch',
-      ...this.#ref,
-      session: this.#session,
-      number,
-      birth,
-      since,
-      calls,
-    } as const;
+    const { session, number, birth, since, encoded: calls } = batch;
+    const request = { kind: 'batch', ...this.#ref, session, number, birth, since, calls } as const;
     batch.controller = new AbortController();
     const answer = await this.route.send(peer, request, batch.controller);
     if (this.#batch !== batch) return;
@@ -265,8 +247,7 @@ export class Link {
   #conclude(batch: Batch, { replies, isDeleted }: Finding): void {
     if (this.#batch !== batch) return;
     this.#batch = null;
-    const [first] = batch.calls;
-    if (!replies && !isDeleted && first) {
+    if (!replies && !isDeleted) {
       const cause = this.#tab.signal.aborted
         ? closed().message
         : 'the ring no longer has a record of it';

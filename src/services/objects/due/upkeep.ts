@@ -62,12 +62,10 @@ export async function reuniteAll(
   lineage: string,
   signal: AbortSignal,
 ): Promise<boolean> {
+  const options: CallOptions = { signal, priority: 'background' };
   let isComplete = true;
   for (let shard = 0; shard < SHARD_COUNT; shard++) {
-    for (const [key] of await readAll(tab.ring, PLACES.names(type, shard), {
-      signal,
-      priority: 'background',
-    })) {
+    for (const [key] of await readAll(tab.ring, PLACES.names(type, shard), options)) {
       const [name = '', birth = ''] = key.split('\t');
       if (lineageOf(birth) === lineage && !(await reunite(tab, { type, name }))) isComplete = false;
     }

@@ -79,20 +79,15 @@ export class BatchJob extends Job {
     replies: readonly Reply[],
   ): Promise<Reply | 'later' | 'frozen'> {
     const { method, id } = call;
-    const key = String(replies.length);
     if (id === null) return this.#run(visit, call, replies);
     if (!visit.turn.hasRoom) return 'later';
     const rows = visit.workspace.tx.partition(PLACES.object(visit.ref));
     const earlier = parseRow('id', await rows.get(KEYS.id(id)));
     if (earlier) {
       visit.turn.count(1, 0);
-      if (!visit.admit(this, key)) return 'later';
+      if (!visit.admit(this, String(replies.length))) return 'later';
       if (earlier.method === method) return earlier.reply;
-      return {
-        error: toErrorData(
-          invalid(`the id ${id} was already used for a call of ${earlier.method}`),
-        ),
-      };
+      return refused(`the id ${id} was already used for a call of ${earlier.method}`);
     }
     const reply = await this.#run(visit, call, replies);
     if (typeof reply === 'string') return reply;
@@ -116,14 +111,17 @@ export class BatchJob extends Job {
     replies: readonly Reply[],
   ): Promise<Reply | 'later' | 'frozen'> {
     const key = String(replies.length);
-    const missing = (): Reply => ({
-      error: toErrorData(invalid('an argument names a later call')),
-    });
     const args: (Slot & Reply)[] = call.args.map(one =>
-      one.reply === undefined ? one : (replies[one.reply] ?? missing()),
+      one.reply === undefined
+        ? one
+        : (replies[one.reply] ?? refused('an argument names a later call')),
     );
     const failed = args.find(({ error }) => error);
     if (failed) return visit.admit(this, key) ? failed : 'later';
     return visit.run(this, key, { ref: visit.ref, method: call.method, args });
   }
+}
+
+function refused(message: string): Reply {
+  return { error: toErrorData(invalid(message)) };
 }

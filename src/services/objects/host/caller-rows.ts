@@ -1,4 +1,5 @@
 import { sizeOf } from '../../../kit/value-size.ts';
+import type { BatchRequest } from '../messages.ts';
 import { KEYS, parseRow, PLACES, type CallerRow, type Head, type ReplyCounts } from '../rows.ts';
 import type { Workspace } from '../store/workspace.ts';
 import type { Ref } from '../types.ts';
@@ -54,11 +55,7 @@ export class CallerRows {
   }
 
   /** The session's row if it may be that of this batch; else its number; null without a row. */
-  async get(batch: {
-    session: string;
-    number: number;
-    since: number;
-  }): Promise<CallerRow | number | null> {
+  async get(batch: BatchRequest): Promise<CallerRow | number | null> {
     const { session, number, since } = batch;
     const known = this.#written.get(session) ?? this.#memory.rows.get(session);
     if (known && known.number !== number) return known.number;

@@ -59,13 +59,8 @@ export class TurnCommit {
     checkWritable(tab);
     for (const { ref } of this.#group) {
       const known = tab.copies.head(ref);
-      if (
-        !known?.version ||
-        !isHost(tab, known.head) ||
-        known.head.lineage !== tab.ring.lineage.id
-      ) {
-        continue;
-      }
+      if (!known?.version || !isHost(tab, known.head)) continue;
+      if (known.head.lineage !== tab.ring.lineage.id) continue;
       workspace.assume(ref, known);
       this.#hasAssumed = true;
     }

@@ -5,7 +5,7 @@ import { toErrorData } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { refusal, type Answer, type ClaimRequest, type Request } from '../messages.ts';
 import { Recent } from '../recent.ts';
-import { keyOf, refOf } from '../refs.ts';
+import { byName, keyOf, refOf } from '../refs.ts';
 import { locationOf, type Head } from '../rows.ts';
 import type { HostedObject } from '../space-types.ts';
 import { findHead, rowsOf } from '../store/directory.ts';
@@ -53,7 +53,7 @@ export class Host {
     deadlineMs: number,
   ): Promise<Answer> {
     try {
-      const ref: Ref = refOf({ type: request.type, name: request.name });
+      const ref: Ref = refOf(byName(request));
       if (this.#tab.signal.aborted) return refusal('vacant');
       if (request.kind === 'pause') return await this.#pauseForRival(ref);
       checkWritable(this.#tab);
@@ -74,19 +74,11 @@ export class Host {
   }
 
   list(): HostedObject[] {
-    return this.#all.values().flatMap(({ ref, head: last, waitingCalls, calls }) => {
+    return this.#all.values().flatMap(({ ref, head: last, waitingCalls: waiting, calls }) => {
       const head = last && (this.#tab.copies.head(ref)?.head ?? last);
       if (!head || !isHost(this.#tab, head) || head.status === 'deleted') return [];
       const { epoch, isPinned } = head;
-      return [
-        {
-          ref: { ...ref },
-          epoch,
-          isPinned,
-          waiting: waitingCalls,
-          calls: Object.fromEntries(calls),
-        },
-      ];
+      return { ref: { ...ref }, epoch, isPinned, waiting, calls: Object.fromEntries(calls) };
     });
   }
 
@@ -136,12 +128,8 @@ export class Host {
     const last = this.#all.get(keyOf(ref))?.head;
     if (!last || isTimerDue(last, tab.environment.wallMs())) return null;
     const head = await findHead(tab, ref, rowsOf(tab, ref, { priority: 'background' }));
-    if (
-      head?.stamp !== last.stamp ||
-      tab.classes.runnable(ref.type)?.version !== head.hostVersion
-    ) {
-      return null;
-    }
+    if (head?.stamp !== last.stamp) return null;
+    if (tab.classes.runnable(ref.type)?.version !== head.hostVersion) return null;
     this.#activations.update(ref, head);
     return { kind: 'done', location: locationOf(head) };
   }
@@ -240,12 +228,8 @@ export class Host {
 
   #planSweep(hosted: Hosted, head: Head): void {
     const tab = this.#tab;
-    if (
-      tab.environment.now() < hosted.sweepAfterMs ||
-      !needsSweep(head, tab.environment.wallMs())
-    ) {
-      return;
-    }
+    if (tab.environment.now() < hosted.sweepAfterMs) return;
+    if (!needsSweep(head, tab.environment.wallMs())) return;
     hosted.sweepAfterMs = Infinity;
     const allowAfter = (delayMs: number): void =>
       void (hosted.sweepAfterMs = tab.environment.now() + delayMs);

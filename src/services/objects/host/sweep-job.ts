@@ -71,9 +71,7 @@ export class SweepJob extends Job {
     return new SweepJob(tab, old.reverse(), correction);
   }
 
-  prefetch(): Promise<unknown> {
-    return Promise.resolve();
-  }
+  async prefetch(): Promise<void> {}
 
   async step(visit: Visit): Promise<void> {
     const { turn, workspace, ref } = visit;

@@ -46,10 +46,8 @@ async function search(tab: Tab, ref: Ref, rows: Rows): Promise<Head | null> {
   if (isAlone || (current && tab.ring.lineage.isContinuation)) return current;
   if (heads.some(head => head !== current)) await reunite(tab, ref);
   // A transaction now sees its first reads again. If the reunion has changed them, it runs again.
-  const after = currentHead(
-    tab,
-    (await readHeads(rows)).filter(head => head !== null),
-  );
+  const reunited = (await readHeads(rows)).filter(head => head !== null);
+  const after = currentHead(tab, reunited);
   if (after) return after;
   throw unsettled(ref);
 }

@@ -9,7 +9,7 @@ import { instantiate, type MethodContext, type PostOptions } from '../ring-objec
 import type { Head, Slot } from '../rows.ts';
 import type { Tab } from '../tab.ts';
 import type { Ref, Target } from '../types.ts';
-import { clone, isSame, pack, type Packed } from '../values.ts';
+import { clone, isSame, pack, packSlot, type Packed } from '../values.ts';
 import type { Outgoing } from './write-object.ts';
 
 /** The object that a method runs on. */
@@ -71,9 +71,7 @@ export class Frame implements MethodContext {
     const isChanged = draft !== null && !isSame(draft.value, state, true);
     if (isChanged) this.#checkWritable('change its state');
     this.#isOver = true;
-    const what = `the reply of ${method}`;
-    const reply =
-      returned === undefined ? {} : { value: pack(returned, what, LIMITS.valueBytes).value };
+    const reply = packSlot(returned, `the reply of ${method}`);
     return { reply, state: isChanged ? draft : null };
   }
 

@@ -37,7 +37,7 @@ export async function reunite(tab: Tab, ref: Ref): Promise<boolean> {
         const native = heads.find(head => head.lineage === ring.lineage.id) ?? null;
         for (const foreign of heads) {
           if (foreign === native || !(await ring.lineage.hasMerged(foreign.lineage))) continue;
-          return new Reunion(tab, tx, ref, errors).run(native, foreign);
+          return join({ tab, tx, ref, errors }, native, foreign);
         }
         return 'none';
       },
@@ -49,72 +49,67 @@ export async function reunite(tab: Tab, ref: Ref): Promise<boolean> {
   }
 }
 
-class Reunion {
-  readonly #tab: Tab;
-  readonly #tx: Transaction;
-  readonly #ref: Ref;
-  readonly #errors: unknown[];
+/** One run of the transaction of `reunite`, with the errors to report after its commit. */
+type Reunion = { tab: Tab; tx: Transaction; ref: Ref; errors: unknown[] };
 
-  constructor(tab: Tab, tx: Transaction, ref: Ref, errors: unknown[]) {
-    this.#tab = tab;
-    this.#tx = tx;
-    this.#ref = ref;
-    this.#errors = errors;
+async function join(
+  reunion: Reunion,
+  native: Head | null,
+  foreign: Head,
+): Promise<'changed' | 'outdated'> {
+  const { tab, tx, ref } = reunion;
+  const isAdopted = !native || (native.status !== 'live' && foreign.status === 'live');
+  const [kept, dropped] = isAdopted ? [foreign, native] : [native, foreign];
+  const { type, name } = ref;
+  // Callers' rows of both sides stay. The floor that their removal sets must not pass the revision.
+  const revision = Math.max(kept.revision, dropped?.revision ?? 0);
+  let head: Head = { ...kept, revision, lineage: tab.ring.lineage.id };
+  let state: Packed | null = null;
+  if (isAdopted) {
+    // Both sides have had hosts. The next epoch must fence off all of them.
+    head = handedTo({ ...head, epoch: Math.max(head.epoch, dropped?.epoch ?? 0) }, null);
+  } else if (foreign.status === 'live') {
+    const info = tab.classes.find(type);
+    if (!info || info.version < Math.max(kept.oldestVersion, foreign.oldestVersion)) {
+      return 'outdated';
+    }
+    ({ head, state } = await combine(reunion, info, head, foreign));
   }
+  if (dropped) eraseBirth(tx, ref, dropped);
+  if (head.status === 'live') {
+    tx.partition(PLACES.names(type, shardOf(name))).put(KEYS.name(name, head.birth), true);
+  }
+  writeObject(tab, tx, { ref, head, state, events: [], posts: [] }, kept);
+  return 'changed';
+}
 
-  async run(native: Head | null, foreign: Head): Promise<'changed' | 'outdated'> {
-    const isAdopted = !native || (native.status !== 'live' && foreign.status === 'live');
-    const [kept, dropped] = isAdopted ? [foreign, native] : [native, foreign];
-    const { type, name } = this.#ref;
-    // Callers' rows of both sides stay. The floor that their removal sets must not pass the revision.
-    const revision = Math.max(kept.revision, dropped?.revision ?? 0);
-    let head: Head = { ...kept, revision, lineage: this.#tab.ring.lineage.id };
-    let state: Packed | null = null;
-    if (isAdopted) {
-      // Both sides have had hosts. The next epoch must fence off all of them.
-      head = handedTo({ ...head, epoch: Math.max(head.epoch, dropped?.epoch ?? 0) }, null);
-    } else if (foreign.status === 'live') {
-      const info = this.#tab.classes.find(type);
-      if (!info || info.version < Math.max(kept.oldestVersion, foreign.oldestVersion)) {
-        return 'outdated';
-      }
-      ({ head, state } = await this.#combine(info, head, foreign));
+async function combine(
+  { tx, ref, errors }: Reunion,
+  info: ClassInfo,
+  native: Head,
+  foreign: Head,
+): Promise<{ head: Head; state: Packed | null }> {
+  const rows = tx.partition(PLACES.object(ref));
+  const read = async ({ birth }: Head): Promise<StateRow | null> =>
+    parseRow('state', await rows.get(KEYS.state(birth)));
+  const [ours, theirs] = await Promise.all([read(native), read(foreign)]);
+  const head = {
+    ...handedTo({ ...native, epoch: Math.max(native.epoch, foreign.epoch) }, null),
+    absorbed: [...native.absorbed, foreign.birth, ...foreign.absorbed],
+    alarmMs: native.alarmMs ?? foreign.alarmMs,
+  };
+  try {
+    const { merge } = info.Class;
+    if (merge) {
+      const [mine, other] = [info.stateFrom(ours), info.stateFrom(theirs)];
+      const state = info.packState(merge(mine as never, other as never));
+      const version = Math.max(head.version, info.version);
+      const oldestVersion = Math.max(head.oldestVersion, info.oldestVersion);
+      return { head: { ...head, version, oldestVersion }, state };
     }
-    if (dropped) eraseBirth(this.#tx, this.#ref, dropped);
-    if (head.status === 'live') {
-      this.#tx.partition(PLACES.names(type, shardOf(name))).put(KEYS.name(name, head.birth), true);
-    }
-    writeObject(this.#tab, this.#tx, { ref: this.#ref, head, state, events: [], posts: [] }, kept);
-    return 'changed';
+  } catch (error) {
+    errors.push(error); // Both states are kept, as without `merge`.
   }
-
-  async #combine(
-    info: ClassInfo,
-    native: Head,
-    foreign: Head,
-  ): Promise<{ head: Head; state: Packed | null }> {
-    const rows = this.#tx.partition(PLACES.object(this.#ref));
-    const read = async ({ birth }: Head): Promise<StateRow | null> =>
-      parseRow('state', await rows.get(KEYS.state(birth)));
-    const [ours, theirs] = await Promise.all([read(native), read(foreign)]);
-    const head = {
-      ...handedTo({ ...native, epoch: Math.max(native.epoch, foreign.epoch) }, null),
-      absorbed: [...native.absorbed, foreign.birth, ...foreign.absorbed],
-      alarmMs: native.alarmMs ?? foreign.alarmMs,
-    };
-    try {
-      const { merge } = info.Class;
-      if (merge) {
-        const [mine, other] = [info.stateFrom(ours), info.stateFrom(theirs)];
-        const state = info.packState(merge(mine as never, other as never));
-        const version = Math.max(head.version, info.version);
-        const oldestVersion = Math.max(head.oldestVersion, info.oldestVersion);
-        return { head: { ...head, version, oldestVersion }, state };
-      }
-    } catch (error) {
-      this.#errors.push(error); // Both states are kept, as without `merge`.
-    }
-    rows.put(KEYS.conflict(foreign.birth), theirs?.value ?? null);
-    return { head: { ...head, conflicts: [...head.conflicts, foreign.birth] }, state: null };
-  }
+  rows.put(KEYS.conflict(foreign.birth), theirs?.value ?? null);
+  return { head: { ...head, conflicts: [...head.conflicts, foreign.birth] }, state: null };
 }

@@ -2,12 +2,11 @@ import type { Transaction, Value } from '../../../index.ts';
 import { Deferred } from '../../../kit/waiting.ts';
 import { checkWait } from '../arguments.ts';
 import { checks, fromErrorData, ObjectsError } from '../errors.ts';
-import { LIMITS } from '../limits.ts';
 import { checkName } from '../refs.ts';
 import { parseRow, PLACES, type Reply } from '../rows.ts';
 import type { Variable, WaitOptions } from '../space-types.ts';
 import { checkOpen, checkWritable, whileOpen, type Tab } from '../tab.ts';
-import { isSame, pack } from '../values.ts';
+import { isSame, packSlot } from '../values.ts';
 
 /** Binds the variable unless it is bound. Resolves to an error if it has another value. */
 export async function bindIn(
@@ -27,10 +26,7 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
   return {
     name,
     async bind(data, options = {}) {
-      const reply =
-        data === undefined
-          ? {}
-          : { value: pack(data, 'the value of a variable', LIMITS.valueBytes).value };
+      const reply = packSlot(data, 'the value of a variable');
       checkOpen(tab);
       checkWritable(tab);
       const error = await tab.ring.transaction(tx => bindIn(tx, name, reply), checkWait(options));

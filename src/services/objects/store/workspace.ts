@@ -9,23 +9,16 @@ import { checkWritable, type Tab } from '../tab.ts';
 import type { Ref } from '../types.ts';
 import type { Packed } from '../values.ts';
 import { findHead, findState } from './directory.ts';
-import { SEGMENT_POSTS_MAX, writeObject, type Draft, type Outgoing } from './write-object.ts';
+import { SEGMENT_POSTS_MAX, writeObject, type Draft } from './write-object.ts';
 
 /** What a method or an operation adds to an object's draft. */
-export interface Change {
+export interface Change extends Partial<Pick<Draft, 'state' | 'events' | 'posts'>> {
   readonly head?: Partial<Head>;
-  readonly state?: Packed | null;
-  readonly events?: readonly Value[];
-  readonly posts?: readonly Outgoing[];
 }
 
-/** An object as it was read, or last written to the transaction. */
-interface Base {
-  readonly ref: Ref;
+/** An object as it was read, with the state and the events that this transaction has written since. */
+interface Base extends Pick<Draft, 'ref' | 'state' | 'events'> {
   readonly head: Head | null;
-  /** The state and the events that this transaction has written. */
-  readonly state: Packed | null;
-  readonly events: readonly Value[];
 }
 
 /**
