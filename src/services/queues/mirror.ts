@@ -60,13 +60,9 @@ export class Mirror {
       onAbort(left, () => first.fail(left.reason)),
     ];
     try {
-      const report = withTimeout(
-        ring.environment,
-        { signal, timeoutMs },
-        QueueError,
-        () => first.reached,
-      );
-      return new Mirror().apply(await report);
+      const report = (): Promise<readonly ObservedRowChange[]> => first.reached;
+      const rows = await withTimeout(ring.environment, { signal, timeoutMs }, QueueError, report);
+      return new Mirror().apply(rows);
     } finally {
       for (const stop of stops) stop();
     }

@@ -17,38 +17,46 @@ import {
   claimEntries,
   countSchema,
   HeadRow,
+  listSchema,
   UNCLAIMED,
-  type Claim,
+  type Valid,
 } from '../../kit/claims/index.ts';
 import type { Tabring, Value } from '../../index.ts';
 import { QueueError } from './errors.ts';
 import { LANE_SEGMENTS_MAX, SEGMENT_MESSAGES_MAX } from './limits.ts';
-import type { DeadLetter, EndCounts, Message } from './types.ts';
+import type { EndCounts, Message } from './types.ts';
 import { copyBody } from './values.ts';
 
-export type StoredMessage = {
-  readonly body: Value;
-  readonly atMs: number;
-  readonly key?: string;
-  readonly id?: string;
-  readonly subject?: string;
+const messageSchema = v.object({
+  body: v.custom<Value>(body => body !== undefined),
+  atMs: v.number(),
+  key: v.exactOptional(v.string()),
+  id: v.exactOptional(v.string()),
+  subject: v.exactOptional(v.string()),
   /** Not handled before this time. */
-  readonly dueMs?: number;
+  dueMs: v.exactOptional(v.number()),
   /** Expired from this time on. */
-  readonly endMs?: number;
-};
+  endMs: v.exactOptional(v.number()),
+});
+export type StoredMessage = Valid<typeof messageSchema>;
 
-export type SegmentRow = { readonly lineage: string; readonly messages: readonly StoredMessage[] };
+export const segmentSchema = v.object({
+  lineage: v.string(),
+  messages: v.pipe(listSchema(messageSchema), v.nonEmpty(), v.maxLength(SEGMENT_MESSAGES_MAX)),
+});
+export type SegmentRow = Valid<typeof segmentSchema>;
 
-export type SessionRow = {
-  readonly last: number;
-  readonly atMs: number;
+export const sessionSchema = v.object({
+  last: countSchema,
+  atMs: v.number(),
   /** Indexes of the last segment's messages that were left out because of their id. */
-  readonly duplicates: readonly number[];
-};
+  duplicates: listSchema(countSchema),
+});
+export type SessionRow = Valid<typeof sessionSchema>;
 
 /** `delayed`: not yet in line. `suspect`: an attempt was started, and its tab has not reported. */
-export type ParkState = 'delayed' | 'waiting' | 'suspect';
+const stateSchema = v.picklist(['delayed', 'waiting', 'suspect']);
+export type ParkState = v.InferOutput<typeof stateSchema>;
 
 /** A tuple, because a lane can have 100,000 of them. `order` is their order within a key. */
 export type Parked = readonly [
@@ -59,54 +67,7 @@ export type Parked = readonly [
   message: StoredMessage,
 ];
 
-export type BinRow = { readonly lineage: string; readonly parked: readonly Parked[] };
-
-export type Size = { readonly rows: number; readonly bytes: number };
-
-export type Head = Claim & {
-  /** Random; with `revision` it numbers the segments that the lane's handlers send. */
-  readonly birth: string;
-  readonly revision: number;
-  /** For each partly handled segment, one bit for each message that has left it. */
-  readonly taken: { readonly [segment: string]: Uint8Array };
-  readonly counts: { readonly [End in keyof EndCounts]: number };
-  /** Number of messages that must still run alone, after takeovers without progress. */
-  readonly careful: number;
-  /** The size of the rows that hold no messages. It does not count against the capacity. */
-  readonly overhead: Size;
-};
-
-export type DeadRow = {
-  readonly message: StoredMessage;
-  readonly attempts: number;
-  readonly error: DeadLetter['error'];
-  readonly atMs: number;
-};
-
-const messageSchema: v.GenericSchema<StoredMessage> = v.object({
-  body: v.custom<Value>(body => body !== undefined),
-  atMs: v.number(),
-  key: v.exactOptional(v.string()),
-  id: v.exactOptional(v.string()),
-  subject: v.exactOptional(v.string()),
-  dueMs: v.exactOptional(v.number()),
-  endMs: v.exactOptional(v.number()),
-});
-
-export const segmentSchema: v.GenericSchema<SegmentRow> = v.object({
-  lineage: v.string(),
-  messages: v.pipe(v.array(messageSchema), v.nonEmpty(), v.maxLength(SEGMENT_MESSAGES_MAX)),
-});
-
-export const sessionSchema: v.GenericSchema<SessionRow> = v.object({
-  last: countSchema,
-  atMs: v.number(),
-  duplicates: v.array(countSchema),
-});
-
-const stateSchema = v.picklist(['delayed', 'waiting', 'suspect']);
-
-export const binSchema: v.GenericSchema<BinRow> = v.object({
+export const binSchema = v.object({
   lineage: v.string(),
   parked: v.array(v.tuple([countSchema, stateSchema, countSchema, v.number(), messageSchema])),
 });
@@ -118,22 +79,29 @@ export const countEntries: { readonly [End in keyof EndCounts]: typeof countSche
   purged: countSchema,
 };
 
-export const headSchema: v.GenericSchema<Head> = v.object({
+export const headSchema = v.object({
   ...claimEntries,
+  /** Random; with `revision` it numbers the segments that the lane's handlers send. */
   birth: v.string(),
   revision: countSchema,
-  taken: v.record(v.string(), v.instance(Uint8Array)),
+  /** For each partly handled segment, one bit for each message that has left it. */
+  taken: v.record(v.string(), v.instance<new () => Uint8Array>(Uint8Array)),
   counts: v.object(countEntries),
+  /** Number of messages that must still run alone, after takeovers without progress. */
   careful: countSchema,
+  /** The size of the rows that hold no messages. It does not count against the capacity. */
   overhead: v.object({ rows: countSchema, bytes: countSchema }),
 });
+export type Head = Valid<typeof headSchema>;
+export type Size = Head['overhead'];
 
-export const deadSchema: v.GenericSchema<DeadRow> = v.object({
+export const deadSchema = v.object({
   message: messageSchema,
   attempts: countSchema,
   error: v.object({ name: v.string(), message: v.string(), code: v.nullable(v.string()) }),
   atMs: v.number(),
 });
+export type DeadRow = Valid<typeof deadSchema>;
 
 export const NEW_HEAD: Head = {
   ...UNCLAIMED,

@@ -8,20 +8,15 @@ import { TransactionSends } from './sending/transaction-sends.ts';
 import type { PublishResult, SendResult, Subscription } from './types.ts';
 
 /** A row of a topic's partition; its sort key is the subscription's name. */
-export type SubscriptionRow = {
-  readonly prefix: string;
-  readonly isDroppable: boolean;
-  /** That of the subscription's queue, so that publishers need not read it. */
-  readonly shape: Shape;
-};
-
-export type Subscriber = Subscription & SubscriptionRow;
-
-const rowSchema: v.GenericSchema<SubscriptionRow> = v.object({
+const rowSchema = v.object({
   prefix: v.string(),
   isDroppable: v.boolean(),
+  /** That of the subscription's queue, so that publishers need not read it. */
   shape: shapeSchema,
 });
+export type SubscriptionRow = v.InferOutput<typeof rowSchema>;
+
+export type Subscriber = Subscription & SubscriptionRow;
 
 export function isSameRow(a: SubscriptionRow, b: SubscriptionRow): boolean {
   const isSameShape = a.shape.lanes === b.shape.lanes && a.shape.capacity === b.shape.capacity;

@@ -10,6 +10,7 @@ import {
   type Parked,
 } from '../rows.ts';
 import type { HeldSegment, Item, Outcome, Place } from './item.ts';
+import type { LanePlace } from './tenure.ts';
 
 /** Bins are small, because each change rewrites the whole bin. */
 const BIN_COUNT_MAX = 100;
@@ -25,11 +26,9 @@ export interface Bins {
   messageCount: number;
 }
 
-export interface PlanContext {
+export interface PlanContext extends LanePlace {
   readonly environment: Environment;
   readonly queue: string;
-  readonly partition: string;
-  readonly lineage: string;
   readonly head: Head;
   readonly bins: Bins;
   /** The most rows that the plan may write. */

@@ -31,8 +31,7 @@ export function addRoute(ring: Tabring, queue: string, route: Route): () => void
 
 function openRouter(ring: Tabring): Router {
   const routes = new Map<string, Route>();
-  const remove = ring.handle(HANDLER, async (payload, from, context): Promise<Value> => {
-    const request: unknown = payload;
+  const remove = ring.handle(HANDLER, async (request: unknown, from, context): Promise<Value> => {
     if (!v.is(requestSchema, request)) return { type: 'absent' };
     return (await routes.get(request.queue)?.answer(request, from, context)) ?? { type: 'absent' };
   });

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { type Draft, type HeadRow, type Known } from '../../../kit/claims/index.ts';
+import type { Draft, HeadRow, Known } from '../../../kit/claims/index.ts';
 import { isTransient } from '../../../kit/errors.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, RangeOptions, RangePage, Transaction, Value } from '../../../index.ts';
