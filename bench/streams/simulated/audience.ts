@@ -64,7 +64,7 @@ export class Audience {
     const { clock } = this.internet;
     const tab = new Tab(this.internet, { uplinkKbps: 20_000, downlinkKbps: 50_000 }, uploadKbps);
     const epoch = this.#offsetsMs.push(tab.now() - this.nowMs) - 1;
-    const node = new SourceNode(tab, { epoch, kbps: KBPS, uploadKbps, onBitrate: () => {} });
+    const node = new SourceNode(tab, { epoch, kbps: KBPS, uploadKbps });
     const claim = { epoch, source: tab.address, kbps: KBPS };
     this.source = { tab, node, claim };
     tab.start(node);

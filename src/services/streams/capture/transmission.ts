@@ -4,8 +4,8 @@ import type { Tabring } from '../../../index.ts';
 import { codecError, requireClass } from '../codecs.ts';
 import { checks, StreamError } from '../errors.ts';
 import { TrackErrors, type TrackKind } from '../track-errors.ts';
-import type { SourceStats, StreamSource } from '../tree/contract.ts';
-import { DEFAULT_KBPS, openSource } from '../tree/open-source.ts';
+import type { SourceStats } from '../tree/contract.ts';
+import { DEFAULT_KBPS, openSource, type StreamSource } from '../tree/open-source.ts';
 import { AudioSender, requireAudioEncoder } from './audio-sender.ts';
 import { VideoSender, type SenderOptions } from './video-sender.ts';
 import {

@@ -2,7 +2,7 @@ import type { Environment } from '../../../index.ts';
 import { bytesOf, closeCodec, codecError } from '../codecs.ts';
 import type { StreamError } from '../errors.ts';
 import type { Layer, VideoConfig } from '../frame.ts';
-import type { StreamSource } from '../tree/contract.ts';
+import type { StreamSource } from '../tree/open-source.ts';
 import { BitrateCorrection } from './bitrate-correction.ts';
 import { captureVideo } from './capture-video.ts';
 import { encodedSize, encoderConfig, type Size, type VideoSettings } from './video-settings.ts';

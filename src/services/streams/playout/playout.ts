@@ -1,21 +1,15 @@
-import type { Environment } from '../../../index.ts';
 import type { Frame } from '../frame.ts';
 import { TrackErrors } from '../track-errors.ts';
 import { AudioPlayer } from './audio-player.ts';
 import { PlayoutBuffer } from './playout-buffer.ts';
-import { VideoPlayer } from './video-player.ts';
+import { VideoPlayer, type VideoPlayerOptions } from './video-player.ts';
 
 /** A track counts as absent when the other has run this long without it. Key frames are 2 s apart. */
 const ABSENT_MS = 3_000;
 /** Pictures take longer to encode than sound, but not this much. */
 const OVERTAKEN_MS = 200;
 
-export interface PlayoutOptions {
-  readonly environment: Environment;
-  /** Whether pictures are needed now. */
-  readonly isWanted: () => boolean;
-  /** The picture is valid during the call. */
-  readonly onPicture: (picture: VideoFrame) => void;
+export interface PlayoutOptions extends Omit<VideoPlayerOptions, 'position' | 'onError'> {
   /** Called when `errors`, `isSoundBlocked`, `hasVideo` or `hasAudio` may have changed. */
   readonly onChange: () => void;
 }

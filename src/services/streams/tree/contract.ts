@@ -1,6 +1,6 @@
 import type { PeerId } from '../../../index.ts';
 import type { StreamError } from '../errors.ts';
-import type { Frame, Layer, VideoConfig } from '../frame.ts';
+import type { EncodedAudio, EncodedVideo, Frame } from '../frame.ts';
 
 /** The quality levels, best first: all frames, half, a quarter, key frames only, audio only. */
 export const LEVELS = ['full', 'half', 'quarter', 'key-frames', 'audio'] as const;
@@ -8,26 +8,14 @@ export const LEVELS = ['full', 'half', 'quarter', 'key-frames', 'audio'] as cons
 /** How much of the stream a viewer receives. */
 export type Level = (typeof LEVELS)[number];
 
-/** An encoded picture, as the encoder gives it. The source numbers it and finds its dependency. */
-export interface VideoInput {
-  /** On `ring.environment.now()`. */
-  readonly captureMs: number;
-  /** The temporal layer of `L1T3`; always 0 from an encoder without layers. */
-  readonly layer: Layer;
-  /** The decoder's configuration for a key frame, otherwise null. */
-  readonly config: VideoConfig | null;
-  /** The source keeps these bytes: do not reuse them. */
-  readonly data: Uint8Array;
-}
+/**
+ * An encoded picture, as the encoder gives it. The source numbers it, finds its dependency, and keeps its bytes. An
+ * encoder without the temporal layers of `L1T3` gives layer 0.
+ */
+export type VideoInput = Pick<EncodedVideo, 'captureMs' | 'layer' | 'config' | 'data'>;
 
-/** An Opus packet, as the encoder gives it. The source numbers it. */
-export interface AudioInput {
-  /** On `ring.environment.now()`. */
-  readonly captureMs: number;
-  readonly channels: 1 | 2;
-  /** The source keeps these bytes: do not reuse them. */
-  readonly data: Uint8Array;
-}
+/** An Opus packet, as the encoder gives it. The source numbers it, and keeps its bytes. */
+export type AudioInput = Pick<EncodedAudio, 'captureMs' | 'channels' | 'data'>;
 
 /** The rates of a source, in kbit/s. */
 export interface SourceRates {
@@ -40,8 +28,6 @@ export interface SourceRates {
 export interface SourceOptions extends SourceRates {
   /** Cancels the claim of the name. */
   readonly signal?: AbortSignal;
-  /** Called when `targetKbps` has changed. */
-  readonly onBitrate?: (kbps: number) => void;
   /** Called once if the source ends by itself: `taken` by a higher epoch, or `ended` with its ring. */
   readonly onEnd?: (error: StreamError) => void;
 }
@@ -68,22 +54,6 @@ export interface SourceStats {
   readonly targetKbps: number;
   /** The measured upload of the source. */
   readonly uploadKbps: number;
-}
-
-/** The root of a stream's tree. */
-export interface StreamSource {
-  readonly epoch: number;
-  /** The video bitrate that the encoder should produce now. */
-  readonly targetKbps: number;
-  readonly stats: SourceStats;
-  /** Sends a picture. Pictures before the first key frame are dropped. */
-  pushVideo(frame: VideoInput): void;
-  /** Sends audio with the next picture, or alone after 40 ms. */
-  pushAudio(frame: AudioInput): void;
-  /** Changes the given rates. */
-  configure(rates: SourceRates): void;
-  /** Ends the stream at once, and resolves when the name is free. Never rejects. */
-  stop(): Promise<void>;
 }
 
 /**

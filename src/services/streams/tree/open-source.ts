@@ -8,7 +8,6 @@ import type {
   SourceOptions,
   SourceRates,
   SourceStats,
-  StreamSource,
   VideoInput,
 } from './contract.ts';
 import { copyKbps } from './limits.ts';
@@ -32,7 +31,7 @@ export async function openSource(
   const call = options.signal ? { signal: options.signal } : {};
   const { epoch, previous } = await nextEpoch(ring, name, call);
   // The source answers before its claim is visible, so that a rival does not think it gone.
-  const source = new RingSource(ring, name, { ...options, epoch, rates });
+  const source = new StreamSource(ring, name, { ...options, epoch, rates });
   const allows = (current: Claim | null): boolean =>
     !current?.source ? (current?.epoch ?? 0) < epoch : current.source === previous?.source;
   try {
@@ -64,7 +63,8 @@ function uploadOf({ kbps, uploadKbps }: Rates): number {
   return uploadKbps ?? DEFAULT_COPIES * copyKbps(kbps);
 }
 
-class RingSource implements StreamSource {
+/** The root of a stream's tree. */
+export class StreamSource {
   readonly claim: Claim;
   readonly #ring: Tabring;
   readonly #name: string;
@@ -79,7 +79,7 @@ class RingSource implements StreamSource {
   constructor(
     ring: Tabring,
     name: string,
-    { epoch, rates, onBitrate, onEnd }: SourceOptions & { epoch: number; rates: Rates },
+    { epoch, rates, onEnd }: SourceOptions & { epoch: number; rates: Rates },
   ) {
     this.#ring = ring;
     this.#name = name;
@@ -90,7 +90,6 @@ class RingSource implements StreamSource {
       epoch,
       kbps: rates.kbps,
       uploadKbps: uploadOf(rates),
-      onBitrate: guarded(ring.environment, onBitrate),
     });
     this.claim = { epoch, source: this.#network.address, kbps: rates.kbps };
     this.#network.start(this.#node, () =>
@@ -102,6 +101,7 @@ class RingSource implements StreamSource {
     return this.claim.epoch;
   }
 
+  /** The video bitrate that the encoder should produce now. */
   get targetKbps(): number {
     return this.#node.targetKbps;
   }
@@ -110,11 +110,13 @@ class RingSource implements StreamSource {
     return this.#node.stats;
   }
 
+  /** Sends a picture. Pictures before the first key frame are dropped. */
   pushVideo(frame: VideoInput): void {
     checkVideo(frame);
     if (!this.#isClosed) this.#node.pushVideo(frame);
   }
 
+  /** Sends audio with the next picture, or alone after 40 ms. */
   pushAudio(frame: AudioInput): void {
     checkAudio(frame);
     if (!this.#isClosed) this.#node.pushAudio(frame);
@@ -127,6 +129,7 @@ class RingSource implements StreamSource {
     if (this.#rates.kbps !== kbps) this.#node.setKbps(this.#rates.kbps);
   }
 
+  /** Ends the stream at once, and resolves when the name is free. Never rejects. */
   stop(): Promise<void> {
     if (this.#isClosed) return this.#stopping ?? Promise.resolve();
     this.close(true);

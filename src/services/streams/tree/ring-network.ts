@@ -55,10 +55,9 @@ export class RingNetwork implements Network {
     const name = handlerOf(this.address);
     this.#stops = [
       ring.accept(name, pipe => node.accept(this.#linkOver(pipe))),
-      ring.handle(name, (request: Value): Value => {
-        const isForPlaces = node.answer && v.is(placesRequest, request);
-        return isForPlaces ? (node.answer?.(request) ?? null) : node.describe();
-      }),
+      ring.handle(name, (request: Value): Value =>
+        node.answer && v.is(placesRequest, request) ? node.answer(request) : node.describe(),
+      ),
       onLeave(ring, onLeft),
     ];
     const tick = (): void => {

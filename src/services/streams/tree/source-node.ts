@@ -19,14 +19,12 @@ export interface SourceNodeOptions {
   readonly epoch: number;
   readonly kbps: number;
   readonly uploadKbps: number;
-  readonly onBitrate: (kbps: number) => void;
 }
 
 /** The root of the tree: numbers frames, packs them, answers newcomers and chooses the bitrate. */
 export class SourceNode {
   readonly epoch: number;
   readonly #network: Network;
-  readonly #onBitrate: (kbps: number) => void;
   readonly #position: Position;
   readonly #placeLoop: PlaceLoop;
   readonly #bitrateLoop: BitrateLoop;
@@ -38,10 +36,9 @@ export class SourceNode {
   #audioSinceMs = 0;
   #sentAtMs = -Infinity;
 
-  constructor(network: Network, { epoch, kbps, uploadKbps, onBitrate }: SourceNodeOptions) {
+  constructor(network: Network, { epoch, kbps, uploadKbps }: SourceNodeOptions) {
     this.epoch = epoch;
     this.#network = network;
-    this.#onBitrate = onBitrate;
     const position = new Position(network.address);
     position.kbps = kbps;
     position.fedAtMs = Infinity;
@@ -140,7 +137,6 @@ export class SourceNode {
     if (kbps === this.#position.kbps) return;
     this.#position.kbps = kbps;
     this.#relay.announce();
-    this.#onBitrate(kbps);
   }
 
   #send(video: EncodedVideo | null): void {

@@ -27,12 +27,11 @@ const DEEP_PAUSE_MS = 3_000;
 const REGROUP_MS = 2_000;
 
 /** What the upstream half needs of its viewer. */
-export interface UpstreamHost {
-  readonly epoch: number;
-  readonly source: Address;
+export interface UpstreamHost extends Pick<
+  SearchHost,
+  'epoch' | 'source' | 'strength' | 'attachment'
+> {
   readonly position: Position;
-  readonly strength: number;
-  attachment(loss: Loss): MessageOf<'attach'>;
   onPacket(packet: Packet, nowMs: number): void;
   /** The position has changed. */
   onPosition(isNewParent: boolean): void;
@@ -207,9 +206,7 @@ export class Upstream implements ProbeListener, SearchHost {
    */
   #onPacket(packet: Packet, nowMs: number): void {
     if (this.#search?.isRescue && this.#search.isAttaching) return void this.#deferred.push(packet);
-    if (this.#deferred.length > 0) {
-      for (const earlier of this.#deferred.splice(0)) this.#host.onPacket(earlier, nowMs);
-    }
+    for (const earlier of this.#deferred.splice(0)) this.#host.onPacket(earlier, nowMs);
     this.#host.onPacket(packet, nowMs);
   }
 

@@ -4,10 +4,12 @@ import type { Tabring } from '../../../../src/index.ts';
 import type { Simulation } from '../../../../src/simulation/index.ts';
 import type {
   SourceOptions,
-  StreamSource,
   StreamViewer,
 } from '../../../../src/services/streams/tree/contract.ts';
-import { openSource } from '../../../../src/services/streams/tree/open-source.ts';
+import {
+  openSource,
+  type StreamSource,
+} from '../../../../src/services/streams/tree/open-source.ts';
 import { openViewer } from '../../../../src/services/streams/tree/open-viewer.ts';
 
 export const NAME = 'talk';
