@@ -4,7 +4,7 @@ import type { Attributes } from './aggregation/query-result.ts';
 import type { LoopRegistry, Mode } from './loop/definition.ts';
 
 /** What the manager offers to the built-in loops. */
-export interface Kit extends LoopRegistry {
+export interface Kit extends Pick<LoopRegistry, 'commandLoop'> {
   readonly ring: Tabring;
   /** Fires when the manager is closed. */
   readonly signal: AbortSignal;

@@ -69,10 +69,8 @@ export class TabManager extends Resource implements Manager {
     const reporter = { reportError: guarded(environment, (error: unknown) => this.#report(error)) };
     this.#sections = new Sections(copyPatch(options.defaults ?? {}));
     const policy = (this.policy = new StoredPolicy(ring, this.#sections, reporter, signal));
-    const loops = (this.#loops = new LoopSet(
-      this.#sections,
-      !unsafeWithoutRules.includes('ownership'),
-    ));
+    const isOwnershipChecked = !unsafeWithoutRules.includes('ownership');
+    const loops = (this.#loops = new LoopSet(this.#sections, isOwnershipChecked));
     const row = (this.#row = new TabRow(ring, { zone, version }, reporter));
     row.add(() => this.#settings.attributes?.() ?? {});
     this.#watchers = new Listeners(reporter);
@@ -217,9 +215,7 @@ export class TabManager extends Resource implements Manager {
       ring: this.ring,
       signal,
       onClose,
-      loop: definition => this.loop(definition),
       commandLoop: definition => this.commandLoop(definition),
-      goalOf: (inner, options) => this.goalOf(inner, options),
       section: (name, schema) => this.#sections.declare(name, schema),
       modeOf: name => (this.isClosed ? 'off' : this.#loops.get(name).mode),
       onPolicy: listener => onClose(this.policy.observe(() => listener())),

@@ -1,6 +1,7 @@
 import type { Metrics, Tabring } from '../../../index.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
 import { checks } from '../errors.ts';
+import { sumOf } from '../numbers.ts';
 import type { Row } from './query-plan.ts';
 import type { Attribute, Attributes } from './query-result.ts';
 
@@ -59,7 +60,6 @@ export class TabRow {
 
   #standard(): Attributes {
     const { atMs, browser, lagMs, calls, traffic, links, slots } = this.metrics();
-    const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
     const queues = Object.values(calls).flatMap(({ reads, writes }) => [reads, writes]);
     return {
       ...this.#given,
@@ -71,11 +71,11 @@ export class TabRow {
       ageMs: atMs - this.#startMs,
       isHidden: typeof document !== 'undefined' && document.hidden,
       lagMs,
-      waiting: sum(queues.map(({ waiting }) => waiting)),
+      waiting: sumOf(queues, ({ waiting }) => waiting),
       links: links.length,
-      items: sum(slots.map(({ items }) => items)),
-      bytes: sum(slots.map(({ bytes }) => bytes)),
-      requests: sum(slots.map(({ requests }) => requests)),
+      items: sumOf(slots, ({ items }) => items),
+      bytes: sumOf(slots, ({ bytes }) => bytes),
+      requests: sumOf(slots, ({ requests }) => requests),
     };
   }
 }

@@ -3,6 +3,7 @@ import type { PeerId, Value } from '../../../index.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { Kit } from '../kit.ts';
 import type { DetectContext, Order, Sample, Situation } from '../loop/definition.ts';
+import { sumOf } from '../numbers.ts';
 import { quantitySchema } from '../schemas.ts';
 import type { Interruptions } from './interruptions.ts';
 import { isServing, numberField, numberIn, shortId, validReports } from './shared.ts';
@@ -84,22 +85,13 @@ export function startRejuvenation(kit: Kit, parts: Parts): void {
 
 async function detect(context: DetectContext, wallMs: number): Promise<Sample<Detail>> {
   const { rows } = context.result;
-  const sum = (column: string, of = rows): number =>
-    of.reduce((all, row) => all + numberIn(row, column), 0);
-  const newest =
-    rows
-      .flatMap(({ version }) => (typeof version === 'string' ? [version] : []))
-      .sort()
-      .at(-1) ?? '';
+  const sum = (column: string, of = rows): number => sumOf(of, row => numberIn(row, column));
+  const versions = rows.flatMap(({ version }) => (typeof version === 'string' ? [version] : []));
+  const newest = versions.sort().at(-1) ?? '';
   const outdated = rows.filter(({ version }) => typeof version === 'string' && version < newest);
-  const value =
-    sum('tabs', outdated) +
-    sum(
-      'worn',
-      rows.filter(row => !outdated.includes(row)),
-    );
-  const parsed = v.safeParse(MEMORY, context.memory);
-  const last: Memory = parsed.success ? parsed.output : NO_MEMORY;
+  const current = rows.filter(row => !outdated.includes(row));
+  const value = sum('tabs', outdated) + sum('worn', current);
+  const last: Memory = v.is(MEMORY, context.memory) ? context.memory : NO_MEMORY;
   const isAwaited = sum('tabs') < last.tabCount && Math.abs(wallMs - last.atMs) < RETURN_MS_MAX;
   if (value === 0 || sum('able') === 0 || sum('unsettled') > 0 || isAwaited) {
     return { value, detail: null };
@@ -119,14 +111,9 @@ async function detect(context: DetectContext, wallMs: number): Promise<Sample<De
 }
 
 function analyse({ detail }: Situation<Detail>): Order<null> | null {
-  return (
-    detail && {
-      tab: detail.peer,
-      command: null,
-      memory: detail.memory,
-      why: `${detail.reason}: restart the tab`,
-    }
-  );
+  if (!detail) return null;
+  const { peer: tab, memory, reason } = detail;
+  return { tab, command: null, memory, why: `${reason}: restart the tab` };
 }
 
 /** The part of the loop that runs in every tab. */
@@ -143,10 +130,9 @@ class Tab {
     this.#parts = parts;
     this.#settings = settings;
     this.#startMs = ring.environment.now();
-    const stop = ring.on(
-      'problem',
-      ({ error }) => (this.#hasStoreFailed ||= error.code === 'store-failed'),
-    );
+    const stop = ring.on('problem', ({ error }) => {
+      this.#hasStoreFailed ||= error.code === 'store-failed';
+    });
     kit.onClose(stop);
   }
 
@@ -169,11 +155,8 @@ class Tab {
     const { ageMsMin, isHiddenOnly } = this.#settings();
     const isAble =
       this.#parts.restart !== undefined || this.#kit.modeOf('rejuvenation') === 'advise';
-    return (
-      isAble &&
-      this.#ageMs >= ageMsMin &&
-      (!isHiddenOnly || typeof document === 'undefined' || document.hidden)
-    );
+    const isUnseen = !isHiddenOnly || typeof document === 'undefined' || document.hidden;
+    return isAble && this.#ageMs >= ageMsMin && isUnseen;
   }
 
   report(newest: Value): Value {

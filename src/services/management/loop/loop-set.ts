@@ -92,7 +92,6 @@ function checkNesting({ of: outer }: Definition, { of: inner }: Definition): voi
     throw invalid(problem);
   }
   if (outer.scope === 'tab' && inner.scope === 'ring') {
-    const problem = `only a ring loop can set the goal of the ring loop ${inner.name}`;
-    throw invalid(problem);
+    throw invalid(`only a ring loop can set the goal of the ring loop ${inner.name}`);
   }
 }

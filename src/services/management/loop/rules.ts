@@ -1,4 +1,4 @@
-import { median } from '../median.ts';
+import { median } from '../numbers.ts';
 import type { Cost, Goal } from './definition.ts';
 
 /** The convergence rules that a demonstration may turn off: rule 3 and rule 6. */

@@ -52,14 +52,13 @@ export class Member {
     const onRound = (round: Value, from: PeerId): RoundAnswer =>
       this.#onRound(v.parse(roundSchema, round), from);
     const onClaim = (claim: Value): ClaimAnswer => this.#onClaim(v.parse(claimSchema, claim));
+    const onCollect = (message: Value): Promise<PackedReports> => this.#onCollect(message);
     const onApply = (message: Value): Promise<null> =>
       this.apply(v.parse(applySchema, message)).then(() => null);
     return [
       ring.handle(HANDLERS.round, onRound, { merge: mergeRoundAnswers }),
       ring.handle(HANDLERS.claim, onClaim, { merge: mergeClaimAnswers }),
-      ring.handle(HANDLERS.collect, (each: Value) => this.#onCollect(each), {
-        merge: mergeReports,
-      }),
+      ring.handle(HANDLERS.collect, onCollect, { merge: mergeReports }),
       ring.handle(HANDLERS.apply, onApply),
     ];
   }

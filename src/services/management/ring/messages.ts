@@ -7,6 +7,7 @@ import { RANKS } from '../loop/definition.ts';
 import { actionSchema, entrySchema } from '../loop/record.ts';
 import { COVERAGE_MIN } from '../loop/rules.ts';
 import { LOOP_STATES } from '../loop/status.ts';
+import { sumOf } from '../numbers.ts';
 import { decodedSchema, quantitySchema, finiteSchema, nameSchema } from '../schemas.ts';
 
 /** The names of the handlers. The host asks all tabs with the first three. */
@@ -101,10 +102,7 @@ export const leaseSchema = v.nullable(v.string());
 export function coverageOf({ answered, unanswered, failures, unreached }: AskResult): Coverage {
   const unmanaged = failures.filter(({ code }) => code === 'no-handler').length;
   // The number of tabs in a range that did not report is unknown, and is estimated from its width.
-  const share = unreached.reduce(
-    (sum, { from, to }) => sum + ((to - from + SPACE) % SPACE) / SPACE,
-    0,
-  );
+  const share = sumOf(unreached, ({ from, to }) => ((to - from + SPACE) % SPACE) / SPACE);
   const estimate = Math.round(((answered + unanswered) * share) / Math.max(0.01, 1 - share));
   return {
     answered,

@@ -112,10 +112,8 @@ export class Rounds {
       this.#signal.throwIfAborted();
       const { askedMs = -Infinity, result } = this.#evaluated.get(sql) ?? {};
       if (result && askedMs > afterMs) {
-        return [
-          unpack(plan, { ...result, ageMs: this.#ring.environment.now() - askedMs }),
-          askedMs,
-        ];
+        const ageMs = this.#ring.environment.now() - askedMs;
+        return [unpack(plan, { ...result, ageMs }), askedMs];
       }
       await new Promise<void>(resolve => {
         const wake = (): void => resolve(void this.#waiting.delete(waiter));

@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { idOf, SPACE, type PeerId } from '../../../../index.ts';
 import type { Kit } from '../../kit.ts';
 import type { DetectContext, Order, Sample, Situation } from '../../loop/definition.ts';
+import { sumOf } from '../../numbers.ts';
 import type { Interruptions } from '../interruptions.ts';
 import { numberField, numberIn, position, validReports } from '../shared.ts';
 import { SLOT_COUNT } from './circle.ts';
@@ -43,7 +44,6 @@ type Detail = BalanceSituation | null;
 export function startBalance(kit: Kit, interruptions: Interruptions): void {
   const { ring } = kit;
   const settings = kit.section<BalanceSettings>('balance', SETTINGS);
-  const detector = new Detector(kit, settings);
   const loads = new SlotLoads();
   kit.attributes(() => {
     const slots = kit.modeOf('balance') === 'off' ? [] : loads.read(kit.metrics());
@@ -63,7 +63,7 @@ export function startBalance(kit: Kit, interruptions: Interruptions): void {
     goal: () => ({ max: settings().spreadMax }),
     query: QUERY,
     report: () => reportOf(kit, loads.read(kit.metrics())),
-    detect: context => detector.detect(context),
+    detect: detectorOf(kit, settings),
     analyse: situation => analyse(situation, settings()),
     actuator: {
       name: 'position',
@@ -77,26 +77,17 @@ export function startBalance(kit: Kit, interruptions: Interruptions): void {
   });
 }
 
-function sumOf<T>(items: readonly T[], valueOf: (item: T) => number): number {
-  return items.reduce((sum, item) => sum + valueOf(item), 0);
-}
-
-class Detector {
-  readonly #kit: Kit;
-  readonly #settings: () => BalanceSettings;
+function detectorOf(
+  { ring }: Kit,
+  settings: () => BalanceSettings,
+): (context: DetectContext) => Promise<Sample<Detail>> {
   /** A checksum of the members' ids, and when it was first seen. */
-  #members = { tags: -1, sinceMs: 0 };
-
-  constructor(kit: Kit, settings: () => BalanceSettings) {
-    this.#kit = kit;
-    this.#settings = settings;
-  }
-
-  async detect(context: DetectContext): Promise<Sample<Detail> | null> {
-    const { spreadMax, quietMs, bytesMin, requestsPerSecondMin } = this.#settings();
+  let seen = { tags: -1, sinceMs: 0 };
+  return async context => {
+    const { spreadMax, quietMs, bytesMin, requestsPerSecondMin } = settings();
     const of = (column: string): number => numberIn(context.result.rows[0], column);
-    const nowMs = this.#kit.ring.environment.now();
-    if (of('tags') !== this.#members.tags) this.#members = { tags: of('tags'), sinceMs: nowMs };
+    const nowMs = ring.environment.now();
+    if (of('tags') !== seen.tags) seen = { tags: of('tags'), sinceMs: nowMs };
     const counts = {
       bytes: of('bytesMean') >= bytesMin,
       rate: of('rateMean') >= requestsPerSecondMin,
@@ -106,7 +97,7 @@ class Detector {
       counts.bytes ? of('bytesMax') / of('bytesMean') : 0,
       counts.rate ? of('rateMax') / of('rateMean') : 0,
     );
-    const isQuiet = nowMs - this.#members.sinceMs >= quietMs && of('unsettled') === 0;
+    const isQuiet = nowMs - seen.sinceMs >= quietMs && of('unsettled') === 0;
     if (value <= spreadMax || !isQuiet) return { value, detail: null };
     const collected = await context.collect();
     const reports = validReports(collected, REPORT);
@@ -116,15 +107,10 @@ class Detector {
       return { value, detail: null };
     }
     const members = reports.filter(({ role }) => role === 'member');
-    const weights = weightsOf(
-      reports.flatMap(({ slots }) => slots),
-      counts,
-    );
-    return {
-      value,
-      detail: { members, weights, degree: this.#kit.ring.snapshot().replicas.degree },
-    };
-  }
+    const slots = reports.flatMap(report => report.slots);
+    const weights = weightsOf(slots, counts);
+    return { value, detail: { members, weights, degree: ring.snapshot().replicas.degree } };
+  };
 }
 
 /** Each slot's share of the bytes or of the requests, whichever is larger. */

@@ -34,13 +34,8 @@ export function reportOf(kit: Kit, loads: readonly SlotLoad[]): Value {
   });
   // A move would close the tab's pipes.
   const isFixed = pipes.length > 0;
-  return [
-    role,
-    kit.ring.position,
-    shortId(kit.metrics().browser ?? ''),
-    isFixed,
-    new Uint8Array(view.buffer),
-  ];
+  const browser = shortId(kit.metrics().browser ?? '');
+  return [role, kit.ring.position, browser, isFixed, new Uint8Array(view.buffer)];
 }
 
 function unpack({ buffer, byteOffset, length }: Uint8Array): SlotReport[] {

@@ -107,10 +107,8 @@ class Shedder {
     const waitMs =
       total(calls.background, 'waiting') > 0 ? meanWaitMs(before.normal, calls.normal) : 0;
     const value = Math.max(waitMs, await measureLag(this.#kit));
-    return {
-      value,
-      detail: { relief: this.relief, work, mayRelax: atMs - this.#stepMs >= holdMs },
-    };
+    const mayRelax = atMs - this.#stepMs >= holdMs;
+    return { value, detail: { relief: this.relief, work, mayRelax } };
   }
 
   async apply(relief: Relief): Promise<void> {

@@ -3,6 +3,7 @@ import type { PeerId } from '../../../../index.ts';
 import type { Ref, Space } from '../../../objects/index.ts';
 import type { Kit } from '../../kit.ts';
 import type { Order, Sample } from '../../loop/definition.ts';
+import { sumOf } from '../../numbers.ts';
 import { isOnRing, numberField } from '../shared.ts';
 import { PROBED_PEERS_MAX, type TabProbe } from '../tab-probe.ts';
 import { keyOf, Traces, type Trace } from './traces.ts';
@@ -107,10 +108,7 @@ class Planner {
   async detect(): Promise<Finding> {
     const traces = this.#traces.record(this.#parts.space.hosted());
     const busiest = traces
-      .map(trace => ({
-        trace,
-        calls: callers(trace.periods).reduce((sum, [, calls]) => sum + calls, 0),
-      }))
+      .map(trace => ({ trace, calls: sumOf(callers(trace.periods), ([, calls]) => calls) }))
       .filter(({ trace, calls }) => trace.periods.length >= PERIODS_MIN && calls >= CALLS_MIN)
       .filter(({ trace }) => callers(trace.periods).some(([peer]) => peer !== this.#kit.ring.id))
       .sort((a, b) => b.calls - a.calls);
@@ -156,13 +154,8 @@ class Planner {
     if (!found) return NOTHING;
     const { choice, stayMs, thenMs } = found;
     const savedMs = stayMs - thenMs;
-    if (
-      savedMs <= moveCostMs ||
-      savedMs < savedMsMin * calls ||
-      (await this.#parts.isPrescribed(ref))
-    ) {
-      return NOTHING;
-    }
+    if (savedMs <= moveCostMs || savedMs < savedMsMin * calls) return NOTHING;
+    if (await this.#parts.isPrescribed(ref)) return NOTHING;
     const action =
       choice.type === 'move' ? `move it to ${choice.peer}` : 'let it follow its callers';
     const why = `calls of ${keyOf(ref)} would take ${Math.round(savedMs / calls)} ms less: ${action}`;
@@ -173,27 +166,17 @@ class Planner {
   /** This tab, and then the most frequent other callers. */
   async #sitesOf(byFrequency: readonly PeerId[]): Promise<(Site | null)[]> {
     const { id } = this.#kit.ring;
-    const peers = [
-      id,
-      ...byFrequency
-        .filter(peer => peer !== id)
-        .slice(0, PROBED_PEERS_MAX - 1)
-        .sort(),
-    ];
+    const others = byFrequency.filter(peer => peer !== id).slice(0, PROBED_PEERS_MAX - 1);
+    const peers = [id, ...others.sort()];
     const siteOf = async (peer: PeerId): Promise<Site | null> => {
       const facts = await this.#parts.probe.ask(peer, peers);
+      if (!facts) return null;
       const known = peers.flatMap((to, i) => {
-        const roundTripMs = facts?.roundTripsMs[i];
+        const roundTripMs = facts.roundTripsMs[i];
         return typeof roundTripMs === 'number' ? [[to, roundTripMs] as const] : [];
       });
-      return (
-        facts && {
-          peer,
-          mayHost: facts.isOffering,
-          lagMs: facts.lagMs,
-          roundTripsMs: Object.fromEntries(known),
-        }
-      );
+      const roundTripsMs = Object.fromEntries(known);
+      return { peer, mayHost: facts.isOffering, lagMs: facts.lagMs, roundTripsMs };
     };
     const cached = this.#sites.live(this.#nowMs).get(peers.join());
     if (cached) return cached;
@@ -220,10 +203,7 @@ class Planner {
     if (cost.before - cost.after <= cost.move) return;
     const why = `${keyOf(ref)} changes its host every ${(cost.after / (epoch - mark.epoch)).toFixed(1)} commits: let it stay`;
     const order = { command: { ref, choice: { type: 'stationary' as const } }, cost, why };
-    this.#judgements.set(
-      keyOf(ref),
-      { value: 1 - cost.after / cost.before, detail: order },
-      this.#nowMs + JUDGEMENT_MS,
-    );
+    const finding = { value: 1 - cost.after / cost.before, detail: order };
+    this.#judgements.set(keyOf(ref), finding, this.#nowMs + JUDGEMENT_MS);
   }
 }

@@ -101,10 +101,8 @@ class Guard {
 
   /** The number of further peers that may be limited. */
   get room(): number {
-    return Math.max(
-      0,
-      LIMITED_COUNT_MAX - [...this.#records.values()].filter(({ limit }) => limit).length,
-    );
+    const limited = [...this.#records.values()].filter(({ limit }) => limit);
+    return Math.max(0, LIMITED_COUNT_MAX - limited.length);
   }
 
   observe(metrics: Metrics): Conduct[] {
@@ -113,14 +111,8 @@ class Guard {
     for (const [peer, record] of this.#records) {
       const { limit } = record;
       // A slowed peer keeps its limit for as long as it needs one.
-      if (
-        limit &&
-        limit.share > 0 &&
-        record.load > 0.9 * limit.share &&
-        this.#deserves(record, atMs)
-      ) {
-        limit.untilMs = atMs + limit.forMs;
-      }
+      const isNeeded = limit && limit.share > 0 && record.load > 0.9 * limit.share;
+      if (isNeeded && this.#deserves(record, atMs)) limit.untilMs = atMs + limit.forMs;
       if (limit && atMs >= limit.untilMs) this.#expire(peer, record);
       const isOld = atMs - record.seenMs > (this.#records.size > RECORD_COUNT_MAX ? 0 : FORGET_MS);
       if (isOld && !record.limit) this.#records.delete(peer);

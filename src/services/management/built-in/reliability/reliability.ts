@@ -187,15 +187,8 @@ class Tab {
       Object.entries(incidents).filter(([peer]) => suspects.includes(peer)),
     );
     const browser = shortId(this.#kit.metrics().browser ?? '');
-    return [
-      browser,
-      ring.snapshot().role ?? 'guest',
-      ring.position,
-      isNewcomer,
-      pauses,
-      standby,
-      asked,
-    ];
+    const { role = 'guest' } = ring.snapshot();
+    return [browser, role, ring.position, isNewcomer, pauses, standby, asked];
   }
 
   #testimony(): Pick<Testimony, 'pauses' | 'incidents' | 'standby' | 'isNewcomer'> {

@@ -1,5 +1,5 @@
 import { SPACE } from '../../../../index.ts';
-import { median } from '../../median.ts';
+import { median } from '../../numbers.ts';
 import { shortId } from '../shared.ts';
 
 /** A reputation needs reports from this many other browsers. */

@@ -79,14 +79,11 @@ export async function assemble(
   const old = found.find(
     ({ seat, ref }) => seat.name === replacement?.seat && ref.name === replacement.object,
   );
-  const fresh = replacement &&
-    old && {
-      ...old,
-      ref: replacement.by,
-      isListed: false,
-      view: await space.inspect(replacement.by, options),
-    };
-  const all = found.map(instance => (instance === old && fresh ? fresh : instance));
+  const all = [...found];
+  if (replacement && old) {
+    const view = await space.inspect(replacement.by, options);
+    all[found.indexOf(old)] = { ...old, ref: replacement.by, isListed: false, view };
+  }
   const living = all.filter(({ view }) => !view.isDeleted);
   const unlisted = living.filter(({ isListed }) => !isListed);
   const unbound = living.flatMap(owner =>

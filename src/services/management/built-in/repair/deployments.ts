@@ -90,9 +90,8 @@ export class Deployments {
   }
 
   async read(name: string): Promise<Stored | undefined> {
-    return descriptionsIn(await this.#ring.get(DEPLOYMENTS_KEY)).find(
-      stored => stored.name === name,
-    );
+    const value = await this.#ring.get(DEPLOYMENTS_KEY);
+    return descriptionsIn(value).find(stored => stored.name === name);
   }
 
   /** Whether a description says where this object must run. */
@@ -143,12 +142,8 @@ export class Deployments {
         const examine = async (): Promise<Fault[]> =>
           this.#examiner.examine((await this.read(name)) ?? stored, 0);
         const { environment } = this.#ring;
-        const faults = await withTimeout(
-          environment,
-          checks.wait(options),
-          ManagementError,
-          examine,
-        );
+        checks.wait(options);
+        const faults = await withTimeout(environment, options, ManagementError, examine);
         return faults.map(({ seat, text }) => `${seat} ${text}`);
       },
       remove: options =>

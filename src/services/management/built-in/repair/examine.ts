@@ -9,7 +9,7 @@ import {
 import { messageOf } from '../../errors.ts';
 import type { TabFacts, TabProbe } from '../tab-probe.ts';
 import { readArchitecture, wrongPorts, type Architecture, type Instance } from './assembly.ts';
-import type { Remedy, Stored } from './description.ts';
+import type { Remedy, Stored, StoredPart } from './description.ts';
 import type { Fault } from './ladder.ts';
 
 /** Long enough for a takeover from a silent host. */
@@ -92,7 +92,7 @@ async function audit(
       if (!finding) return [];
       const mayMove =
         (finding.kind === 'sick' || finding.kind === 'misplaced') && !instance.view.isPinned;
-      const freeHost = mayMove ? await freeHostFor(instance, all, { space, factsOf }) : null;
+      const freeHost = mayMove ? await freeHostFor(instance, all, space, factsOf) : null;
       const where = {
         deployment: stored.name,
         seat: instance.seat.name,
@@ -112,7 +112,7 @@ export function faultOf({ name }: Stored, found: Finding & Pick<Fault, 'seat'>):
 }
 
 /** Whether the description says where the part's instances must run. */
-export function isPrescribed({ where, apart }: Stored['parts'][string]): boolean {
+export function isPrescribed({ where, apart }: StoredPart): boolean {
   return apart !== null || Object.keys(where).length > 0;
 }
 
@@ -172,16 +172,13 @@ function browsersToAvoid({ seat }: Placed, all: readonly Placed[]): string[] {
 async function freeHostFor(
   instance: Placed,
   all: readonly Placed[],
-  {
-    space,
-    factsOf,
-  }: { readonly space: Space; readonly factsOf: (peer: PeerId) => Promise<TabFacts | null> },
+  space: Space,
+  factsOf: (peer: PeerId) => Promise<TabFacts | null>,
 ): Promise<PeerId | null> {
   const Class = space.classOf(instance.ref.type);
+  if (!Class) return null;
   const avoided = browsersToAvoid(instance, all);
-  for (const { peer } of Class
-    ? await space.find(Class, instance.seat.part.where, { timeoutMs: 3_000 })
-    : []) {
+  for (const { peer } of await space.find(Class, instance.seat.part.where, { timeoutMs: 3_000 })) {
     if (peer === instance.view.host) continue;
     const facts = isPrescribed(instance.seat.part) ? await factsOf(peer) : undefined;
     if (facts === undefined || (facts && !avoided.includes(facts.browser))) return peer;

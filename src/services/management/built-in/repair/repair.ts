@@ -151,11 +151,8 @@ function analyse(
   { detail, memory }: Situation<Detail>,
   { forgetMs }: RepairSettings,
 ): Order<Command> | null {
-  const climbs = v.safeParse(CLIMBS, memory);
-  const repair = nextRepair(detail.faults, climbs.success ? climbs.output : [], {
-    nowMs: detail.nowMs,
-    forgetMs,
-  });
+  const climbs = v.parse(v.fallback(CLIMBS, []), memory);
+  const repair = nextRepair(detail.faults, climbs, { nowMs: detail.nowMs, forgetMs });
   if (!repair) return null;
   const { fault, step } = repair;
   const tab = detail.mechanics.get(fault.deployment);

@@ -81,12 +81,8 @@ export class RingInspector extends LitElement {
       problem: ({ error }) => {
         const { title, advice } = explainError(error);
         const atMs = this.#rings.ring?.environment.wallMs() ?? 0;
-        const incident = {
-          atMs,
-          code: error.code,
-          message: error.message,
-          text: `${title}. ${advice}`,
-        };
+        const { code, message } = error;
+        const incident = { atMs, code, message, text: `${title}. ${advice}` };
         this.#incidents = [...this.#incidents, incident].slice(-INCIDENTS_KEPT);
         this.requestUpdate();
       },
@@ -162,11 +158,8 @@ function describeReplicas({ snapshot: { role = 'member', replicas } }: Reading):
 function renderLinks({ snapshot, metrics }: Reading): TemplateResult {
   if (snapshot.links.length === 0) return html`<p class="muted">No links to other tabs.</p>`;
   const rows = snapshot.links.map(({ peer, kind, state, roundTripMs, isSuspected }) => {
-    const {
-      bytesIn = 0,
-      bytesOut = 0,
-      queuedBytes = 0,
-    } = metrics.links.find(link => link.peer === peer) ?? {};
+    const link = metrics.links.find(each => each.peer === peer);
+    const { bytesIn = 0, bytesOut = 0, queuedBytes = 0 } = link ?? {};
     const roundTrip = roundTripMs === null ? '–' : `${Math.round(roundTripMs)} ms`;
     return [
       peerName(peer),
