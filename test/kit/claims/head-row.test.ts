@@ -17,8 +17,7 @@ function rowOf(ring: Tabring): HeadRow<Claim> {
 }
 
 function inTwoTabs(test: (a: Tabring, b: Tabring, sim: Simulation) => Promise<void>) {
-  return () =>
-    withRings({ count: 2, settleMs: 0, hasCodec: true }, ([a, b], sim) => test(a, b, sim));
+  return withRings({ count: 2, settleMs: 0, hasCodec: true }, ([a, b], sim) => test(a, b, sim));
 }
 
 /** The next commit of the ring runs its function, and ends with `outcome-unknown`. */
@@ -42,8 +41,7 @@ const count = (head: Claim) => async (tx: Transaction) => {
 };
 
 describe('a claim', () => {
-  it(
-    'goes to one of two rivals, and a deposed holder commits nothing',
+  it('goes to one of two rivals, and a deposed holder commits nothing', () =>
     inTwoTabs(async (a, b) => {
       const [first, second] = await Promise.all([a, b].map(ring => rowOf(ring).takeOver(0)));
       expect(first!.head).to.deep.equal(second!.head).and.include({ epoch: 1, stalls: 0 });
@@ -54,11 +52,9 @@ describe('a claim', () => {
         expect(outcome).to.deep.include({ isCommitted: false, mayHaveCommitted: false, head });
       }
       expect(await a.get('count')).to.equal(undefined);
-    }),
-  );
+    }));
 
-  it(
-    'commits once when an outcome is unknown',
+  it('commits once when an outcome is unknown', () =>
     inTwoTabs(async ring => {
       let known = await rowOf(ring).takeOver(0);
       for (const [i, isCommitted] of [true, false].entries()) {
@@ -67,11 +63,9 @@ describe('a claim', () => {
         expect(known).to.include({ isCommitted: true, result: i + 1 });
       }
       expect(await ring.get('count')).to.equal(2);
-    }),
-  );
+    }));
 
-  it(
-    'fences off an unknown commit whose work cannot be repeated',
+  it('fences off an unknown commit whose work cannot be repeated', () =>
     inTwoTabs(async ring => {
       const known = await rowOf(ring).takeOver(0);
       loseNextOutcome(ring, { isCommitted: false });
@@ -82,11 +76,9 @@ describe('a claim', () => {
       });
       expect(outcome.isCommitted).to.equal(false);
       expect(outcome.head.stamp).to.not.equal(known.head.stamp);
-    }),
-  );
+    }));
 
-  it(
-    'reports a holder that stalls or is lost, once',
+  it('reports a holder that stalls or is lost, once', () =>
     inTwoTabs(async (a, b, sim) => {
       const losses: Loss[] = [];
       watchHolder(a, b.id, loss => losses.push(loss), { patienceMs: 1_000 });
@@ -95,6 +87,5 @@ describe('a claim', () => {
       sim.close(b);
       await sim.sleep(10_000);
       expect(losses).to.deep.equal(['stalled', 'gone']);
-    }),
-  );
+    }));
 });

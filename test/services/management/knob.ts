@@ -6,6 +6,7 @@ import {
   type Manager,
   type SettingLoop,
 } from '../../../src/services/management/index.ts';
+import { errorOf } from '../../support/errors.ts';
 
 /** A setting for tests, with a loop that raises it while the value is above 10, and lowers it below 5. */
 export class Knob {
@@ -56,6 +57,11 @@ export class Knob {
   }
 }
 
+/** The fields of a loop that has a domain of its own, and wants its value to be 0. */
+export function basicsOf(name: string, scope: 'tab' | 'ring', everyMs = 1_000) {
+  return { name, scope, domain: name, everyMs, goal: { max: 0 } };
+}
+
 export function statusOf(manager: Manager, name = 'knob'): LoopStatus {
   return manager.loops().find(loop => loop.name === name)!;
 }
@@ -69,10 +75,7 @@ export function decisionsOf(...managers: Manager[]): JournalEntry[] {
 
 /** The `ManagementError` that the call throws or rejects with. */
 export async function refusal(call: () => unknown): Promise<ManagementError> {
-  const error = await (async () => call())().then(
-    () => null,
-    (thrown: unknown) => thrown,
-  );
+  const error = await errorOf(call);
   expect(error).to.be.instanceOf(ManagementError);
   return error as ManagementError;
 }

@@ -6,7 +6,7 @@ import { LoopLedger } from '../../../src/services/management/ring/ledger.ts';
 import { HANDLERS } from '../../../src/services/management/ring/messages.ts';
 import { objects } from '../../../src/services/objects/index.ts';
 import { long } from '../../support/scale.ts';
-import { decisionsOf, Knob, statusOf } from './knob.ts';
+import { basicsOf, decisionsOf, Knob, statusOf } from './knob.ts';
 
 function onRing(
   count: number,
@@ -47,11 +47,7 @@ describe('a ring loop', () => {
       let memory: Value = null;
       for (const manager of managers) {
         manager.commandLoop({
-          name: 'once',
-          scope: 'ring',
-          domain: 'once',
-          everyMs: 1_000,
-          goal: { max: 0 },
+          ...basicsOf('once', 'ring'),
           detect: context => ((memory = context.memory) === null ? 1 : 0),
           analyse: () => ({ command: null, why: 'once', memory: 'done' }),
           actuator: {
@@ -98,11 +94,7 @@ describe('a ring loop', () => {
       });
       for (const manager of managers) {
         manager.commandLoop<string[], string>({
-          name: 'aim',
-          scope: 'ring',
-          domain: 'aim',
-          everyMs: 1_000,
-          goal: { max: 0 },
+          ...basicsOf('aim', 'ring'),
           report: () => (manager.ring === target && applied.length === 0 ? 'me' : null),
           detect: async context => {
             const { reports } = await context.collect();
@@ -141,11 +133,7 @@ describe('a ring loop', () => {
       for (const manager of managers) {
         new Knob(() => 9).add(manager);
         manager.loop({
-          name: 'outer',
-          scope: 'ring',
-          domain: 'outer',
-          everyMs: 5_000,
-          goal: { max: 0 },
+          ...basicsOf('outer', 'ring', 5_000),
           detect: () => 1,
           analyse: () => ({ change: 2, why: '' }),
           actuator: manager.goalOf('knob', { min: 0, max: 9.5, settleMs: 0 }),

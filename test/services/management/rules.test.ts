@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { until, withTabs } from '../../../bench/management/framework/tabs.ts';
 import { manage, type Cost, type Manager } from '../../../src/services/management/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
-import { decisionsOf, Knob, refusal, statusOf } from './knob.ts';
+import { basicsOf, decisionsOf, Knob, refusal, statusOf } from './knob.ts';
 
 function inTab(work: (manager: Manager, simulation: Simulation) => Promise<void>) {
   return withTabs({ count: 1 }, ({ managers, simulation }) => work(managers[0], simulation));
@@ -83,11 +83,7 @@ describe('rule 3, one owner', () => {
       new Knob(() => 7).add(manager);
       const outer = (everyMs: number) => () =>
         manager.loop({
-          name: 'outer',
-          scope: 'tab',
-          domain: 'outer',
-          everyMs,
-          goal: { max: 0 },
+          ...basicsOf('outer', 'tab', everyMs),
           detect: () => 1,
           analyse: () => ({ change: 1, why: '' }),
           actuator: manager.goalOf('knob', { min: 0, max: 8.5, settleMs: 0 }),
@@ -194,11 +190,7 @@ describe('rule 7, placement', () => {
   const place = (manager: Manager, costOf: (moveCount: number) => Cost | undefined): number[] => {
     const moves: number[] = [];
     manager.commandLoop({
-      name: 'knob',
-      scope: 'tab',
-      domain: 'places',
-      everyMs: 1_000,
-      goal: { max: 0 },
+      ...basicsOf('knob', 'tab'),
       detect: () => 1,
       analyse: () => {
         const cost = costOf(moves.length);

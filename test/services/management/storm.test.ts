@@ -4,6 +4,7 @@ import { manage, type Manager, type QueryResult } from '../../../src/services/ma
 import { FAULT_KINDS } from '../../../src/simulation/index.ts';
 import { seedsTo } from '../../support/scale.ts';
 import { Storm } from '../../support/storm.ts';
+import { basicsOf } from './knob.ts';
 
 const TAB_COUNT = 5;
 const STORM_MS = 10_000;
@@ -18,12 +19,8 @@ function count(
   const { environment } = manager.ring;
   let lastEpoch = 0;
   manager.commandLoop<string[], number>({
-    name: 'counter',
-    scope: 'ring',
-    domain: 'counter',
+    ...basicsOf('counter', 'ring', 200),
     rank: 'repair',
-    everyMs: 200,
-    goal: { max: 0 },
     report: () => true,
     detect: async ({ collect }) => {
       const { reports } = await collect();

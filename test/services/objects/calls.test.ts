@@ -283,30 +283,23 @@ describe('calls of objects', () => {
   it('refuse bad classes and options', () =>
     inWorld([HOSTING], async ([space]) => {
       const withStatics = (statics: object) => Object.assign(class extends Counter {}, statics);
+      const registering = (statics: object) => () => space.register(withStatics(statics));
       const counter = space.get(Counter, 'a');
+      class Shadow extends Counter {
+        override destroy(): void {}
+      }
       class Stranger extends RingObject {
         static type = 'stranger';
       }
       const cases: [() => unknown, RegExp][] = [
-        [() => space.register(withStatics({ type: undefined })), /static type must be/],
-        [() => space.register(withStatics({ version: 0 })), /counter.version must be an integer/],
-        [() => space.register(withStatics({ compatibleFrom: 2 })), /compatibleFrom/],
-        [
-          () => space.register(withStatics({ reads: ['valeu'] })),
-          /"valeu", which is not one of its methods/,
-        ],
-        [() => space.register(withStatics({ accepts: { add: 1 } })), /Standard Schema/],
-        [() => space.register(withStatics({ placement: 'roaming' })), /placement must be/],
-        [() => space.register(withStatics({ create: {} })), /create must be a function/],
-        [
-          () =>
-            space.register(
-              class extends Counter {
-                override destroy(): void {}
-              },
-            ),
-          /must not define destroy/,
-        ],
+        [registering({ type: undefined }), /static type must be/],
+        [registering({ version: 0 }), /counter.version must be an integer/],
+        [registering({ compatibleFrom: 2 }), /compatibleFrom/],
+        [registering({ reads: ['valeu'] }), /"valeu", which is not one of its methods/],
+        [registering({ accepts: { add: 1 } }), /Standard Schema/],
+        [registering({ placement: 'roaming' }), /placement must be/],
+        [registering({ create: {} }), /create must be a function/],
+        [() => space.register(Shadow), /must not define destroy/],
         [() => space.register(Date as never), /extends RingObject/],
         [() => objects(space.ring, { classes: [Counter, withStatics({})] }), /two classes/],
         [() => objects(space.ring, { offer: { zone: {} as never } }), /offer.zone must be/],

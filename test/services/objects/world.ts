@@ -1,10 +1,9 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { objects, type Space, type SpaceOptions } from '../../../src/services/objects/index.ts';
-import { errorOf } from '../../support/errors.ts';
 import { World } from '../../support/world.ts';
 
-export { errorOf as failureOf };
+export { codeOf, errorOf as failureOf } from '../../support/errors.ts';
 
 /** Simulated tabs with a space each. */
 export class Spaces extends World {
@@ -43,10 +42,6 @@ export async function inWorld<const T extends readonly SpaceOptions[]>(
 /** Like `inWorld`, but the test starts when any one tab may fail. */
 export const replicated: typeof inWorld = (tabs, test) =>
   inWorld(tabs, (spaces, world) => world.sim.sleep(3_000).then(() => test(spaces, world)));
-
-export async function codeOf(promise: Promise<unknown>): Promise<unknown> {
-  return (await errorOf(promise)).code;
-}
 
 /** Counts the commits of a ring from now on. */
 export function countCommits({ ring }: Space): { count: number } {

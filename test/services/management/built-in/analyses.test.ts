@@ -168,11 +168,11 @@ describe('reputation', () => {
       standby: 'no',
       ...changes(i),
     }));
+  const changesOf = (...given: Parameters<typeof tabs>) => roleChanges(tabs(...given), LIMITS);
   const ACCUSES = { incidents: { 'tab 0': 9 } };
 
   it('demotes a tab that most other browsers see stumble', () => {
-    const all = tabs(6, i => (i >= 3 ? ACCUSES : {}));
-    expect(roleChanges(all, LIMITS)).to.eql([
+    expect(changesOf(6, i => (i >= 3 ? ACCUSES : {}))).to.eql([
       { type: 'demote', peer: 'tab 0', incidents: 9, isOwn: false },
     ]);
   });
@@ -190,38 +190,20 @@ describe('reputation', () => {
   });
 
   it('does not hear newcomers', () => {
-    expect(
-      roleChanges(
-        tabs(16, i => (i >= 5 ? { ...ACCUSES, isNewcomer: true } : {})),
-        LIMITS,
-      ),
-    ).to.eql([]);
+    expect(changesOf(16, i => (i >= 5 ? { ...ACCUSES, isNewcomer: true } : {}))).to.eql([]);
   });
 
   it('keeps as many members and browsers as replicas, and all members if all pause', () => {
     const pauses = (i: number) => ({ pauses: i === 0 ? 9 : 0 });
-    expect(roleChanges(tabs(5, pauses), LIMITS)).to.have.length(1);
-    expect(roleChanges(tabs(4, pauses), LIMITS)).to.eql([]);
-    expect(
-      roleChanges(
-        tabs(6, i => ({ ...pauses(i), browser: `browser ${Math.min(i, 3)}` })),
-        LIMITS,
-      ),
-    ).to.eql([]);
-    expect(
-      roleChanges(
-        tabs(8, () => ({ pauses: 9 })),
-        LIMITS,
-      ),
-    ).to.eql([]);
+    expect(changesOf(5, pauses)).to.have.length(1);
+    expect(changesOf(4, pauses)).to.eql([]);
+    expect(changesOf(6, i => ({ ...pauses(i), browser: `browser ${Math.min(i, 3)}` }))).to.eql([]);
+    expect(changesOf(8, () => ({ pauses: 9 }))).to.eql([]);
   });
 
   it('calls a demoted tab back when members are short, and puts a new member into the widest range', () => {
     const waiting = (standby: Testimony['standby'], count: number) =>
-      roleChanges(
-        tabs(count, i => (i === 0 ? { role: 'guest', standby } : {})),
-        LIMITS,
-      );
+      changesOf(count, i => (i === 0 ? { role: 'guest', standby } : {}));
     expect(waiting('demoted', 5)).to.eql([]);
     expect(waiting('demoted', 4)).to.eql([
       { type: 'promote', peer: 'tab 0', position: null, isNeeded: true },

@@ -22,16 +22,23 @@ function membersAt(shares: readonly number[], browserOf = (i: number) => `browse
   }));
 }
 
+function scattered(count: number, random: Random): Member[] {
+  return membersAt(Array.from({ length: count }, () => random.next()));
+}
+
 function spreadOf(members: readonly Member[], weights: readonly number[]): number {
   const sorted = [...members].sort((a, b) => a.position - b.position);
   return Math.max(...new Circle(weights, 4, members.length).ownedLoads(sorted));
 }
 
+const plan = (members: readonly Member[], weights: readonly number[] = EVEN) =>
+  planRelocation({ members, degree: 4, weights }, LIMITS);
+
 /** Moves as the loop does, until the goal is met or there is no plan. */
 function settle(first: readonly Member[], weights: readonly number[]) {
   let [members, moves] = [first, 0];
   while (spreadOf(members, weights) > LIMITS.spreadMax && moves <= 3 * first.length) {
-    const move = planRelocation({ members, degree: 4, weights }, LIMITS);
+    const move = plan(members, weights);
     if (!move) break;
     expect(members.map(({ position }) => position)).not.to.include(move.position);
     members = members.map(one =>
@@ -55,10 +62,7 @@ describe('the balance planner', () => {
     const check = (count: number, seed: number): void => {
       const random = new Random(seed);
       const weights = EVEN.map((_, slot) => random.next() * (slot < 200 ? 5 : 1));
-      const { moves, spread } = settle(
-        membersAt(Array.from({ length: count }, () => random.next())),
-        weights,
-      );
+      const { moves, spread } = settle(scattered(count, random), weights);
       expect(spread).to.be.at.most(1.5);
       expect(moves).to.be.below(count);
     };
@@ -71,10 +75,7 @@ describe('the balance planner', () => {
       const weights = EVEN.map((_, slot) =>
         hot.includes(slot) ? 1_000 * random.next() + 1 : seed % 2,
       );
-      const { moves } = settle(
-        membersAt(Array.from({ length: count }, () => random.next())),
-        weights,
-      );
+      const { moves } = settle(scattered(count, random), weights);
       expect(moves).to.be.at.most(2 * count);
     };
     const slots = fc.array(fc.nat(SLOT_COUNT - 1), { minLength: 1, maxLength: 5 });
@@ -88,23 +89,15 @@ describe('the balance planner', () => {
     for (const count of [8, 20]) {
       const crowded = membersAt(Array.from({ length: count }, (_, i) => i / (count + 2)));
       const members = crowded.map((member, i) => ({ ...member, isFixed: i !== 3 }));
-      expect(planRelocation({ members, degree: 4, weights: EVEN }, LIMITS)?.peer).to.equal(
-        'peer 3',
-      );
+      expect(plan(members)?.peer).to.equal('peer 3');
     }
   });
 
   it('plans nothing where positions decide nothing', () => {
     const crowded = [0.01, 0.02, 0.03, 0.04];
-    expect(
-      planRelocation({ members: membersAt(crowded), degree: 4, weights: EVEN }, LIMITS),
-    ).to.equal(null);
-    const empty = {
-      members: membersAt([...crowded, 0.05, 0.06]),
-      degree: 4,
-      weights: EVEN.map(() => 0),
-    };
-    expect(planRelocation(empty, LIMITS)).to.equal(null);
+    expect(plan(membersAt(crowded))).to.equal(null);
+    const noLoad = EVEN.map(() => 0);
+    expect(plan(membersAt([...crowded, 0.05, 0.06]), noLoad)).to.equal(null);
   });
 
   it('knows that the only tab of one of two browsers holds half of everything', () => {

@@ -115,23 +115,16 @@ describe('the repair loop', () => {
       const pathOf = (changes: object) =>
         manager.deploy({ ...SHOP, ...changes }).catch((error: ManagementError) => error.path);
       const binding = SHOP.bindings[0];
-      expect(await pathOf({ name: 'a/b' })).to.equal('name');
-      expect(await pathOf({ parts: { a: { class: 'payment' } } })).to.equal('parts.a.class');
-      expect(await pathOf({ parts: { a: { class: Payment, count: 0 } } })).to.equal(
-        'parts.a.count',
-      );
-      expect(await pathOf({ parts: { a: { class: Payment, fallback: Broken } } })).to.equal(
-        'parts.a.fallback',
-      );
-      expect(await pathOf({ bindings: [{ ...binding, port: 'constructor' }] })).to.equal(
-        'bindings.0.port',
-      );
-      expect(await pathOf({ bindings: [{ ...binding, to: 'checkout' }] })).to.equal(
-        'bindings.0.to',
-      );
-      expect(await pathOf({ bindings: [], parts: { checkout: { class: Payment } } })).to.equal(
-        'parts.checkout.class',
-      );
+      const cases: [changes: object, path: string][] = [
+        [{ name: 'a/b' }, 'name'],
+        [{ parts: { a: { class: 'payment' } } }, 'parts.a.class'],
+        [{ parts: { a: { class: Payment, count: 0 } } }, 'parts.a.count'],
+        [{ parts: { a: { class: Payment, fallback: Broken } } }, 'parts.a.fallback'],
+        [{ bindings: [{ ...binding, port: 'constructor' }] }, 'bindings.0.port'],
+        [{ bindings: [{ ...binding, to: 'checkout' }] }, 'bindings.0.to'],
+        [{ bindings: [], parts: { checkout: { class: Payment } } }, 'parts.checkout.class'],
+      ];
+      for (const [changes, path] of cases) expect(await pathOf(changes)).to.equal(path);
       expect(await shop.faults()).to.eql([]);
     });
   });

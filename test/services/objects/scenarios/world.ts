@@ -11,8 +11,7 @@ import type { SimulationOptions } from '../../../../src/simulation/index.ts';
 import { isLong } from '../../../support/scale.ts';
 import { World } from '../../../support/world.ts';
 
-export { errorOf } from '../../../support/errors.ts';
-export { codeOf } from '../world.ts';
+export { codeOf, errorOf } from '../../../support/errors.ts';
 
 /** Each call appends a word, so the state shows which calls took effect, how often and in which order. */
 export class Log extends RingObject<{ words: string[] }> {

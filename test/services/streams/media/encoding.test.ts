@@ -67,30 +67,14 @@ describe('BitrateCorrection', () => {
 });
 
 describe('encodedSize', () => {
-  for (const [given, expected] of [
-    [
-      [1_920, 1_080],
-      [640, 360],
-    ],
-    [
-      [720, 1_280],
-      [360, 640],
-    ],
-    [
-      [321, 241],
-      [320, 240],
-    ],
-    [
-      [1, 1],
-      [2, 2],
-    ],
+  for (const [width, height, expected] of [
+    [1_920, 1_080, { width: 640, height: 360 }],
+    [720, 1_280, { width: 360, height: 640 }],
+    [321, 241, { width: 320, height: 240 }],
+    [1, 1, { width: 2, height: 2 }],
   ] as const) {
-    it(`turns ${given.join(' × ')} into ${expected.join(' × ')}`, () => {
-      const { width, height } = encodedSize(
-        { width: given[0], height: given[1] },
-        DEFAULT_SETTINGS,
-      );
-      expect([width, height]).to.deep.equal(expected);
+    it(`turns ${width} × ${height} into ${expected.width} × ${expected.height}`, () => {
+      expect(encodedSize({ width, height }, DEFAULT_SETTINGS)).to.deep.equal(expected);
     });
   }
 });

@@ -15,6 +15,7 @@ import {
 import { AudioPlayer } from '../../../../src/services/streams/playout/audio-player.ts';
 import { PlayoutBuffer } from '../../../../src/services/streams/playout/playout-buffer.ts';
 import { openSource } from '../../../../src/services/streams/tree/open-source.ts';
+import { codeOf } from '../../../support/errors.ts';
 
 const SMALL = { height: 180, frameRate: 15 };
 
@@ -57,14 +58,6 @@ function mount<T extends HTMLElement>(element: T, properties: Partial<T> = {}): 
 
 const textOf = (element: HTMLElement, part: string): string =>
   element.shadowRoot!.querySelector(`[part=${part}]`)?.textContent.trim() ?? '';
-
-async function codeOf(work: () => unknown): Promise<unknown> {
-  try {
-    return await work();
-  } catch (error) {
-    return (error as { code: string }).code;
-  }
-}
 
 describe('streams in one page', () => {
   beforeEach(async () => {
