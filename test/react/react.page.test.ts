@@ -267,8 +267,11 @@ describe('the hooks for React', () => {
     });
     await isShown('43 online');
     expect(await grants!.list()).to.deep.equal([]);
+    const close = grants!.close.bind(grants);
+    let closeCount = 0;
+    grants!.close = () => (closeCount++, close());
     root?.unmount();
-    expect(await codeOf(grants!.list())).to.equal('closed');
+    expect(closeCount).to.equal(1);
   });
 
   it('wait for a ring, and then show what it has', async () => {

@@ -7,7 +7,6 @@ import { CodedError } from '../../kit/errors.ts';
  * - `not-found`: no valid grant has this id.
  * - `not-allowed`: this key may not issue or revoke the grant.
  * - `unsupported`: the browser has no Ed25519, or the page is not a secure context.
- * - `closed`: the call came after `close`.
  * - `aborted`, `timeout`: the caller of `openGrants` has given up.
  */
 export type GrantErrorCode =
@@ -15,7 +14,6 @@ export type GrantErrorCode =
   | 'not-found'
   | 'not-allowed'
   | 'unsupported'
-  | 'closed'
   | 'aborted'
   | 'timeout';
 

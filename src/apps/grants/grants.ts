@@ -82,7 +82,6 @@ export class Grants extends Resource {
   readonly #ring: Tabring;
   readonly #tokens: Tokens;
   readonly #store: GrantStore;
-  #isClosed = false;
 
   /** Use `openGrants`. */
   constructor(ring: Tabring, tokens: Tokens, options: BackgroundOptions = {}) {
@@ -106,20 +105,20 @@ export class Grants extends Resource {
     if (decision.status === 'denied') {
       throw new GrantError('not-allowed', ISSUE_FAULTS[decision.reason]);
     }
-    await this.#open().add(grant, token, options);
+    await this.#store.add(grant, token, options);
     return grant;
   }
 
   /** Revokes a grant, and so all that were delegated from it. Any issuer of its chain may do this. */
   async revoke(grant: Grant | string, options: StoreCallOptions = {}): Promise<void> {
     const id = idOf('grant', grant);
-    const stored = await this.#open().get(id, options);
+    const stored = await this.#store.get(id, options);
     if (!stored) throw new GrantError('not-found', `no grant has the id ${id}`);
-    const chain = await this.#open().chainOf(stored, options);
+    const chain = await this.#store.chainOf(stored, options);
     if (!chain.some(({ issuer }) => issuer === this.key)) {
       throw new GrantError('not-allowed', "only an issuer in a grant's chain may revoke it");
     }
-    await this.#open().revoke(stored, options);
+    await this.#store.revoke(stored, options);
   }
 
   /** Decides whether a key may do this action. It sees every revocation that completed before the call. */
@@ -133,9 +132,8 @@ export class Grants extends Resource {
     checkArgument('action', Action, action);
     checkArgument('resource', ResourceName, resource);
     try {
-      const store = this.#open();
       if (key === ownerOf(resource)) return { status: 'allowed', chain: [] };
-      const listed = await store.listFor(key, options);
+      const listed = await this.#store.listFor(key, options);
       let reason: Denial = listed.includes(null) ? 'forged' : 'no-grant';
       // The grant that expires last is judged last, and so gives the reason.
       const grants = listed.filter(grant => grant !== null).sort((a, b) => a.expires - b.expires);
@@ -153,14 +151,13 @@ export class Grants extends Resource {
   /** The grants to a key that are valid now; by default those to the own key. */
   async list(key: string = this.key, options: StoreCallOptions = {}): Promise<Grant[]> {
     checkArgument('key', Hash, key);
-    const grants = (await this.#open().listFor(key, options)).filter(grant => grant !== null);
+    const grants = (await this.#store.listFor(key, options)).filter(grant => grant !== null);
     const decisions = await Promise.all(grants.map(grant => this.#judge(grant, options)));
     return grants.filter((_, i) => decisions[i]?.status === 'allowed');
   }
 
   /** Signs a challenge, to show its `holder` that this tab has the key. */
   async prove({ id, reader, holder, nonce }: Challenge): Promise<string> {
-    this.#open();
     if (reader !== this.#ring.id) {
       throw new GrantError('invalid-argument', "the challenge's reader must be this tab's peer id");
     }
@@ -170,7 +167,6 @@ export class Grants extends Resource {
 
   /** Returns the key that signed exactly this challenge, or null. */
   async identify(challenge: Challenge, proof: string | null): Promise<string | null> {
-    this.#open();
     const schema = v.object({
       id: v.literal(challenge.id),
       reader: v.literal(challenge.reader),
@@ -202,28 +198,22 @@ export class Grants extends Resource {
 
   /** Deletes the grants that expired more than a day ago, and returns their number. */
   async prune(options: StoreCallOptions = {}): Promise<number> {
-    return this.#open().prune(this.#ring.environment.wallMs() - EXPIRED_KEPT_MS, options);
+    return this.#store.prune(this.#ring.environment.wallMs() - EXPIRED_KEPT_MS, options);
   }
 
-  /** Stops background work. Later calls reject with `closed`, and `check` answers `unknown`. */
+  /** Stops background work. A later call starts it again, as with a collection. */
   close(): Closing {
-    this.#isClosed = true;
     return this.#store.close();
-  }
-
-  #open(): GrantStore {
-    if (this.#isClosed) throw new GrantError('closed', 'the grants are closed');
-    return this.#store;
   }
 
   async #judge(
     grant: Grant,
     options: StoreCallOptions,
   ): Promise<Exclude<Decision, { status: 'unknown' }>> {
-    const chain = await this.#open().chainOf(grant, options);
+    const chain = await this.#store.chainOf(grant, options);
     const fault = faultOf(chain, this.#ring.environment.wallMs());
     if (fault) return { status: 'denied', reason: fault };
-    const isRevoked = await this.#open().hasRevoked(chain, options);
+    const isRevoked = await this.#store.hasRevoked(chain, options);
     return isRevoked ? { status: 'denied', reason: 'revoked' } : { status: 'allowed', chain };
   }
 }

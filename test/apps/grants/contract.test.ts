@@ -8,12 +8,13 @@ const issue = (grants: Grants, wait?: Wait) =>
 
 describeService('grants', {
   open: ({ ring }) => openGrants(ring),
+  reopens: 'in release 849a641, `close` only stops the background work',
   hook: 'useGrants',
   write: grants => issue(grants),
   read: async grants => [grants.key, await grants.list(OTHER)],
   calls: grants => ({
     issue: wait => issue(grants, wait),
-    revoke: wait => grants.revoke(OTHER, wait),
+    revoke: async wait => grants.revoke(await issue(grants, wait), wait),
     list: wait => grants.list(OTHER, wait),
     prune: wait => grants.prune(wait),
     async check(wait) {
