@@ -1,100 +1,61 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { readSources } from '../../scripts/import-order.ts';
+import { ROOT } from '../../scripts/root.ts';
+import { CodedError, isRetryable } from '../../src/index.ts';
 
-const read = (path: string): string =>
-  readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
+const SECTIONS = readFileSync(join(ROOT, 'docs/errors.md'), 'utf8').split(/^## /m);
 
-const SECTIONS: readonly { page?: string; heading: string; type: string; file: string }[] = [
-  { heading: 'TabringError', type: 'TabringErrorCode', file: 'src/core/kernel/errors.ts' },
-  {
-    heading: 'CollectionError',
-    type: 'CollectionErrorCode',
-    file: 'src/services/collections/errors.ts',
-  },
-  { heading: 'Signaling server', type: 'RefusalCode', file: 'signaling/protocol.ts' },
-  {
-    page: 'docs/files.md',
-    heading: 'Errors',
-    type: 'FilesErrorCode',
-    file: 'src/services/files/errors.ts',
-  },
-  {
-    page: 'docs/sites.md',
-    heading: 'Errors',
-    type: 'SitesErrorCode',
-    file: 'src/apps/sites/errors.ts',
-  },
-  {
-    page: 'docs/cache.md',
-    heading: 'Errors',
-    type: 'CacheErrorCode',
-    file: 'src/apps/cache/errors.ts',
-  },
-  {
-    page: 'docs/offline.md',
-    heading: 'Errors',
-    type: 'OutboxErrorCode',
-    file: 'src/services/collections/offline/errors.ts',
-  },
-  {
-    page: 'docs/objects.md',
-    heading: 'Errors',
-    type: 'ObjectsErrorCode',
-    file: 'src/services/objects/errors.ts',
-  },
-  {
-    page: 'docs/queues.md',
-    heading: 'Errors',
-    type: 'QueueErrorCode',
-    file: 'src/services/queues/errors.ts',
-  },
-  {
-    page: 'docs/drive.md',
-    heading: 'Errors',
-    type: 'DriveErrorCode',
-    file: 'src/apps/drive/errors.ts',
-  },
-  {
-    page: 'docs/backup.md',
-    heading: 'Errors',
-    type: 'BackupErrorCode',
-    file: 'src/apps/backup/errors.ts',
-  },
-  {
-    page: 'docs/grants.md',
-    heading: 'Errors',
-    type: 'GrantErrorCode',
-    file: 'src/apps/grants/errors.ts',
-  },
-  {
-    page: 'docs/streams.md',
-    heading: 'Errors',
-    type: 'StreamErrorCode',
-    file: 'src/services/streams/errors.ts',
-  },
-  {
-    page: 'docs/management.md',
-    heading: 'Errors',
-    type: 'ManagementErrorCode',
-    file: 'src/services/management/errors.ts',
-  },
-];
+const SOURCE = [...readSources()]
+  .filter(([file]) => /^(src|signaling)\//.test(file))
+  .map(([, text]) => text.replaceAll(/^\s*\/\*[^]*?\*\//gm, ''))
+  .join('\n');
 
-function codesIn(text: string | undefined, pattern: RegExp): string[] {
-  return [...new Set(Array.from(text?.matchAll(pattern) ?? [], ([, code = '']) => code))].sort();
+/** The cells of the table under this heading, without the marks of code. */
+function rowsOf(heading: string): string[][] {
+  const section = SECTIONS.find(text => text.startsWith(`${heading}\n`)) ?? '';
+  const lines = section.match(/^\| `.*/gm) ?? [];
+  return lines.map(line =>
+    line
+      .split('|')
+      .slice(1)
+      .map(cell => cell.replaceAll('`', '').trim()),
+  );
+}
+
+function declared(type: string): Set<string> {
+  const union = new RegExp(`export type ${type} =([^;]+);`).exec(SOURCE)?.[1];
+  assert.ok(union, `no source declares ${type}`);
+  return new Set(union.match(/(?<=')[\w-]+(?=')/g));
 }
 
 describe('the manual', () => {
-  for (const { page = 'docs/errors.md', heading, type, file } of SECTIONS) {
-    it(`has a row for every ${type}, and for no other code`, () => {
-      const source = read(file).replaceAll(/\/\*[^]*?\*\//g, '');
-      const union = new RegExp(`export type ${type} =([^;]+);`).exec(source)?.[1];
-      const declared = codesIn(union, /'([^']+)'/g);
-      assert.ok(declared.length > 0, `${file} declares no ${type}`);
-      const sections = read(page).split(/^## /m);
-      const section = sections.find(text => text.startsWith(`${heading}\n`));
-      assert.deepEqual(codesIn(section, /^\| `([^`]+)`/gm), declared);
-    });
-  }
+  const rows = rowsOf('Codes');
+
+  it('has a row for every code of every error class, and for no other', () => {
+    const classes = SOURCE.matchAll(/class (\w+)Error extends CodedError<(\w+)>/g);
+    const expected = [...classes].flatMap(([, name, type = '']) =>
+      [...declared(type)].map(code => `${name} ${code}`),
+    );
+    const listed = rows.flatMap(([code, names = '']) =>
+      names.split(', ').map(name => `${name} ${code}`),
+    );
+    assert.ok(expected.length > 100);
+    assert.deepEqual(new Set(listed), new Set(expected));
+  });
+
+  it('says of each code what `isRetryable` says', () => {
+    for (const [code = '', , retry] of rows) {
+      assert.equal(retry, isRetryable(new CodedError(code, '')) ? 'yes' : 'no', code);
+    }
+  });
+
+  it('has a row for every refusal of the signaling server, and for no other', () => {
+    assert.deepEqual(
+      new Set(rowsOf('Signaling server').map(([code]) => code)),
+      declared('RefusalCode'),
+    );
+  });
 });

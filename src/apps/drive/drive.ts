@@ -31,6 +31,8 @@ import type {
 import { Upkeep } from './upkeep.ts';
 import { FolderWriter, type WriteAllOptions, type WriteAllResult } from './write-all.ts';
 
+type Running = { readonly closing: AbortController; readonly upkeep: Upkeep };
+
 /** The name is a part of a collection's name, which has 64 bytes. */
 const NAME_BYTES_MAX = 48;
 
@@ -51,21 +53,18 @@ export class Drive extends Resource {
   /** The name that was passed to `drive`. */
   readonly name: string;
   readonly #tree: Tree;
-  readonly #upkeep: Upkeep;
   readonly #onError: DriveOptions['onError'];
-  readonly #closing = new AbortController();
+  /** Null while the drive is closed. */
+  #running: Running | null = null;
 
   /** Use `drive`. */
   constructor(files: Files, name: string, options: DriveOptions = {}) {
     super();
-    const [{ ring }, { signal }] = [files, this.#closing];
     this.files = files;
     this.name = name;
     this.#onError = options.onError;
     this.#tree = new Tree(files, name, options);
-    this.#upkeep = new Upkeep(this.#tree, signal, reporterOf(ring.environment, this.#onError));
-    const cancel = onLeave(ring, () => this.close());
-    onAbort(signal, cancel);
+    this.#run();
   }
 
   /** The entry at a path, or undefined. */
@@ -84,13 +83,12 @@ export class Drive extends Resource {
 
   /** Calls back with the entries of a folder, and again when they change. Returns an unsubscribe function. */
   observe(path: string, observer: FolderObserver, options: ObserveFolderOptions = {}): () => void {
-    this.#closing.signal.throwIfAborted();
     const { size = 1, onError = this.#onError } = options;
     checks.integer('size', size, [1, 1_000]);
     const reporter = reporterOf(this.files.ring.environment, onError);
     const listener = guarded(reporter, checks.type('observer', observer, 'function'));
     const stop = observeFolder(this.#tree, parsePath(path), listener, options);
-    const cancel = onAbort(this.#closing.signal, stop);
+    const cancel = onAbort(this.#run().closing.signal, stop);
     return () => [cancel, stop].forEach(end => end());
   }
 
@@ -248,25 +246,36 @@ export class Drive extends Resource {
   /** Deletes the entries of the trash for good, and returns their number. */
   async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
     const call = this.#begin(options);
-    await this.#upkeep.beforeWrite(call);
+    await this.#run().upkeep.beforeWrite(call);
     return emptyTrash(this.#tree, Infinity, call);
   }
 
-  /** Stops this handle's observers and background work. Its files stay open. */
+  /** Stops this handle's observers and background work. A later call starts that work again. Its files stay open. */
   close(): Closing {
-    this.#closing.abort(new DriveError('closed', `the drive "${this.name}" has been closed`));
+    this.#running?.closing.abort();
+    this.#running = null;
     return closing(this.files.ring.environment, this.#tree.rows.close());
   }
 
-  /** Throws `closed`. The steps that take the result share one deadline. */
+  #run(): Running {
+    if (this.#running) return this.#running;
+    const [{ ring }, closing] = [this.files, new AbortController()];
+    const reporter = reporterOf(ring.environment, this.#onError);
+    this.#running = { closing, upkeep: new Upkeep(this.#tree, closing.signal, reporter) };
+    const cancel = onLeave(ring, () => this.close());
+    onAbort(closing.signal, cancel);
+    return this.#running;
+  }
+
+  /** The steps that take the result share one deadline. */
   #begin<Options extends WaitOptions>(options: Options): Options {
-    this.#closing.signal.throwIfAborted();
+    this.#run();
     return sharedDeadline(this.files.ring.environment, options);
   }
 
   async #edit<T>(options: StoreCallOptions, work: (tx: Edit) => Promise<T>): Promise<T> {
     const call = this.#begin(options);
-    await this.#upkeep.beforeWrite(call);
+    await this.#run().upkeep.beforeWrite(call);
     return edit(this.#tree, work, call);
   }
 

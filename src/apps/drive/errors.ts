@@ -13,7 +13,6 @@ import { CodedError } from '../../kit/errors.ts';
  * - `changed`: the file does not have the version of `ifVersion`.
  * - `busy`: other tabs changed the path during every attempt.
  * - `timeout`: the `timeoutMs` of `writeAll` passed.
- * - `closed`: the drive has been closed, or its ring was left.
  */
 export type DriveErrorCode =
   | 'invalid-argument'
@@ -25,8 +24,7 @@ export type DriveErrorCode =
   | 'cycle'
   | 'changed'
   | 'busy'
-  | 'timeout'
-  | 'closed';
+  | 'timeout';
 
 /** The error class of drives. Branch on `code`; `message` is for people and may change. */
 export class DriveError extends CodedError<DriveErrorCode> {

@@ -40,13 +40,13 @@ export class Upkeep {
     this.#reporter = reporter;
     this.#call = { signal, priority: 'background' };
     this.#lineages = this.#ring.partition(`tabring/drive-lineages/${tree.name}`);
-    const stopListening = this.#ring.on('lineagechange', () => this.#startRepair());
     const stopObserving = this.#lineages.observe({}, changes => {
       const isForeign = changes.some(
         ({ sortKey, value }) => value !== undefined && sortKey !== this.#ring.lineage.id,
       );
       if (isForeign) this.#startRepair();
     });
+    const stopListening = this.#ring.on('lineagechange', () => this.#startRepair());
     for (const stop of [stopListening, stopObserving]) onAbort(signal, stop);
     void this.#repeat(FIRST_SWEEP_MS, SWEEP_MS, async () => {
       await emptyTrash(tree, this.#ring.environment.wallMs() - TRASH_KEPT_MS, this.#call);

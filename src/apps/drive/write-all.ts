@@ -147,6 +147,6 @@ export class FolderWriter {
 /** Other errors, such as a full disk or an absent ring, would repeat for every further item. */
 function concernsOneItem(error: unknown): boolean {
   const isUnreadable = error instanceof DOMException && /^Not(Readable|Found)/.test(error.name);
-  const isRefused = error instanceof DriveError && error.code !== 'closed';
+  const isRefused = error instanceof DriveError;
   return isUnreadable || isRefused || codeOf(error) === 'too-large';
 }

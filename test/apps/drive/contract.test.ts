@@ -7,6 +7,7 @@ let count = 0;
 
 describeService('a drive', {
   open: async ({ ring }) => drive(await openFiles(ring), 'team'),
+  reopens: 'in release 849a641, `close` only stops the background work',
   hook: 'useDrive',
   write: team => team.write('a', `${++count}`),
   read: team => team.list(),
@@ -20,11 +21,11 @@ describeService('a drive', {
     writeAll: wait => team.writeAll('', [{ path: 'c' }], wait),
     mkdir: wait => team.mkdir('d', wait),
     move: wait => team.move('a', 'e', wait),
-    remove: wait => team.remove('a', wait),
-    versions: wait => team.versions('a', wait),
-    restore: wait => team.restore('a', 'version', wait),
+    versions: wait => team.versions('e', wait),
+    restore: async wait => team.restore('e', (await team.versions('e', wait))[0]!.version, wait),
+    remove: wait => team.remove('e', wait),
     trash: wait => team.trash(wait),
-    undelete: wait => team.undelete('id', wait),
+    undelete: async wait => team.undelete((await team.trash(wait))[0]!.id, wait),
     emptyTrash: wait => team.emptyTrash(wait),
   }),
   immediate: [],

@@ -130,12 +130,25 @@ export async function open(options: { signaling: string; role: Role }) {
         await codeOf(() => files.size('none')),
         await codeOf(() => openBackup(files, { account: 'none', passphrase: 'none' })),
       ];
+      const later = [
+        () => seats.get(1),
+        () => counter.add(0),
+        () => orders.stats().then(() => 'done'),
+        () => manager.policy.update({}).then(() => 'done'),
+        () => team.list().then(({ length }) => length),
+        () => sites.visit('none'),
+        () => grants.list('x'.repeat(43)),
+        () => files.size('0'.repeat(64)),
+        () => ring.get('value'),
+      ];
       const stop = (): void => manager.close();
       for (const close of [stop, (): void => team.close(), (): void => grants.close()]) close();
-      await Promise.all([space.close(), files.close()]);
-      results.push(await codeOf(() => counter.add(1)));
+      await space.close();
+      for (const call of later) results.push(await codeOf(call));
       await ring.leave();
-      return [...results, await codeOf(() => ring.get('value'))];
+      for (const call of later) results.push(await codeOf(call));
+      await files.close();
+      return results;
     },
   };
 }
