@@ -10,8 +10,6 @@ const SCRYPT_LOG_N = 14;
 const Secrets = v.object({ identity: v.string(), recordKey: v.string() });
 type Secrets = v.InferOutput<typeof Secrets>;
 
-const utf8 = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
-
 /**
  * The keys of an account. Packs and indexes are `age` files for its X25519 identity. Records of snapshots are compact
  * JWE (RFC 7516) under a symmetric key, which both hides and authenticates them. A record names its files by hash.
@@ -70,7 +68,7 @@ export class Keys {
   }
 
   sealRecord(record: object): Promise<string> {
-    const sealing = new CompactEncrypt(utf8(JSON.stringify(record)))
+    const sealing = new CompactEncrypt(new TextEncoder().encode(JSON.stringify(record)))
       .setProtectedHeader({ alg: 'dir', enc: 'A256GCM' })
       .encrypt(base64url.decode(this.#secrets.recordKey));
     return this.#environment.external(sealing);

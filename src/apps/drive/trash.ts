@@ -1,5 +1,5 @@
 import type { StoreCallOptions } from '../../services/collections/index.ts';
-import { edit } from './edit.ts';
+import { edit, type Edit } from './edit.ts';
 import { isFolder, PURGE, TRASH, type Row } from './rows.ts';
 import type { Tree } from './tree.ts';
 
@@ -23,17 +23,13 @@ export async function emptyTrash(
   const isDue = (row: Row): boolean => row.parent === TRASH && (row.removed?.at ?? 0) <= untilMs;
   let count = 0;
   for (const { id } of (await tree.children(TRASH, call)).filter(isDue)) {
-    const isTaken = await edit(
-      tree,
-      async tx => {
-        const row = await tx.get(id);
-        if (!row || !isDue(row)) return false;
-        await tx.put({ ...row, parent: PURGE, place: `${PURGE}/${id}` });
-        return true;
-      },
-      call,
-    );
-    if (isTaken) count += 1;
+    const take = async (tx: Edit): Promise<boolean> => {
+      const row = await tx.get(id);
+      if (!row || !isDue(row)) return false;
+      await tx.put({ ...row, parent: PURGE, place: `${PURGE}/${id}` });
+      return true;
+    };
+    if (await edit(tree, take, call)) count += 1;
   }
   await deleteChildren(tree, PURGE, call);
   return count;
@@ -44,14 +40,11 @@ async function deleteChildren(tree: Tree, parent: string, call: StoreCallOptions
   for (const folder of children.filter(isFolder)) await deleteChildren(tree, folder.id, call);
   for (let at = 0; at < children.length; at += BATCH_SIZE) {
     const batch = children.slice(at, at + BATCH_SIZE);
-    await edit(
-      tree,
-      async tx => {
-        for (const row of await Promise.all(batch.map(({ id }) => tx.get(id)))) {
-          if (row?.parent === parent) await tx.delete(row);
-        }
-      },
-      call,
-    );
+    const work = async (tx: Edit): Promise<void> => {
+      for (const row of await Promise.all(batch.map(({ id }) => tx.get(id)))) {
+        if (row?.parent === parent) await tx.delete(row);
+      }
+    };
+    await edit(tree, work, call);
   }
 }

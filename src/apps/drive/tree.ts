@@ -23,11 +23,8 @@ export class Tree {
   constructor(files: Files, name: string, { onError }: DriveOptions = {}) {
     this.files = files;
     this.name = name;
-    const options = { row: Row, ...(onError && { onError }) };
-    this.rows = collection(files.ring, `drive:${name}`, {
-      ...options,
-      unique: { place: ['place'] },
-    });
+    const unique = { place: ['place'] } as const;
+    this.rows = collection(files.ring, `drive:${name}`, { row: Row, unique, onError });
   }
 
   newId(): string {

@@ -19,10 +19,7 @@ export type GrantErrorCode =
 
 /** The error class of grants. Branch on `code`; `message` is for people and may change. */
 export class GrantError extends CodedError<GrantErrorCode> {
-  constructor(code: GrantErrorCode, message: string, options?: ErrorOptions) {
-    super(code, message, options);
-    this.name = 'GrantError';
-  }
+  override name = 'GrantError';
 }
 
 export const checks: Checks = /* @__PURE__ */ new Checks(GrantError);

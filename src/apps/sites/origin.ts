@@ -18,20 +18,14 @@ export function checkHost(host: string, applicationHostname: string): URL {
   const url = URL.canParse(host) ? new URL(host) : null;
   const isSecure =
     url?.protocol === 'https:' || (url?.protocol === 'http:' && url.hostname === 'localhost');
-  if (
-    !url ||
-    !isSecure ||
-    url.href !== `${url.origin}/` ||
-    !URL.canParse(`https://a.${url.host}`)
-  ) {
+  const isOrigin = url && url.href === `${url.origin}/` && URL.canParse(`https://a.${url.host}`);
+  if (!isOrigin || !isSecure) {
     const example = 'an origin such as https://sites.example.net or http://localhost:8080';
     throw invalid(`host must be ${example}, got ${JSON.stringify(host)}`);
   }
   const [sites, application] = [`.${url.hostname}`, `.${applicationHostname}`];
-  if (
-    url.hostname !== 'localhost' &&
-    (sites.endsWith(application) || application.endsWith(sites))
-  ) {
+  const isRelated = sites.endsWith(application) || application.endsWith(sites);
+  if (isRelated && url.hostname !== 'localhost') {
     throw invalid(`host must be on another domain than the application, got ${url.origin}`);
   }
   return url;

@@ -74,14 +74,12 @@ export class Publisher {
   }
 
   async remove(): Promise<void> {
-    const record = await this.#update(({ versions, pending, retired }) => {
-      return {
-        current: null,
-        versions: [],
-        pending: [],
-        retired: [...retired, ...versions, ...pending],
-      };
-    });
+    const record = await this.#update(({ versions, pending, retired }) => ({
+      current: null,
+      versions: [],
+      pending: [],
+      retired: [...retired, ...versions, ...pending],
+    }));
     await this.#release(record);
   }
 

@@ -176,8 +176,7 @@ export class Collection<Row, Input = Row> extends Resource {
    */
   async insertAll(rows: Iterable<Input>, options: InsertAllOptions = {}): Promise<number> {
     this.#checkOutside();
-    const work = (): Promise<number> =>
-      insertInBatches(rows, this.#context, { ...options, onWrite: this.#context.onWrite });
+    const work = (): Promise<number> => insertInBatches(rows, this.#context, { ...options });
     // Other iterables can be read only once, so their keys are not known in advance.
     const ids: unknown[] = Array.isArray(rows)
       ? rows.map((row: StoredRow | null) => row?.[this.key])

@@ -10,7 +10,7 @@ import { SortedMap, WHOLE } from './runs/sorted-map.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
 
 /** An index as all tabs know it, whether their code declares it or not: so each can write to it. */
-export interface IndexRecord {
+export type IndexRecord = {
   readonly id: string;
   readonly fields: readonly string[];
   readonly isUnique: boolean;
@@ -18,24 +18,24 @@ export interface IndexRecord {
   readonly isReady: boolean;
   /** Makes it a backlog: a list of the rows that do not have this shape. See backlog.ts. */
   readonly wants?: RowShape;
-}
+};
 
 /** What a version of a page expects of stored rows. */
-export interface RowShape {
+export type RowShape = {
   readonly version: number;
   readonly fields: readonly string[];
-}
+};
 
 /** An index that was removed. */
-export interface DroppedIndex {
+export type DroppedIndex = {
   readonly id: string;
   /** Whether its entries are deleted. */
   readonly isCleared: boolean;
   /** Why it could not be built. */
   readonly reason?: { readonly code: 'duplicate' | 'invalid-row'; readonly message: string };
-}
+};
 
-export interface SchemaRecord {
+export type SchemaRecord = {
   /** Grows with every change. The bounds of each run of rows have that by which rows are written there. */
   readonly number: number;
   readonly indexes: readonly IndexRecord[];
@@ -44,7 +44,7 @@ export interface SchemaRecord {
   /** The key field. Missing in collections of releases that did not record it. */
   readonly key?: string;
   readonly dropped?: readonly DroppedIndex[];
-}
+};
 
 /** The maps of a collection, as the network has them in which it was made. */
 export interface Founding {
@@ -149,11 +149,9 @@ export class Layout {
   }
 
   #write(tx: StoreTransaction, schema: SchemaRecord): void {
-    tx.partition(this.name).put(SCHEMA, asValue(schema));
-    tx.partition(this.name).put(
-      schema.rows,
-      schema.indexes.map(({ id }) => id),
-    );
+    const ids = schema.indexes.map(({ id }) => id);
+    tx.partition(this.name).put(SCHEMA, schema);
+    tx.partition(this.name).put(schema.rows, ids);
   }
 
   #map(name: string): SortedMap {
@@ -242,12 +240,8 @@ function without(schema: SchemaRecord, gone: readonly DroppedIndex[]): SchemaRec
 const newId = (environment: Environment): string => randomHex(environment, 6);
 const newRows = (environment: Environment): string => `${FOUNDINGS}${newId(environment)}`;
 
-export function asSchema(value: Value | SchemaRecord | undefined): SchemaRecord {
+export function asSchema(value: Value | undefined): SchemaRecord {
   return { number: 0, indexes: [], rows: 'rows', ...(value as SchemaRecord | undefined) };
-}
-
-export function asValue(schema: SchemaRecord): Value {
-  return schema as unknown as Value;
 }
 
 /** An index is what it has, not how the code calls it. */
@@ -263,9 +257,6 @@ export function findIndex(
   );
 }
 
-function missing(
-  schema: SchemaRecord,
-  declared: readonly IndexDeclaration[],
-): readonly IndexDeclaration[] {
+function missing(schema: SchemaRecord, declared: readonly IndexDeclaration[]): IndexDeclaration[] {
   return declared.filter(index => !findIndex(schema, index));
 }

@@ -1,6 +1,6 @@
 import type { Environment, Lineage, Priority, Tabring, Value } from '../../index.ts';
 import { leaveSignal } from '../../kit/closing.ts';
-import { onAbort } from '../../kit/waiting.ts';
+import { onAbort, waitOf } from '../../kit/waiting.ts';
 import { checks } from './errors.ts';
 
 /*
@@ -151,11 +151,7 @@ export async function* pagesOf<Range extends StoreRange>(
 
 /** Picks the call options, so that they can be spread into the options of a range. */
 export function callOptions({ signal, timeoutMs, priority }: StoreCallOptions): StoreCallOptions {
-  return {
-    ...(signal && { signal }),
-    ...(timeoutMs !== undefined && { timeoutMs }),
-    ...(priority !== undefined && { priority }),
-  };
+  return { ...waitOf({ signal, timeoutMs }), ...(priority !== undefined && { priority }) };
 }
 
 /** The call options of an operation on many rows. */

@@ -3,6 +3,7 @@ import { PIECE_BYTES, pieceCountOf } from './disk/disk.ts';
 import { checks } from './errors.ts';
 import type { Bytes } from './manifest.ts';
 import type { Fetch } from './swarm/fetch.ts';
+import type { ByteRange } from './worker/range.ts';
 
 /** A stream fetches what its reader will take in this time, within these numbers of pieces. */
 const AHEAD_MS = 20_000;
@@ -15,18 +16,13 @@ const RATE_MS_MIN = 1_000;
 /** A `Blob` is built from parts of this many pieces. The browser can move finished parts out of memory. */
 const PART_COUNT = 16;
 
-export interface Range {
-  readonly from: number;
-  readonly to: number;
-}
-
 /** Reads a range of a file chunk by chunk. A chunk is a view of a checked piece, and must not be changed. */
 class RangeReader {
   readonly #fetch: Fetch;
   readonly #to: number;
   #at: number;
 
-  constructor(fetch: Fetch, { from, to }: Range) {
+  constructor(fetch: Fetch, { from, to }: ByteRange) {
     this.#fetch = fetch;
     this.#at = from;
     this.#to = to;
@@ -50,7 +46,7 @@ class RangeReader {
 /** A stream that begins its fetch with the first read. */
 export function streamOf(
   begin: () => Fetch,
-  range: Range,
+  range: ByteRange,
   environment: Environment,
 ): ReadableStream<Bytes> {
   let state: { fetch: Fetch; reader: RangeReader; beganMs: number } | null = null;
@@ -81,7 +77,7 @@ export function streamOf(
   return new ReadableStream(source, { highWaterMark: 0 });
 }
 
-export async function blobOf(fetch: Fetch, range: Range, type: string): Promise<Blob> {
+export async function blobOf(fetch: Fetch, range: ByteRange, type: string): Promise<Blob> {
   const reader = new RangeReader(fetch, range);
   const parts: Blob[] = [];
   const chunks: Bytes[] = [];

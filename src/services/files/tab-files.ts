@@ -8,11 +8,12 @@ import type { Disk } from './disk/disk.ts';
 import { checks, FilesError } from './errors.ts';
 import type { Keeping } from './keeping/keeping.ts';
 import type { Bytes } from './manifest.ts';
-import { blobOf, streamOf, type Range } from './read.ts';
+import { blobOf, streamOf } from './read.ts';
 import type { Fetch } from './swarm/fetch.ts';
 import { namedHolders } from './swarm/search.ts';
 import type { Swarm } from './swarm/swarm.ts';
 import type * as api from './types.ts';
+import type { ByteRange } from './worker/range.ts';
 import { fileUrl } from './worker/tab-side.ts';
 
 /** The open files of a ring. */
@@ -170,7 +171,7 @@ export class TabFiles extends Resource implements api.Files {
   }
 }
 
-function rangeOf({ from = 0, to = Infinity }: api.ReadOptions): Range {
+function rangeOf({ from = 0, to = Infinity }: api.ReadOptions): ByteRange {
   checkBytes('from', from);
   if (to !== Infinity && checkBytes('to', to) < from) {
     throw checks.refusal('to', `at least ${from}`, to);

@@ -1,3 +1,5 @@
+import { toHex } from '../../../kit/bytes.ts';
+
 /** The two files of a host. A site cannot have files of these names in its root. */
 export const BOOT_PAGE = 'tabring-site.html';
 export const SITE_WORKER = 'tabring-site-worker.js';
@@ -20,13 +22,8 @@ export type BootReport =
 
 /** The first 128 bits of the SHA-256 hash of the texts, which fit into one label of a host name. */
 export async function hashOf(...texts: readonly string[]): Promise<string> {
-  const hash = await crypto.subtle.digest(
-    'SHA-256',
-    new TextEncoder().encode(JSON.stringify(texts)),
-  );
-  return Array.from(new Uint8Array(hash, 0, 16), byte => byte.toString(16).padStart(2, '0')).join(
-    '',
-  );
+  const bytes = new TextEncoder().encode(JSON.stringify(texts));
+  return toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes), 0, 16));
 }
 
 /**

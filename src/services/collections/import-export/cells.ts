@@ -37,10 +37,8 @@ const UNDECLARED = ['string', 'number', 'boolean', 'datetime', 'time', 'json'] a
 export function* readingsOf(
   text: string,
   field: Pick<FieldShape, 'types' | 'isOptional'>,
-  {
-    format,
-    usual,
-  }: { readonly format: ColumnFormat; readonly usual?: Reading['type'] | undefined },
+  format: ColumnFormat,
+  usual: Reading['type'] | undefined,
 ): Generator<Reading> {
   const { types, isOptional } = field;
   const literal: Reading = { type: 'string', value: text };

@@ -71,7 +71,7 @@ export async function openText(
       try {
         text = decoder.decode(chunk, { stream: true }) + (at < size ? '' : decoder.decode());
       } catch (cause) {
-        throw undecodable(chunk, { label, line, cause });
+        throw undecodable(chunk, label, line, cause);
       }
       [line, last] = [line + countLineEnds(text), text.slice(-1)];
       yield text;
@@ -125,14 +125,7 @@ function detect(sample: Uint8Array, given: string | undefined): string {
   throw new FileError(null, 'the file is binary, not text: save the table as CSV');
 }
 
-function undecodable(
-  chunk: Uint8Array,
-  {
-    label,
-    line,
-    cause,
-  }: { readonly label: string; readonly line: number; readonly cause: unknown },
-): FileError {
+function undecodable(chunk: Uint8Array, label: string, line: number, cause: unknown): FileError {
   const advice = ['encoding', "name its encoding, such as { encoding: 'windows-1252' }"] as const;
   if (label !== 'utf-8') {
     return new FileError(null, `the file is not in ${label}`, { advice, cause });

@@ -1,6 +1,6 @@
 import type { StoredRow } from '../indexes/index-entry.ts';
-import { isSameValue } from '../values/same-value.ts';
 import type { StandardSchema } from '../schema/standard-schema.ts';
+import { changedFields } from '../schema/update-fields.ts';
 import { FileError } from './file-error.ts';
 import type { Pacer } from './pacer.ts';
 import { RowReader, type FileRecord } from './row-reader.ts';
@@ -39,7 +39,7 @@ export async function findMarks(rows: readonly StoredRow[], job: Job): Promise<r
       let marks: Marks;
       do {
         marks = new Map(Array.from(fields, field => [field, storedTypeOf(valueOf(field))]));
-        for (const field of await changedFields(reader, recordOf(row, marks), row)) {
+        for (const field of await unrestored(reader, recordOf(row, marks), row)) {
           fields.add(field);
           if (!isEmpty(field)) storedFields.add(field);
         }
@@ -51,16 +51,13 @@ export async function findMarks(rows: readonly StoredRow[], job: Job): Promise<r
   }
 }
 
-async function changedFields(
+async function unrestored(
   reader: RowReader,
   record: FileRecord,
   row: StoredRow,
 ): Promise<readonly string[]> {
   try {
-    const imported = await reader.read(record);
-    return Object.keys({ ...row, ...imported }).filter(
-      field => !isSameValue(row[field], imported[field]),
-    );
+    return changedFields(row, await reader.read(record));
   } catch (error) {
     if (error instanceof FileError) return error.fields;
     throw error;

@@ -163,7 +163,7 @@ async function findStored(
   const lows = (await map.runs(KEY_START, KEY_END, call)).map(({ low }) => low);
   const spans = new Map<number, { from: string; last: string }>();
   for (const key of wanted.keys()) {
-    const at = countUpTo(lows, key);
+    const at = countLeading(lows, low => compareKeys(low, key) <= 0);
     const span = spans.get(at) ?? { from: key, last: key };
     if (compareKeys(key, span.from) < 0) span.from = key;
     if (compareKeys(key, span.last) > 0) span.last = key;
@@ -185,9 +185,4 @@ async function findStored(
     }
     await pacer.pause();
   }
-}
-
-/** How many of the sorted keys are not above this one. */
-function countUpTo(sorted: readonly string[], key: string): number {
-  return countLeading(sorted, other => compareKeys(other, key) <= 0);
 }

@@ -11,9 +11,8 @@ export async function importFile<Row, Input>(
   content: FileContent,
   options: ImportFileOptions = {},
 ): Promise<number> {
-  const { importRows } = await environmentOfCollection(collection).external(
-    import('./import-file.ts'),
-  );
+  const environment = environmentOfCollection(collection);
+  const { importRows } = await environment.external(import('./import-file.ts'));
   return importRows(collection, content, options);
 }
 
@@ -25,8 +24,7 @@ export async function exportFile<Row, Input>(
   collection: Collection<Row, Input>,
   options: ExportFileOptions,
 ): Promise<Blob> {
-  const { exportRows } = await environmentOfCollection(collection).external(
-    import('./export-file.ts'),
-  );
+  const environment = environmentOfCollection(collection);
+  const { exportRows } = await environment.external(import('./export-file.ts'));
   return exportRows(collection, options);
 }

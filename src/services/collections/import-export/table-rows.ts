@@ -2,7 +2,7 @@ import type { FieldShape } from '../schema/schema-fields.ts';
 import { MISSING, readAs, readingsOf, type ColumnFormat, type Reading } from './cells.ts';
 import { FileError, quote } from './file-error.ts';
 import { absentCells } from './json-rows.ts';
-import { readNumber, type Decimal } from './numbers.ts';
+import { readNumber, type Decimal, type Known } from './numbers.ts';
 import { columnOptions, type ImportFileOptions } from './options.ts';
 import type { Cell, FileRecord } from './row-reader.ts';
 import { MARKS, NO_MARKS, readMarks, type StoredType } from './stored-marks.ts';
@@ -80,12 +80,12 @@ class Column {
         field = name;
         const format = this.#formatOf(field);
         if (type) return [storedReading(text, type, format)];
-        return readingsOf(text, shape, { format, usual: this.#usualType });
+        return readingsOf(text, shape, format, this.#usualType);
       },
       review: (reading, output, shape) => {
         if (!isEmpty && reading.value !== null) this.#usualType = reading.type;
         if (type) return undefined;
-        return correct({ text, reading, output, shape }, this.#formatOf(field));
+        return correct(text, reading, output, shape, this.#formatOf(field));
       },
     };
   }
@@ -93,14 +93,11 @@ class Column {
   #formatOf(field: string): ColumnFormat {
     if (this.#formats?.field === field) return this.#formats.format;
     const { decimal, dayFirst, yearsFrom } = columnOptions(this.#options, field);
-    const facts = this.#facts;
+    const option = <T>(name: string, value: T | undefined): Known<T> | null =>
+      value === undefined ? null : { value, source: `the option ${name}` };
     const format = {
-      decimal:
-        decimal === undefined ? facts.decimal : { value: decimal, source: 'the option decimal' },
-      dayFirst:
-        dayFirst === undefined
-          ? facts.dayFirst
-          : { value: dayFirst, source: 'the option dayFirst' },
+      decimal: option('decimal', decimal) ?? this.#facts.decimal,
+      dayFirst: option('dayFirst', dayFirst) ?? this.#facts.dayFirst,
       usualDecimal: this.#usualDecimal,
       yearsFrom,
     };
@@ -116,19 +113,15 @@ function storedReading(text: string, type: StoredType, format: ColumnFormat): Re
   return readAs(type, text, format)[0] ?? { type: 'string', value: text, doubt };
 }
 
-interface Outcome {
-  readonly text: string;
-  readonly reading: Reading;
-  readonly output: unknown;
-  readonly shape: FieldShape;
-}
-
 /**
  * A validator that converts with `Number` or `Boolean` accepts any text, and misreads some: an empty cell as 0, the
  * German 1.250 as 1.25, `false` as true. Returns the reading that such a validator understands.
  */
 function correct(
-  { text, reading, output, shape }: Outcome,
+  text: string,
+  reading: Reading,
+  output: unknown,
+  shape: FieldShape,
   format: ColumnFormat,
 ): Reading | undefined {
   const { value, type } = reading;

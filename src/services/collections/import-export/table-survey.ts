@@ -29,14 +29,10 @@ export async function surveyTable(
   const marksAt = options.stored === false ? -1 : columns.indexOf(MARKS);
   for await (const record of records) {
     const { line, cells } = record;
-    if (
-      cells.every((cell, at) => cell === (header.cells[at] ?? '')) &&
-      cells.length >= columns.length
-    ) {
-      throw new FileError(
-        line,
-        'the header is repeated: remove it, or import each table by itself',
-      );
+    const isHeader = cells.every((cell, at) => cell === (header.cells[at] ?? ''));
+    if (isHeader && cells.length >= columns.length) {
+      const problem = 'the header is repeated: remove it, or import each table by itself';
+      throw new FileError(line, problem);
     }
     widths.add(record);
     const marks = readMarks(cells[marksAt], line);

@@ -1,4 +1,3 @@
-import type { Value } from '../../../index.ts';
 import { isContended } from '../../../kit/errors.ts';
 import { migrateRow } from '../schema/backlog.ts';
 import { CollectionError } from '../errors.ts';
@@ -13,7 +12,6 @@ import {
 } from './index-entry.ts';
 import {
   asSchema,
-  asValue,
   findIndex,
   SCHEMA,
   type IndexDeclaration,
@@ -38,10 +36,7 @@ const BYTES_PER_STEP = 2 ** 19;
 /** Steps in a row that the ring was too busy for. */
 const FAILURES_MAX = 5;
 
-interface Progress {
-  readonly schema: number;
-  readonly from: string;
-}
+type Progress = { readonly schema: number; readonly from: string };
 
 /**
  * Gives each row its entries in the indexes that are not ready yet, some rows in each transaction. Tabs that
@@ -63,7 +58,7 @@ export async function buildIndexes(
     let entriesMax = (2 * ENTRIES_PER_STEP) / 4 ** failureCount;
     const step = (tx: StoreTransaction): Promise<boolean> => {
       entriesMax /= 2;
-      return buildSome({ context, backlog }, tx, entriesMax);
+      return buildSome(context, backlog, tx, entriesMax);
     };
     try {
       isDone = await layout.store.transaction(step, BACKGROUND);
@@ -89,14 +84,10 @@ function failureOf(error: unknown) {
   return { index, reason: { code, message } };
 }
 
-interface Builder {
-  readonly context: OperationContext;
-  readonly backlog: IndexDeclaration | null;
-}
-
 /** Returns whether all indexes are ready. */
 async function buildSome(
-  { context, backlog }: Builder,
+  context: OperationContext,
+  backlog: IndexDeclaration | null,
   tx: StoreTransaction,
   entriesMax: number,
 ): Promise<boolean> {
@@ -106,7 +97,9 @@ async function buildSome(
   const schema = asSchema(found);
   const indexes = schema.indexes.filter(({ isReady }) => !isReady);
   if (indexes.length === 0) return true;
-  const from = startOf(progress, schema.number);
+  const known = progress as Progress | undefined;
+  // An index that was added later needs all rows again.
+  const from = known?.schema === schema.number ? known.from : KEY_START;
   const { run, bounds } = await layout.rows.locate(tx, from);
   if (bounds.schema < schema.number) run.put(BOUNDS, { ...bounds, schema: schema.number });
   const limit = Math.max(1, Math.floor(entriesMax / indexes.length));
@@ -128,9 +121,12 @@ async function buildSome(
       // The backlog keeps the row, and draining it reports the error.
     }
     const { value } = await layout.rows.locate(tx, key);
-    if (isSameValue(value, row)) await rewrite({ layout, tx, indexes }, key);
+    // Writing the row as it is gives it all its entries.
+    if (isSameValue(value, row)) {
+      await writeRow(layout, tx, decodeKey(key)[0] as RowId, same => same);
+    }
   }
-  await putEntries({ layout, tx, indexes }, rest);
+  await putEntries(layout, tx, indexes, rest);
   const last = taken.length < page.entries.length ? taken.at(-1)?.[0] : page.next;
   const next = typeof last === 'string' ? behind(last) : bounds.high;
   if (next !== KEY_END) {
@@ -138,14 +134,9 @@ async function buildSome(
     return false;
   }
   const ready = schema.indexes.map(index => ({ ...index, isReady: true }));
-  own.put(SCHEMA, asValue({ ...schema, indexes: ready }));
+  own.put(SCHEMA, { ...schema, indexes: ready });
   own.delete(PROGRESS);
   return true;
-}
-
-/** Writes a row as it is, which gives it all its entries. */
-async function rewrite({ layout, tx }: BuildContext, key: string): Promise<void> {
-  await writeRow(layout, tx, decodeKey(key)[0] as RowId, row => row);
 }
 
 /** The first rows that fit into a step, at least one. A row that is rewritten moves in every index. */
@@ -164,20 +155,10 @@ function affordable(
   return end < 0 || !rows.some(isDue) ? rows : rows.slice(0, end);
 }
 
-/** An index that was added later needs all rows again. */
-function startOf(progress: Value | undefined, schema: number): string {
-  const known = progress as unknown as Progress | undefined;
-  return known?.schema === schema ? known.from : KEY_START;
-}
-
-interface BuildContext {
-  readonly layout: Layout;
-  readonly tx: StoreTransaction;
-  readonly indexes: readonly IndexRecord[];
-}
-
 async function putEntries(
-  { layout, tx, indexes }: BuildContext,
+  layout: Layout,
+  tx: StoreTransaction,
+  indexes: readonly IndexRecord[],
   rows: StorePage['entries'],
 ): Promise<void> {
   const planned = rows.flatMap(([rowKey, value]) => {

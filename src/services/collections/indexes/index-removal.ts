@@ -1,4 +1,4 @@
-import { asSchema, asValue, SCHEMA, type Layout } from '../layout.ts';
+import { asSchema, SCHEMA, type Layout } from '../layout.ts';
 import { BOUNDS } from '../runs/run-upkeep.ts';
 import { KEY_END, KEY_START } from '../runs/sort-key.ts';
 import { readDirectoryEntry } from '../runs/run-directory.ts';
@@ -31,7 +31,7 @@ export async function clearDropped(layout: Layout): Promise<void> {
       ...each,
       isCleared: each.isCleared || ids.includes(each.id),
     }));
-    own.put(SCHEMA, asValue({ ...schema, dropped: marked }));
+    own.put(SCHEMA, { ...schema, dropped: marked });
   });
 }
 

@@ -2,7 +2,7 @@ import { reportLasting } from '../environment.ts';
 import type { Layout } from '../layout.ts';
 import { REUNIONS, type MergeBarrier } from './merge-barrier.ts';
 import { observePart } from '../runs/observed-runs.ts';
-import { KEY_END, KEY_START } from '../runs/sort-key.ts';
+import { WHOLE } from '../runs/sorted-map.ts';
 import type { TakeOver } from '../schema/take-over.ts';
 
 /** Somewhat at random, so that not all tabs begin at the same time. */
@@ -32,8 +32,7 @@ export class Reunion {
 
   /** The collection has been opened. */
   start(): void {
-    const all = { run: REUNIONS, from: KEY_START, to: KEY_END };
-    this.#unfollow ??= observePart(this.#layout.store, all, () => {
+    this.#unfollow ??= observePart(this.#layout.store, { run: REUNIONS, ...WHOLE }, () => {
       this.#barrier.suspect();
       this.wake();
     });

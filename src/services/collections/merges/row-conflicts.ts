@@ -112,10 +112,8 @@ export class RowConflicts {
     const { name: collection, layout, validator, key: keyField } = this.#context;
     const readPartition = async (name: string) => {
       const found = [];
-      for (const [key, stored] of await entriesOf(layout.store.partition(name), {
-        ...options,
-        limit: 1_000,
-      })) {
+      const range = { ...options, limit: 1_000 };
+      for (const [key, stored] of await entriesOf(layout.store.partition(name), range)) {
         const row = await validator.read(stored as StoredRow);
         const id = row[keyField] as RowId;
         for (const field of decodeKey(key).slice(2) as string[]) {

@@ -156,7 +156,7 @@ export class Disk {
     const { actions, rejections, tables, lineage, contactMs } = settlement;
     await this.#change(async (tx, meta) => {
       checkUnchanged(meta, known);
-      for (const [name, table] of tables) await writeTable(tx, name, { ...table, lineage });
+      for (const [name, table] of tables) await writeTable(tx, name, lineage, table);
       for (const { position } of actions) tx.delete(actionKey(position));
       for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
       const ids = new Set(actions.map(idOf));
@@ -261,11 +261,8 @@ async function readTable(
 async function writeTable(
   tx: DiskTransaction,
   name: string,
-  {
-    revision,
-    lineage,
-    rows,
-  }: { readonly revision: number; readonly lineage: string; readonly rows: RowChanges },
+  lineage: string,
+  { revision, rows }: { readonly revision: number; readonly rows: RowChanges },
 ): Promise<void> {
   const before = await tableOf(tx, name);
   if (before.revision !== revision) throw superseded();

@@ -18,7 +18,7 @@ import { Mirror } from './mirror.ts';
 import { OfflineCollection, PATIENCE_MS, TIMEOUT_MS } from './offline-collection.ts';
 import { OutboxStates } from './outbox-states.ts';
 import { PageDevice } from './page-device.ts';
-import { idOf } from './records.ts';
+import { idOf, type Intent } from './records.ts';
 import { Synchronizer } from './synchronizer.ts';
 import { Table } from './table.ts';
 
@@ -114,18 +114,11 @@ export class Engine {
 
   call(group: ActionGroup, name: string, args: unknown): Ticket {
     this.define(group);
-    const intent = {
-      kind: 'named',
-      group: group.name,
-      name,
-      version: group.version,
-      args,
-    } as const;
+    const intent: Intent = { kind: 'named', group: group.name, name, version: group.version, args };
     // A collection that was opened just now is read from disk first.
     const isLoaded = [...this.#catalog.tables.values()].every(({ revision }) => revision >= 0);
-    return this.#intake.add(isLoaded ? intent : this.#catchUp().then(() => intent), {
-      mustSucceed: false,
-    });
+    const ready = isLoaded ? intent : this.#catchUp().then(() => intent);
+    return this.#intake.add(ready, { mustSucceed: false });
   }
 
   /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */

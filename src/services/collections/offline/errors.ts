@@ -25,8 +25,5 @@ export function leftError(): CollectionError {
 
 /** The error class of the outbox. Branch on `code`; `message` is for people and may change. */
 export class OutboxError extends CodedError<OutboxErrorCode> {
-  constructor(code: OutboxErrorCode, message: string, options?: ErrorOptions) {
-    super(code, message, options);
-    this.name = 'OutboxError';
-  }
+  override name = 'OutboxError';
 }

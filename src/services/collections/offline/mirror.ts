@@ -162,11 +162,8 @@ export class Mirror {
   async #read(): Promise<void> {
     const tables = [...this.#ports.catalog.tables.values()];
     const revisions = new Map(tables.map(({ name, revision }) => [name, revision]));
-    const news = await this.#ports.disk.read({
-      meta: this.meta,
-      rejected: this.rejected,
-      revisions,
-    });
+    const { meta, rejected } = this;
+    const news = await this.#ports.disk.read({ meta, rejected, revisions });
     if (news) return this.#viewTurns.take(() => this.#apply(news, tables));
     await this.#ports.disk.create(randomHex(this.#ports.environment, 12));
     return this.#read();

@@ -67,7 +67,7 @@ export class OfflineCollection implements OfflineRows {
     request: FindRequest,
     { optimistic = false, signal, timeoutMs }: ReadOptions,
   ): Promise<RowPage> {
-    const { environment, mirror } = this.#ports;
+    const { environment, mirror, synchronizer } = this.#ports;
     const table = this.#table;
     await unlessAborted(this.#ready(), signal);
     if (this.#ports.hasLeft()) return request.read(); // It rejects, as for any collection.
@@ -75,12 +75,7 @@ export class OfflineCollection implements OfflineRows {
     if (!table.hasCopy) {
       if (!optimistic) return request.read();
       // Pending rows are shown also if the others cannot be read.
-      await within(
-        environment,
-        this.#ports.synchronizer.nextRound(),
-        timeoutMs ?? TIMEOUT_MS,
-        signal,
-      );
+      await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
     } else if (!optimistic && this.#isOnline) {
       const page = await this.#readInTime(request, signal);
       if (page) return page;

@@ -98,17 +98,14 @@ export class Sender {
     round: Round,
     progress: { count: number },
   ): Promise<readonly SavedAction[]> {
-    return this.#decide(
-      { actions: batch.map(({ action }) => action), failure: null },
-      round,
-      async (tx, count) => {
-        progress.count = 0;
-        for (const { work } of batch.slice(0, count)) {
-          await work(tx);
-          progress.count += 1;
-        }
-      },
-    );
+    const actions = batch.map(({ action }) => action);
+    return this.#decide(actions, null, round, async (tx, count) => {
+      progress.count = 0;
+      for (const { work } of batch.slice(0, count)) {
+        await work(tx);
+        progress.count += 1;
+      }
+    });
   }
 
   async #reject(
@@ -116,7 +113,7 @@ export class Sender {
     failure: Failure,
     round: Round,
   ): Promise<readonly SavedAction[]> {
-    await this.#decide({ actions: [action], failure }, round, async () => {});
+    await this.#decide([action], failure, round, async () => {});
     // Another user has probably changed these rows. Views must not fall back to older ones until an observer reports it.
     this.#ports.mirror.suspectRowsOf(action);
     return [];
@@ -124,10 +121,8 @@ export class Sender {
 
   /** Runs `work` for the actions from the first on that have not run yet, and returns these. */
   #decide(
-    {
-      actions,
-      failure,
-    }: { readonly actions: readonly SavedAction[]; readonly failure: Failure | null },
+    actions: readonly SavedAction[],
+    failure: Failure | null,
     { meta, signal }: Round,
     work: (tx: Transaction, count: number) => Promise<void>,
   ): Promise<readonly SavedAction[]> {

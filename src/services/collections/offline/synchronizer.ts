@@ -3,6 +3,7 @@ import { sleep } from '../../../kit/waiting.ts';
 import { unlessAborted } from '../waiting.ts';
 import type { OutboxStatus } from './contract.ts';
 import type { Device } from './device.ts';
+import type { Settlement } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { isDiskError, isTransient } from './failures.ts';
 import { Receipts, receiptsName } from './receipts.ts';
@@ -197,10 +198,7 @@ export class Synchronizer {
     tables: readonly Table[],
     sent: readonly SavedAction[],
     { meta, signal }: Round,
-  ): Promise<{
-    readonly actions: readonly SavedAction[];
-    readonly rejections: readonly Rejection[];
-  }> {
+  ): Promise<Pick<Settlement, 'actions' | 'rejections'>> {
     const { store, mirror } = this.#ports;
     // The tables have heard of the rows that this tab's transaction has written.
     for (let expected = sent.at(-1)?.position ?? 0; ;) {

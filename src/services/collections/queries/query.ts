@@ -1,4 +1,3 @@
-import type { Value } from '../../../index.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
 import { checks, CollectionError, invalid } from '../errors.ts';
 import { withFolded, type Folded } from '../indexes/folded.ts';
@@ -118,14 +117,10 @@ export class Query<Row> {
   /** Counts the matching rows by reading their index entries. */
   async count(options: ReadOptions = {}): Promise<number> {
     if (this.#context.offline || options.optimistic) return (await this.all(options)).length;
-    let count = 0;
-    const plan = this.#plan();
-    if (plan === null) {
-      for await (const found of this.#readAll(callOptions(options))) count += found.length;
-      return count;
-    }
-    const call = callOptions(options);
+    const [plan, call] = [this.#plan(), callOptions(options)];
+    if (plan === null) return (await this.#scan(call)).length;
     const map = await this.#open(plan, call);
+    let count = 0;
     for await (const entries of map.pages(plan, call)) count += entries.length;
     return count;
   }
@@ -242,15 +237,15 @@ export class Query<Row> {
       await this.#context.catchUp(index, options, onBacklog);
       return layout.entries(index);
     }
-    if (!index) {
-      const text = `the index of ${name} by ${plan.index.fields.join(', ')} was dropped or could not be built`;
-      throw new CollectionError(
-        'no-index',
-        `${text}: call ready() to build it again or to get the cause`,
-      );
+    const subject = `the index of ${name} by ${plan.index.fields.join(', ')}`;
+    if (index) {
+      throw new CollectionError('index-building', `${subject} is not complete yet: await ready()`);
     }
-    const text = `the index of ${name} by ${plan.index.fields.join(', ')} is not complete yet: await ready()`;
-    throw new CollectionError('index-building', text);
+    const advice = 'call ready() to build it again or to get the cause';
+    throw new CollectionError(
+      'no-index',
+      `${subject} was dropped or could not be built: ${advice}`,
+    );
   }
 
   async #read(
@@ -315,7 +310,7 @@ export class Query<Row> {
     const order = [...orderOf(this.#options), keyField];
     const found: Found[] = [];
     for await (const entries of layout.rows.pages(WHOLE, options, onRun)) {
-      for (const [, value] of entries as readonly (readonly [string, Value])[]) {
+      for (const [, value] of entries) {
         const row = value as StoredRow;
         const current = await this.#comparable(row);
         if (!meets(current, this.#options)) continue;

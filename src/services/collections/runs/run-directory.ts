@@ -61,11 +61,8 @@ export class RunDirectory {
   /** All runs with a part of this range, as the directory has them now. */
   async list(from: string, to: string, options: StoreCallOptions): Promise<RunEntry[]> {
     const { low } = await this.#lookUp(from, false, options);
-    const entries = await entriesOf(this.#store.partition(this.name), {
-      from: low,
-      to,
-      ...options,
-    });
+    const range = { from: low, to, ...options };
+    const entries = await entriesOf(this.#store.partition(this.name), range);
     const runs = entries.map(entry => readDirectoryEntry(...entry));
     for (const run of runs) this.#learn(run);
     return runs;

@@ -24,12 +24,9 @@ export class RunLooks {
   isDue(run: string, writes: readonly PlannedWrite[]): boolean {
     const spare = (this.#spare.get(run) ?? FIRST_COUNT) - writes.length;
     this.onRoom(run, spare);
-    return (
-      spare < 0 ||
-      writes.some(({ byteCount }) => {
-        return this.#environment.random() < 1 / WRITES_PER_LOOK + byteCount / BYTES_PER_LOOK;
-      })
-    );
+    const isDrawn = ({ byteCount }: PlannedWrite): boolean =>
+      this.#environment.random() < 1 / WRITES_PER_LOOK + byteCount / BYTES_PER_LOOK;
+    return spare < 0 || writes.some(isDrawn);
   }
 
   /** The run has room for so many more entries. */

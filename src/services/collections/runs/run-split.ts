@@ -50,8 +50,6 @@ const MOVED_ROWS_MAX = 116;
 const MOVED_BYTES_MAX = 2 ** 19;
 const NEW_RUNS_MAX = 100;
 
-const PAGE_SIZE = 1_000;
-
 type Entry = readonly [key: string, value: Value];
 
 /** An entry that is there already, or is about to be written. */
@@ -83,7 +81,7 @@ export async function makeRoomIn(
   let coming = writes;
   // A partition has at most 10,000 entries: as many splits are enough for any run.
   for (let count = 0; count < 100; count++) {
-    const range = { to: KEY_END, limit: PAGE_SIZE, timeoutMs: UPKEEP_TIMEOUT_MS };
+    const range = { to: KEY_END, timeoutMs: UPKEEP_TIMEOUT_MS };
     const entries = await entriesOf(store.partition(name), range);
     const all = withComing(entries, coming);
     if (isInherited && all.length <= INHERITED_ROWS_MAX && bytesIn(all) <= INHERITED_BYTES_MAX) {
@@ -100,9 +98,8 @@ export async function makeRoomIn(
       continue;
     }
     const origin = (bounds && (await journal?.beforeSplit({ name, bounds }))) ?? null;
-    const split = (tx: StoreTransaction): Promise<RunEntry[]> => {
-      return splitAt(tx, place, feasible(cuts, entries), origin);
-    };
+    const split = (tx: StoreTransaction): Promise<RunEntry[]> =>
+      splitAt(tx, place, feasible(cuts, entries), origin);
     const runs = await store.transaction(split, { timeoutMs: UPKEEP_TIMEOUT_MS });
     if (origin) await journal?.afterSplit(origin, runs);
     for (const { name: upper, low, high } of runs) {
@@ -229,20 +226,16 @@ async function splitAt(
   tx.partition(claimsOf(directory)).delete(name);
   if (!bounds || from === undefined || from === bounds.low) return [];
   if (!cuts.every(cut => isWithin(cut, bounds))) return [];
-  const entries = await entriesOf(run, { from, to: KEY_END, limit: PAGE_SIZE });
+  const entries = await entriesOf(run, { from, to: KEY_END });
   const moved = movable(entries, cuts.length); // Others may have added some.
   const first = moved.length < entries.length ? (moved[0]?.[0] ?? from) : from;
   const lows = [first, ...cuts.filter(cut => compareKeys(cut, first) > 0)];
   const runs = lows.map((low, at): RunEntry => {
     return { name: newRunName(store, directory), low, high: lows[at + 1] ?? bounds.high };
   });
+  const { schema } = bounds;
   for (const { name: upper, low, high } of runs) {
-    tx.partition(upper).put(BOUNDS, {
-      schema: bounds.schema,
-      low,
-      high,
-      ...(origin && { origin }),
-    });
+    tx.partition(upper).put(BOUNDS, { schema, low, high, ...(origin && { origin }) });
     tx.partition(directory).put(low, directoryValue({ name: upper, low, high }));
   }
   for (const [key, value] of moved) {

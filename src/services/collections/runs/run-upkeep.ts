@@ -41,8 +41,7 @@ export function createFirstRun(
   schema: number,
 ): void {
   const run: RunEntry = { name: newRunName(store, directory), low: KEY_START, high: KEY_END };
-  const bounds: Bounds = { low: run.low, high: run.high, schema };
-  tx.partition(run.name).put(BOUNDS, { ...bounds });
+  tx.partition(run.name).put(BOUNDS, { low: run.low, high: run.high, schema });
   tx.partition(directory).put(run.low, directoryValue(run));
 }
 
@@ -71,10 +70,7 @@ export async function dropIfEmpty(
     run.delete(BOUNDS);
     tx.partition(directory).delete(bounds.low);
     tx.partition(lower.name).put(BOUNDS, { ...lowerBounds, high: bounds.high });
-    tx.partition(directory).put(
-      lower.low,
-      directoryValue({ name: lower.name, low: lower.low, high: bounds.high }),
-    );
+    tx.partition(directory).put(lower.low, directoryValue({ ...lower, high: bounds.high }));
   };
   await store.transaction(work, { timeoutMs: UPKEEP_TIMEOUT_MS });
 }

@@ -1,4 +1,5 @@
-import { append, type PlannedRow } from '../writes/planned-row.ts';
+import { append, groupsOf } from '../values/groups.ts';
+import type { PlannedRow } from '../writes/planned-row.ts';
 import type { RunEntry } from './run-directory.ts';
 import { compareKeys } from './sort-key.ts';
 import type { SortedMap } from './sorted-map.ts';
@@ -35,11 +36,7 @@ export async function groupedByRuns(rows: readonly PlannedRow[]): Promise<Planne
 function ordered(rows: readonly PlacedRow[], maps: readonly SortedMap[]): PlannedRow[] {
   if (rows.length <= GROUP_ROWS_MIN) return rows.map(({ row }) => row);
   const widest = maps
-    .map(map => {
-      const byRun = new Map<string, PlacedRow[]>();
-      for (const row of rows) append(byRun, row.lows.get(map) ?? '', row);
-      return byRun;
-    })
+    .map(map => groupsOf(rows, ({ lows }) => lows.get(map) ?? ''))
     .reduce((a, b) => (b.size > a.size ? b : a));
   const sorted = [...widest].sort(([a], [b]) => compareKeys(a, b)).flatMap(([, some]) => some);
   const half = Math.ceil(sorted.length / 2);

@@ -200,12 +200,8 @@ export class SortedMap {
   }
 
   async #makeRoomIn(run: RunEntry, writes: readonly PlannedWrite[]): Promise<void> {
-    const place = {
-      store: this.#store,
-      directory: this.name,
-      name: run.name,
-      journal: this.journal,
-    };
+    const { name: directory, journal } = this;
+    const place = { store: this.#store, directory, name: run.name, journal };
     const room = await makeRoomIn(place, writes);
     for (const [name, count] of room) this.#looks.onRoom(name, count);
     if (room.size > 1) await this.#directory.list(run.low, run.high, {});

@@ -34,11 +34,7 @@ export async function applyFields(
   const given = Object.entries(changes).filter(([, value]) => value !== undefined);
   const fields = await outputOf(parts.pick(named), Object.fromEntries(given));
   const cleared = named.filter(field => parts.fields.includes(field));
-  const row = {
-    ...before,
-    ...Object.fromEntries(cleared.map(field => [field, undefined])),
-    ...fields,
-  };
+  const row = { ...before, ...blank(cleared), ...fields };
   for (const field of named) {
     if (changes[field] !== undefined || cleared.includes(field)) continue;
     const probe = await parts.pick([])['~standard'].validate({ [field]: before[field] });

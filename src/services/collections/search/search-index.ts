@@ -102,15 +102,10 @@ function editsOf(word: string): number {
 function swapsOf(word: string): string[] {
   const letters = Array.from(word);
   if (letters.length < 3) return [];
-  return letters
-    .slice(1)
-    .map((letter, at) =>
-      letters
-        .toSpliced(at + 1, 1)
-        .toSpliced(at, 0, letter)
-        .join(''),
-    )
-    .filter(spelling => spelling !== word);
+  const swap = (letter: string, at: number): string =>
+    [...letters.slice(0, at), letter, letters[at], ...letters.slice(at + 2)].join('');
+  const spellings = letters.slice(1).map(swap);
+  return spellings.filter(spelling => spelling !== word);
 }
 
 function textOf(value: unknown): string {

@@ -1,3 +1,4 @@
+import { groupsOf } from '../values/groups.ts';
 import { NO_GROUP, type Term, type Tuple } from './compile.ts';
 import type { Plan, Step } from './plan.ts';
 import { keyOfAll } from './values.ts';
@@ -94,15 +95,4 @@ function joinKey(terms: readonly KeyTerm[], tuple: Tuple): unknown {
 function allOf({ compiler }: Plan, terms: readonly Term[]): (tuple: Tuple) => boolean {
   const tests = terms.map(term => compiler.condition(term));
   return tuple => tests.every(test => test(tuple, NO_GROUP));
-}
-
-export function groupsOf<T>(items: readonly T[], keyOf: (item: T) => unknown): Map<unknown, T[]> {
-  const groups = new Map<unknown, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group) group.push(item);
-    else groups.set(key, [item]);
-  }
-  return groups;
 }

@@ -45,11 +45,8 @@ function strict(apply: (a: Datum, b: Datum, c: Datum) => Datum): Apply {
 }
 
 function comparison(holds: (order: number) => boolean): OperationRule {
-  return rule(
-    'comparable',
-    BOOLEAN,
-    strict((a, b) => holds(compare(a, b))),
-  );
+  const apply = strict((a, b) => holds(compare(a, b)));
+  return rule('comparable', BOOLEAN, apply);
 }
 
 /** Three-valued logic: `deciding` is false for AND and true for OR, and wins even over null. */
@@ -58,23 +55,19 @@ function combine(deciding: boolean, truths: readonly (boolean | null)[]): boolea
   return truths.includes(null) ? null : !deciding;
 }
 
-const orderOf = (a: Datum, b: Datum): number | null =>
-  a === null || b === null ? null : compare(a, b);
+/** Null if either value is. */
+function test(a: Datum, b: Datum, holds: (order: number) => boolean): boolean | null {
+  return a === null || b === null ? null : holds(compare(a, b));
+}
 
 function between([value = null, low = null, high = null]: readonly Datum[]): Datum {
-  const orders = [orderOf(low, value), orderOf(value, high)];
-  return combine(
-    false,
-    orders.map(order => (order === null ? null : order <= 0)),
-  );
+  const isAtMost = (order: number): boolean => order <= 0;
+  return combine(false, [test(low, value, isAtMost), test(value, high, isAtMost)]);
 }
 
 function isIn([value = null, ...list]: readonly Datum[]): Datum {
-  const orders = list.map(item => orderOf(value, item));
-  return combine(
-    true,
-    orders.map(order => (order === null ? null : order === 0)),
-  );
+  const truths = list.map(item => test(value, item, order => order === 0));
+  return combine(true, truths);
 }
 
 /** Integers give an integer unless it exceeds 64 bits. */
@@ -143,12 +136,10 @@ function like(isUnicode: boolean): OperationRule {
   return { need: 'text', result: BOOLEAN, create };
 }
 
-const ofText = (result: Types, apply: (text: string) => Datum): OperationRule =>
-  rule(
-    'text',
-    result,
-    strict(value => apply(toText(value))),
-  );
+function ofText(result: Types, change: (text: string) => Datum): OperationRule {
+  const apply = strict(value => change(toText(value)));
+  return rule('text', result, apply);
+}
 
 /** The least and the greatest number of arguments of each scalar function. */
 export const FUNCTIONS: ReadonlyMap<string, readonly [number, number]> = new Map([

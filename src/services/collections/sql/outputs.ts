@@ -1,3 +1,4 @@
+import { groupsOf } from '../values/groups.ts';
 import type { Compiler, Term } from './compile.ts';
 import type { Field, Scope } from './scope.ts';
 import type { Output } from './syntax.ts';
@@ -30,11 +31,10 @@ export function compileOutputs(outputs: readonly Output[], context: Context): Re
   for (const output of outputs) {
     drafts.push(...draftsOf(output, context, COLUMNS_MAX - drafts.length));
   }
-  const counts = new Map<string, number>();
-  for (const { name } of drafts) counts.set(name, (counts.get(name) ?? 0) + 1);
+  const byName = groupsOf(drafts, ({ name }) => name);
   const names = new Set<string>();
   return drafts.map(({ longName, ...column }) => {
-    const name = counts.get(column.name) === 1 ? column.name : longName;
+    const name = byName.get(column.name)?.length === 1 ? column.name : longName;
     if (names.has(name)) {
       const problem = `two columns are called ${name}: rename one with AS`;
       throw context.text.error(problem, column.term.at);

@@ -1,7 +1,8 @@
 import type { Value } from '../../../index.ts';
 import type { StoredRow } from '../indexes/index-entry.ts';
+import { groupsOf } from '../values/groups.ts';
 import { distinct, type Term, type Tuple } from './compile.ts';
-import { groupsOf, joinTables } from './join.ts';
+import { joinTables } from './join.ts';
 import { parse } from './parse.ts';
 import { Plan } from './plan.ts';
 import { Table, type TableSource } from './table.ts';

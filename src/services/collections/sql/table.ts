@@ -1,6 +1,7 @@
 import type { StoredRow } from '../indexes/index-entry.ts';
 import { describeSchema, type FieldType } from '../schema/schema-fields.ts';
 import type { StandardSchema } from '../schema/standard-schema.ts';
+import { groupsOf } from '../values/groups.ts';
 import {
   BOOLEAN,
   compare,
@@ -84,13 +85,7 @@ export class Table {
   /** The column with exactly this name, or else all whose names differ from it only in case. */
   find(name: string): readonly string[] {
     if (this.#declared.has(name)) return [name];
-    if (this.#folded === undefined) {
-      this.#folded = new Map();
-      for (const each of this.names) {
-        const folded = lowerAscii(each);
-        this.#folded.set(folded, [...(this.#folded.get(folded) ?? []), each]);
-      }
-    }
+    this.#folded ??= groupsOf(this.names, lowerAscii);
     const found = this.#folded.get(lowerAscii(name)) ?? [];
     return found.includes(name) ? [name] : found;
   }

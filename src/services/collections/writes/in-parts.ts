@@ -1,9 +1,5 @@
-interface Sized {
-  readonly byteCount: number;
-}
-
 /** Neighbours together, as many as fit, and at least one. */
-export function* inParts<Item extends Sized>(
+export function* inParts<Item extends { readonly byteCount: number }>(
   items: readonly Item[],
   { countMax, bytesMax }: { readonly countMax: number; readonly bytesMax: number },
 ): Iterable<readonly Item[]> {

@@ -35,21 +35,17 @@ export interface InsertAllOptions extends StoreCallOptions {
   readonly onProgress?: (count: number) => void;
 }
 
-interface BatchOptions extends InsertAllOptions {
-  onWrite(key: string): void;
-}
-
 interface Job extends OperationContext {
   /** The schema by which the rows were planned. */
   readonly schema: SchemaRecord;
-  readonly options: BatchOptions;
+  readonly options: InsertAllOptions;
 }
 
 /** Returns how many rows were written. */
 export async function insertInBatches(
   inputs: Iterable<unknown>,
   context: OperationContext,
-  options: BatchOptions,
+  options: InsertAllOptions,
 ): Promise<number> {
   const { layout, validator } = context;
   const batches = new Batches(written => options.onProgress?.(written));
@@ -110,11 +106,9 @@ async function addInOrder(batches: Batches, rows: readonly PlannedRow[], job: Jo
   for await (const batch of inBatches(rows)) {
     const keys = keysOf(batch.rows);
     await batches.add(keys, async onProgress => {
-      for (const key of keys) options.onWrite(key);
+      for (const key of keys) job.onWrite(key);
       // A single row may be larger than a batch, and gains nothing from one.
-      if (keys.length > 1 && (await insertIfNew(job, schema, batch, bulkOptions(options)))) {
-        return;
-      }
+      if (keys.length > 1 && (await insertIfNew(job, schema, batch, bulkOptions(options)))) return;
       await writeEach(batch.rows, job, onProgress);
     });
   }
@@ -136,7 +130,7 @@ async function writeEach(
   for (const part of inParts(rows, { countMax, bytesMax: BYTES_MAX / copies })) {
     const keys = keysOf(part);
     await batches.add(keys, () => {
-      for (const key of keys) options.onWrite(key);
+      for (const key of keys) job.onWrite(key);
       return layout.store.transaction(tx => writeRows(job, tx, part), bulkOptions(options));
     });
   }

@@ -1,9 +1,10 @@
 import { codeOf } from '../../../kit/errors.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { append, type Entry, type PlannedRow } from './planned-row.ts';
+import type { Entry, PlannedRow } from './planned-row.ts';
 import { isWithin } from '../runs/run-directory.ts';
 import type { StoreCallOptions, StoreTransaction } from '../store.ts';
+import { append } from '../values/groups.ts';
 
 /** An owner handles all entries of a transaction in one task. More would block its page. */
 const ENTRIES_MAX = 1_200;

@@ -77,7 +77,14 @@ export class PendingView {
   draw(page: RowPage): RowPage {
     const order = this.#order;
     const read = new Map(page.rows.map(row => [order.idOf(row), row]));
-    const { changed, affected } = this.#apply(read);
+    const changed = new Map<RowId, StoredRow | undefined>();
+    const affected = new Set<RowId>();
+    for (const { id, base, apply } of this.#writes) {
+      if (id === undefined) continue;
+      const row = apply(changed.has(id) ? changed.get(id) : (read.get(id) ?? base));
+      changed.set(id, row);
+      if (read.has(id) || (row && order.placeOf(row) !== null)) affected.add(id);
+    }
     this.#affected = affected;
     this.#shown = read;
     if (affected.size === 0) return page;
@@ -97,20 +104,5 @@ export class PendingView {
 
   close(): void {
     this.ports.close();
-  }
-
-  #apply(read: ReadonlyMap<RowId, StoredRow>): {
-    readonly changed: ReadonlyMap<RowId, StoredRow | undefined>;
-    readonly affected: ReadonlySet<RowId>;
-  } {
-    const changed = new Map<RowId, StoredRow | undefined>();
-    const affected = new Set<RowId>();
-    for (const { id, base, apply } of this.#writes) {
-      if (id === undefined) continue;
-      const row = apply(changed.has(id) ? changed.get(id) : (read.get(id) ?? base));
-      changed.set(id, row);
-      if (read.has(id) || (row && this.#order.placeOf(row) !== null)) affected.add(id);
-    }
-    return { changed, affected };
   }
 }

@@ -13,6 +13,7 @@ import type { Layout, SchemaRecord } from '../layout.ts';
 import type { PlannedWrite } from '../runs/run-split.ts';
 import { compareKeys } from '../runs/sort-key.ts';
 import type { SortedMap } from '../runs/sorted-map.ts';
+import { groupsOf } from '../values/groups.ts';
 import { sizeOf } from '../values/value-size.ts';
 
 const SORTED_IN_ONE_TASK = 10_000;
@@ -56,8 +57,8 @@ export function planRow(
 
 /** Splits the runs that are too small for these rows. */
 export async function makeRoomForAll(layout: Layout, rows: readonly PlannedRow[]): Promise<void> {
-  const byMap = new Map<SortedMap, Entry[]>();
-  for (const { entries } of rows) for (const entry of entries) append(byMap, entry.map, entry);
+  const all = rows.flatMap(({ entries }) => entries);
+  const byMap = groupsOf(all, ({ map }) => map);
   const makeRoom = async ([map, entries]: [SortedMap, Entry[]]): Promise<void> =>
     map.makeRoom(await sortedInSteps(layout, entries));
   await Promise.all([...byMap].map(makeRoom));
@@ -72,10 +73,4 @@ async function sortedInSteps(layout: Layout, entries: Entry[]): Promise<Entry[]>
   const second = await sortedInSteps(layout, entries.slice(half));
   await sleep(layout.environment, 0);
   return [...first, ...second].sort(byKey);
-}
-
-export function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
-  const list = lists.get(key);
-  if (list) list.push(item);
-  else lists.set(key, [item]);
 }

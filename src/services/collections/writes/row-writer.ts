@@ -44,10 +44,8 @@ export const refusedBy = new WeakMap<object, IndexRecord>();
 export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Promise<void> {
   const schema = await layout.schema(1);
   // All keys before the first call: what cannot be indexed is refused here.
-  await makeRoomForAll(
-    layout,
-    rows.map(row => planRow(layout, schema, row)),
-  );
+  const planned = rows.map(row => planRow(layout, schema, row));
+  await makeRoomForAll(layout, planned);
 }
 
 /**
@@ -197,16 +195,12 @@ export function duplicateValue(
 }
 
 /** Reads what `writeRow` will read for a row that is known already, in one round trip instead of two. */
-export async function prepareRow(
-  layout: Layout,
-  tx: StoreTransaction,
-  { id, row }: NewRow,
-): Promise<void> {
+export async function prepareRow(layout: Layout, tx: StoreTransaction, row: NewRow): Promise<void> {
   const { indexes } = await layout.schema(1);
   // All keys before the first read: what cannot be indexed is refused here.
-  const entries = entriesOf(indexes, [{ id, row }]);
+  const entries = entriesOf(indexes, [row]);
   await Promise.all([
-    layout.rows.locate(tx, rowKey(id)),
+    layout.rows.locate(tx, rowKey(row.id)),
     ...entries.map(({ index, key }) =>
       index.isUnique ? layout.entries(index).locate(tx, key) : layout.entries(index).runOf(tx, key),
     ),

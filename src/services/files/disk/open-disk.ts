@@ -24,8 +24,6 @@ type Ring = Pick<Tabring, 'environment' | 'storagePrefix'>;
 /** The errors by which a browser says that this page gets no disk. */
 const REFUSALS = ['SecurityError', 'NotSupportedError', 'QuotaExceededError'];
 
-const SIMULATED = { isDurable: true, capacityBytes: 10e9 };
-
 /**
  * Opens this browser's disk for the ring's network. A tab gets a disk in RAM instead if its ring stores nothing, or if
  * the browser refuses it a worker or OPFS. A simulated tab has a volume that outlasts its pages. Rejects with `disk-failed`.
@@ -39,11 +37,8 @@ export async function openDisk(ring: Ring, options: OpenDiskOptions = {}): Promi
   } catch (error) {
     if (!REFUSALS.some(name => isNamed(error, name))) throw fromBrowser(error);
   }
-  const volume = simulatedStorage(
-    ring,
-    'files',
-    () => new MemoryVolume({ environment, ...SIMULATED }),
-  );
+  const simulated = { environment, isDurable: true, capacityBytes: 10e9 };
+  const volume = simulatedStorage(ring, 'files', () => new MemoryVolume(simulated));
   volume?.restart(environment);
   return new MemoryDisk(volume ?? new MemoryVolume({ environment }));
 }

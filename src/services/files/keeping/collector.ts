@@ -9,6 +9,8 @@ import { DROPPED_MS, MERGE_MS, type KeepingTiming } from './timing.ts';
 /** Each file takes four of a transaction's 256 keys and ranges. */
 const FILES_PER_TRANSACTION = 32;
 
+const BACKGROUND = { priority: 'background' } as const;
+
 /** One step of garbage collection. */
 type Step =
   | { readonly type: 'put'; readonly record: FileRecord }
@@ -43,20 +45,17 @@ export async function collectFiles(
 ): Promise<void> {
   const stepsOf = (file: StoredFile): Step[] => dueSteps(file, port.environment.wallMs(), timing);
   const due = [...scanned].filter(([, file]) => stepsOf(file).length > 0);
+  const collect = async (rows: FileRows): Promise<void> => {
+    for (const step of stepsOf(await rows.all())) {
+      if (step.type === 'put') rows.putRecord(step.record);
+      else rows.delete(step.row);
+    }
+  };
   for (let start = 0; start < due.length && !signal.aborted; start += FILES_PER_TRANSACTION) {
     const batch = due.slice(start, start + FILES_PER_TRANSACTION);
     await port.transaction(
-      tx => {
-        const collect = async ([id]: [FileId, StoredFile]): Promise<void> => {
-          const rows = new FileRows(tx, id);
-          for (const step of stepsOf(await rows.all())) {
-            if (step.type === 'put') rows.putRecord(step.record);
-            else rows.delete(step.row);
-          }
-        };
-        return Promise.all(batch.map(collect));
-      },
-      { priority: 'background' },
+      tx => Promise.all(batch.map(([id]) => collect(new FileRows(tx, id)))),
+      BACKGROUND,
     );
   }
 }
@@ -66,13 +65,8 @@ export async function collectDisks({ port, timing }: Context, disks: DiskStates)
   const nowMs = port.environment.wallMs();
   for (const disk of disks.values()) {
     if (disk.isPresent || !isLost(disk, nowMs, timing)) continue;
-    await port.transaction(
-      async tx => {
-        if (isLost(await diskRowIn(tx, disk.id), nowMs, timing)) {
-          tx.partition(DISKS).delete(disk.id);
-        }
-      },
-      { priority: 'background' },
-    );
+    await port.transaction(async tx => {
+      if (isLost(await diskRowIn(tx, disk.id), nowMs, timing)) tx.partition(DISKS).delete(disk.id);
+    }, BACKGROUND);
   }
 }

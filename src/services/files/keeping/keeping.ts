@@ -40,15 +40,13 @@ export class Keeping {
     const space = settings.disk.isDurable ? settings.space : 0;
     const context = { ...settings, space, signal };
     const roster = new Roster(context);
-    const recruiter = new Recruiter(context, roster);
-    const custodian = new Custodian(context, roster, recruiter);
     this.#context = context;
     this.#roster = roster;
-    this.#recruiter = recruiter;
-    this.#custodian = custodian;
+    this.#recruiter = new Recruiter(context, roster);
+    this.#custodian = new Custodian(context, roster, this.#recruiter);
     context.port.handle(payload => this.#answer(payload), signal);
     this.#stopServing = context.disk.serve(term => {
-      this.#service = new Service({ ...context, signal: term }, { roster, custodian });
+      this.#service = new Service({ ...context, signal: term }, roster, this.#custodian);
     });
   }
 

@@ -3,7 +3,6 @@ import { sleep } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import type { FileId, FileStatus } from '../types.ts';
 import type { Context } from './port.ts';
-import type { FileRecord } from './record.ts';
 import type { Outcome, Recruiter } from './recruiter.ts';
 import type { Roster } from './roster.ts';
 import { readLiveRecord } from './rows.ts';
@@ -34,7 +33,11 @@ export async function untilKept(context: Context, id: FileId, wait: Wait): Promi
     if (progress !== reported && !wait.signal.aborted) wait.onProgress?.(status);
     reported = progress;
     if (absence?.code === 'lost') throw absence;
-    return status.state === 'kept' ? 'kept' : nextNews(wait.recruiter, id, record);
+    if (status.state === 'kept') return 'kept';
+    return new Promise(resolve => {
+      const onEntered = (): void => resolve('entered');
+      void wait.recruiter.repair(id, record, { isUrgent: true, onEntered }).then(resolve);
+    });
   };
   for (let pauseMs = PAUSE_MS_MIN; !wait.signal.aborted;) {
     try {
@@ -52,17 +55,6 @@ export async function untilKept(context: Context, id: FileId, wait: Wait): Promi
     }
     pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
   }
-}
-
-function nextNews(
-  recruiter: Recruiter,
-  id: FileId,
-  record: FileRecord,
-): Promise<Outcome | 'entered'> {
-  return new Promise(resolve => {
-    const onEntered = (): void => resolve('entered');
-    void recruiter.repair(id, record, { isUrgent: true, onEntered }).then(resolve);
-  });
 }
 
 async function untilDisksChange({ port }: Context, wait: Wait, pauseMs: number): Promise<void> {

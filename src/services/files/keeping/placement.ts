@@ -1,4 +1,5 @@
 import type { PeerId } from '../../../index.ts';
+import { fnv } from '../../../kit/bytes.ts';
 import type { FileId } from '../types.ts';
 import { isLost } from './disk-row.ts';
 import { keeperCountMax, keepersOf, mayKeep, type FileRecord } from './record.ts';
@@ -79,8 +80,7 @@ export function stewardOf(shard: string, members: readonly PeerId[]): PeerId | u
 
 /** Hashes a text to a number between 0 and 1, both excluded: FNV-1a, and then the finalizer of MurmurHash3. */
 function draw(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
+  let hash = fnv(text);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (((hash ^ (hash >>> 16)) >>> 0) + 0.5) / 2 ** 32;

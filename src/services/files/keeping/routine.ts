@@ -7,15 +7,11 @@ import { MINUTE_MS } from './timing.ts';
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 5 * MINUTE_MS;
 
-/** Whether the error comes from the state of the network or of a disk, and not from a defect. */
-export function isExpected(error: unknown): boolean {
-  return isTransient(error) || hasLeft(error) || error instanceof FilesError;
-}
-
 /** An error handler for background work that a later audit or scan repeats. It reports only defects. */
 export function tolerate(environment: Environment): (error: unknown) => void {
   return error => {
-    if (!isExpected(error)) environment.reportError(error);
+    const isExpected = isTransient(error) || hasLeft(error) || error instanceof FilesError;
+    if (!isExpected) environment.reportError(error);
   };
 }
 

@@ -30,6 +30,8 @@ export interface StoredFile {
   inlineSize: number | null;
 }
 
+const NO_ROWS: StoredFile = { record: null, hasPin: false, pinnedUntil: null, inlineSize: null };
+
 export function isPinned(file: Pick<StoredFile, 'hasPin' | 'pinnedUntil'>, nowMs: number): boolean {
   return file.hasPin || (file.pinnedUntil ?? 0) > nowMs;
 }
@@ -130,12 +132,7 @@ export async function scanShard(
   await forEachRow(port, partitionOf(shard), range, (sortKey, value) => {
     const [kind, id] = sortKey.split('/', 2);
     if (!v.is(fileIdSchema, id)) return;
-    const file = files.get(id) ?? {
-      record: null,
-      hasPin: false,
-      pinnedUntil: null,
-      inlineSize: null,
-    };
+    const file = files.get(id) ?? { ...NO_ROWS };
     files.set(id, file);
     if (kind === 'r') file.record = parseRecord(value);
     if (kind === 'p') file.hasPin = true;

@@ -25,11 +25,6 @@ const FULL_MS = 1_000;
 
 const AUDIT_RETRY_MS = 5 * MINUTE_MS;
 
-export interface ServiceParts {
-  readonly roster: Roster;
-  readonly custodian: Custodian;
-}
-
 /** The duties of the one tab that serves a browser's disk. They end with the signal of the context. */
 export class Service {
   readonly #context: Context;
@@ -41,14 +36,14 @@ export class Service {
   #announced: { readonly atMs: number; readonly free: number } | null = null;
   #isAttending = false;
 
-  constructor(context: Context, parts: ServiceParts) {
+  constructor(context: Context, roster: Roster, custodian: Custodian) {
     const { port, signal } = context;
     this.#context = context;
     this.#note = new Note(context);
-    this.#keeper = new Keeper(context, { ...parts, note: this.#note });
+    this.#keeper = new Keeper(context, { roster, custodian, note: this.#note });
     // With a recruiter of its own, a long repair does not delay the files that this tab adds.
-    const recruiter = new Recruiter(context, parts.roster);
-    this.#steward = new Steward(context, { roster: parts.roster, recruiter, note: this.#note });
+    const recruiter = new Recruiter(context, roster);
+    this.#steward = new Steward(context, { roster, recruiter, note: this.#note });
     this.#startMs = port.environment.now();
     this.#heartbeats = new Routine(port.environment, signal, () => this.#heartbeat());
     const audits = new Routine(port.environment, signal, () => this.#audit());

@@ -83,8 +83,7 @@ export class Steward {
     // In the middle of a merge, pins may be missing.
     const collects = isDue && !note.isMergingWithin(HOUR_MS);
     const files = await scanShard(port, shard, collects ? 'all' : 'records');
-    for (const [id, file] of files) {
-      const { record } = file;
+    for (const [id, { record }] of files) {
       if (record === null || isInline(record)) continue;
       if (record.releasedAt === null) void recruiter.follow(id, record);
     }

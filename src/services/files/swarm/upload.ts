@@ -26,6 +26,10 @@ const SHORT_MANIFEST_BYTES = 4_200;
 const PROOF_MS = 15_000;
 const GRANT_MS = 60_000;
 
+type Access =
+  | { readonly type: 'challenged'; readonly nonce: string; readonly untilMs: number }
+  | { readonly type: 'deciding' | 'granted'; readonly untilMs: number };
+
 /** What the uploads of one file share. */
 export interface UploadPorts {
   readonly context: Context;
@@ -48,12 +52,7 @@ export class Upload implements Outgoing, Taker {
   /** Pieces for which the reader was sent to other readers, and when. */
   readonly #deferred = new Recent<number, number>(256);
   #wasServed = false;
-  #access:
-    | { readonly type: 'challenged'; readonly nonce: string; readonly untilMs: number }
-    | { readonly type: 'deciding' | 'granted'; readonly untilMs: number } = {
-    type: 'granted',
-    untilMs: Infinity,
-  };
+  #access: Access = { type: 'granted', untilMs: Infinity };
 
   constructor(neighbour: Neighbour, isRepair: boolean, ports: UploadPorts) {
     this.isRepair = isRepair;
@@ -212,11 +211,8 @@ export class Upload implements Outgoing, Taker {
   }
 
   #onRequest(block: number): void {
-    const [{ copy, context, handouts }, neighbour, piece] = [
-      this.#ports,
-      this.#neighbour,
-      pieceOf(block),
-    ];
+    const { copy, context, handouts } = this.#ports;
+    const [neighbour, piece] = [this.#neighbour, pieceOf(block)];
     neighbour.didRequest = true;
     if (neighbour.isChoked) return;
     // Requests that cross a `choke` or an `offer` are repeated, so twice the limit can be honest.

@@ -23,15 +23,11 @@ export type Responder = (request: RelayedRequest, signal: AbortSignal) => Promis
 export function answerWorker(topic: string, respond: Responder): () => void {
   const stopping = new AbortController();
   const { signal } = stopping;
-  const onMessage = (event: MessageEvent<unknown>): void => {
-    const {
-      data,
-      ports: [port],
-    } = event;
+  const onMessage = ({ data, ports, source }: MessageEvent<unknown>): void => {
+    const [port] = ports;
     // With a handler on the port, another listener of this page has accepted the request.
     if (!port || port.onmessage || !isOffer(data) || data.topic !== topic) return;
-    const worker = event.source as ServiceWorker | null;
-    const keepAlive = (): void => worker?.postMessage(KEEP_ALIVE);
+    const keepAlive = (): void => (source as ServiceWorker | null)?.postMessage(KEEP_ALIVE);
     answerOn(port, ended => respond(data.request, ended), { signal, keepAlive });
   };
   const container = serviceWorkers();
