@@ -4,8 +4,8 @@ import type { Drive, DriveOptions } from '../apps/drive/index.ts';
 import type { Sites, SitesOptions } from '../apps/sites/index.ts';
 import type { Tabring } from '../index.ts';
 import type { Files, FilesOptions } from '../services/files/index.ts';
-import { useLatest } from './use-latest.ts';
-import { useResource, type ResourceState } from './use-resource.ts';
+import { useOpened } from './use-opened.ts';
+import type { ResourceState } from './use-resource.ts';
 
 // Each hook imports its service when it opens it, so that `tabring/react` does not load them all.
 
@@ -55,24 +55,4 @@ export function useWebCache(
   return useOpened(files, options, async (base, given) =>
     (await import('../apps/cache/index.ts')).webCache(base, given),
   );
-}
-
-/** Opens anew when the base or a value among the options changes. Callbacks call those of the latest rendering. */
-function useOpened<Base, Options extends object, T extends object>(
-  base: Base | null,
-  options: Options,
-  open: (base: Base, options: Options, signal: AbortSignal) => Promise<T>,
-): ResourceState<T> {
-  const latest = useLatest(options as Record<string, (...values: unknown[]) => unknown>);
-  const names = Object.keys(options).filter(name => typeof options[name as never] === 'function');
-  const callbacks = Object.fromEntries(
-    names.map(name => [
-      name,
-      (...values: unknown[]) => latest.current[name]?.call(undefined, ...values),
-    ]),
-  );
-  return useResource(base ? signal => open(base, { ...options, ...callbacks }, signal) : null, [
-    base,
-    JSON.stringify([options, names]),
-  ]);
 }

@@ -9,8 +9,8 @@ import {
   type Player,
   type WatchOptions,
 } from '../services/streams/index.ts';
-import { useLatest } from './use-latest.ts';
-import { useResource, type ResourceState } from './use-resource.ts';
+import { useOpened } from './use-opened.ts';
+import type { ResourceState } from './use-resource.ts';
 
 /** Broadcasts `media` while the component is mounted. Pass null while there is no ring, or no media. */
 export function useBroadcast(
@@ -19,11 +19,9 @@ export function useBroadcast(
   media: MediaStream | null,
   options: BroadcastSettings & BackgroundOptions = {},
 ): ResourceState<Broadcast> {
-  return useStream(ring && media && (own => publish(ring, name, media, own)), options, [
-    ring,
-    name,
-    media,
-  ]);
+  const open = (base: MediaStream, given: typeof options, signal: AbortSignal) =>
+    publish(ring as Tabring, name, base, { ...given, signal });
+  return useChanges(useOpened(ring && media, options, open, [ring, name]));
 }
 
 /** Watches a broadcast while the component is mounted. Pass null while there is no ring. */
@@ -32,19 +30,11 @@ export function usePlayer(
   name: string,
   options: WatchOptions & BackgroundOptions = {},
 ): ResourceState<Player> {
-  return useStream(ring && (own => watch(ring, name, own)), options, [ring, name]);
+  return useChanges(useOpened(ring, options, (base, given) => watch(base, name, given), [name]));
 }
 
-/** Renders again at each `change`. Other settings open the stream again; another `onError` does not. */
-function useStream<T extends Broadcast | Player, Options extends BackgroundOptions>(
-  open: ((options: Options & { signal: AbortSignal }) => T | Promise<T>) | null,
-  options: Options,
-  dependencies: unknown[],
-): ResourceState<T> {
-  const latest = useLatest(options);
-  const onError: Options['onError'] = options.onError && (error => latest.current.onError?.(error));
-  const all = [...dependencies, JSON.stringify(options), !onError];
-  const state = useResource(open && (signal => open({ ...options, onError, signal })), all);
+/** Renders again at each `change`. */
+function useChanges<T extends Broadcast | Player>(state: ResourceState<T>): ResourceState<T> {
   const [, render] = useReducer((count: number) => count + 1, 0);
   useEffect(() => {
     render(); // It may have changed since it was drawn.
