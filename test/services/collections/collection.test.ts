@@ -4,7 +4,7 @@ import { collection } from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { isLong } from '../../support/scale.ts';
 import { describeInLabs } from './labs.ts';
-import { codeOf, messageOf, task, tasksOf, type Task } from './tasks.ts';
+import { codeOf, expectInvalidArguments, messageOf, task, tasksOf, type Task } from './tasks.ts';
 
 describeInLabs('a collection', (it, lab) => {
   it('keeps rows, which every tab can read and change', async () => {
@@ -94,7 +94,7 @@ describeInLabs('a collection', (it, lab) => {
         const row = task(id, { owner: random.pick(owners), due, ...slug });
         const call = random.next() < 0.7 ? tasks.put(row) : tasks.delete(id);
         const end = await codeOf(call);
-        expect(end, `tab ${tab}`).to.be.oneOf(['it did not fail', 'duplicate']);
+        expect(end, `tab ${tab}`).to.be.oneOf(['no error', 'duplicate']);
       }
     });
     await Promise.all(work);
@@ -169,16 +169,13 @@ describeInLabs('a collection', (it, lab) => {
   it('refuses what makes no collection', async () => {
     const ring = await lab.openTab();
     const row = v.object({ id: v.string() });
-    const broken: readonly (() => unknown)[] = [
+    await expectInvalidArguments([
       () => collection({} as typeof ring, 'tasks', { row }),
       () => collection(ring, '', { row }),
       () => collection(ring, 'x'.repeat(65), { row }),
       () => collection(ring, 'tasks', {} as { row: typeof row }),
       () => collection(ring, 'tasks', { row, indexes: { empty: [] } }),
       () => collection(ring, 'tasks', { row, unique: { twice: ['id', 'id'] } }),
-    ];
-    for (const make of broken) {
-      expect(await codeOf(make), String(make)).to.equal('invalid-argument');
-    }
+    ]);
   });
 });

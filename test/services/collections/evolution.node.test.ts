@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { MemoryStore } from './memory-store.ts';
-import { codeOf, task, tasksOf, until } from './tasks.ts';
+import { codeOf, task, tasksOf, untilEqual } from './tasks.ts';
 
 const script = gunzipSync(
   readFileSync(new URL('../../system/releases/9cdab27.js.gz', import.meta.url)),
@@ -35,15 +35,9 @@ for (const [release, formerCollection] of Object.entries({
       const inbox = notes.where({ shelf: 'inbox' });
       let shown = 0;
       const stop = inbox.observe(rows => (shown = rows.length), { size: 1_000 });
-      await until(
-        () => shown === 300,
-        () => `${shown} rows`,
-      );
+      await untilEqual(() => shown, 300);
       await former.insert({ id: 300, name: 'late' });
-      await until(
-        () => shown === 301,
-        () => `${shown} rows`,
-      );
+      await untilEqual(() => shown, 301);
       stop();
       await former.update(1, { name: 'changed' });
       await former.delete(2);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Presence } from '../../../src/services/collections/index.ts';
 import { TabringError, type PeerId, type SendOptions, type Tabring } from '../../../src/index.ts';
 import { inVirtualTime } from './labs.ts';
-import { codeOf, pause, until, untilEqual } from './tasks.ts';
+import { codeOf, expectInvalidArguments, pause, until, untilEqual } from './tasks.ts';
 
 type Here = Presence<{ readonly name: string }>;
 
@@ -138,15 +138,12 @@ describe('the presence of others', () => {
   it('refuses what makes none', () =>
     withPeople(async ([ann], rings) => {
       const [ring] = rings;
-      const broken: readonly (() => unknown)[] = [
+      await expectInvalidArguments([
         () => new Presence({} as Tabring, 'room', 1),
         () => new Presence(ring!, '', 1),
         () => new Presence(ring!, 'x'.repeat(51), 1),
         () => ann.listen(null as unknown as () => void),
-      ];
-      for (const make of broken) {
-        expect(await codeOf(make), String(make)).to.equal('invalid-argument');
-      }
+      ]);
     }));
 
   it('is shared by two objects of one name, and ends with the last of them', () =>

@@ -53,72 +53,63 @@ const number = fc.oneof(
 const part: fc.Arbitrary<KeyPart> = fc.oneof(fc.constant(null), fc.boolean(), number, text);
 const parts = fc.array(part, { maxLength: 4 });
 
-const run = <T>(property: fc.IProperty<T>): void =>
-  fc.assert(property, { seed: 1, numRuns: 2_000 });
+function forAll<Values extends [unknown, ...unknown[]]>(
+  ...property: Parameters<typeof fc.property<Values>>
+): void {
+  fc.assert(fc.property<Values>(...property), { seed: 1, numRuns: 2_000 });
+}
 
 describe('a sort key', () => {
   it('has bytes that compare as its values do', () => {
-    run(
-      fc.property(parts, parts, (a, b) => {
-        const order = Math.sign(compareBytes(encodeKey(a), encodeKey(b)));
-        expect(order).to.equal(Math.sign(compareParts(a, b)));
-      }),
-    );
+    forAll(parts, parts, (a, b) => {
+      const order = Math.sign(compareBytes(encodeKey(a), encodeKey(b)));
+      expect(order).to.equal(Math.sign(compareParts(a, b)));
+    });
   });
 
   it('orders texts of which one begins like the other', () => {
-    run(
-      fc.property(text, text, part, part, (beginning, rest, a, b) => {
-        const order = compareBytes(encodeKey([beginning, a]), encodeKey([beginning + rest, b]));
-        if (rest !== '') expect(order).to.be.below(0);
-      }),
-    );
+    forAll(text, text, part, part, (beginning, rest, a, b) => {
+      const order = compareBytes(encodeKey([beginning, a]), encodeKey([beginning + rest, b]));
+      if (rest !== '') expect(order).to.be.below(0);
+    });
   });
 
   it('gives its values back, −0 as 0', () => {
-    run(
-      fc.property(parts, values => {
-        const expected = values.map(value => (value === 0 ? 0 : value));
-        expect(decodeKey(encodeKey(values))).to.deep.equal(expected);
-      }),
-    );
+    forAll(parts, values => {
+      const expected = values.map(value => (value === 0 ? 0 : value));
+      expect(decodeKey(encodeKey(values))).to.deep.equal(expected);
+    });
     expect(Object.is(decodeKey(encodeKey([-0]))[0], 0)).to.equal(true);
   });
 
   it('is compared here as the bytes are', () => {
-    run(
-      fc.property(text, text, (a, b) => {
-        expect(Math.sign(compareKeys(a, b))).to.equal(Math.sign(compareBytes(a, b)));
-      }),
-    );
+    forAll(text, text, (a, b) => {
+      expect(Math.sign(compareKeys(a, b))).to.equal(Math.sign(compareBytes(a, b)));
+    });
   });
 
   it('has nothing between itself and what is behind it', () => {
-    run(
-      fc.property(parts, parts, (a, b) => {
-        const [key, other] = [encodeKey(a), encodeKey(b)];
-        expect(compareKeys(key, behind(key))).to.be.below(0);
-        if (compareKeys(other, key) > 0) {
-          expect(compareKeys(other, behind(key))).to.be.at.least(0);
-        }
-        if (a.length > 0) {
-          expect(compareKeys(key, KEY_START)).to.be.at.least(0);
-          expect(compareKeys(key, KEY_END)).to.be.below(0);
-        }
-      }),
-    );
+    forAll(parts, parts, (a, b) => {
+      const [key, other] = [encodeKey(a), encodeKey(b)];
+      expect(compareKeys(key, behind(key))).to.be.below(0);
+      if (compareKeys(other, key) > 0) {
+        expect(compareKeys(other, behind(key))).to.be.at.least(0);
+      }
+      if (a.length > 0) {
+        expect(compareKeys(key, KEY_START)).to.be.at.least(0);
+        expect(compareKeys(key, KEY_END)).to.be.below(0);
+      }
+    });
   });
 
   it('lies between the beginning of its text and what is behind all that begin so', () => {
-    run(
-      fc.property(text, text, (beginning, other) => {
-        const from = encodeBeginning(beginning);
-        const isWithin = (key: string): boolean =>
-          compareKeys(key, from) >= 0 && compareKeys(key, behindAll(from)) < 0;
-        expect(isWithin(encodeKey([beginning + other]))).to.equal(true);
-        expect(isWithin(encodeKey([other]))).to.equal(other.startsWith(beginning));
-      }),
-    );
+    forAll(text, text, (beginning, other) => {
+      const from = encodeBeginning(beginning);
+      const isWithin = (key: string): boolean =>
+        compareKeys(key, from) >= 0 && compareKeys(key, behindAll(from)) < 0;
+      expect(isWithin(encodeKey([beginning + other]))).to.equal(true);
+      expect(isWithin(encodeKey([other]))).to.equal(other.startsWith(beginning));
+    });
   });
 
   it('is refused for what has no place in the order', () => {

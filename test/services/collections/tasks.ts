@@ -1,7 +1,11 @@
+import { expect } from 'chai';
 import * as v from 'valibot';
 import { sleep } from '../../../src/kit/waiting.ts';
 import { environmentOf } from '../../../src/services/collections/environment.ts';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
+import { codeOf } from '../../support/errors.ts';
+
+export { codeOf };
 
 export const TASK = v.object({
   id: v.string(),
@@ -27,14 +31,8 @@ export function task(id: string, fields: Partial<Task> = {}): Task {
   return { id, owner: 'ann', title: `Task ${id}`, due: '2026-12-24', done: false, ...fields };
 }
 
-/** The code of the error that a call ends with. */
-export async function codeOf(call: Promise<unknown> | (() => unknown)): Promise<unknown> {
-  try {
-    await (typeof call === 'function' ? call() : call);
-  } catch (error) {
-    return error instanceof Error && 'code' in error ? error.code : error;
-  }
-  return 'it did not fail';
+export async function expectInvalidArguments(calls: readonly (() => unknown)[]): Promise<void> {
+  for (const call of calls) expect(await codeOf(call), String(call)).to.equal('invalid-argument');
 }
 
 export async function messageOf(call: Promise<unknown>): Promise<string> {

@@ -1,15 +1,14 @@
-import type { PartitionStore, StoreChange } from '../../../src/services/collections/store.ts';
+import type { PartitionStore } from '../../../src/services/collections/store.ts';
 import type { Random } from '../../../src/simulation/world/random.ts';
 import type { MemoryStore } from './memory-store.ts';
 import { clock } from './tasks.ts';
-
-type Observation = { begin(): void };
 
 /** A tab of a network, which may become one of another. */
 export class MovingTab implements PartitionStore {
   readonly environment = clock.environment;
   #store: MemoryStore;
-  readonly #observations = new Set<Observation>();
+  /** Each begins an observation anew. */
+  readonly #beginnings = new Set<() => void>();
 
   constructor(store: MemoryStore) {
     this.#store = store;
@@ -18,7 +17,7 @@ export class MovingTab implements PartitionStore {
   /** Observers are told what is there, as on a ring. */
   moveTo(store: MemoryStore): void {
     this.#store = store;
-    for (const observation of this.#observations) observation.begin();
+    for (const begin of this.#beginnings) begin();
   }
 
   partition: PartitionStore['partition'] = name => ({
@@ -26,17 +25,14 @@ export class MovingTab implements PartitionStore {
     range: range => this.#store.partition(name).range(range),
     observe: (range, observer) => {
       let stop = (): void => {};
-      const tell = (changes: readonly StoreChange[]): void => observer(changes);
-      const observation = {
-        begin: () => {
-          stop();
-          stop = this.#store.partition(name).observe(range, tell);
-        },
+      const begin = (): void => {
+        stop();
+        stop = this.#store.partition(name).observe(range, observer);
       };
-      observation.begin();
-      this.#observations.add(observation);
+      begin();
+      this.#beginnings.add(begin);
       return () => {
-        this.#observations.delete(observation);
+        this.#beginnings.delete(begin);
         stop();
       };
     },

@@ -8,7 +8,7 @@ import {
 import { TabringError } from '../../../src/index.ts';
 import { describeInLabs } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
-import { codeOf, messageOf, task, tasksOf } from './tasks.ts';
+import { codeOf, expectInvalidArguments, messageOf, task, tasksOf } from './tasks.ts';
 
 const logOf = (ring: PartitionStore) =>
   collection(ring, 'log', { row: v.object({ id: v.number(), text: v.string() }) });
@@ -192,13 +192,10 @@ describe('an UndoManager', () => {
 
   it('refuses what makes none', async () => {
     const store = new MemoryStore();
-    const broken: readonly (() => unknown)[] = [
+    await expectInvalidArguments([
       () => new UndoManager({} as PartitionStore),
       () => new UndoManager(store, { steps: 0 }),
       () => new UndoManager(store, { steps: 1.5 }),
-    ];
-    for (const make of broken) {
-      expect(await codeOf(make), String(make)).to.equal('invalid-argument');
-    }
+    ]);
   });
 });

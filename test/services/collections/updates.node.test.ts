@@ -143,7 +143,7 @@ describe('updates', () => {
     assert.ok(store.commitCount - before <= 6, `${store.commitCount - before} commits`);
     const mixed = [{ owner: 'bob' }, { done: 1 as never }, { slug: 'taken' }, { done: true }];
     const codes = await Promise.all(mixed.map(changes => codeOf(tasks.update('a', changes))));
-    assert.deepEqual(codes, ['it did not fail', 'invalid-row', 'duplicate', 'it did not fail']);
+    assert.deepEqual(codes, ['no error', 'invalid-row', 'duplicate', 'no error']);
     await Promise.all([tasks.insert(task('b')), tasks.clear(), tasks.insert(task('c'))]);
     assert.deepEqual(await tasks.where({}).all(), [task('c')]);
   });

@@ -34,6 +34,9 @@ async function imported(
   return rows;
 }
 
+const first = async (content: FileContent, options?: ImportFileOptions): Promise<Invoice> =>
+  (await imported(content, options))[0]!;
+
 const problem = (content: FileContent, options?: ImportFileOptions): Promise<string> =>
   messageOf(imported(content, options));
 
@@ -73,31 +76,18 @@ describe('a file to import', () => {
   it('is refused where it can be read in two ways, with what decides it', async () => {
     const of = (amount: string, due: string): string =>
       `id;amount;due;paid\na;${amount};${due};true`;
-    expect(await problem(of('1.234', '2026-12-24'))).to.match(
+    const [thousand, february] = [of('1.234', '2026-12-24'), of('5', '1/2/2026')];
+    expect(await problem(thousand)).to.match(
       /^line 2: “1.234” in amount is ambiguous.*decimal: ','/,
     );
-    expect(await imported(of('1.234', '2026-12-24'), { decimal: ',' })).to.have.nested.property(
-      '[0].amount',
-      1234,
-    );
-    expect(await imported(of('1.234', '2026-12-24'), { decimal: '.' })).to.have.nested.property(
-      '[0].amount',
-      1.234,
-    );
-    expect(
-      await imported(`${of('1.234', '2026-12-24')}\nb;1,5;2026-12-24;true`),
-    ).to.have.nested.property('[0].amount', 1234);
-    expect(await problem(of('5', '1/2/2026'))).to.match(
+    expect((await first(thousand, { decimal: ',' })).amount).to.equal(1234);
+    expect((await first(thousand, { decimal: '.' })).amount).to.equal(1.234);
+    expect((await first(`${thousand}\nb;1,5;2026-12-24;true`)).amount).to.equal(1234);
+    expect(await problem(february)).to.match(
       /^line 2: “1\/2\/2026” in due may begin with .*dayFirst/,
     );
-    expect(await imported(of('5', '1/2/2026'), { dayFirst: true })).to.have.nested.property(
-      '[0].due',
-      '2026-02-01',
-    );
-    expect(await imported(`${of('5', '1/2/2026')}\nb;5;13/2/2026;true`)).to.have.nested.property(
-      '[0].due',
-      '2026-02-01',
-    );
+    expect((await first(february, { dayFirst: true })).due).to.equal('2026-02-01');
+    expect((await first(`${february}\nb;5;13/2/2026;true`)).due).to.equal('2026-02-01');
     expect(await problem(latin1(files['from a program']!))).to.match(
       /^line 2: “a,1234.5.*Müller.* is not in UTF-8/,
     );
@@ -237,11 +227,12 @@ describe('an exported file', () => {
   it('has no formulas', async () => {
     const invoices = newInvoices();
     await invoices.insert({ ...ROWS[1]!, note: '=HYPERLINK("http://localhost")' });
-    const text = await (await exportFile(invoices, { format: 'csv' })).text();
-    expect(text).to.include(`,"'=HYPERLINK(""http`).and.to.include(',-3,');
-    expect(text.codePointAt(0), 'the mark by which spreadsheets know UTF-8').to.not.equal(
-      undefined,
-    );
+    const file = await exportFile(invoices, { format: 'csv' });
+    expect(await file.text())
+      .to.include(`,"'=HYPERLINK(""http`)
+      .and.to.include(',-3,');
+    const mark = [...new Uint8Array(await file.slice(0, 3).arrayBuffer())];
+    expect(mark, 'the mark by which spreadsheets know UTF-8').to.deep.equal([0xef, 0xbb, 0xbf]);
   });
 });
 

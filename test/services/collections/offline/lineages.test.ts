@@ -8,6 +8,11 @@ import { openApp, type App } from './storm/app.ts';
 const entriesOf = async (app: App, options = {}): Promise<string> =>
   (await app.ledgers.where({}).all(options)).flatMap(({ entries }) => entries).join();
 
+const rejectionsOf = (app: App) => app.outbox.state.rejected.map(({ error }) => error.code);
+
+const withManyFounders = (story: (household: Household) => Promise<void>): Promise<void> =>
+  Household.run(story, { hasManyFounders: true });
+
 /** The action is committed in the ring, but the browser's disk still lists it. */
 async function commitUnnoticed(
   household: Household,
@@ -30,26 +35,23 @@ async function commitUnnoticed(
 
 describe('the outbox in several lineages', () => {
   it('waits in a network that has begun anew, and commits once after the merge', () =>
-    Household.run(
-      async household => {
-        const { sim } = household;
-        const host = await sim.join({ ...JOIN, role: 'always-on' });
-        const [browser, guest] = await household.open('ann', { role: 'guest' });
-        await commitUnnoticed(household, browser, guest);
-        sim.close(host);
-        const ann = openApp(await browser.open());
-        const { committed } = ann.calls.append({ who: 'ann', token: 'next' });
-        await household.until(() => ann.outbox.state.status === 'other-network');
-        expect(await entriesOf(ann, { optimistic: true })).to.equal('first,doubtful,next');
-        await sim.reload(host);
-        await committed;
-        expect([await entriesOf(ann), ann.outbox.state.rejected]).to.deep.equal([
-          'first,doubtful,next',
-          [],
-        ]);
-      },
-      { hasManyFounders: true },
-    ));
+    withManyFounders(async household => {
+      const { sim } = household;
+      const host = await sim.join({ ...JOIN, role: 'always-on' });
+      const [browser, guest] = await household.open('ann', { role: 'guest' });
+      await commitUnnoticed(household, browser, guest);
+      sim.close(host);
+      const ann = openApp(await browser.open());
+      const { committed } = ann.calls.append({ who: 'ann', token: 'next' });
+      await household.until(() => ann.outbox.state.status === 'other-network');
+      expect(await entriesOf(ann, { optimistic: true })).to.equal('first,doubtful,next');
+      await sim.reload(host);
+      await committed;
+      expect([await entriesOf(ann), ann.outbox.state.rejected]).to.deep.equal([
+        'first,doubtful,next',
+        [],
+      ]);
+    }));
 
   it('continues in a new network by decision, without the action that may have been committed', () =>
     Household.withHost(async (household, host) => {
@@ -62,64 +64,54 @@ describe('the outbox in several lineages', () => {
       await ann.outbox.continueHere();
       await committed;
       expect(await entriesOf(ann)).to.equal('next');
-      expect(ann.outbox.state.rejected.map(({ error }) => error.code)).to.deep.equal([
-        'outcome-unknown',
-      ]);
+      expect(rejectionsOf(ann)).to.deep.equal(['outcome-unknown']);
     }));
 
   it('finds its commit and its rows when its own network gives way to an older one', () =>
-    Household.run(
-      async household => {
-        const { sim } = household;
-        const older = await sim.join(JOIN);
-        await openApp(older).calls.append({ who: 'bob', token: 'older' }).committed;
-        sim.close(older);
-        await sim.sleep(5_000);
-        const [browser, first] = await household.open('ann');
-        const younger = first.lineage.id;
-        await commitUnnoticed(household, browser, first);
-        await sim.reload(older);
-        const ring = await browser.open(first);
-        await household.until(() => ring.lineage.id !== younger);
-        const ann = openApp(ring);
-        await ann.calls.append({ who: 'ann', token: 'next' }).committed;
-        expect(await entriesOf(ann)).to.equal('first,doubtful,next,older');
-      },
-      { hasManyFounders: true },
-    ));
+    withManyFounders(async household => {
+      const { sim } = household;
+      const older = await sim.join(JOIN);
+      await openApp(older).calls.append({ who: 'bob', token: 'older' }).committed;
+      sim.close(older);
+      await sim.sleep(5_000);
+      const [browser, first] = await household.open('ann');
+      const younger = first.lineage.id;
+      await commitUnnoticed(household, browser, first);
+      await sim.reload(older);
+      const ring = await browser.open(first);
+      await household.until(() => ring.lineage.id !== younger);
+      const ann = openApp(ring);
+      await ann.calls.append({ who: 'ann', token: 'next' }).committed;
+      expect(await entriesOf(ann)).to.equal('first,doubtful,next,older');
+    }));
 
   it('rejects a saved action whose unique value a merged row has', () =>
-    Household.run(
-      async household => {
-        const { sim } = household;
-        const host = await sim.join({ ...JOIN, role: 'always-on' });
-        const [browser, guest] = await household.open('ann', { role: 'guest' });
-        const before = openApp(guest);
-        await before.notes.insert({ id: 'first' });
-        await before.outbox.flush();
-        sim.close(host);
-        await before.notes.insert({ id: 'ann', slug: 'attic' });
-        browser.close(guest);
-        await sim.sleep(5_000);
-        const bob = await sim.join(JOIN);
-        const { notes, outbox } = openApp(bob);
-        await notes.insert({ id: 'bob', slug: 'attic' });
-        await outbox.flush();
-        const apart = bob.lineage.id;
-        sim.close(bob);
-        // Bob's tab returns without the collection, so no tab takes his row over.
-        const moving = await sim.reload(bob);
-        await sim.reload(host);
-        await household.until(() => moving.lineage.id !== apart);
-        const ann = openApp(await browser.open(guest));
-        await ann.outbox.flush();
-        expect(ann.outbox.state.rejected.map(({ error }) => error.code)).to.deep.equal([
-          'duplicate',
-        ]);
-        expect(await ann.notes.get('bob')).to.deep.equal({ id: 'bob', slug: 'attic' });
-      },
-      { hasManyFounders: true },
-    ));
+    withManyFounders(async household => {
+      const { sim } = household;
+      const host = await sim.join({ ...JOIN, role: 'always-on' });
+      const [browser, guest] = await household.open('ann', { role: 'guest' });
+      const before = openApp(guest);
+      await before.notes.insert({ id: 'first' });
+      await before.outbox.flush();
+      sim.close(host);
+      await before.notes.insert({ id: 'ann', slug: 'attic' });
+      browser.close(guest);
+      await sim.sleep(5_000);
+      const bob = await sim.join(JOIN);
+      const { notes, outbox } = openApp(bob);
+      await notes.insert({ id: 'bob', slug: 'attic' });
+      await outbox.flush();
+      const apart = bob.lineage.id;
+      sim.close(bob);
+      // Bob's tab returns without the collection, so no tab takes his row over.
+      const moving = await sim.reload(bob);
+      await sim.reload(host);
+      await household.until(() => moving.lineage.id !== apart);
+      const ann = openApp(await browser.open(guest));
+      await ann.outbox.flush();
+      expect(rejectionsOf(ann)).to.deep.equal(['duplicate']);
+      expect(await ann.notes.get('bob')).to.deep.equal({ id: 'bob', slug: 'attic' });
+    }));
 
   it('sends its actions to a network that continues without a majority, and they survive the reunion', () =>
     Household.withHost(async (household, host) => {
@@ -132,7 +124,7 @@ describe('the outbox in several lineages', () => {
       const { committed } = ann.calls.append({ who: 'ann', token: 'apart' });
       await household.until(() => ring.missing?.canContinue === true);
       await ring.continueWithout();
-      expect(await codeOf(committed)).to.equal('it did not fail');
+      expect(await codeOf(committed)).to.equal('no error');
       expect(ring.lineage.isContinuation).to.equal(true);
       sim.heal();
       await household.until(() => ring.lineage.id === host.lineage.id);
