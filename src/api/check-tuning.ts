@@ -1,5 +1,5 @@
-import { TabringError } from '../core/kernel/errors.ts';
 import type { Tuning } from '../core/peer/tuning.ts';
+import { invalid } from './arguments.ts';
 
 /**
  * The allowed range of each setting. Within them, peers of one ring with different settings neither suspect each
@@ -18,16 +18,13 @@ const RANGES: Readonly<Record<keyof Tuning, readonly [min: number, max: number]>
 /** Throws `invalid-argument` unless every setting is known, and each within its range. */
 export function checkTuning(changes: unknown): Partial<Tuning> {
   if (typeof changes !== 'object' || changes === null) {
-    throw new TabringError(
-      'invalid-argument',
-      'configure expects an object, such as { heartbeatMs: 300 }',
-    );
+    throw invalid('configure expects an object, such as { heartbeatMs: 300 }');
   }
   for (const [name, value] of Object.entries(changes)) {
     const known = Object.keys(RANGES).join(', ');
     if (!Object.hasOwn(RANGES, name)) {
       const text = `unknown setting ${JSON.stringify(name.slice(0, 40))}; expected one of ${known}`;
-      throw new TabringError('invalid-argument', text);
+      throw invalid(text);
     }
     if (name === 'uploadKbps' && value === null) continue;
     const [min, max] = RANGES[name as keyof Tuning];
@@ -35,8 +32,7 @@ export function checkTuning(changes: unknown): Partial<Tuning> {
     if (typeof value !== 'number' || !isWhole || !(value >= min && value <= max)) {
       const given = typeof value === 'number' ? value : typeof value;
       const kind = name === 'linkCountMin' ? 'an integer' : 'a number';
-      const text = `${name} must be ${kind} from ${min} to ${max}, got ${given}`;
-      throw new TabringError('invalid-argument', text);
+      throw invalid(`${name} must be ${kind} from ${min} to ${max}, got ${given}`);
     }
   }
   return changes;

@@ -1,4 +1,4 @@
-import { TabringError } from '../core/kernel/errors.ts';
+import type { TabringError } from '../core/kernel/errors.ts';
 import type { Priority } from '../core/peer/call-lanes.ts';
 import type { PeerConfig } from '../core/peer/contract.ts';
 import type { Role } from '../core/ring/traits.ts';
@@ -14,6 +14,7 @@ import {
   checkSignaling,
   checkSignalingToken,
   checkVersion,
+  invalid,
 } from './arguments.ts';
 import { checkLabel, checkRole } from './lifecycle/roles.ts';
 import { checkIceServers, type IceServersOption } from './platform/ice-servers.ts';
@@ -200,28 +201,19 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
  */
 export function checkOptions(options: JoinOptions, { isInPage = true } = {}): CheckedOptions {
   if (typeof options !== 'object' || options === null) {
-    throw new TabringError(
-      'invalid-argument',
-      "join expects an object, such as { network: 'my-app' }",
-    );
+    throw invalid("join expects an object, such as { network: 'my-app' }");
   }
   warnOfUnknownOptions(options, KNOWN);
   const { iceServers, onLineageConflict = null, onObstacle = null, store = 'indexeddb' } = options;
   const isStore = typeof store === 'object' && store !== null && typeof store.open === 'function';
   if (store !== 'indexeddb' && store !== 'memory' && !isStore) {
-    throw new TabringError(
-      'invalid-argument',
-      "store must be 'indexeddb', 'memory' or a PeerStore",
-    );
+    throw invalid("store must be 'indexeddb', 'memory' or a PeerStore");
   }
   if (
     options.localLinks !== undefined &&
     !['fallback', 'always', 'never'].includes(options.localLinks)
   ) {
-    throw new TabringError(
-      'invalid-argument',
-      "localLinks must be 'fallback', 'always' or 'never'",
-    );
+    throw invalid("localLinks must be 'fallback', 'always' or 'never'");
   }
   const localLinks = options.localLinks ?? 'auto';
   if (isInPage) checkPlatform({ localLinks, hasSignaling: options.signaling !== undefined });
@@ -229,7 +221,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
   if (onLineageConflict !== null) checkFunction('onLineageConflict', onLineageConflict);
   if (onObstacle !== null) checkFunction('onObstacle', onObstacle);
   if (options.signalingToken !== undefined && options.role !== 'always-on') {
-    throw new TabringError('invalid-argument', "signalingToken needs the role 'always-on'");
+    throw invalid("signalingToken needs the role 'always-on'");
   }
   if (isInPage && store === 'indexeddb') checkPageStorage();
   return {
@@ -258,17 +250,16 @@ function checkMajorityLoss({
   store,
 }: JoinOptions): number | null {
   if (onMajorityLoss !== 'wait' && onMajorityLoss !== 'continue') {
-    throw new TabringError('invalid-argument', "onMajorityLoss must be 'wait' or 'continue'");
+    throw invalid("onMajorityLoss must be 'wait' or 'continue'");
   }
   if (!Number.isFinite(continueAfterMs) || continueAfterMs < CONTINUE_AFTER_MS_MIN) {
-    const text = `continueAfterMs must be a number of at least ${CONTINUE_AFTER_MS_MIN}`;
-    throw new TabringError('invalid-argument', text);
+    throw invalid(`continueAfterMs must be a number of at least ${CONTINUE_AFTER_MS_MIN}`);
   }
   if (onMajorityLoss === 'wait') return null;
   if (typeof store === 'object') {
     const text =
       "onMajorityLoss: 'continue' needs a second store, so store must be 'indexeddb' or 'memory'";
-    throw new TabringError('invalid-argument', text);
+    throw invalid(text);
   }
   return continueAfterMs;
 }

@@ -1,9 +1,8 @@
-import { TabringError } from '../core/kernel/errors.ts';
 import { idOf, SPACE, type Id } from '../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../core/kernel/machine.ts';
 import type { Storable, Value } from '../core/kernel/value.ts';
 import type { PeerOp } from '../core/peer/contract.ts';
-import { checkKey, decodeValue, encodeValue } from './arguments.ts';
+import { checkKey, decodeValue, encodeValue, invalid } from './arguments.ts';
 import type { CallOptions, GetOptions } from './options.ts';
 import type { Versioned } from './data/key-version.ts';
 import type { CommitObserver, Observer, ObserveOptions } from './data/observation.ts';
@@ -204,5 +203,5 @@ export abstract class RingData extends EventTarget {
 
 function isLocalRead({ consistency = 'linearizable' }: GetOptions): boolean {
   if (consistency === 'linearizable' || consistency === 'local') return consistency === 'local';
-  throw new TabringError('invalid-argument', "consistency must be 'linearizable' or 'local'");
+  throw invalid("consistency must be 'linearizable' or 'local'");
 }

@@ -8,17 +8,11 @@ import { Part } from '../runtime/part.ts';
 import { forgetNetwork } from '../runtime/store/forget-network.ts';
 import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
-import {
-  CALL_TIMEOUT_MS,
-  checkDelay,
-  checkFunction,
-  checkTimeout,
-  JOIN_TIMEOUT_MS,
-} from './arguments.ts';
+import { checkDelay, checkFunction, checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
 import type { MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
-import { aborted, giveUpAfter } from './calls/give-up.ts';
+import { checkCall, giveUpAfter } from './calls/give-up.ts';
 import {
   type AdoptionEvent,
   type LineageConflictEvent,
@@ -140,17 +134,12 @@ export class Tabring extends RingMessaging {
     const openTab = await platform.prepare(checked, options.signal);
     const deadline = platform.environment.timeout(timeoutMs);
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
-    const ring = new Tabring(new RingParts(checked, platform.environment, await openTab(signal)));
+    const parts = new RingParts(checked, platform.environment, await openTab(signal));
+    const ring = new Tabring(parts);
     const mark =
-      mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(ring.#parts.tab.network) : null;
-    if (mark) ring.#parts.lineage.set(mark);
-    await ring.#parts.supervisor.join({
-      loaded,
-      signal,
-      deadline,
-      timeoutMs,
-      isEarly: mark !== null,
-    });
+      mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(parts.tab.network) : null;
+    if (mark) parts.lineage.set(mark);
+    await parts.supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
     tellMemoryOnly(ring);
     return ring;
   }
@@ -305,22 +294,16 @@ export class Tabring extends RingMessaging {
    *   store has no `read` method; `timeout`, `aborted`, `left`.
    */
   async export(options: CallOptions = {}): Promise<Blob> {
-    const { signal } = options;
-    const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
-    if (signal?.aborted) throw aborted(signal);
-    this.#parts.supervisor.checkNotLeft();
-    const { givenUp, dispose } = giveUpAfter(timeoutMs, signal, this.environment);
+    const { supervisor, tab } = this.#parts;
+    const timeoutMs = checkCall(options);
+    supervisor.checkNotLeft();
+    const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, this.environment);
+    const inTime = <T>(work: T): Promise<Awaited<T>> => Promise.race([work, givenUp]);
     try {
-      await Promise.race([this.#parts.supervisor.ready, givenUp]);
-      await Promise.race([this.#parts.supervisor.session?.driver?.flush(), givenUp]);
-      const { exportPeer } = await Promise.race([
-        this.environment.external(portablePart.load()),
-        givenUp,
-      ]);
-      return await Promise.race([
-        exportPeer(this.#parts.tab.store.store, this.#parts.tab.network),
-        givenUp,
-      ]);
+      await inTime(supervisor.ready);
+      await inTime(supervisor.session?.driver?.flush());
+      const { exportPeer } = await inTime(this.environment.external(portablePart.load()));
+      return await inTime(exportPeer(tab.store.store, tab.network));
     } finally {
       dispose();
     }
@@ -372,10 +355,9 @@ export class Tabring extends RingMessaging {
    * Throws TabringError `invalid-argument`; `busy` when 256 peers have a budget; `left`.
    */
   limit(peer: PeerId, budget: Budget | null): void {
-    this.#parts.supervisor.checkNotLeft();
-    this.#parts.supervisor.limit(
-      joinedPart.use().withBudget(this.#parts.supervisor.budgets, peer, budget),
-    );
+    const { supervisor } = this.#parts;
+    supervisor.checkNotLeft();
+    supervisor.limit(joinedPart.use().withBudget(supervisor.budgets, peer, budget));
   }
 
   /**

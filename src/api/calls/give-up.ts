@@ -25,8 +25,8 @@ export function aborted(signal: AbortSignal | undefined): TabringError {
 }
 
 /** Returns the call's timeout. Throws `invalid-argument`, or `aborted` if the signal has already fired. */
-export function checkCall({ timeoutMs, signal }: CallOptions): number {
-  const checkedMs = checkTimeout(timeoutMs, CALL_TIMEOUT_MS);
+export function checkCall({ timeoutMs, signal }: CallOptions, defaultMs = CALL_TIMEOUT_MS): number {
+  const checkedMs = checkTimeout(timeoutMs, defaultMs);
   if (signal?.aborted) throw aborted(signal);
   return checkedMs;
 }

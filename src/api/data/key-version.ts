@@ -1,6 +1,6 @@
-import { TabringError } from '../../core/kernel/errors.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import { hash } from '../../core/replication/content/hash.ts';
+import { invalid } from '../arguments.ts';
 
 /** The state of one key at one moment, for `Transaction.assume`. Plain data: it can be stored, or sent to other tabs. */
 export type KeyVersion = {
@@ -39,6 +39,5 @@ export function checkKeyVersion(
     const parsed = { base, wasAbsent: tag[0] === '0', lineage: tag.slice(tag.indexOf(' ') + 1) };
     if (versionOf(key, parsed, parsed.lineage).tag === tag) return parsed;
   }
-  const text = 'version must be one that getVersioned or commit returned for the same key';
-  throw new TabringError('invalid-argument', text);
+  throw invalid('version must be one that getVersioned or commit returned for the same key');
 }

@@ -13,7 +13,7 @@ import type { ElementRange } from '../../core/replication/content/partition-key.
 import type { Version } from '../../core/replication/content/version.ts';
 import type { KeyChange } from '../../core/replication/observation/observed-commits.ts';
 import { keepingPart } from '../../runtime/driver.ts';
-import { checkFunction, checkKey } from '../arguments.ts';
+import { checkFunction, checkKey, invalid } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
 
 /** Details about a change that an observer receives. */
@@ -137,7 +137,7 @@ export class Observations {
     options: ObserveOptions,
   ): () => void {
     const distinct = [...new Set(keys.map(checkKey))];
-    if (distinct.length === 0) throw new TabringError('invalid-argument', 'keys must not be empty');
+    if (distinct.length === 0) throw invalid('keys must not be empty');
     this.#check(observer, distinct.length);
     const commits = new (keepingPart.use().ObservedCommits)(distinct, {
       read: (key, onVersion) => void this.#readVersion(key).then(onVersion),

@@ -1,6 +1,6 @@
-import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { TransactionId } from '../../core/replication/locks/plan.ts';
+import { invalid } from '../arguments.ts';
 
 /** Encodes a transaction's id and its managers as text, with which any peer can ask for the outcome. */
 export function nameOfTransaction(id: TransactionId, managers: readonly PeerId[]): string {
@@ -24,8 +24,5 @@ export function parseTransactionName(name: unknown): {
   } catch {
     // Not a valid encoding: the same error as for any other invalid name.
   }
-  throw new TabringError(
-    'invalid-argument',
-    'transaction must be the transaction property of an outcome-unknown error',
-  );
+  throw invalid('transaction must be the transaction property of an outcome-unknown error');
 }

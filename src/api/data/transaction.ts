@@ -11,19 +11,17 @@ import { contentOf, elementKey, setKey } from '../../core/replication/content/se
 import { keepingPart } from '../../runtime/driver.ts';
 import { pause } from '../../runtime/wait.ts';
 import {
-  CALL_TIMEOUT_MS,
   checkFunction,
   checkKey,
   checkPartitionName,
   checkPriority,
-  checkTimeout,
   decodeValue,
   describe,
   encodeValue,
   invalid,
 } from '../arguments.ts';
 import type { Calls } from '../calls/calls.ts';
-import { aborted, giveUpAfter, type GivingUp } from '../calls/give-up.ts';
+import { checkCall, giveUpAfter, type GivingUp } from '../calls/give-up.ts';
 import { checkKeyVersion, versionOf, type Base, type KeyVersion } from './key-version.ts';
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
@@ -95,9 +93,7 @@ export async function commitTransaction<T>(
   if (!Number.isInteger(attempts) || attempts < 1) {
     throw invalid(`attempts must be a positive integer, got ${describe(attempts)}`);
   }
-  const timeoutMs = checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
-  if (signal?.aborted) throw aborted(signal);
-  const patience = giveUpAfter(timeoutMs, signal, ports.environment);
+  const patience = giveUpAfter(checkCall(options), signal, ports.environment);
   try {
     for (let attempt = 0; ; attempt++) {
       if (attempt >= attempts || (attempt > 0 && patience.leftMs <= 0)) {
@@ -376,8 +372,7 @@ class TransactionRun implements Transaction {
   async #read(key: string): Promise<Read> {
     if (!this.#keys.has(key)) this.#checkCount();
     this.#keys.add(key);
-    const op: PeerOp = { type: 'get', key, isLocal: false };
-    const result = await this.#call(op, 'repeatable');
+    const result = await this.#call({ type: 'get', key, isLocal: false }, 'repeatable');
     if (result.type !== 'value') throw this.#ports.refusal(result);
     this.#seen.set(key, { base: result.base, wasAbsent: result.value === null });
     return result.value;

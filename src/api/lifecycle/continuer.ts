@@ -5,9 +5,9 @@ import type { AbsenceReason } from '../../core/replication/replica-contract.ts';
 import { keepingPart } from '../../runtime/driver.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { pause } from '../../runtime/wait.ts';
-import { checkTimeout } from '../arguments.ts';
+import { invalid } from '../arguments.ts';
 import type { Environment } from '../platform/environment.ts';
-import { aborted, giveUpAfter } from '../calls/give-up.ts';
+import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
 import type { TabStore } from '../platform/platform.ts';
 
@@ -54,14 +54,12 @@ export class Continuer {
     this.#ports = ports;
   }
 
-  async start({ signal, timeoutMs }: CallOptions): Promise<void> {
-    const limitMs = checkTimeout(timeoutMs, CONTINUE_TIMEOUT_MS);
-    if (signal?.aborted) throw aborted(signal);
+  async start(options: CallOptions): Promise<void> {
+    const limitMs = checkCall(options, CONTINUE_TIMEOUT_MS);
     if (this.#ports.isGuest()) {
-      const text = "a guest stores no data and cannot continue: call setRole('member') first";
-      throw new TabringError('invalid-argument', text);
+      throw invalid("a guest stores no data and cannot continue: call setRole('member') first");
     }
-    const { givenUp, dispose } = giveUpAfter(limitMs, signal, this.#ports.environment);
+    const { givenUp, dispose } = giveUpAfter(limitMs, options.signal, this.#ports.environment);
     try {
       await this.#join(givenUp);
     } finally {

@@ -1,6 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { checkBrowser } from '../../runtime/platform.ts';
-import { checkNetwork, checkSecret } from '../arguments.ts';
+import { checkNetwork, checkSecret, invalid } from '../arguments.ts';
+import type { CheckedOptions } from '../options.ts';
 
 export interface ForgetOptions {
   /** The name that was given to `join`. */
@@ -12,10 +13,7 @@ export interface ForgetOptions {
 }
 
 /** Throws `unsupported` or `invalid-argument` unless `Tabring.forget` can be called here, with these options. */
-export function checkForget(options: ForgetOptions): {
-  readonly network: string;
-  readonly secret: string | Uint8Array | null;
-} {
+export function checkForget(options: ForgetOptions): Pick<CheckedOptions, 'network' | 'secret'> {
   checkBrowser();
   if (typeof document === 'undefined') {
     throw new TabringError(
@@ -24,7 +22,7 @@ export function checkForget(options: ForgetOptions): {
     );
   }
   if (typeof options !== 'object' || options === null) {
-    throw new TabringError('invalid-argument', 'forget expects an object: { network, secret }');
+    throw invalid('forget expects an object: { network, secret }');
   }
   return { network: checkNetwork(options.network), secret: checkSecret(options.secret) };
 }

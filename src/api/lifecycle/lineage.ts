@@ -1,8 +1,7 @@
-import { TabringError } from '../../core/kernel/errors.ts';
 import { assert, type PeerId } from '../../core/kernel/machine.ts';
 import { overKey } from '../../core/replication/lineage/lineage-tag.ts';
 import type { RingTerms } from '../../core/ring/ring-message.ts';
-import { describe } from '../arguments.ts';
+import { describe, invalid } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
 import type { SetPorts } from '../data/sets.ts';
 
@@ -75,8 +74,7 @@ export class LineageWatch {
   async #hasMerged(id: string, options: CallOptions): Promise<boolean> {
     const [, foundedAtMs, founder] = (typeof id === 'string' && LINEAGE_ID.exec(id)) || [];
     if (founder === undefined) {
-      const text = `id must be the id of a lineage, got ${describe(id)}`;
-      throw new TabringError('invalid-argument', text);
+      throw invalid(`id must be the id of a lineage, got ${describe(id)}`);
     }
     if (id === this.current.id) return true;
     const key = overKey({ foundedAtMs: Number(foundedAtMs), id: founder as PeerId });

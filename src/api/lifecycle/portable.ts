@@ -14,16 +14,13 @@ import {
   openFile,
   type ImportOptions,
 } from '../../runtime/store/transfer.ts';
-import { checkNetwork, checkSecret } from '../arguments.ts';
+import { checkNetwork, checkSecret, invalid } from '../arguments.ts';
 
 /** See `Tabring.export`. */
 export async function exportPeer(store: PeerStore | null, network: string): Promise<Blob> {
   if (!store) throw new TabringError('store-failed', 'the store is not open');
   if (!isPortable(store)) {
-    throw new TabringError(
-      'invalid-argument',
-      'a custom store must have a read method to be exported',
-    );
+    throw invalid('a custom store must have a read method to be exported');
   }
   const bytes = await exportStore(store, { network });
   return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
@@ -37,8 +34,7 @@ export async function importPeer(file: Blob | Uint8Array, options: ImportOptions
   const { network } = checked;
   const { peer } = openFile(bytes, checked);
   if (!isPeerIdOfStore(peer)) {
-    const text = 'the file has a custom peer id, which cannot be imported into IndexedDB';
-    throw new TabringError('invalid-argument', text);
+    throw invalid('the file has a custom peer id, which cannot be imported into IndexedDB');
   }
   await makeStoreOf({ network, peer, make: store => importStore(bytes, store, checked) });
   announceStore(network, peer);
@@ -51,7 +47,7 @@ async function checkImport({
   replicas = 'keep',
 }: ImportOptions): Promise<Omit<ImportOptions, 'secret'>> {
   if (replicas !== 'keep' && replicas !== 'relearn') {
-    throw new TabringError('invalid-argument', "replicas must be 'keep' or 'relearn'");
+    throw invalid("replicas must be 'keep' or 'relearn'");
   }
   const name = checkNetwork(given);
   const known = checkSecret(secret);
@@ -62,7 +58,7 @@ async function checkImport({
 async function bytesOf(file: unknown): Promise<Uint8Array> {
   if (file instanceof Uint8Array) return file;
   if (!(file instanceof Blob)) {
-    throw new TabringError('invalid-argument', 'file must be a Blob or a Uint8Array');
+    throw invalid('file must be a Blob or a Uint8Array');
   }
   try {
     return new Uint8Array(await file.arrayBuffer());

@@ -2,7 +2,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import { SPACE, type Id } from '../../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../../core/kernel/machine.ts';
 import { pause } from '../../runtime/wait.ts';
-import { checkTimeout, JOIN_TIMEOUT_MS } from '../arguments.ts';
+import { invalid, JOIN_TIMEOUT_MS } from '../arguments.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
 import type { Calls } from '../calls/calls.ts';
@@ -35,13 +35,9 @@ export async function relocate(
 ): Promise<void> {
   if (!Number.isInteger(position) || position < 0 || position >= SPACE) {
     const given = typeof position === 'number' ? position : typeof position;
-    const text = `position must be an integer from 0 to ${SPACE - 1}, got ${given}`;
-    throw new TabringError('invalid-argument', text);
+    throw invalid(`position must be an integer from 0 to ${SPACE - 1}, got ${given}`);
   }
-  const timeoutMs = checkCall({
-    ...options,
-    timeoutMs: checkTimeout(options.timeoutMs, JOIN_TIMEOUT_MS),
-  });
+  const timeoutMs = checkCall(options, JOIN_TIMEOUT_MS);
   const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, supervisor.calls.environment);
   try {
     const lookup = supervisor.calls.read({ type: 'lookup', key: position }, options);

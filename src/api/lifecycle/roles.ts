@@ -1,12 +1,11 @@
-import { TabringError } from '../../core/kernel/errors.ts';
 import { LABEL_CHARS_MAX, ROLES, type Role } from '../../core/ring/traits.ts';
+import { invalid } from '../arguments.ts';
 
 export function checkRole(given: unknown): Role {
   const role = ROLES.find(known => known === given);
   if (role) return role;
   const got = typeof given === 'string' ? `'${given.slice(0, 32)}'` : typeof given;
-  const text = `role must be 'auto', 'member', 'guest' or 'always-on', got ${got}`;
-  throw new TabringError('invalid-argument', text);
+  throw invalid(`role must be 'auto', 'member', 'guest' or 'always-on', got ${got}`);
 }
 
 /** Null for a missing or empty label. */
@@ -15,6 +14,5 @@ export function checkLabel(label: unknown = ''): string | null {
     return label === '' ? null : label.toWellFormed();
   }
   const got = typeof label === 'string' ? `${label.length} characters` : typeof label;
-  const text = `label must be a string of at most ${LABEL_CHARS_MAX} characters, got ${got}`;
-  throw new TabringError('invalid-argument', text);
+  throw invalid(`label must be a string of at most ${LABEL_CHARS_MAX} characters, got ${got}`);
 }

@@ -1,6 +1,6 @@
-import { TabringError } from '../../core/kernel/errors.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import type { MessagingResult } from '../../core/messaging/messaging-contract.ts';
+import { invalid } from '../arguments.ts';
 import type { AskResult } from './messages.ts';
 
 /** Maps the reason for a missing answer to the error code that a request would reject with. */
@@ -9,8 +9,7 @@ const CODES = { handler: 'handler-failed', noHandler: 'no-handler', late: 'timeo
 /** Throws the error for a question whose handler has no `merge` at this peer. */
 export function refuseQuestion(handler: string): never {
   const call = `handle(${JSON.stringify(handler)}, answer, { merge })`;
-  const text = `ask needs a handler with a merge function in this tab: call ${call} first`;
-  throw new TabringError('invalid-argument', text);
+  throw invalid(`ask needs a handler with a merge function in this tab: call ${call} first`);
 }
 
 /** Converts the outcome of a question to all peers to the result of `ask`. */

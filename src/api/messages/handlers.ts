@@ -6,6 +6,7 @@ import {
   checkFunction,
   checkHandlerName,
   encodePayload,
+  invalid,
   isQuestion,
   reasonOf,
 } from '../arguments.ts';
@@ -45,7 +46,7 @@ export class Handlers {
     if (merge !== undefined) checkFunction('merge', merge);
     if (this.#entries.has(name)) {
       const which = name === undefined ? 'an unnamed handler' : `handler ${JSON.stringify(name)}`;
-      throw new TabringError('invalid-argument', `${which} is already registered; remove it first`);
+      throw invalid(`${which} is already registered; remove it first`);
     }
     const entry = { handler, merge };
     this.#entries.set(name, entry);

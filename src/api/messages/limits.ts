@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { SENDER_COUNT_MAX, type Budget } from '../../core/messaging/budgets.ts';
-import { checkPeerId } from '../arguments.ts';
+import { checkPeerId, invalid } from '../arguments.ts';
 
 const RATES = new Set(['messagesPerSecond', 'bytesPerSecond']);
 
@@ -23,12 +23,12 @@ function checkBudget(budget: unknown): Budget {
   const entries = typeof budget === 'object' && budget !== null ? Object.entries(budget) : [];
   if (entries.length === 0 || entries.some(([name]) => !RATES.has(name))) {
     const text = 'budget must be null, or an object with messagesPerSecond, bytesPerSecond or both';
-    throw new TabringError('invalid-argument', text);
+    throw invalid(text);
   }
   for (const [name, rate] of entries) {
     if (typeof rate === 'number' && rate >= 0) continue;
     const given = typeof rate === 'number' ? rate : typeof rate;
-    throw new TabringError('invalid-argument', `${name} must be a number from 0 up, got ${given}`);
+    throw invalid(`${name} must be a number from 0 up, got ${given}`);
   }
   return Object.fromEntries(entries);
 }

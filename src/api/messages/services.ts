@@ -19,6 +19,7 @@ import {
   decodeValue,
   encodePayload,
   encodeQuestion,
+  invalid,
   isQuestion,
   reasonOf,
 } from '../arguments.ts';
@@ -97,7 +98,7 @@ export class Services {
     if (!isOne || !(request ?? message)) {
       const text =
         'interceptor must have a method request(request, next), message(message, next), or both';
-      throw new TabringError('invalid-argument', text);
+      throw invalid(text);
     }
     const own = { ...(request && { request }), ...(message && { message }) };
     this.#interceptors.push(own);
@@ -110,7 +111,7 @@ export class Services {
   async send(peer: PeerId, payload: Value, options: SendOptions): Promise<void> {
     const { channel } = options;
     if (channel !== undefined && channel !== 'media') {
-      throw new TabringError('invalid-argument', "channel must be 'media' or undefined");
+      throw invalid("channel must be 'media' or undefined");
     }
     const message = { kind: 'send', peer, group: undefined, payload } as const;
     await this.#pass(message, options, async (changed, left) => {
@@ -128,7 +129,7 @@ export class Services {
     const bytes = encodePayload(payload);
     if (bytes.length > MEDIA_BYTES_MAX) {
       const text = `a media message must be at most ${MEDIA_BYTES_MAX} bytes, got ${bytes.length}`;
-      throw new TabringError('invalid-argument', text);
+      throw invalid(text);
     }
     if (this.#ports.sendMedia(checkPeerId(peer), bytes)) return;
     throw new TabringError(
@@ -401,8 +402,12 @@ function failure(op: MessagingOp, reason: MailFailure, text: string): TabringErr
       return new TabringError('unreachable', 'no peer with this id is on the ring');
     case 'absent':
       return new TabringError('unreachable', 'the peer is no longer at its last known position');
-    case 'silent':
-      return new TabringError('unreachable', silence(op));
+    case 'silent': {
+      const why = op.type.startsWith('group')
+        ? 'the peers that keep the member list did not answer'
+        : 'the peer did not acknowledge the message before the timeout';
+      return new TabringError('unreachable', why);
+    }
     case 'lost': {
       const why = 'the peer stopped answering after the request was sent; its handler may have run';
       return new TabringError('outcome-unknown', why);
@@ -421,13 +426,6 @@ function failure(op: MessagingOp, reason: MailFailure, text: string): TabringErr
     case 'busy':
       return new TabringError('busy', text || 'too many messages are in progress');
   }
-}
-
-function silence(op: MessagingOp): string {
-  const isOfGroup = op.type.startsWith('group');
-  return isOfGroup
-    ? 'the peers that keep the member list did not answer'
-    : 'the peer did not acknowledge the message before the timeout';
 }
 
 function strange(result: PeerResult): TabringError {

@@ -1,16 +1,10 @@
-import type { SurveyMember } from '../../core/messaging/messaging-message.ts';
 import type { Peer } from '../../core/peer/peer.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import type { StorageState } from '../../runtime/store/storage-meter.ts';
-import type { PipeSnapshot } from '../pipes/pipe.ts';
-import type { LinkSnapshot, RingSnapshot, RingStatus, StoreSnapshot } from './snapshot.ts';
+import type { LinkSnapshot, RingSnapshot, StoreSnapshot } from './snapshot.ts';
 
-export type SnapshotParts = {
-  readonly network: string;
-  readonly status: RingStatus;
+export type SnapshotParts = Pick<RingSnapshot, 'network' | 'status' | 'members' | 'pipes'> & {
   readonly session: Session | null;
-  readonly members: readonly SurveyMember[];
-  readonly pipes: readonly PipeSnapshot[];
   /** The state of the browser's storage; called only if the peer's store is open. */
   readonly storage: () => StorageState;
   readonly isStoreFull: boolean;
@@ -19,19 +13,14 @@ export type SnapshotParts = {
 
 /** Takes a snapshot of the running peer. */
 export function takeSnapshot(parts: SnapshotParts): RingSnapshot {
-  const { network, status, session, members, storage, isStoreFull } = parts;
+  const { session, storage, isStoreFull, hasWebLocks, ...known } = parts;
   const driver = session?.driver ?? null;
+  const kind = session?.storage ?? 'memory';
   return peerSnapshot(driver?.peer ?? null, {
-    network,
-    status,
-    members,
-    pipes: parts.pipes,
+    ...known,
     hosted: session?.hosted ?? [],
-    platform: {
-      storage: session?.storage ?? 'memory',
-      hasWebLocks: parts.hasWebLocks,
-    },
-    store: { ...storeSnapshot(session?.storage ?? 'memory', storage), isFull: isStoreFull },
+    platform: { storage: kind, hasWebLocks },
+    store: { ...storeSnapshot(kind, storage), isFull: isStoreFull },
     counters: driver
       ? { ...driver.traffic, 'link.malformed': driver.malformedCount, ...countersOf(driver) }
       : {},

@@ -2,7 +2,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { refusePipe, type PipeLink } from '../../runtime/link/pipe-link.ts';
 import { Part } from '../../runtime/part.ts';
-import { checkFunction, checkHandlerName, checkPeerId } from '../arguments.ts';
+import { checkFunction, checkHandlerName, checkPeerId, invalid } from '../arguments.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { ConnectOptions, Pipe, PipeHandler } from './pipe.ts';
 import type { PipeHub } from './hub.ts';
@@ -30,8 +30,7 @@ export class PipeGate {
     checkName(name);
     checkFunction('handler', handler);
     if (this.#handlers.has(name)) {
-      const text = `pipe handler ${JSON.stringify(name)} is already registered; remove it first`;
-      throw new TabringError('invalid-argument', text);
+      throw invalid(`pipe handler ${JSON.stringify(name)} is already registered; remove it first`);
     }
     const own: PipeHandler = pipe => handler(pipe); // Tells this registration from a later one of the same function.
     this.#handlers.set(name, own);
@@ -44,7 +43,7 @@ export class PipeGate {
   async connect(peer: PeerId, name: string, options: ConnectOptions): Promise<Pipe> {
     const { priority = 'bulk', ...call } = options;
     if (priority !== 'bulk' && priority !== 'live') {
-      throw new TabringError('invalid-argument', "priority of a pipe must be 'bulk' or 'live'");
+      throw invalid("priority of a pipe must be 'bulk' or 'live'");
     }
     const request = { peer: checkPeerId(peer), name: checkName(name), priority };
     const patience = giveUpAfter(checkCall(call), call.signal, this.#ports.environment);
@@ -84,5 +83,5 @@ export class PipeGate {
 function checkName(name: unknown): string {
   const checked = checkHandlerName(name);
   if (checked.isWellFormed()) return checked;
-  throw new TabringError('invalid-argument', 'handler name must not contain a lone surrogate');
+  throw invalid('handler name must not contain a lone surrogate');
 }

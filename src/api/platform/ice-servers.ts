@@ -1,7 +1,8 @@
-import { TabringError } from '../../core/kernel/errors.ts';
+import { messageOf, TabringError } from '../../core/kernel/errors.ts';
 import { IceCache, type IceLease } from '../../runtime/bootstrap/ice-cache.ts';
 import { pageClock } from '../../runtime/clock.ts';
 import { unlessAborted } from '../../runtime/wait.ts';
+import { invalid } from '../arguments.ts';
 
 /** STUN and TURN servers, or a function that provides them with fresh credentials. */
 export type IceServersOption =
@@ -49,8 +50,7 @@ export function iceServersOf(
 /** Lets the browser check the servers: with invalid ones no link would ever be made. */
 function checkList(iceServers: unknown): void {
   if (!Array.isArray(iceServers)) {
-    const text = 'iceServers must be an array of RTCIceServer, or a function that returns one';
-    throw new TabringError('invalid-argument', text);
+    throw invalid('iceServers must be an array of RTCIceServer, or a function that returns one');
   }
   if (typeof RTCPeerConnection === 'undefined') return; // Without WebRTC they are unused and do no harm.
   try {
@@ -59,8 +59,4 @@ function checkList(iceServers: unknown): void {
     const text = `the browser rejected iceServers: ${messageOf(cause)}`;
     throw new TabringError('invalid-argument', text, { cause });
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

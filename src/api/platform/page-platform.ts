@@ -76,16 +76,16 @@ class PageTab implements Tab {
   readonly #iceServers: ReturnType<typeof iceServersOf>;
   readonly #profile: PageProfile;
   readonly #meter = new StorageMeter(() => this.#listener?.onStorageChanged());
+  readonly #onProblem = (error: TabringError): void => this.#listener?.onProblem(error);
   #listener: TabListener | null = null;
 
   constructor(options: CheckedOptions, closed: ClosedNetwork | null) {
     const network = closed?.network ?? options.network;
-    const onProblem = (error: TabringError): void => this.#listener?.onProblem(error);
     this.network = network;
     this.#options = options;
     this.#closed = closed;
-    this.#iceServers = iceServersOf(options.iceServers, onProblem);
-    this.store = new OwnStore({ network, kind: options.store, onPassedOver: onProblem });
+    this.#iceServers = iceServersOf(options.iceServers, this.#onProblem);
+    this.store = new OwnStore({ network, kind: options.store, onPassedOver: this.#onProblem });
     const { role, label } = options;
     const hasDisk = this.store.isOnDisk || typeof options.store === 'object';
     this.storagePrefix = hasDisk && this.hasWebLocks ? storagePrefixOf(network) : null;
@@ -114,8 +114,7 @@ class PageTab implements Tab {
     const { network, store } = this;
     const iceServers = this.#iceServers;
     const onTrace = (text: string): void => request.onTrace('bootstrap', text);
-    const onTokenRefused = (error: TabringError): void => this.#listener?.onProblem(error);
-    const alwaysOn = this.role === 'always-on' ? { token, onTokenRefused } : null;
+    const alwaysOn = this.role === 'always-on' ? { token, onTokenRefused: this.#onProblem } : null;
     return new PageSession({
       ...request,
       network,

@@ -94,3 +94,7 @@ export class TabringError extends CodedError<TabringErrorCode> {
     this.transaction = options.transaction ?? null;
   }
 }
+
+export function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}
