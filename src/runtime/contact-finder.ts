@@ -1,4 +1,4 @@
-import { TabringError } from '../core/kernel/errors.ts';
+import { messageOf, TabringError } from '../core/kernel/errors.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
 import type { Bootstrap, Contact } from './bootstrap/bootstrap.ts';
 import { NoRoute } from './bootstrap/no-route.ts';
@@ -221,6 +221,5 @@ export class ContactFinder {
 
 function asUnreachable(thrown: unknown): TabringError {
   if (thrown instanceof TabringError) return thrown;
-  const text = thrown instanceof Error ? thrown.message : String(thrown);
-  return new TabringError('unreachable', text, { cause: thrown });
+  return new TabringError('unreachable', messageOf(thrown), { cause: thrown });
 }

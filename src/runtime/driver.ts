@@ -1,4 +1,4 @@
-import { TabringError } from '../core/kernel/errors.ts';
+import { messageOf, TabringError } from '../core/kernel/errors.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
 import type { PeerMessage } from '../core/peer/protocol.ts';
 import { Peer } from '../core/peer/peer.ts';
@@ -51,6 +51,7 @@ export type PagePeerOptions = {
 
 export type DriverOptions = PagePeerOptions & {
   readonly store: PeerStore;
+  /** The content of the store when it was opened, just now. */
   readonly image: StoreImage;
   readonly negotiate: Negotiate;
   /** The bootstrap's id of this page, if newcomers are sent to this peer. */
@@ -112,6 +113,7 @@ export class PeerDriver {
     this.#lastStepMs = wallMs();
     this.#self = peer;
     this.#links = new PeerLinks({
+      ...options,
       self: {
         network,
         peer,
@@ -119,14 +121,7 @@ export class PeerDriver {
         page: options.contactPage ?? null,
         ...(version && { version }),
       },
-      clock,
-      ...(options.secret && { secret: options.secret }),
-      iceServers: options.iceServers,
-      negotiate: options.negotiate,
-      life: options.life,
       step: input => this.step(input),
-      ...(options.onMedia && { onMedia: options.onMedia }),
-      ...(options.onPipeFrame && { onPipeFrame: options.onPipeFrame }),
       count: name => this.#count(name),
     });
     this.#gate = new WriteGate({
@@ -249,10 +244,9 @@ export class PeerDriver {
       }
     } catch (cause) {
       // A fault of our own, not of another peer: the further steps of this peer could not be trusted.
-      const text = cause instanceof Error ? cause.message : String(cause);
       this.stop();
       this.#options.onFatal(
-        new TabringError('store-failed', `the peer has stopped: ${text}`, { cause }),
+        new TabringError('store-failed', `the peer has stopped: ${messageOf(cause)}`, { cause }),
       );
     } finally {
       this.#isStepping = false;

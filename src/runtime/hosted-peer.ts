@@ -5,30 +5,16 @@ import type { PeerEvent } from '../core/peer/contract.ts';
 import type { PeerPlace } from '../core/peer/place.ts';
 import type { RingTerms } from '../core/ring/ring-message.ts';
 import { pageLocks } from './page-locks.ts';
-import { PeerDriver, type PagePeerOptions } from './driver.ts';
+import { PeerDriver, type DriverOptions } from './driver.ts';
 import { LifeLocks } from './lifecycle/life-locks.ts';
 import { LocalLinks } from './link/local-links.ts';
-import type { PipeLink } from './link/pipe-link.ts';
 import type { PagePeers } from './page-peers.ts';
-import type { PeerStore, StoreImage } from './store/peer-store.ts';
 
-export type HostedPeerOptions = PagePeerOptions & {
-  /** The bootstrap's id of this page, if newcomers are sent to this peer. */
-  readonly contactPage?: string;
+export type HostedPeerOptions = Omit<DriverOptions, 'negotiate' | 'life' | 'onStoreLost'> & {
   /** The peers of this page: links among them need no connection. */
   readonly page: PagePeers;
-  readonly store: PeerStore;
-  /** The content of the store when it was opened, just now. */
-  readonly image: StoreImage;
-  onEvent(event: PeerEvent): void;
-  onMedia?(from: PeerId, bytes: Uint8Array): void;
-  onPipeFrame?(link: PipeLink, frame: Uint8Array): void;
-  onStoreFull(error: TabringError): void;
-  onStoreRoom(): void;
   /** The run must end, and another one of the same peer may begin. `why`: the reason, as text. */
   onRestart(why: string, error: TabringError | null): void;
-  /** This page must not run the peer any more. */
-  onFatal(error: TabringError): void;
 };
 
 /** One run of one peer in this page. The caller closes the store after the run has stopped. */

@@ -1,8 +1,7 @@
 import type { StoredRecords } from '../core/peer/records.ts';
 import { keepingPart } from './driver.ts';
 import { Slices } from './slices.ts';
-import { supersededError } from './store/peer-database.ts';
-import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import { supersededError, type PeerStore, type StoreImage } from './store/peer-store.ts';
 
 /** A peer reads so many records within one of its steps. */
 const FEW_COUNT = 1_024;

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { peerId, quantity } from '../core/kernel/schema.ts';
 import { traits, type Profile, type Role, type Tenure } from '../core/ring/traits.ts';
+import { tryStorage } from './web-storage.ts';
 
 const browserRecord = v.object({
   browser: traits.entries.browser,
@@ -87,19 +88,13 @@ export class PageProfile {
     this.#changes.dispatchEvent(new Event('change'));
   }
 
+  /** Null if the record is missing or damaged, or storage is blocked: the browser counts as new. */
   #read(): BrowserRecord | null {
-    try {
-      return v.parse(browserRecord, JSON.parse(localStorage.getItem(this.#key) ?? ''));
-    } catch {
-      return null; // The record is missing or damaged, or storage is blocked: the browser counts as new.
-    }
+    const read = (): string => localStorage.getItem(this.#key) ?? '';
+    return tryStorage(() => v.parse(browserRecord, JSON.parse(read())));
   }
 
   #write(): void {
-    try {
-      localStorage.setItem(this.#key, JSON.stringify(this.#record));
-    } catch {
-      // Storage is blocked or full: the record lasts as long as this page.
-    }
+    tryStorage(() => localStorage.setItem(this.#key, JSON.stringify(this.#record)));
   }
 }

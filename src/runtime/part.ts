@@ -1,4 +1,4 @@
-import { TabringError } from '../core/kernel/errors.ts';
+import { messageOf, TabringError } from '../core/kernel/errors.ts';
 import { assert } from '../core/kernel/machine.ts';
 
 /**
@@ -38,11 +38,10 @@ export class Part<Module> {
       return this.#module;
     } catch (cause) {
       this.#loading = null;
-      const why = cause instanceof Error ? cause.message : String(cause);
       throw new TabringError(
         'unreachable',
         `a file of tabring cannot be loaded: load the page again. Its server may have another release ` +
-          `by now, or cannot be reached (${why})`,
+          `by now, or cannot be reached (${messageOf(cause)})`,
         { cause },
       );
     }

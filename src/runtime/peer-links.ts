@@ -76,7 +76,6 @@ type LinkEntry = {
   readonly traffic: Traffic;
   readonly pipes: { -readonly [K in keyof PipeLink]: PipeLink[K] };
 } & Pick<Greeting, 'incarnation' | 'page'>;
-type Negotiation = { readonly peer: PeerId; readonly negotiation: LinkNegotiation };
 
 /**
  * The links of one peer: open ones, by the peer at the other end, and those under negotiation. Their events become
@@ -89,7 +88,7 @@ export class PeerLinks {
   readonly #outgoing = new Outgoing((to, bytes, count) => this.#sendNow(to, bytes, count));
   readonly #retired = new Set<Link>();
   readonly #greeting = new Set<Link>();
-  readonly #negotiations = new Map<SessionId, Negotiation>();
+  readonly #negotiations = new Map<SessionId, LinkNegotiation>();
   /** Number of links on which this peer has said hello so far. */
   #linkCount = 0;
   /** Malformed frames and messages of links that this peer no longer has. */
@@ -180,7 +179,7 @@ export class PeerLinks {
   cancel(session: SessionId): void {
     const known = this.#negotiations.get(session);
     this.#negotiations.delete(session);
-    known?.negotiation.cancel();
+    known?.cancel();
   }
 
   hangUp(peer: PeerId): void {
@@ -197,7 +196,7 @@ export class PeerLinks {
   close(): void {
     this.#outgoing.flushAll();
     this.#isClosed = true;
-    for (const { negotiation } of this.#negotiations.values()) negotiation.cancel();
+    for (const negotiation of this.#negotiations.values()) negotiation.cancel();
     this.#negotiations.clear();
     const links = [...this.#links.values()].map(entry => entry.link);
     this.#links.clear();
@@ -206,7 +205,7 @@ export class PeerLinks {
 
   #negotiation(peer: PeerId, session: SessionId, isInitiator: boolean): LinkNegotiation {
     const known = this.#negotiations.get(session);
-    if (known) return known.negotiation;
+    if (known) return known;
     const { negotiate, iceServers, step } = this.#options;
     const negotiation = negotiate(peer, {
       isInitiator,
@@ -214,7 +213,7 @@ export class PeerLinks {
       timeoutMs: NEGOTIATION_MS,
       onSignal: data => step({ type: 'linkSignal', peer, session, data }),
     });
-    this.#negotiations.set(session, { peer, negotiation });
+    this.#negotiations.set(session, negotiation);
     void this.#finishNegotiation(peer, session, negotiation);
     return negotiation;
   }

@@ -1,9 +1,7 @@
 import type { TabringError } from '../core/kernel/errors.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
-import type { PeerEvent } from '../core/peer/contract.ts';
 import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
-import type { PeerDriver } from './driver.ts';
-import type { PipeLink } from './link/pipe-link.ts';
+import type { DriverOptions, PeerDriver } from './driver.ts';
 import type { PeerStore } from './store/peer-store.ts';
 
 /** What the API uses of the code that runs a peer. */
@@ -42,12 +40,7 @@ export interface Session {
 }
 
 /** What a session reports. */
-export type SessionListener = {
-  onEvent(event: PeerEvent): void;
-  /** Called with messages to the page's own peer on the media channel of a link. */
-  onMedia?(from: PeerId, bytes: Uint8Array): void;
-  /** Called with each frame of a pipe to the page's own peer. */
-  onPipeFrame?(link: PipeLink, frame: Uint8Array): void;
+export type SessionListener = Pick<DriverOptions, 'onEvent' | 'onMedia' | 'onPipeFrame'> & {
   /** Reports what happened to the peer of a closed page. */
   onAdoption(peer: PeerId, phase: AdoptionPhase): void;
   /** The page has claimed the store of this peer. */

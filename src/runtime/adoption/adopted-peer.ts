@@ -1,10 +1,11 @@
-import { TabringError } from '../../core/kernel/errors.ts';
+import { messageOf } from '../../core/kernel/errors.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { PeerEvent } from '../../core/peer/contract.ts';
 import { isSameNetwork } from '../../core/ring/ring-message.ts';
+import { shortId } from '../bootstrap/page-id.ts';
 import { openStore } from '../open-store.ts';
-import { pause } from '../wait.ts';
+import { deadline, pause } from '../wait.ts';
 import type { PagePeerOptions } from '../driver.ts';
 import { HostedPeer } from '../hosted-peer.ts';
 import { refusePipe } from '../link/pipe-link.ts';
@@ -119,10 +120,9 @@ export class AdoptedPeer {
     if (this.#status !== 'serving' || run === null) return false;
     this.#setStatus('leaving');
     const { clock, claim, onTrace } = this.#options;
-    const patience = new AbortController();
-    const cancel = clock.after(LEAVE_PATIENCE_MS, () => patience.abort());
+    const patience = deadline(clock, LEAVE_PATIENCE_MS);
     const isDone = await run.leave(AbortSignal.any([patience.signal, this.#ended.signal]));
-    cancel();
+    patience.stop();
     if (this.hasEnded || run !== this.#run) return false;
     if (!isDone) {
       this.#again(run, 'not everything could be handed over');
@@ -134,7 +134,7 @@ export class AdoptedPeer {
       await claim.store.destroy();
     } catch (cause) {
       // Other peers have its data: a page that adopts it next finds nothing left to hand over.
-      onTrace(`the store of ${short(this.id)} could not be removed: ${textOf(cause)}`);
+      onTrace(`the store of ${shortId(this.id)} could not be removed: ${messageOf(cause)}`);
       await claim.store.close().catch(() => {});
     }
     claim.release();
@@ -176,7 +176,9 @@ export class AdoptedPeer {
     try {
       await this.#options.claim.store.close();
     } catch (cause) {
-      this.#options.onTrace(`the store of ${short(this.id)} could not be closed: ${textOf(cause)}`);
+      this.#options.onTrace(
+        `the store of ${shortId(this.id)} could not be closed: ${messageOf(cause)}`,
+      );
     }
   }
 
@@ -185,10 +187,10 @@ export class AdoptedPeer {
     for (let attempt = 1; attempt <= ATTEMPTS_MAX && !this.hasEnded; attempt++) {
       try {
         if (await this.#begin()) return true;
-        onTrace(`the join of ${short(this.id)} was not accepted`);
+        onTrace(`the join of ${shortId(this.id)} was not accepted`);
       } catch (cause) {
         if (this.hasEnded) break;
-        onTrace(`${short(this.id)} could not be started: ${textOf(cause)}`);
+        onTrace(`${shortId(this.id)} could not be started: ${messageOf(cause)}`);
       }
       this.#run?.stop();
       if (attempt === ATTEMPTS_MAX) break;
@@ -242,7 +244,7 @@ export class AdoptedPeer {
     run.stopWithGoodbye();
     // `#start` itself repeats a run that fails while it starts.
     if (this.#status === 'starting') return;
-    this.#options.onTrace(`${short(this.id)} restarts: ${why}`);
+    this.#options.onTrace(`${shortId(this.id)} restarts: ${why}`);
     this.#servingSinceMs = Infinity;
     this.#setStatus('starting');
     void this.start();
@@ -258,12 +260,4 @@ export class AdoptedPeer {
     this.#status = status;
     this.#options.onStatus();
   }
-}
-
-function short(peer: PeerId): string {
-  return peer.slice(0, 6);
-}
-
-function textOf(cause: unknown): string {
-  return cause instanceof TabringError || cause instanceof Error ? cause.message : String(cause);
 }

@@ -1,6 +1,7 @@
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { PeerEvent } from '../../core/peer/contract.ts';
+import { shortId } from '../bootstrap/page-id.ts';
 import { pause } from '../wait.ts';
 import type { PagePeerOptions } from '../driver.ts';
 import type { HostedPeer } from '../hosted-peer.ts';
@@ -208,7 +209,7 @@ export class Adoption {
       },
       onFailed: why => {
         this.#failed.set(peer, this.#options.clock.now() + this.#config.failedMs);
-        onTrace(`the peer ${short(peer)} of a tab that is gone cannot be run here: ${why}`);
+        onTrace(`the peer ${shortId(peer)} of a tab that is gone cannot be run here: ${why}`);
         this.#remove(peer, 'failed');
       },
     });
@@ -217,7 +218,7 @@ export class Adoption {
     siblings.announce(peer); // Other pages queue for it, in case this one closes too.
     onChanged();
     if (!(await adopted.start())) return;
-    onTrace(`runs ${short(peer)}, whose tab is gone`);
+    onTrace(`runs ${shortId(peer)}, whose tab is gone`);
     this.#options.onPhase(peer, 'adopted');
     void this.#letGoInTurn();
   }
@@ -268,7 +269,7 @@ export class Adoption {
   async #letGo(adopted: AdoptedPeer): Promise<void> {
     this.#withdraw(adopted.id); // A peer that is leaving cannot be given to another page.
     if (await adopted.leave()) {
-      this.#options.onTrace(`${short(adopted.id)} has handed everything over`);
+      this.#options.onTrace(`${shortId(adopted.id)} has handed everything over`);
       takeBack(this.#options.network, adopted.id);
       return this.#remove(adopted.id, 'handedOver');
     }
@@ -284,7 +285,7 @@ export class Adoption {
     await adopted.endKeepingLock();
     if (!this.#ended.signal.aborted) siblings.given(peer, to);
     await adopted.untilTaken(this.#config.giveMs);
-    onTrace(`${short(peer)} has a tab of its own again`);
+    onTrace(`${shortId(peer)} has a tab of its own again`);
     this.#remove(peer, 'returned');
     this.#queue(peer);
   }
@@ -301,8 +302,4 @@ export class Adoption {
     this.#withdrawals.get(peer)?.();
     this.#withdrawals.delete(peer);
   }
-}
-
-function short(peer: PeerId): string {
-  return peer.slice(0, 6);
 }

@@ -65,8 +65,6 @@ const PEERJS_PING_MS = 2 ** 31 - 1;
 /** Messages that wait for ICE servers; further ones are dropped, and newcomers try again. */
 const HELD_COUNT_MAX = 1_024;
 
-type Attempt = { readonly peer: Peer; readonly opened: Deferred<void> };
-
 /**
  * This page's websocket to the PeerServer, held open as long as it is needed: after a loss it reconnects by itself,
  * with the same id. Links made through it outlive it.
@@ -89,7 +87,7 @@ export class ServerConnection {
   readonly #rtcConfig: RTCConfiguration = { iceServers: [] };
   #id: string;
   #peer: Peer | null = null;
-  #attempt: Attempt | null = null;
+  #attempt: Deferred<void> | null = null;
   #lost: Deferred<void> | null = null;
   #unansweredBeats = 0;
   #isKept = false;
@@ -271,8 +269,7 @@ export class ServerConnection {
       await hello(signal, this.#waiting.size > 0);
       const module = await import('./peerjs-peer.ts');
       throwIfAborted(signal);
-      const attempt = this.#startAttempt(module.Peer);
-      await unlessAborted(attempt.opened.reached, signal);
+      await unlessAborted(this.#startAttempt(module.Peer), signal);
       this.#lost = new Deferred();
       return null;
     } catch (error) {
@@ -288,15 +285,16 @@ export class ServerConnection {
     }
   }
 
-  #startAttempt(PeerClass: typeof Peer): Attempt {
-    const isUsable = this.#peer !== null && !this.#peer.destroyed;
-    const peer = isUsable && this.#peer !== null ? this.#peer : this.#createPeer(PeerClass);
-    this.#attempt = { peer, opened: new Deferred() };
-    if (isUsable) peer.reconnect();
-    return this.#attempt;
+  /** Resolves when the websocket is open. */
+  #startAttempt(PeerClass: typeof Peer): Promise<void> {
+    const usable = this.#peer?.destroyed ? null : this.#peer;
+    if (!usable) this.#createPeer(PeerClass);
+    this.#attempt = new Deferred();
+    usable?.reconnect();
+    return this.#attempt.reached;
   }
 
-  #createPeer(PeerClass: typeof Peer): Peer {
+  #createPeer(PeerClass: typeof Peer): void {
     const { host, port, path, secure } = this.#options.address;
     const peer = new PeerClass(this.#id, {
       host,
@@ -309,14 +307,13 @@ export class ServerConnection {
     });
     this.#peer = peer;
     this.#filterMessages(peer);
-    peer.on('open', () => this.#attempt?.opened.reach());
+    peer.on('open', () => this.#attempt?.reach());
     peer.on('disconnected', () => this.#onDisconnected(peer));
     peer.on('close', () => this.#onDisconnected(peer));
     peer.on('connection', connection => void this.#onConnection(connection));
     peer.on('error', error => {
       if (error.type === 'unavailable-id') this.#takeNewId(peer);
     });
-    return peer;
   }
 
   /** Another client has this page's id, which cannot be chance: replaces the id. */
@@ -328,7 +325,7 @@ export class ServerConnection {
 
   #onDisconnected(peer: Peer): void {
     if (peer !== this.#peer) return;
-    this.#attempt?.opened.fail(new Error('the websocket was closed'));
+    this.#attempt?.fail(new Error('the websocket was closed'));
     this.#lost?.reach();
     this.#lost = null;
   }

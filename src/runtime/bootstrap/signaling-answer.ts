@@ -37,27 +37,17 @@ const helloSchema = v.object({
   ttlSeconds: v.exactOptional(v.pipe(v.number(), v.minValue(1))),
 });
 
+function answer<Type extends string, Fields extends v.ObjectEntries>(type: Type, fields: Fields) {
+  return v.object({ protocol: v.literal(PROTOCOL), type: v.literal(type), ...fields });
+}
+
 const answerSchema = v.variant('type', [
-  v.object({ protocol: v.literal(PROTOCOL), type: v.literal('found'), renewMs: milliseconds }),
-  v.object({
-    protocol: v.literal(PROTOCOL),
-    type: v.literal('join'),
-    members: v.pipe(members, v.minLength(1)),
-  }),
-  v.object({
-    protocol: v.literal(PROTOCOL),
-    type: v.literal('wait'),
-    waitMs: milliseconds,
-    isAlwaysOnAway: v.exactOptional(v.boolean()),
-  }),
-  v.object({
-    protocol: v.literal(PROTOCOL),
-    type: v.literal('registered'),
-    isListed: v.boolean(),
-    isTokenAccepted: v.exactOptional(v.boolean()),
-  }),
-  v.object({ protocol: v.literal(PROTOCOL), type: v.literal('members'), members }),
-  v.object({ protocol: v.literal(PROTOCOL), type: v.literal('withdrawn') }),
+  answer('found', { renewMs: milliseconds }),
+  answer('join', { members: v.pipe(members, v.minLength(1)) }),
+  answer('wait', { waitMs: milliseconds, isAlwaysOnAway: v.exactOptional(v.boolean()) }),
+  answer('registered', { isListed: v.boolean(), isTokenAccepted: v.exactOptional(v.boolean()) }),
+  answer('members', { members }),
+  answer('withdrawn', {}),
 ]);
 
 const refusalSchema = v.object({ error: v.object({ code: text, message: text }) });

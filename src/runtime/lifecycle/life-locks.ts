@@ -1,5 +1,6 @@
 import { whenAborted } from '../abort.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
+import { heldLocks } from '../page-locks.ts';
 
 /** One run of one peer. */
 type Run = { readonly peer: PeerId; readonly incarnation: number };
@@ -41,12 +42,8 @@ export class LifeLocks {
 
   /** Whether this browser profile runs the peer, as far as its locks show. Never rejects. */
   async isHere(peer: PeerId): Promise<boolean> {
-    try {
-      const { held = [] } = (await this.#locks?.query()) ?? {};
-      return held.some(({ name = '' }) => name.startsWith(this.#prefixOf(peer)));
-    } catch {
-      return false;
-    }
+    const held = await heldLocks(this.#locks);
+    return held.some(({ name = '' }) => name.startsWith(this.#prefixOf(peer)));
   }
 
   /**

@@ -3,6 +3,7 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import { newPageId } from '../bootstrap/page-id.ts';
 import type { Clock } from '../clock.ts';
 import { openPageChannel } from '../page-channel.ts';
+import { heldLocks } from '../page-locks.ts';
 import { pause } from '../wait.ts';
 import { isPeerIdOfStore, storeNameOf } from '../store/store-name.ts';
 import { parseSiblingMessage, type SiblingMessage } from './sibling-message.ts';
@@ -127,7 +128,7 @@ export class Siblings {
   async #offered(former: PeerId | null): Promise<PeerId[]> {
     const untilMs = this.#clock.now() + GIVE_MS;
     for (;;) {
-      const names = await this.#heldNames();
+      const names = (await heldLocks(this.#locks)).map(({ name = '' }) => name);
       const offered = this.#offeredOf(names);
       const isComing =
         former !== null &&
@@ -145,15 +146,6 @@ export class Siblings {
         names.map(name => (name.startsWith(prefix) ? name.slice(prefix.length) : '')),
       )
       .filter(peer => isPeerIdOfStore(peer));
-  }
-
-  async #heldNames(): Promise<string[]> {
-    try {
-      const { held = [] } = (await this.#locks?.query()) ?? {};
-      return held.map(({ name = '' }) => name);
-    } catch {
-      return []; // The browser does not list its locks: the page starts with a store of its own.
-    }
   }
 
   /** Asks for a peer. False when the page that runs it does not answer, or has given it to another page. */

@@ -3,6 +3,7 @@ import { newPageId } from '../bootstrap/page-id.ts';
 import { answerWhileBusy, type Clock } from '../clock.ts';
 import { STALL_MS } from '../driver.ts';
 import { openPageChannel } from '../page-channel.ts';
+import { heldLocks } from '../page-locks.ts';
 import { stealStore, type LockedStoreClaim } from '../store/store-claims.ts';
 import { peerOfStoreName, storeNameOf } from '../store/store-name.ts';
 import { Deferred, pause } from '../wait.ts';
@@ -191,12 +192,8 @@ export class SuspendedPages {
   }
 
   async #held(): Promise<Held[]> {
-    try {
-      const { held = [] } = (await this.#options.locks?.query()) ?? {};
-      return held.flatMap(({ name, clientId }) => (name && clientId ? { name, clientId } : []));
-    } catch {
-      return []; // The browser does not list its locks: suspended pages keep their stores.
-    }
+    const held = await heldLocks(this.#options.locks);
+    return held.flatMap(({ name, clientId }) => (name && clientId ? { name, clientId } : []));
   }
 
   #lockName(kind: string, rest: string): string {

@@ -69,12 +69,7 @@ export class ChannelPort implements FramePort {
       this.end('closed-by-peer'); // Our own `close` ends the link before it gets here.
       return false;
     }
-    try {
-      this.#channel.send(frame);
-      return true;
-    } catch {
-      return false; // The channel's own queue is full or broken; the link then ends as failed.
-    }
+    return trySend(this.#channel, frame);
   }
 
   openBulk(): BulkPort | null {
@@ -90,14 +85,7 @@ export class ChannelPort implements FramePort {
         return channel.readyState === 'open' ? channel.bufferedAmount : NOT_OPEN_BYTES;
       },
       drainAt: bytes => void (channel.bufferedAmountLowThreshold = bytes),
-      send: frame => {
-        try {
-          channel.send(frame);
-          return true;
-        } catch {
-          return false; // The link ends as failed.
-        }
-      },
+      send: frame => trySend(channel, frame),
     };
     channel.binaryType = 'arraybuffer';
     channel.addEventListener('message', event => port.onFrame?.(event.data), { signal });
@@ -111,12 +99,7 @@ export class ChannelPort implements FramePort {
   sendLossy(frame: Frame): boolean {
     const lossy = this.#lossy ?? this.#channel;
     if (lossy.readyState !== 'open' || lossy.bufferedAmount > LOSSY_BYTES_MAX) return false;
-    try {
-      lossy.send(frame);
-      return true;
-    } catch {
-      return false; // Like a frame that was lost on the way.
-    }
+    return trySend(lossy, frame);
   }
 
   close(): void {
@@ -130,6 +113,16 @@ export class ChannelPort implements FramePort {
     if (this.#listening.signal.aborted) return;
     this.close();
     this.onClose?.(end);
+  }
+}
+
+/** False if the channel's own queue is full or broken. The link then ends as failed, unless the frame may get lost. */
+function trySend(channel: RTCDataChannel, frame: Frame): boolean {
+  try {
+    channel.send(frame);
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -1,5 +1,6 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
+import { Deferred } from '../wait.ts';
 import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link.ts';
 import { negotiateWebRtc } from './web-rtc.ts';
 
@@ -32,21 +33,15 @@ export type FallbackNegotiationOptions = LinkNegotiationOptions & {
  * Invariants: 1. `link` is settled exactly once; 2. every other link that opens is closed.
  */
 export class FallbackNegotiation implements LinkNegotiation {
-  readonly link: Promise<Link>;
+  readonly #opened = new Deferred<Link>();
+  readonly link = this.#opened.reached;
   readonly #options: FallbackNegotiationOptions;
   readonly #over = new AbortController();
   #webRtc: LinkNegotiation | null = null;
   #isCalling = false;
-  #resolve: (link: Link) => void = () => {};
-  #reject: (error: unknown) => void = () => {};
 
   constructor(options: FallbackNegotiationOptions) {
     this.#options = options;
-    this.link = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    this.link.catch(() => {}); // A caller that cancels need not await the link as well.
     const { isInitiator, isLocalFirst, isHere } = options;
     if (!isInitiator) this.#connect();
     else if (isHere) {
@@ -75,7 +70,7 @@ export class FallbackNegotiation implements LinkNegotiation {
   take(link: Link): boolean {
     if (this.#over.signal.aborted) return false;
     this.#end();
-    this.#resolve(link);
+    this.#opened.reach(link);
     return true;
   }
 
@@ -111,7 +106,7 @@ export class FallbackNegotiation implements LinkNegotiation {
   #fail(error: unknown): void {
     if (this.#over.signal.aborted) return;
     this.#end();
-    this.#reject(error);
+    this.#opened.fail(error);
   }
 
   #end(): void {

@@ -66,7 +66,7 @@ export class LocalInbox {
    * signal ends the wait. Rejects with `TabringError` `unreachable` or `aborted`.
    */
   call(to: string, signal: AbortSignal): Promise<Link> {
-    const { network, name, clock } = this.#options;
+    const { network, name } = this.#options;
     return new Promise((resolve, reject) => {
       if (signal.aborted) return reject(aborted(signal.reason));
       const token = newPageId();
@@ -90,7 +90,7 @@ export class LocalInbox {
         signal.removeEventListener('abort', abort);
         const exchange = answer.hasPorts ? this.#ports : null;
         post(channel, { type: 'local.open', to: answer.by, hasPorts: exchange !== null });
-        resolve(openLink({ channel, token, clock, exchange }));
+        resolve(this.#openLink(channel, token, exchange));
       };
       post(inbox, { type: 'local.call', from: name, channel: token });
       inbox.close();
@@ -125,23 +125,17 @@ export class LocalInbox {
       if (message.to !== by) return end(); // The caller chose another page of this name.
       stopWaiting();
       const exchange = message.hasPorts ? this.#ports : null;
-      onLink(from, openLink({ channel, token, clock, exchange }));
+      onLink(from, this.#openLink(channel, token, exchange));
     };
     post(channel, { type: 'local.accept', by, hasPorts: this.#ports !== null });
   }
-}
 
-/** The link begins at once, on the channel, and changes over to a port when both sides have one. */
-function openLink(of: {
-  readonly channel: BroadcastChannel;
-  readonly token: string;
-  readonly clock: Clock;
-  readonly exchange: PortExchange | null;
-}): Link {
-  const { channel, token, clock, exchange } = of;
-  const port = new LocalPort(channel, clock);
-  if (exchange) port.changeOver(onPort => exchange.meet(token, onPort));
-  return new FramedLink('local', port);
+  /** The link begins at once, on the channel, and changes over to a port when both sides have one. */
+  #openLink(channel: BroadcastChannel, token: string, exchange: PortExchange | null): Link {
+    const port = new LocalPort(channel, this.#options.clock);
+    if (exchange) port.changeOver(onPort => exchange.meet(token, onPort));
+    return new FramedLink('local', port);
+  }
 }
 
 function post(channel: BroadcastChannel, message: LocalMessage): void {

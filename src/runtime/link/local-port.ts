@@ -64,7 +64,7 @@ export class LocalPort implements FramePort {
         else this.#take(data);
       };
       port.onmessageerror = () => this.#take(null);
-      this.#say({ type: 'local.moved' });
+      this.#post({ type: 'local.moved' });
       this.#port = port;
     });
   }
@@ -86,7 +86,7 @@ export class LocalPort implements FramePort {
 
   close(): void {
     if (!this.#isOpen) return;
-    this.#say({ type: 'local.close' }); // Messages posted before the channel closes still arrive.
+    this.#post({ type: 'local.close' }); // Messages posted before the channel closes still arrive.
     this.#isOpen = false;
     this.#stopBeating();
     this.#stopWaiting();
@@ -98,10 +98,6 @@ export class LocalPort implements FramePort {
     if (!this.#isOpen) return;
     this.close();
     this.onClose?.(end);
-  }
-
-  #say(message: LocalMessage): boolean {
-    return this.#post(message);
   }
 
   /** Returns false when the channel is closed, which only the browser can have done. */
@@ -133,7 +129,7 @@ export class LocalPort implements FramePort {
       case 'local.taken':
         return this.#onTaken(message.bytes);
       case 'local.ping':
-        return void this.#say({ type: 'local.pong' });
+        return void this.#post({ type: 'local.pong' });
       case 'local.close':
         return this.#end('closed-by-peer');
       default: // A pong, whose arrival is enough, or a late message from opening the link.
@@ -149,7 +145,7 @@ export class LocalPort implements FramePort {
   #confirm(bytes: number): void {
     this.#takenBytes += bytes;
     if (this.#takenBytes < CONFIRM_BYTES || !this.#isOpen) return;
-    this.#say({ type: 'local.taken', bytes: this.#takenBytes });
+    this.#post({ type: 'local.taken', bytes: this.#takenBytes });
     this.#takenBytes = 0;
   }
 
@@ -168,7 +164,7 @@ export class LocalPort implements FramePort {
     const isAsking = this.#silentBeats > 0;
     this.#silentBeats += 1;
     if (this.#silentBeats > SILENT_BEATS_MAX) return this.#end('failed');
-    if (isAsking && !this.#say({ type: 'local.ping' })) return this.#end('failed');
+    if (isAsking && !this.#post({ type: 'local.ping' })) return this.#end('failed');
     this.#beatLater();
   }
 }

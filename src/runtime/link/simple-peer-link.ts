@@ -1,5 +1,6 @@
 import SimplePeer, { type SimplePeerError } from 'simple-peer/simplepeer.min.js';
 import { TabringError } from '../../core/kernel/errors.ts';
+import { Deferred } from '../wait.ts';
 import { ChannelPort } from './channel-port.ts';
 import { fingerprintsOf } from './fingerprints.ts';
 import { FramedLink } from './framed-link.ts';
@@ -47,7 +48,8 @@ export function negotiateSimplePeer(options: SimplePeerOptions): LinkNegotiation
  *    simple-peer destroys the connection, or throws, on anything else.
  */
 class SimplePeerNegotiation implements LinkNegotiation {
-  readonly link: Promise<Link>;
+  readonly #opened = new Deferred<Link>();
+  readonly link = this.#opened.reached;
   readonly #options: SimplePeerOptions;
   readonly #peer: SimplePeer | null;
   #port: ChannelPort | null = null;
@@ -55,17 +57,9 @@ class SimplePeerNegotiation implements LinkNegotiation {
   #signalCount = 0;
   #hasDescription = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #resolve: (link: Link) => void = () => {};
-  #reject: (error: TabringError) => void = () => {};
 
   constructor(options: SimplePeerOptions) {
     this.#options = options;
-    this.link = new Promise<Link>((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    // A caller that cancels need not await the link as well; all others handle the rejection.
-    this.link.catch(() => {});
     this.#timer = setTimeout(() => this.#fail(timeoutText(options.timeoutMs)), options.timeoutMs);
     this.#peer = this.#connect();
   }
@@ -130,7 +124,7 @@ class SimplePeerNegotiation implements LinkNegotiation {
     const fingerprints = connection ? fingerprintsOf(connection) : { own: '', other: '' };
     const link = new FramedLink('simple-peer', port, fingerprints);
     if (connection) tellDisconnected(connection, link);
-    this.#resolve(link);
+    this.#opened.reach(link);
   }
 
   #onLocalSignal(signal: unknown): void {
@@ -175,7 +169,7 @@ class SimplePeerNegotiation implements LinkNegotiation {
     this.#state = 'ended';
     clearTimeout(this.#timer);
     this.#peer?.destroy();
-    this.#reject(error);
+    this.#opened.fail(error);
   }
 }
 

@@ -1,13 +1,11 @@
-import { toHex } from '../../core/kernel/bytes.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
+import { newPageId } from '../bootstrap/page-id.ts';
+import { Deferred } from '../wait.ts';
 import { createMemoryLinks } from './memory-link.ts';
 import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link.ts';
 
 /** The beginning of an initiator's signal; the rest is the token of its offer. */
 const PREFIX = 'memory:';
-
-/** 128 bits, which cannot be guessed outside the page. */
-const TOKEN_BYTES = 16;
 
 type Offer = (link: Link) => void;
 
@@ -31,23 +29,17 @@ export class Switchboard {
 
 /** Invariant: `link` is settled exactly once, after `timeoutMs` at the latest. */
 class MemoryNegotiation implements LinkNegotiation {
-  readonly link: Promise<Link>;
+  readonly #opened = new Deferred<Link>();
+  readonly link = this.#opened.reached;
   readonly #offers: Map<string, Offer>;
   readonly #token: string | null;
   readonly #timer: ReturnType<typeof setTimeout>;
-  #resolve: (link: Link) => void = () => {};
-  #reject: (error: TabringError) => void = () => {};
 
   constructor(offers: Map<string, Offer>, options: LinkNegotiationOptions) {
     const { isInitiator, timeoutMs, onSignal } = options;
     this.#offers = offers;
-    this.link = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    this.link.catch(() => {}); // A caller that cancels need not await the link as well.
     this.#timer = setTimeout(() => this.#fail('the other side did not answer in time'), timeoutMs);
-    this.#token = isInitiator ? newToken() : null;
+    this.#token = isInitiator ? newPageId() : null; // It cannot be guessed outside the page.
     if (this.#token === null) return;
     const text = PREFIX + this.#token;
     offers.set(this.#token, link => this.#settle(link));
@@ -76,7 +68,7 @@ class MemoryNegotiation implements LinkNegotiation {
 
   #settle(link: Link): void {
     clearTimeout(this.#timer);
-    this.#resolve(link);
+    this.#opened.reach(link);
   }
 
   #fail(reason: string): void {
@@ -86,10 +78,6 @@ class MemoryNegotiation implements LinkNegotiation {
   #end(error: TabringError): void {
     clearTimeout(this.#timer);
     if (this.#token !== null) this.#offers.delete(this.#token);
-    this.#reject(error);
+    this.#opened.fail(error);
   }
-}
-
-function newToken(): string {
-  return toHex(crypto.getRandomValues(new Uint8Array(TOKEN_BYTES)));
 }

@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { assert, type Change, type Durability } from '../../core/kernel/machine.ts';
 import type { GateStore } from '../../core/peer/write-gate.ts';
-import { isOnDemand, type PeerStore, type StoreImage } from './peer-store.ts';
+import { isOnDemand, supersededError, type PeerStore, type StoreImage } from './peer-store.ts';
 
 type OnWritten = (error: TabringError | null) => void;
 
@@ -51,9 +51,7 @@ export class PageGateStore implements GateStore {
 
   async #afterOpening(isOver: () => boolean, write: () => Promise<void>): Promise<void> {
     const store = this.#store;
-    if (!(await store.isCurrent())) {
-      throw new TabringError('superseded', 'another tab has taken this store over');
-    }
+    if (!(await store.isCurrent())) throw supersededError();
     if (isOver()) return; // The peer's next run may have opened it by now.
     // The store reports such damage only until the next cells are written, so the peer must restart to learn of it.
     if (hasLostKeys(await store.open()) && !this.#knowsOfLoss) {

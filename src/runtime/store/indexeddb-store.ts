@@ -17,11 +17,17 @@ import {
   openPeerDatabase,
   SELF_KEY,
   storeError,
-  supersededError,
   type DatabaseOptions,
   type PeerDatabase,
 } from './peer-database.ts';
-import type { OnDemandStore, PortableStore, StoreContent, StoreImage } from './peer-store.ts';
+import {
+  closedError,
+  supersededError,
+  type OnDemandStore,
+  type PortableStore,
+  type StoreContent,
+  type StoreImage,
+} from './peer-store.ts';
 import { loadInSlices, readAtOnce, readEach, readNow, readPages } from './read-records.ts';
 import { hasReserve, releaseReserve, RESERVE_FROM_BYTES } from './reserve.ts';
 import { seal, sealChanges, unseal, type SealedChange } from './sealed-record.ts';
@@ -419,8 +425,4 @@ async function flush(database: PeerDatabase): Promise<void> {
 
 function lostError(): TabringError {
   return new TabringError('store-lost', 'the store is gone: it was cleared, deleted or evicted');
-}
-
-function closedError(): TabringError {
-  return new TabringError('store-failed', 'the store is not open');
 }

@@ -3,12 +3,14 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Change, Durability, PeerId, StoreTable } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import { copyChanges, copyValue, STORE_TABLES } from './changes.ts';
-import type {
-  DamagedRecord,
-  PortableStore,
-  StoreContent,
-  StoreImage,
-  StoreRecord,
+import {
+  closedError,
+  supersededError,
+  type DamagedRecord,
+  type PortableStore,
+  type StoreContent,
+  type StoreImage,
+  type StoreRecord,
 } from './peer-store.ts';
 import { createPeerId } from './store-name.ts';
 import { WriteQueue } from './write-queue.ts';
@@ -137,14 +139,6 @@ export class MemoryStore implements PortableStore {
   }
 }
 
-function closedError(): TabringError {
-  return new TabringError('store-failed', 'the store is not open');
-}
-
 function fullError(): TabringError {
   return new TabringError('store-full', 'the in-memory store has reached its record limit');
-}
-
-function supersededError(): TabringError {
-  return new TabringError('superseded', 'another tab has taken this store over');
 }

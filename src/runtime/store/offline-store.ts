@@ -1,5 +1,6 @@
 import { openDB } from 'idb';
 import * as v from 'valibot';
+import { tryStorage } from '../web-storage.ts';
 import { storagePrefixOf } from './layer-storage.ts';
 
 /*
@@ -17,20 +18,15 @@ export function offlineNameOf(network: string): string {
   return `${storagePrefixOf(network)}offline`;
 }
 
+/** Null if the mark is missing or damaged, or storage is blocked: `join` then waits for the ring. */
 export function readOfflineMark(network: string): OfflineMark | null {
-  try {
-    return v.parse(markSchema, JSON.parse(localStorage.getItem(offlineNameOf(network)) ?? ''));
-  } catch {
-    return null; // The mark is missing or damaged, or storage is blocked: `join` waits for the ring.
-  }
+  const read = (): string => localStorage.getItem(offlineNameOf(network)) ?? '';
+  return tryStorage(() => v.parse(markSchema, JSON.parse(read())));
 }
 
 export function writeOfflineMark(network: string, { id, isContinuation }: OfflineMark): void {
-  try {
-    localStorage.setItem(offlineNameOf(network), JSON.stringify({ id, isContinuation }));
-  } catch {
-    // Storage is blocked or full: the next `join` waits for the ring.
-  }
+  const text = JSON.stringify({ id, isContinuation });
+  tryStorage(() => localStorage.setItem(offlineNameOf(network), text));
 }
 
 /** The number of actions in the outbox. */

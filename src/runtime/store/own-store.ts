@@ -1,5 +1,6 @@
 import type { TabringError } from '../../core/kernel/errors.ts';
 import { assert, type PeerId } from '../../core/kernel/machine.ts';
+import { tryStorage } from '../web-storage.ts';
 import {
   claimStore,
   makeStoreOf,
@@ -191,35 +192,20 @@ export class OwnStore {
 
   #noteFormer(peer: PeerId): void {
     this.#former = peer;
-    noteFormer(this.#options.network, peer);
+    // Without this note the page may run another free peer after a reload.
+    tryStorage(() => sessionStorage.setItem(keyOf(this.#options.network), peer));
   }
 }
 
 /** The peer that this tab ran before it was reloaded. A duplicate of the tab may have the same entry. */
 function readFormer(network: string): PeerId | null {
-  try {
-    const former = sessionStorage.getItem(keyOf(network)) ?? '';
-    return isPeerIdOfStore(former) ? former : null;
-  } catch {
-    return null; // Refused, as in a frame without an origin: any store will do.
-  }
-}
-
-function noteFormer(network: string, peer: PeerId): void {
-  try {
-    sessionStorage.setItem(keyOf(network), peer);
-  } catch {
-    // Full or refused: after a reload the page may run another free peer.
-  }
+  const former = tryStorage(() => sessionStorage.getItem(keyOf(network))) ?? '';
+  return isPeerIdOfStore(former) ? former : null;
 }
 
 /** Removes this tab's note of the peer that it ran. */
 export function clearFormer(network: string): void {
-  try {
-    sessionStorage.removeItem(keyOf(network));
-  } catch {
-    // Refused: then there is no note.
-  }
+  tryStorage(() => sessionStorage.removeItem(keyOf(network)));
 }
 
 function keyOf(network: string): string {

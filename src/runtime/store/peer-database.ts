@@ -193,10 +193,6 @@ export function incarnationOf(record: unknown, peer: PeerId): number | null {
     : null;
 }
 
-export function supersededError(): TabringError {
-  return new TabringError('superseded', 'another tab has taken this store over');
-}
-
 function takenError(): TabringError {
   return new TabringError('store-failed', 'a store of this peer already exists');
 }

@@ -1,4 +1,4 @@
-import type { TabringError } from '../../core/kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { Change, Durability, PeerId, StoreTable } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
 
@@ -124,4 +124,12 @@ export interface StoreClaim {
   readonly isNew: boolean;
   /** Lets other pages claim the store. The store must be closed first. */
   release(): void;
+}
+
+export function supersededError(): TabringError {
+  return new TabringError('superseded', 'another tab has taken this store over');
+}
+
+export function closedError(): TabringError {
+  return new TabringError('store-failed', 'the store is not open');
 }

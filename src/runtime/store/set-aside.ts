@@ -1,4 +1,5 @@
 import type { PeerId } from '../../core/kernel/machine.ts';
+import { tryStorage } from '../web-storage.ts';
 
 /**
  * Marks a store of a network that this browser has left for a new one, because the other peers were away. Its peer
@@ -6,28 +7,16 @@ import type { PeerId } from '../../core/kernel/machine.ts';
  * the browser refuses to keep the mark, a page may start with such a store, and wait once more.
  */
 export function setAside(network: string, peer: PeerId): void {
-  try {
-    localStorage.setItem(nameOf(network, peer), '');
-  } catch {
-    // Full or refused.
-  }
+  tryStorage(() => localStorage.setItem(nameOf(network, peer), ''));
 }
 
 export function isSetAside(network: string, peer: PeerId): boolean {
-  try {
-    return localStorage.getItem(nameOf(network, peer)) !== null;
-  } catch {
-    return false;
-  }
+  return tryStorage(() => localStorage.getItem(nameOf(network, peer))) !== null;
 }
 
 /** Removes the mark, because the store is gone or belongs to the pages' network again. */
 export function takeBack(network: string, peer: PeerId): void {
-  try {
-    localStorage.removeItem(nameOf(network, peer));
-  } catch {
-    // There was no mark.
-  }
+  tryStorage(() => localStorage.removeItem(nameOf(network, peer)));
 }
 
 function nameOf(network: string, peer: PeerId): string {

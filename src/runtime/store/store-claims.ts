@@ -1,6 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { pageLocks } from '../page-locks.ts';
+import { tryStorage } from '../web-storage.ts';
 import { withinDeadline } from './deadline.ts';
 import { IndexedDbStore } from './indexeddb-store.ts';
 import { storeError } from './peer-database.ts';
@@ -339,11 +340,8 @@ function canListDatabases(): boolean {
 
 function rememberStore(network: string, peer: PeerId): void {
   if (canListDatabases()) return;
-  try {
-    localStorage.setItem(storeNameOf(network, peer), '');
-  } catch {
-    // Full or refused: this tab works, but later tabs will not find its store.
-  }
+  // If that fails, this tab works, but later tabs will not find its store.
+  tryStorage(() => localStorage.setItem(storeNameOf(network, peer), ''));
 }
 
 function forgetStore(network: string, peer: PeerId): void {

@@ -2,14 +2,8 @@ import { unwrap } from 'idb';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Durability, PeerId } from '../../core/kernel/machine.ts';
 import type { Journal, StoreRequest } from './journal.ts';
-import {
-  FLUSH_KEY,
-  incarnationOf,
-  nameOf,
-  SELF_KEY,
-  supersededError,
-  type PeerDatabase,
-} from './peer-database.ts';
+import { FLUSH_KEY, incarnationOf, nameOf, SELF_KEY, type PeerDatabase } from './peer-database.ts';
+import { supersededError } from './peer-store.ts';
 import { reserveRequest } from './reserve.ts';
 import type { SealedChange } from './sealed-record.ts';
 
