@@ -101,7 +101,7 @@ export class RingLog extends LitElement {
       if (ring) this.#note('status', `${ring.status}, network “${ring.network}”`);
     },
   });
-  readonly #frame = new Frame(() => this.requestUpdate());
+  readonly #frame = new Frame(this);
   readonly #hidden = new Set<Topic>();
   #lines: readonly Line[] = [];
   #shown: readonly Line[] = [];
@@ -135,7 +135,6 @@ export class RingLog extends LitElement {
     super.disconnectedCallback();
     this.#stopSource?.();
     this.#stopSource = undefined;
-    this.#frame.cancel();
   }
 
   protected override willUpdate(changed: PropertyValues<this>): void {

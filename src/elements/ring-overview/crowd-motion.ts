@@ -68,16 +68,13 @@ export class CrowdMotion {
     const rise = spot.radiusPx - (from?.radiusPx ?? spot.radiusPx);
     const isThere = Math.abs(turn) < STILL_RADIANS && Math.abs(rise) < STILL_PX;
     if (from === undefined || isThere || share === 1) {
-      return {
-        spot,
-        angle: spot.angle,
-        radiusPx: spot.radiusPx,
-        ...pointAt(spot.angle, spot.radiusPx),
-      };
+      return drawnAt(spot, spot.angle, spot.radiusPx);
     }
     this.#isStill = false;
-    const angle = normalise(from.angle + turn * share);
-    const radiusPx = from.radiusPx + rise * share;
-    return { spot, angle, radiusPx, ...pointAt(angle, radiusPx) };
+    return drawnAt(spot, normalise(from.angle + turn * share), from.radiusPx + rise * share);
   }
+}
+
+function drawnAt(spot: Spot, angle: number, radiusPx: number): Drawn {
+  return { spot, angle, radiusPx, ...pointAt(angle, radiusPx) };
 }

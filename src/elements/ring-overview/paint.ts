@@ -6,6 +6,8 @@ import type { Layout } from './layout.ts';
 import { sideColour, type Palette } from './palette.ts';
 
 export interface Picture {
+  readonly context: CanvasRenderingContext2D;
+  readonly palette: Palette;
   readonly layout: Layout;
   readonly drawn: ReadonlyMap<PeerId, Drawn>;
   readonly ghosts: readonly CrowdGhost[];
@@ -30,41 +32,34 @@ interface Stroke {
 }
 
 /** Draws all peers around the centre of the canvas. A few hundred peers take about a millisecond. */
-export function paint(context: CanvasRenderingContext2D, picture: Picture, palette: Palette): void {
+export function paint(picture: Picture): void {
+  const { context } = picture;
   const { sizePx } = picture.layout.stage;
   context.clearRect(0, 0, sizePx, sizePx);
   context.save();
   context.translate(sizePx / 2, sizePx / 2);
-  paintCircles(context, picture.layout, palette);
-  paintPointers(context, picture, palette);
-  paintMerges(context, picture, palette);
-  paintActiveLines(context, picture, palette);
-  paintGhosts(context, picture, palette);
-  paintPeers(context, picture, palette);
-  paintActive(context, picture, palette);
+  paintCircles(picture);
+  paintPointers(picture);
+  paintMerges(picture);
+  paintActiveLines(picture);
+  paintGhosts(picture);
+  paintPeers(picture);
+  paintActive(picture);
   context.restore();
 }
 
 /** Draws the circles of the rings: where no pointer covers the circle between two dots, the ring has a gap. */
-function paintCircles(
-  context: CanvasRenderingContext2D,
-  { strandsPx }: Layout,
-  { line }: Palette,
-): void {
-  context.strokeStyle = line;
+function paintCircles({ context, palette, layout }: Picture): void {
+  context.strokeStyle = palette.line;
   context.lineWidth = 1;
-  for (const radiusPx of strandsPx) {
+  for (const radiusPx of layout.strandsPx) {
     context.beginPath();
     context.arc(0, 0, radiusPx, 0, TURN);
     context.stroke();
   }
 }
 
-function paintPointers(
-  context: CanvasRenderingContext2D,
-  { layout, drawn }: Picture,
-  palette: Palette,
-): void {
+function paintPointers({ context, palette, layout, drawn }: Picture): void {
   const strokes: Strokes = new Map();
   for (const from of drawn.values()) {
     const { standing } = from.spot;
@@ -107,11 +102,7 @@ function addPointer(
   path.quadraticCurveTo(control.x, control.y, to.x, to.y);
 }
 
-function paintMerges(
-  context: CanvasRenderingContext2D,
-  { drawn, layout }: Picture,
-  { merge }: Palette,
-): void {
+function paintMerges({ context, palette, drawn, layout }: Picture): void {
   if (layout.mergingCount === 0) return;
   const strokes: Strokes = new Map();
   let count = 0;
@@ -120,7 +111,7 @@ function paintMerges(
     const to = met && drawn.get(met.peer);
     if (!to || count >= MERGE_LINES_MAX) continue;
     count += 1;
-    const path = pathOf(strokes, { colour: merge, widthPx: 1.5, dash: [5, 3] });
+    const path = pathOf(strokes, { colour: palette.merge, widthPx: 1.5, dash: [5, 3] });
     path.moveTo(from.x, from.y);
     path.lineTo(to.x, to.y);
   }
@@ -128,11 +119,7 @@ function paintMerges(
 }
 
 /** Draws what the active peer knows: its fingers, and the peers that it suspects or has lost. */
-function paintActiveLines(
-  context: CanvasRenderingContext2D,
-  { active, drawn, layout }: Picture,
-  palette: Palette,
-): void {
+function paintActiveLines({ context, palette, active, drawn, layout }: Picture): void {
   const from = active && drawn.get(active.id);
   if (!from || !active?.snapshot) return;
   const { fingers, suspected, passive } = active.snapshot;
@@ -187,13 +174,9 @@ function strokeAll(context: CanvasRenderingContext2D, strokes: Strokes): void {
 }
 
 /** Draws a fading cross at the place of each crashed peer. */
-function paintGhosts(
-  context: CanvasRenderingContext2D,
-  { ghosts, nowMs, layout }: Picture,
-  { muted }: Palette,
-): void {
+function paintGhosts({ context, palette, ghosts, nowMs, layout }: Picture): void {
   const size = layout.stage.dotPx + 1.5;
-  context.strokeStyle = muted;
+  context.strokeStyle = palette.muted;
   context.lineWidth = 2;
   for (const { x, y, untilMs } of ghosts) {
     context.globalAlpha = Math.min(1, Math.max(0, (untilMs - nowMs) / 500));
@@ -208,11 +191,7 @@ function paintGhosts(
 }
 
 /** Draws the dots of the peers: filled, or hollow while paused, with a circle around suspected ones. */
-function paintPeers(
-  context: CanvasRenderingContext2D,
-  { drawn, layout }: Picture,
-  palette: Palette,
-): void {
+function paintPeers({ context, palette, drawn, layout }: Picture): void {
   const { dotPx } = layout.stage;
   const marks = suspicionsOf(layout);
   for (const { x, y, spot } of drawn.values()) {
@@ -263,11 +242,7 @@ function circle(context: CanvasRenderingContext2D, { x, y }: Point, radiusPx: nu
 }
 
 /** Draws a circle around the active peer, and its name. */
-function paintActive(
-  context: CanvasRenderingContext2D,
-  { active, pinned, drawn, layout }: Picture,
-  palette: Palette,
-): void {
+function paintActive({ context, palette, active, pinned, drawn, layout }: Picture): void {
   const { dotPx, sizePx } = layout.stage;
   for (const id of new Set([pinned, active?.id ?? null])) {
     const at = id === null ? undefined : drawn.get(id);

@@ -1,9 +1,16 @@
 import { html, nothing, svg, type SVGTemplateResult, type TemplateResult } from 'lit';
 import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
-import { SPACE } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { count } from '../ring-view/announcer.ts';
-import { describeShare, renderFacts, renderNames, UNKNOWN, type Fact } from '../shared/facts.ts';
+import {
+  degrees,
+  describeShare,
+  renderFacts,
+  renderNames,
+  UNKNOWN,
+  type Fact,
+} from '../shared/facts.ts';
+import { legendOf } from '../shared/legend.ts';
 import type { Layout, Spot } from './layout.ts';
 import type { RingSource } from './ring-source.ts';
 
@@ -50,7 +57,7 @@ export function renderSpot(spot: Spot, { layout, snapshot, source }: SpotOptions
     renderNames(ids.map(nameOf), NAMES_MAX);
   const suspects = layout.spots.filter(other => other.peer.suspected.includes(peer.ref.peer));
   const facts: readonly Fact[] = [
-    ['Position', `${((peer.ref.position / SPACE) * 360).toFixed(1)}°`],
+    ['Position', degrees(peer.ref)],
     ['Key range', describeShare(peer.ref, snapshot?.pred)],
     ['Successors', names(peer.successors.map(ref => ref.peer))],
     ['Predecessor', peer.pred ? nameOf(peer.pred.peer) : UNKNOWN],
@@ -74,49 +81,27 @@ export function renderSpot(spot: Spot, { layout, snapshot, source }: SpotOptions
 export function renderOverviewLegend(layout: Layout, active: RingSnapshot | null): TemplateResult {
   const { spots, branchCount } = layout;
   const sideCount = new Set(spots.map(({ side }) => side)).size;
-  const entries: readonly (readonly [isShown: boolean, text: string, sample: SVGTemplateResult])[] =
-    [
-      [true, 'peer and successor', svg`<path class="to" d="M2 6H24"></path>${dot('peer')}`],
-      [
-        sideCount > 1,
-        'sides of the partition',
-        svg`${dot('peer', 5)}${dot('second', 13)}${sideCount > 2 ? dot('third', 21) : nothing}`,
-      ],
-      [branchCount > 0, 'branch', svg`<path class="branch" d="M13 6L24 11"></path>${dot('peer')}`],
-      [
-        spots.some(({ peer }) => peer.suspected.length > 0),
-        'suspected',
-        svg`${dot('small')}<circle class="suspect" cx="13" cy="6" r="5.5"></circle>`,
-      ],
-      [
-        spots.some(({ peer }) => peer.isCleared),
-        'responding again',
-        svg`${dot('small')}<circle class="cleared" cx="13" cy="6" r="5.5"></circle>`,
-      ],
-      [spots.some(({ peer }) => peer.isPaused), 'frozen', dot('paused')],
-      [
-        spots.some(({ standing }) => standing?.isBroken),
-        'successor is gone',
-        svg`<path class="broken" d="M2 6H24"></path>`,
-      ],
-      [layout.mergingCount > 0, 'merging', svg`<path class="merge" d="M2 6H24"></path>`],
-      [(active?.fingers.length ?? 0) > 0, 'finger', svg`<path class="finger" d="M2 6H24"></path>`],
-      [
-        (active?.passive.length ?? 0) > 0,
-        'lost, still contacted',
-        svg`<path class="passive" d="M2 6H24"></path>`,
-      ],
-    ];
-  return html`<ul class="legend" part="legend" aria-label="Legend">
-    ${entries.map(([isShown, text, sample]) =>
-      isShown
-        ? html`<li>
-            <svg viewBox="0 0 26 12" width="26" height="12" aria-hidden="true">${sample}</svg
-            >${text}
-          </li>`
-        : nothing,
-    )}
-  </ul>`;
+  const sides = svg`${dot('peer', 5)}${dot('second', 13)}${sideCount > 2 ? dot('third', 21) : nothing}`;
+  return legendOf([
+    [true, 'peer and successor', svg`${line('to')}${dot('peer')}`],
+    [sideCount > 1, 'sides of the partition', sides],
+    [branchCount > 0, 'branch', svg`<path class="branch" d="M13 6L24 11"></path>${dot('peer')}`],
+    [spots.some(({ peer }) => peer.suspected.length > 0), 'suspected', circledDot('suspect')],
+    [spots.some(({ peer }) => peer.isCleared), 'responding again', circledDot('cleared')],
+    [spots.some(({ peer }) => peer.isPaused), 'frozen', dot('paused')],
+    [spots.some(({ standing }) => standing?.isBroken), 'successor is gone', line('broken')],
+    [layout.mergingCount > 0, 'merging', line('merge')],
+    [(active?.fingers.length ?? 0) > 0, 'finger', line('finger')],
+    [(active?.passive.length ?? 0) > 0, 'lost, still contacted', line('passive')],
+  ]);
+}
+
+function line(kind: string): SVGTemplateResult {
+  return svg`<path class=${kind} d="M2 6H24"></path>`;
+}
+
+function circledDot(kind: string): SVGTemplateResult {
+  return svg`${dot('small')}<circle class=${kind} cx="13" cy="6" r="5.5"></circle>`;
 }
 
 function dot(kind: string, cx = 13): SVGTemplateResult {

@@ -72,17 +72,8 @@ export const styles = css`
     font-weight: 600;
   }
 
-  .title {
-    margin: 0;
-    font-size: 1.15rem;
-    font-weight: 650;
-  }
-
   .roles {
-    min-block-size: 1.45em;
-    margin: 0.1rem 0 0.4rem;
-    color: var(--_muted);
-    font-size: 0.9rem;
+    margin-block-end: 0.4rem;
   }
 
   .hint {

@@ -6,6 +6,7 @@ import { SizeController } from '../ring-view/size-controller.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { Frame } from '../shared/frame.ts';
 import { factStyles } from '../shared/facts.ts';
+import { peerNear } from '../shared/nearest.ts';
 import { stageStyles } from '../shared/stage.styles.ts';
 import { isStillnessPreferred } from '../shared/stillness.ts';
 import { theme } from '../shared/theme.ts';
@@ -62,8 +63,8 @@ export class RingOverviewElement extends LitElement {
   /** The source of the drawing; its snapshots must be overviews. */
   @property({ attribute: false }) source: RingSource | undefined;
 
-  readonly #size = new SizeController(this, '.stage');
-  readonly #frame = new Frame(() => this.#draw());
+  readonly #size = new SizeController(this);
+  readonly #frame = new Frame(this, () => this.#draw());
   readonly #motion = new CrowdMotion();
   #crowd = new CrowdLayout();
   #stop: (() => void) | undefined;
@@ -90,7 +91,6 @@ export class RingOverviewElement extends LitElement {
     super.disconnectedCallback();
     this.#stop?.();
     this.#stop = undefined;
-    this.#frame.cancel();
     clearTimeout(this.#tellTimer);
     this.#tellTimer = undefined;
   }
@@ -186,15 +186,12 @@ export class RingOverviewElement extends LitElement {
       this.#overview = snapshot && isOverview(snapshot) ? snapshot : { peers: [] };
       this.#isStale = false;
     }
-    this.#layout = this.#crowd.lay(this.#overview, this.#size.widthPx);
-    const isThere = (id: PeerId | null): boolean => id !== null && this.#isThere(id);
+    const layout = this.#crowd.lay(this.#overview, this.#size.widthPx);
+    this.#layout = layout;
+    const isThere = (id: PeerId | null): boolean => id !== null && layout.byId.has(id);
     if (!isThere(this.#hovered)) this.#hovered = null;
     if (!isThere(this.#reached)) this.#reached = null;
     if (!isThere(this.#pinned)) this.#pinned = null;
-  }
-
-  #isThere(id: PeerId): boolean {
-    return this.#layout?.byId.has(id) ?? false;
   }
 
   #draw(): void {
@@ -207,15 +204,16 @@ export class RingOverviewElement extends LitElement {
     const isMotionWelcome = !isStillnessPreferred();
     this.#drawn = this.#motion.advance(layout, { nowMs, isMotionWelcome });
     const active = this.#active;
-    const picture = {
+    paint({
+      context,
       layout,
       drawn: this.#drawn,
       ghosts: isMotionWelcome ? this.#motion.ghosts : [],
       nowMs,
       active: active && { id: active, snapshot: this.source?.inspect?.(active) ?? null },
       pinned: this.#pinned,
-    };
-    paint(context, picture, this.#colours(nowMs));
+      palette: this.#colours(nowMs),
+    });
     if (!this.#motion.isStill) this.#frame.request();
     this.#tell(layout);
     if (nowMs - this.#wordsMs < WORDS_MS) return;
@@ -317,21 +315,8 @@ export class RingOverviewElement extends LitElement {
     this.requestUpdate();
   }
 
-  /** The peer nearest to the pointer within `REACH_PX`: small dots need not be hit exactly. */
   #peerNear(event: MouseEvent): PeerId | null {
-    const box = this.renderRoot.querySelector('canvas')?.getBoundingClientRect();
-    if (box === undefined) return null;
-    const x = event.clientX - box.left - box.width / 2;
-    const y = event.clientY - box.top - box.height / 2;
-    let nearest: PeerId | null = null;
-    let reach = REACH_PX;
-    for (const [id, at] of this.#drawn) {
-      const away = Math.hypot(at.x - x, at.y - y);
-      if (away >= reach) continue;
-      reach = away;
-      nearest = id;
-    }
-    return nearest;
+    return peerNear(event, this.renderRoot.querySelector('canvas'), this.#drawn, REACH_PX) ?? null;
   }
 }
 

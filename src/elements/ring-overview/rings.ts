@@ -43,12 +43,22 @@ export function findRings({ peers }: RingOverview): RingsFound {
     .map(core => ({ core, branches: [] as OverviewPeer[], turnCount: turnsOf(core) }))
     .sort((a, b) => b.core.length - a.core.length);
   const standings = new Map<PeerId, Standing>();
-  rings.forEach(({ core }, ring) => {
-    for (const peer of core) {
-      standings.set(peer.ref.peer, standing(peer, { ring, depth: 0, nexts }));
-    }
-  });
-  for (const peer of onRing) addBranch(peer, { rings, nexts, standings });
+  const place = (peer: OverviewPeer, ring: number, depth: number): void => {
+    const next = nexts.get(peer) ?? peer;
+    const [first] = peer.successors;
+    const isBroken = first !== undefined && first.peer !== next.ref.peer;
+    standings.set(peer.ref.peer, { ring, depth, next, isBroken });
+    if (depth > 0) rings[ring]?.branches.push(peer);
+  };
+  rings.forEach(({ core }, ring) => core.forEach(peer => place(peer, ring, 0)));
+  // Follows the pointers to a peer whose standing is known, and derives the standings of all peers on the way.
+  for (const peer of onRing) {
+    const way: OverviewPeer[] = [];
+    let at = peer;
+    for (; !standings.has(at.ref.peer); at = nexts.get(at) ?? at) way.push(at);
+    const root = standings.get(at.ref.peer);
+    if (root) way.reverse().forEach((each, i) => place(each, root.ring, root.depth + i + 1));
+  }
   const branchCount = rings.reduce((count, { branches }) => count + branches.length, 0);
   return { rings, standings, branchCount };
 }
@@ -88,42 +98,4 @@ function turnsOf(core: readonly OverviewPeer[]): number {
     return sum + (next ? distance(ref.position, next.ref.position) : 0);
   }, 0);
   return Math.max(1, Math.round(way / SPACE));
-}
-
-function standing(
-  peer: OverviewPeer,
-  { ring, depth, nexts }: { readonly ring: number; readonly depth: number; readonly nexts: Nexts },
-): Standing {
-  const next = nexts.get(peer) ?? peer;
-  const [first] = peer.successors;
-  const isBroken = first !== undefined && first.peer !== next.ref.peer;
-  return { ring, depth, next, isBroken };
-}
-
-/** Follows the pointers to a peer whose standing is known, and derives the standings of all peers on the way. */
-function addBranch(
-  peer: OverviewPeer,
-  {
-    rings,
-    nexts,
-    standings,
-  }: {
-    readonly rings: readonly { readonly branches: OverviewPeer[] }[];
-    readonly nexts: Nexts;
-    readonly standings: Map<PeerId, Standing>;
-  },
-): void {
-  const way: OverviewPeer[] = [];
-  let at = peer;
-  while (!standings.has(at.ref.peer)) {
-    way.push(at);
-    at = nexts.get(at) ?? at;
-  }
-  const root = standings.get(at.ref.peer);
-  if (root === undefined) return;
-  way.reverse().forEach((each, i) => {
-    const { ring } = root;
-    standings.set(each.ref.peer, standing(each, { ring, depth: root.depth + i + 1, nexts }));
-    rings[ring]?.branches.push(each);
-  });
 }

@@ -6,12 +6,13 @@ import { toTabringError } from '../shared/error-text.ts';
 import { formatValue } from '../shared/format-value.ts';
 import { PollController } from '../shared/poll-controller.ts';
 
-/** The result of the last read of a key. `changes` counts how often the result has changed. */
-export type Reading = { readonly changes: number } & (
+type Result =
   | { readonly type: 'value'; readonly value: Value }
   | { readonly type: 'none' }
-  | { readonly type: 'failed'; readonly error: TabringError }
-);
+  | { readonly type: 'failed'; readonly error: TabringError };
+
+/** The result of the last read of a key. `changes` counts how often the result has changed. */
+export type Reading = Result & { readonly changes: number };
 
 /** Interval of reads: changes by other tabs should be seen soon, and a read costs a few messages. */
 const PERIOD_MS = 2_000;
@@ -63,7 +64,7 @@ export class ReadingsController {
     }
   }
 
-  #note(key: string, reading: Unnumbered): void {
+  #note(key: string, reading: Result): void {
     const before = this.#readings.get(key);
     if (before !== undefined && textOf(before) === textOf(reading)) {
       // It looks the same in the list, where long values are truncated; the form shows the whole value.
@@ -75,13 +76,7 @@ export class ReadingsController {
   }
 }
 
-type Unnumbered = Reading extends infer R
-  ? R extends Reading
-    ? Omit<R, 'changes'>
-    : never
-  : never;
-
-async function read(ring: Tabring, key: string, signal: AbortSignal): Promise<Unnumbered> {
+async function read(ring: Tabring, key: string, signal: AbortSignal): Promise<Result> {
   try {
     const value = await ring.get(key, { signal, timeoutMs: READ_TIMEOUT_MS });
     return value === undefined ? { type: 'none' } : { type: 'value', value };
@@ -90,7 +85,7 @@ async function read(ring: Tabring, key: string, signal: AbortSignal): Promise<Un
   }
 }
 
-function textOf(reading: Unnumbered): string {
+function textOf(reading: Result): string {
   if (reading.type === 'value') return `value ${formatValue(reading.value)}`;
   return reading.type === 'failed' ? `failed ${reading.error.code}` : reading.type;
 }

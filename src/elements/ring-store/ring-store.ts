@@ -182,7 +182,7 @@ export class RingStore extends LitElement {
     this.#abort = abort;
     this.#become({ type: 'busy', text: BUSY[action] });
     try {
-      this.#become({ type: 'done', text: await this.#perform(action, key, { ring, abort }) });
+      this.#become({ type: 'done', text: await this.#perform(action, key, ring, abort.signal) });
       this.#remember(key);
     } catch (thrown) {
       this.#become({ type: 'failed', error: toTabringError(thrown) });
@@ -190,11 +190,7 @@ export class RingStore extends LitElement {
   }
 
   /** Performs one action and shows its result. */
-  async #perform(
-    action: Action,
-    key: string,
-    { ring, abort: { signal } }: { readonly ring: Tabring; readonly abort: AbortController },
-  ): Promise<string> {
+  async #perform(action: Action, key: string, ring: Tabring, signal: AbortSignal): Promise<string> {
     switch (action) {
       case 'put':
         await ring.put(key, this.#field('value').value, { signal });

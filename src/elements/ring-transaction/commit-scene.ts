@@ -6,6 +6,7 @@ import {
   at,
   chord,
   pointAt,
+  pointFrom,
   shortestTurn,
   type Point,
 } from '../ring-view/circle.ts';
@@ -107,7 +108,7 @@ export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment
       const [from, to] = [byId.get(flight.from), byId.get(flight.to)];
       if (!shown || !from || !to) return [];
       const far = arrival(flight, shown, moment.progress);
-      return far > 0 ? [flightShape({ from, to }, { far, kind: shown.name, flight })] : [];
+      return far > 0 ? [flightShape({ ...flight, from, to }, shown.name, far)] : [];
     }),
     labels: labels(actors, stage),
     missingCount: cast.length - refs.length,
@@ -141,22 +142,17 @@ function stateOf(peer: PeerId, { phases, phase, progress }: SceneMoment): ItemSt
 }
 
 function flightShape(
-  { from, to }: { readonly from: ActorShape; readonly to: ActorShape },
-  {
-    far,
-    kind,
-    flight,
-  }: { readonly far: number; readonly kind: PhaseName; readonly flight: Flight },
+  { from, to, isRefusal = false }: { from: ActorShape; to: ActorShape; isRefusal?: boolean },
+  kind: PhaseName,
+  far: number,
 ): FlightShape {
-  const isRefusal = flight.isRefusal ?? false;
   if (from === to) return { kind, isRefusal, path: null, head: to.centre, arrow: null };
   const turn = Math.abs(shortestTurn(from.angle, to.angle));
   const { control, direction } = chord(from.centre, to.centre, turn);
   // The first part of a quadratic curve is itself a quadratic curve (de Casteljau).
   const pull = between(from.centre, control, far);
   const head = between(pull, between(control, to.centre, far), far);
-  const back = pointAt(direction + Math.PI, to.radius + HELD_PX);
-  const tip = { x: to.centre.x + back.x, y: to.centre.y + back.y };
+  const tip = pointFrom(to.centre, direction + Math.PI, to.radius + HELD_PX);
   return {
     kind,
     isRefusal,

@@ -104,28 +104,21 @@ function vote(trace: CommitTrace, flights: readonly Flight[]): Part {
 
 /** The phase that follows if a participant disagreed or did not answer in time. */
 function accepted(trace: CommitTrace, atMs: number): Part {
-  const flights = toHome(trace, atMs);
   const text =
     'The vote was not unanimous in time, so the home participants accept the majority’s result.';
-  return { name: 'accepted', title: 'Accepted', text, flights };
+  return { name: 'accepted', title: 'Accepted', text, flights: toHome(trace, atMs) };
 }
 
 /** The phase that follows if not all votes came in time, or the owners of a key had just changed. */
 function ended(trace: CommitTrace, atMs: number): Part {
-  const flights = toHome(trace, atMs);
   const text = 'Votes are missing, so the manager asks the home participants to decide.';
-  return { name: 'lead', title: 'Ended early', text, flights };
+  return { name: 'lead', title: 'Ended early', text, flights: toHome(trace, atMs) };
 }
 
 /** Messages to the replicated managers, from `fromMs` until the decision. */
-function toHome({ replicatedManagers, manager, steps }: CommitTrace, fromMs: number): Flight[] {
-  const endMs = steps.find(({ type }) => type === 'decided')?.atMs ?? fromMs;
-  return replicatedManagers.map(to => ({
-    from: manager,
-    to,
-    fromMs,
-    untilMs: Math.max(fromMs, endMs),
-  }));
+function toHome(trace: CommitTrace, fromMs: number): Flight[] {
+  const untilMs = Math.max(fromMs, decidedMs(trace) ?? fromMs);
+  return trace.replicatedManagers.map(to => ({ from: trace.manager, to, fromMs, untilMs }));
 }
 
 function decision(trace: CommitTrace): Part {

@@ -1,5 +1,4 @@
-import type { LitElement, ReactiveController } from 'lit';
-import type { Tabring } from '../../api/tabring.ts';
+import type { LitElement } from 'lit';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import { textOf } from '../../core/replication/locks/plan.ts';
 import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
@@ -9,7 +8,6 @@ import { SurveyController } from '../ring-view/survey-controller.ts';
 import { Frame } from '../shared/frame.ts';
 import { peerNames } from '../shared/names.ts';
 import { RingController } from '../shared/ring-controller.ts';
-import type { JoinState } from '../shared/context.ts';
 import type { TransactionSource } from './transaction-source.ts';
 
 /** Maximum number of commits kept. */
@@ -34,10 +32,9 @@ export interface SeenCommit {
 }
 
 /** Keeps the last commits of a ring, and the positions of the peers that took part in them. */
-export class CommitsController implements ReactiveController {
+export class CommitsController extends RingController {
   readonly #host: LitElement;
   readonly #frame: Frame;
-  readonly #ring: RingController;
   readonly #survey: SurveyController;
   readonly #commits = new Map<string, SeenCommit>();
   #count = 0;
@@ -46,35 +43,22 @@ export class CommitsController implements ReactiveController {
   #stop: (() => void) | undefined;
 
   constructor(host: LitElement) {
-    this.#host = host;
-    this.#frame = new Frame(() => host.requestUpdate());
-    this.#ring = new RingController(host, {
+    super(host, {
       listeners: { transaction: ({ commit }) => this.#onRingCommit(commit) },
       onRing: ring => {
         this.#survey.ring = ring;
         if (!this.#source) this.clear();
       },
     });
+    this.#host = host;
+    this.#frame = new Frame(host);
     // Only a survey finds the positions of peers that are neither neighbours nor fingers.
     this.#survey = new SurveyController(host, () => (this.#places = undefined));
-    host.addController(this);
   }
 
   /** The last commits, oldest first. */
   get commits(): readonly SeenCommit[] {
     return [...this.#commits.values()];
-  }
-
-  get ring(): Tabring | undefined {
-    return this.#ring.ring;
-  }
-
-  get joinState(): JoinState | undefined {
-    return this.#ring.joinState;
-  }
-
-  set own(ring: Tabring | undefined) {
-    this.#ring.own = ring;
   }
 
   get source(): TransactionSource | undefined {
@@ -95,14 +79,15 @@ export class CommitsController implements ReactiveController {
     this.#host.requestUpdate();
   }
 
-  hostConnected(): void {
+  override hostConnected(): void {
+    super.hostConnected();
     this.#follow();
   }
 
-  hostDisconnected(): void {
+  override hostDisconnected(): void {
+    super.hostDisconnected();
     this.#stop?.();
     this.#stop = undefined;
-    this.#frame.cancel();
   }
 
   #follow(): void {

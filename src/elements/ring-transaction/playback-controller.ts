@@ -1,6 +1,6 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
 import { Frame } from '../shared/frame.ts';
-import { isStillnessPreferred } from '../shared/stillness.ts';
+import { isMotionWelcome } from '../shared/stillness.ts';
 
 /** The share of a phase's time in which its messages move; after that the picture stands still, to be read. */
 const MOTION_SHARE = 0.7;
@@ -24,23 +24,22 @@ export class PlaybackController implements ReactiveController {
 
   constructor(host: ReactiveControllerHost) {
     this.#host = host;
-    this.#frame = new Frame(() => host.requestUpdate());
+    this.#frame = new Frame(host);
     host.addController(this);
   }
 
   hostDisconnected(): void {
-    this.#frame.cancel();
     clearTimeout(this.#timer);
     this.#startedMs = -Infinity;
   }
 
   hostUpdated(): void {
-    if (this.isPlaying && !isStill()) this.#frame.request();
+    if (this.isPlaying && isMotionWelcome()) this.#frame.request();
   }
 
   /** Plays from the beginning of one phase to the end of another. */
   play(first: number, last: number): void {
-    this.#first = isStill() ? last : first;
+    this.#first = isMotionWelcome() ? first : last;
     this.#last = last;
     this.#startedMs = performance.now();
     clearTimeout(this.#timer);
@@ -73,7 +72,7 @@ export class PlaybackController implements ReactiveController {
 
   /** Progress of the current phase, 0 to 1. */
   get progress(): number {
-    if (!this.isPlaying || isStill()) return 1;
+    if (!this.isPlaying || !isMotionWelcome()) return 1;
     return Math.min(1, (this.#elapsed % 1) / MOTION_SHARE);
   }
 
@@ -82,8 +81,4 @@ export class PlaybackController implements ReactiveController {
     const elapsed = (performance.now() - this.#startedMs) / this.phaseMs;
     return Math.min(elapsed, Number.MAX_SAFE_INTEGER);
   }
-}
-
-function isStill(): boolean {
-  return document.hidden || isStillnessPreferred();
 }

@@ -2,15 +2,9 @@ import { nothing, svg, type SVGTemplateResult } from 'lit';
 import { classMap } from 'lit/directives/class-map.js';
 import { arcPath, show, TURN } from '../ring-view/circle.ts';
 import type { PlacedLabel } from '../ring-view/labels.ts';
+import { colourOf } from '../ring-view/model.ts';
 import type { Stage } from '../ring-view/stage.ts';
 import { rolesOf, type ActorShape, type CommitScene, type FlightShape } from './commit-scene.ts';
-
-/** Number of colours for items. */
-const COLOUR_COUNT = 8;
-
-export function colourOfItem(item: number): string {
-  return `colour-${item % COLOUR_COUNT}`;
-}
 
 /** Renders the ring, the messages of one phase, and the peers that take part in the commit. */
 export function renderCommit(scene: CommitScene, stage: Stage): SVGTemplateResult {
@@ -55,7 +49,7 @@ function renderActor(actor: ActorShape): SVGTemplateResult {
     ${isReplicatedManager ? svg`<circle class="eye" r=${show(radius * 0.4)}></circle>` : nothing}
     ${items.map((item, i) => {
       const path = arcPath(i * span + gap / 2, span - gap, radius + 4);
-      return svg`<path class="held ${state} ${colourOfItem(item)}" d=${path}></path>`;
+      return svg`<path class="held ${state} ${colourOf({ index: item })}" d=${path}></path>`;
     })}
   </g>`;
 }

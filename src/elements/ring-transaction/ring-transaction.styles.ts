@@ -9,13 +9,6 @@ export const styles = css`
     position: relative;
   }
 
-  svg.ring {
-    display: block;
-    max-inline-size: 100%;
-    user-select: none;
-    -webkit-user-select: none;
-  }
-
   path,
   circle {
     fill: none;
@@ -90,16 +83,13 @@ export const styles = css`
     font-family: var(--_mono);
   }
 
-  .halo {
+  .halo,
+  .eye {
     fill: var(--_surface);
   }
 
   .dot {
     fill: var(--_role);
-  }
-
-  .eye {
-    fill: var(--_surface);
   }
 
   .held {

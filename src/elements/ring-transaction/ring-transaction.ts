@@ -2,16 +2,18 @@ import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { Tabring } from '../../api/tabring.ts';
 import { keyReplicas } from '../ring-view/key-replicas.styles.ts';
+import { colourOf } from '../ring-view/model.ts';
 import { SizeController } from '../ring-view/size-controller.ts';
 import { stageFor, type Stage } from '../ring-view/stage.ts';
 import { customElement } from '../shared/custom-element.ts';
+import { inMs } from '../shared/facts.ts';
 import { stageStyles } from '../shared/stage.styles.ts';
 import { controls, theme } from '../shared/theme.ts';
 import { composeCommit } from './commit-scene.ts';
 import { decidedMs, tellCommit, type Phase, type PhaseName } from './commit-story.ts';
 import { CommitsController, type SeenCommit } from './commits-controller.ts';
 import { PlaybackController } from './playback-controller.ts';
-import { colourOfItem, describeCast, renderCommit } from './render-commit.ts';
+import { describeCast, renderCommit } from './render-commit.ts';
 import { styles } from './ring-transaction.styles.ts';
 import type { TransactionSource } from './transaction-source.ts';
 
@@ -62,7 +64,7 @@ export class RingTransaction extends LitElement {
 
   readonly #commits = new CommitsController(this);
   readonly #playback = new PlaybackController(this);
-  readonly #size = new SizeController(this, '.stage');
+  readonly #size = new SizeController(this);
   /** Whether the newest commit is shown once the one before it has been played. */
   #isFollowing = true;
   #name: string | undefined;
@@ -298,17 +300,13 @@ function renderItems({ trace }: SeenCommit): TemplateResult {
   const isCommitted = trace.outcome === 'committed';
   return html`<ul class="items" part="items" aria-label="Keys">
     ${trace.items.map(
-      ({ key, isRead }, item) =>
-        html`<li class=${colourOfItem(item)}>
+      ({ key, isRead }, index) =>
+        html`<li class=${colourOf({ index })}>
           <span class="swatch" aria-hidden="true"></span><bdi>${key}</bdi>
           <span class="what">${isRead ? 'read' : isCommitted ? 'written' : 'not written'}</span>
         </li>`,
     )}
   </ul>`;
-}
-
-function inMs(ms: number): string {
-  return ms < 10 ? `${ms.toFixed(1)} ms` : `${Math.round(ms)} ms`;
 }
 
 declare global {

@@ -1,9 +1,11 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
 import type { PeerId } from '../../core/kernel/machine.ts';
-import type { RingModel } from './model.ts';
+import type { PeerModel, RingModel } from './model.ts';
 
 /** Changes come in bursts: those within this time are announced in one sentence. */
 const PAUSE_MS = 1_000;
+
+type Names = ReadonlyMap<PeerId, string>;
 
 /**
  * Announces changes to screen readers: which peers joined and left, and how many there are. The first survey finds
@@ -12,11 +14,11 @@ const PAUSE_MS = 1_000;
 export class Announcer implements ReactiveController {
   readonly #host: ReactiveControllerHost;
   #isSurveyed = false;
-  #told: ReadonlyMap<PeerId, string> | undefined;
-  #now: ReadonlyMap<PeerId, string> = new Map();
+  #told: Names | undefined;
+  #now: Names = new Map();
   #timer: ReturnType<typeof setTimeout> | undefined;
   #text = '';
-  #suspected: ReadonlyMap<PeerId, string> = new Map();
+  #suspected: Names = new Map();
   #isMerging = false;
   #notes: string[] = [];
 
@@ -41,8 +43,7 @@ export class Announcer implements ReactiveController {
     const isSurveyed = model.snapshot.members.length > 0;
     if (isSurveyed && !this.#isSurveyed) this.#told = undefined;
     this.#isSurveyed = isSurveyed;
-    const present = model.peers.filter(peer => peer.isMember || !isSurveyed);
-    this.#now = new Map(present.map(peer => [peer.ref.peer, peer.name]));
+    this.#now = namesOf(model.peers.filter(peer => peer.isMember || !isSurveyed));
     this.#note(model);
     if (this.#timer !== undefined) return;
     if (isEqual(this.#now, this.#told) && this.#notes.length === 0) return;
@@ -51,24 +52,15 @@ export class Announcer implements ReactiveController {
 
   /** Notes suspicions and merges, which do not change the set of peers. */
   #note({ peers, snapshot }: RingModel): void {
-    const suspected = new Map(
-      peers.filter(peer => peer.isSuspected).map(peer => [peer.ref.peer, peer.name]),
+    const suspected = namesOf(peers.filter(peer => peer.isSuspected));
+    const cleared = peers.filter(
+      ({ ref, isCleared }) => isCleared && this.#suspected.has(ref.peer),
     );
-    const cleared = peers.filter(({ ref, isCleared }) => {
-      return isCleared && this.#suspected.has(ref.peer);
-    });
-    const suspects = [...suspected].filter(([peer]) => !this.#suspected.has(peer));
-    this.#suspected = suspected;
     this.#notes.push(
-      ...told(
-        suspects.map(([, name]) => name),
-        ['is suspected', 'are suspected'],
-      ),
-      ...told(
-        cleared.map(({ name }) => name),
-        ['is responding again', 'are responding again'],
-      ),
+      ...told(added(suspected, this.#suspected), 'is suspected', 'are suspected'),
+      ...told([...namesOf(cleared).values()], 'is responding again', 'are responding again'),
     );
+    this.#suspected = suspected;
     const isMerging = snapshot.merging !== null;
     if (isMerging !== this.#isMerging) {
       this.#notes.push(
@@ -91,31 +83,25 @@ export class Announcer implements ReactiveController {
   }
 }
 
-function news(
-  before: ReadonlyMap<PeerId, string>,
-  after: ReadonlyMap<PeerId, string>,
-): readonly string[] {
-  const names = (of: ReadonlyMap<PeerId, string>, but: ReadonlyMap<PeerId, string>): string[] =>
-    [...of].filter(([peer]) => !but.has(peer)).map(([, name]) => name);
-  return [
-    ...told(names(after, before), ['joined', 'joined']),
-    ...told(names(before, after), ['left', 'left']),
-  ];
+function namesOf(peers: readonly PeerModel[]): Names {
+  return new Map(peers.map(peer => [peer.ref.peer, peer.name]));
 }
 
-/** Describes one peer by its name, several by their number; `verbs`: the singular and the plural. */
-function told(
-  who: readonly string[],
-  [one, several]: readonly [one: string, several: string],
-): readonly string[] {
+function added(now: Names, before: Names): string[] {
+  return [...now].filter(([peer]) => !before.has(peer)).map(([, name]) => name);
+}
+
+function news(before: Names, now: Names): string[] {
+  return [...told(added(now, before), 'joined'), ...told(added(before, now), 'left')];
+}
+
+/** Describes one peer by its name, several by their number; `one` and `several` are the verb's two forms. */
+function told(who: readonly string[], one: string, several = one): string[] {
   if (who.length === 0) return [];
   return [who.length === 1 ? `Peer ${who[0]} ${one}.` : `${count(who.length, 'peer')} ${several}.`];
 }
 
-function isEqual(
-  a: ReadonlyMap<PeerId, string>,
-  b: ReadonlyMap<PeerId, string> | undefined,
-): boolean {
+function isEqual(a: Names, b: Names | undefined): boolean {
   return b !== undefined && a.size === b.size && [...a.keys()].every(peer => b.has(peer));
 }
 

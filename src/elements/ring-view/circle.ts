@@ -29,6 +29,12 @@ export function pointAt(angle: number, radius: number): Point {
   return { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) };
 }
 
+/** The point at this distance from `origin`, in this direction. */
+export function pointFrom(origin: Point, direction: number, distance: number): Point {
+  const { x, y } = pointAt(direction, distance);
+  return { x: origin.x + x, y: origin.y + y };
+}
+
 /** Formats a number for SVG: a hundredth of a pixel is finer than any screen. */
 export function show(value: number): string {
   return String(Math.round(value * 100) / 100);
@@ -55,7 +61,6 @@ export interface Chord {
   readonly path: string;
   /** The control point of the curve. */
   readonly control: Point;
-  readonly tip: Point;
   /** The direction in which the chord arrives at its tip. */
   readonly direction: number;
 }
@@ -70,16 +75,12 @@ export function chord(from: Point, to: Point, turn: number): Chord {
   return {
     path: `M${at(from)}Q${at(control)} ${at(to)}`,
     control,
-    tip: to,
     direction: Math.atan2(to.x - control.x, control.y - to.y),
   };
 }
 
 /** A triangle whose tip is at `tip`, pointing into `direction`. */
 export function arrowPath(tip: Point, direction: number, size: number): string {
-  const corner = (turn: number): Point => {
-    const side = pointAt(direction + turn, size);
-    return { x: tip.x + side.x, y: tip.y + side.y };
-  };
+  const corner = (turn: number): Point => pointFrom(tip, direction + turn, size);
   return `M${at(tip)}L${at(corner(Math.PI - 0.45))}L${at(corner(Math.PI + 0.45))}Z`;
 }

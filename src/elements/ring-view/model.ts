@@ -16,10 +16,10 @@ export interface KeyReplica extends ReplicaSnapshot {
 const COLOUR_COUNT = 8;
 
 /**
- * The class that gives a replica its colour. A class and not a style, which a strict content security policy would
+ * The class that gives a replica, or an item of a commit, its colour. A class and not a style, which a strict content security policy would
  * block.
  */
-export function colourOf({ index }: KeyReplica): string {
+export function colourOf({ index }: Pick<KeyReplica, 'index'>): string {
   return `colour-${index % COLOUR_COUNT}`;
 }
 

@@ -1,7 +1,7 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { Frame } from '../shared/frame.ts';
-import { isStillnessPreferred } from '../shared/stillness.ts';
+import { isMotionWelcome } from '../shared/stillness.ts';
 import { normalise, shortestTurn } from './circle.ts';
 
 /** Duration of a movement: long enough to follow, short enough not to delay the user. */
@@ -35,12 +35,11 @@ export class MotionController implements ReactiveController {
   #ghosts: readonly Ghost[] = [];
 
   constructor(host: ReactiveControllerHost) {
-    this.#frame = new Frame(() => host.requestUpdate());
+    this.#frame = new Frame(host);
     host.addController(this);
   }
 
   hostDisconnected(): void {
-    this.#frame.cancel();
     this.#tween = { ...this.#tween, startedAt: -DURATION_MS };
     this.#ghosts = [];
   }
@@ -107,8 +106,4 @@ function departed(
   return [...before]
     .filter(([peer]) => !after.has(peer))
     .map(([peer, place]) => ({ peer, ...place }));
-}
-
-function isMotionWelcome(): boolean {
-  return !document.hidden && !isStillnessPreferred();
 }

@@ -9,7 +9,6 @@ export class RecoveryController implements ReactiveController {
   readonly #host: ReactiveControllerHost;
   readonly #timers = new Map<PeerId, ReturnType<typeof setTimeout>>();
   #suspected: ReadonlySet<PeerId> = new Set();
-  #cleared: ReadonlySet<PeerId> = new Set();
 
   constructor(host: ReactiveControllerHost) {
     this.#host = host;
@@ -18,13 +17,12 @@ export class RecoveryController implements ReactiveController {
 
   /** Peers whose suspicion has just ended. */
   get cleared(): ReadonlySet<PeerId> {
-    return this.#cleared;
+    return new Set(this.#timers.keys());
   }
 
   hostDisconnected(): void {
     for (const timer of this.#timers.values()) clearTimeout(timer);
     this.#timers.clear();
-    this.#cleared = new Set();
     this.#suspected = new Set();
   }
 
@@ -40,12 +38,10 @@ export class RecoveryController implements ReactiveController {
       );
     }
     this.#suspected = now;
-    this.#cleared = new Set(this.#timers.keys());
   }
 
   #forget(peer: PeerId): void {
     this.#timers.delete(peer);
-    this.#cleared = new Set(this.#timers.keys());
     this.#host.requestUpdate();
   }
 }

@@ -1,7 +1,14 @@
 import { html, nothing, type TemplateResult } from 'lit';
-import { SPACE } from '../../core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
-import { describeShare, renderFacts, renderNames, UNKNOWN, type Fact } from '../shared/facts.ts';
+import {
+  degrees,
+  describeShare,
+  inMs,
+  renderFacts,
+  renderNames,
+  UNKNOWN,
+  type Fact,
+} from '../shared/facts.ts';
 import { peerName } from '../shared/names.ts';
 import { count } from './announcer.ts';
 import { colourOf, type KeyReplica, type PeerModel, type RingModel } from './model.ts';
@@ -21,6 +28,7 @@ export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult
   const nameOfId = (id: PeerId): string =>
     model.peers.find(each => each.ref.peer === id)?.name ?? peerName(id);
   const nameOf = (other: PeerRef | null): string => (other ? nameOfId(other.peer) : UNKNOWN);
+  const roundTripMs = peer.link?.roundTripMs ?? null;
   const facts: readonly Fact[] = [
     ['Peer id', html`<bdi class="id">${ref.peer}</bdi>`],
     ['Position', html`${degrees(ref)}<span class="id"> ${ref.position}</span>`],
@@ -34,7 +42,7 @@ export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult
     ['Stores', peer.items === null ? UNKNOWN : count(peer.items, 'item')],
     ['Version', html`<bdi class="name">${versionText(peer)}</bdi>`],
     ['Link', linkText(peer)],
-    ['Round trip', roundTrip(peer)],
+    ['Round trip', roundTripMs === null ? UNKNOWN : inMs(roundTripMs)],
   ];
   return html`<section class="details" part="details" aria-label="Details of a peer">
     <p class="title ${peer.isSelf ? 'self' : ''}" .style=${ownColour(ref.peer)}>
@@ -67,19 +75,9 @@ function versionText({ version, release }: PeerModel): string {
   return [version, library].filter(text => text !== null).join(', ') || UNKNOWN;
 }
 
-function degrees({ position }: PeerRef): string {
-  return `${((position / SPACE) * 360).toFixed(1)}°`;
-}
-
 function linkText({ isSelf, isSuspected, link }: PeerModel): string {
   if (isSelf) return UNKNOWN;
   if (link === null) return 'none, routed through other peers';
   const through = link.kind === 'peerjs' ? ', set up by the signaling server' : '';
   return `${isSuspected ? 'silent' : link.state}, ${transportOf(link)}${through}`;
-}
-
-function roundTrip({ link }: PeerModel): string {
-  const millis = link?.roundTripMs ?? null;
-  if (millis === null) return UNKNOWN;
-  return `${millis < 10 ? millis.toFixed(1) : Math.round(millis)} ms`;
 }

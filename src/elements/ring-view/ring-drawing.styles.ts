@@ -69,7 +69,7 @@ export const drawing = css`
     stroke-width: 1.75;
   }
 
-  .succ.odd {
+  .pointer.odd {
     --_colour: var(--_branch);
   }
 
@@ -84,10 +84,6 @@ export const drawing = css`
   .pred .line {
     stroke-width: 1;
     stroke-dasharray: 1 4;
-  }
-
-  .pred.odd {
-    --_colour: var(--_branch);
   }
 
   .pointer.active .line {
@@ -198,7 +194,8 @@ export const drawing = css`
     animation: appear 0.45s cubic-bezier(0.2, 1.4, 0.5, 1);
   }
 
-  .halo {
+  .halo,
+  .eye {
     fill: var(--_surface);
   }
 
@@ -209,10 +206,6 @@ export const drawing = css`
     transition:
       fill 0.2s,
       stroke 0.2s;
-  }
-
-  .eye {
-    fill: var(--_surface);
   }
 
   .with-key .peer:not(.self, .holder, .active, .suspected, .unconfirmed) .dot {
@@ -303,10 +296,7 @@ export const drawing = css`
     fill: var(--_suspect);
   }
 
-  .label.self {
-    font-weight: 700;
-  }
-
+  .label.self,
   .label.active {
     font-weight: 700;
   }

@@ -10,12 +10,8 @@ export const styles = css`
   }
 
   svg.ring {
-    display: block;
-    max-inline-size: 100%;
     overflow: visible;
     cursor: default;
-    user-select: none;
-    -webkit-user-select: none;
     -webkit-tap-highlight-color: transparent;
   }
 
@@ -72,10 +68,7 @@ export const styles = css`
   }
 
   .title {
-    margin: 0;
     color: var(--tabring-peer, var(--_own));
-    font-size: 1.15rem;
-    font-weight: 650;
     line-height: 1.3;
   }
 
@@ -102,13 +95,6 @@ export const styles = css`
       650 0.8rem/1.5 system-ui,
       sans-serif;
     vertical-align: 0.15em;
-  }
-
-  .roles {
-    min-block-size: 1.45em;
-    margin: 0.1rem 0 0;
-    color: var(--_muted);
-    font-size: 0.9rem;
   }
 
   .chips {

@@ -7,6 +7,7 @@ import type { RingSource } from '../ring-overview/ring-source.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { factStyles } from '../shared/facts.ts';
 import { peerColour } from '../shared/names.ts';
+import { peerNear } from '../shared/nearest.ts';
 import { stageStyles } from '../shared/stage.styles.ts';
 import { theme } from '../shared/theme.ts';
 import { Announcer } from './announcer.ts';
@@ -96,7 +97,7 @@ export class RingView extends LitElement {
   });
   readonly #survey = new SurveyController(this, () => this.#live.refresh());
   readonly #replicasOfKey = new ReplicasController(this);
-  readonly #size = new SizeController(this, '.stage');
+  readonly #size = new SizeController(this);
   readonly #motion = new MotionController(this);
   readonly #given = new SourceController(this);
   readonly #recovery = new RecoveryController(this);
@@ -210,8 +211,15 @@ export class RingView extends LitElement {
   }
 
   #renderDrawing(): TemplateResult {
-    const { widthPx, heightPx } = this.#stage;
+    const stage = this.#stage;
+    const { widthPx, heightPx } = stage;
     const scene = this.#scene;
+    const options = {
+      stage,
+      active: this.#active,
+      reachable: this.#reachable,
+      pinned: this.#pinned,
+    };
     const isDimmed = (scene?.replicas.length ?? 0) > 0;
     const status = this.#shown?.status ?? this.#live.joinState ?? '';
     return html`<svg
@@ -225,20 +233,11 @@ export class RingView extends LitElement {
       ${
         scene
           ? [
-              renderRing(scene, {
-                stage: this.#stage,
-                active: this.#active,
-                isMerging: this.#model?.snapshot.merging !== null,
-              }),
-              renderGhosts(this.#motion.ghosts, this.#stage),
-              renderPeers(scene, {
-                stage: this.#stage,
-                active: this.#active,
-                reachable: this.#reachable,
-                pinned: this.#pinned,
-              }),
+              renderRing(scene, { ...options, isMerging: this.#model?.snapshot.merging !== null }),
+              renderGhosts(this.#motion.ghosts, stage),
+              renderPeers(scene, options),
             ]
-          : renderEmpty(this.#stage, status === 'joining')
+          : renderEmpty(stage, status === 'joining')
       }
     </svg>`;
   }
@@ -340,21 +339,9 @@ export class RingView extends LitElement {
     for (const option of options) if (option.dataset['peer'] === peer) option.focus();
   }
 
-  /** The peer nearest to the pointer within `REACH_PX`: small dots need not be hit exactly. */
   #peerNear(event: MouseEvent): PeerId | undefined {
-    const box = this.renderRoot.querySelector('svg.ring')?.getBoundingClientRect();
-    if (box === undefined) return undefined;
-    const x = event.clientX - box.left - box.width / 2;
-    const y = event.clientY - box.top - box.height / 2;
-    let nearest: PeerId | undefined;
-    let reach = REACH_PX;
-    for (const { peer, centre } of this.#scene?.peers ?? []) {
-      const away = Math.hypot(centre.x - x, centre.y - y);
-      if (away >= reach) continue;
-      reach = away;
-      nearest = peer.ref.peer;
-    }
-    return nearest;
+    const dots = this.#scene?.peers.map(({ peer, centre }) => [peer.ref.peer, centre] as const);
+    return peerNear(event, this.renderRoot.querySelector('svg.ring'), dots ?? [], REACH_PX);
   }
 }
 

@@ -8,6 +8,7 @@ import {
   chord,
   normalise,
   pointAt,
+  pointFrom,
   shortestTurn,
   TURN,
   type Point,
@@ -31,7 +32,6 @@ export interface PeerShape {
 /** A pointer between two neighbours, along the circle. */
 export interface PointerShape {
   readonly from: PeerModel;
-  readonly to: PeerModel;
   readonly kind: 'succ' | 'pred';
   /** Whether the pointer passes another peer or is not mutual: the ring is imperfect here. */
   readonly isOdd: boolean;
@@ -152,6 +152,8 @@ export function composeScene(model: RingModel, options: SceneOptions): Scene {
   };
 }
 
+type PointerLine = Pick<PointerShape, 'path' | 'arrow'>;
+
 interface Setting {
   readonly byId: ReadonlyMap<PeerId, PeerShape>;
   readonly stage: Stage;
@@ -163,44 +165,26 @@ function pointers(
 ): PointerShape[] {
   const { succ, pred } = from.peer;
   const shapes: PointerShape[] = [];
+  const add = (kind: PointerShape['kind'], isOdd: boolean, line: PointerLine): void =>
+    void shapes.push({ kind, from: from.peer, isOdd, ...line });
   const toSucc = succ && byId.get(succ.peer);
   if (toSucc && toSucc !== from && from.peer.isBranch) {
-    shapes.push({
-      ...ends('succ', from, toSucc),
-      isOdd: true,
-      ...branchPath(from, { to: toSucc, stage }),
-    });
+    add('succ', true, branchPath(from, { to: toSucc, stage }));
   } else if (toSucc && toSucc !== from) {
     const span = normalise(toSucc.angle - from.angle);
     const next = peers[(peers.indexOf(from) + 1) % peers.length];
     const isOdd = next !== toSucc && !isBesideTheWay(from, { to: toSucc, peers });
     const radius = stage.radiusPx + (isOdd ? stage.dotPx + 7 : 0);
-    shapes.push({
-      ...ends('succ', from, toSucc),
-      isOdd,
-      ...pointerPath(from, { to: toSucc, span, radius }),
-    });
+    add('succ', isOdd, pointerPath(from, { to: toSucc, span, radius }));
   }
   const toPred = pred && byId.get(pred.peer);
   if (toPred && toPred !== from && !from.peer.isBranch && !toPred.peer.isPassive) {
     const span = -normalise(from.angle - toPred.angle);
     const isOdd = toPred.peer.succ !== null && toPred.peer.succ.peer !== from.peer.ref.peer;
     const radius = stage.radiusPx - stage.dotPx - 6;
-    shapes.push({
-      ...ends('pred', from, toPred),
-      isOdd,
-      ...pointerPath(from, { to: toPred, span, radius }),
-    });
+    add('pred', isOdd, pointerPath(from, { to: toPred, span, radius }));
   }
   return shapes;
-}
-
-function ends(
-  kind: 'succ' | 'pred',
-  from: PeerShape,
-  to: PeerShape,
-): Pick<PointerShape, 'kind' | 'from' | 'to'> {
-  return { kind, from: from.peer, to: to.peer };
 }
 
 /** Whether all peers between two neighbours are off the circle: then the pointer passes none of them. */
@@ -222,7 +206,7 @@ function isBesideTheWay(
 function branchPath(
   from: PeerShape,
   { to, stage }: { readonly to: PeerShape; readonly stage: Stage },
-): Pick<PointerShape, 'path' | 'arrow'> {
+): PointerLine {
   const orbit = stage.radiusPx + from.outPx;
   const span = normalise(to.angle - from.angle);
   // The way down is about as long as it is high.
@@ -232,10 +216,7 @@ function branchPath(
   const corner = pointAt(from.angle + span - bend, orbit);
   const begin = along > 0 ? corner : from.centre;
   const direction = Math.atan2(to.centre.x - begin.x, begin.y - to.centre.y);
-  const back = (awayPx: number): Point => {
-    const step = pointAt(direction + Math.PI, awayPx);
-    return { x: to.centre.x + step.x, y: to.centre.y + step.y };
-  };
+  const back = (awayPx: number): Point => pointFrom(to.centre, direction + Math.PI, awayPx);
   const tip = back(to.radius + 2);
   const arc = along > 0 ? arcPath(start, along, orbit) : `M${at(begin)}`;
   return { path: `${arc}L${at(back(to.radius + 6))}`, arrow: arrowPath(tip, direction, 8) };
@@ -245,7 +226,7 @@ function branchPath(
 function pointerPath(
   from: PeerShape,
   { to, span, radius }: { readonly to: PeerShape; readonly span: number; readonly radius: number },
-): Pick<PointerShape, 'path' | 'arrow'> {
+): PointerLine {
   const sign = Math.sign(span);
   const start = from.angle + (sign * (from.radius + 2)) / radius;
   const room = Math.abs(span) - (from.radius + to.radius + 5) / radius;
@@ -265,13 +246,9 @@ function chords(model: RingModel, byId: ReadonlyMap<PeerId, PeerShape>): ChordSh
     .filter(({ peer }) => !peer.isSelf)
     .filter(({ peer }) => peer.isFinger || peer.isMergedWith || peer.link !== null)
     .map(to => {
-      const { path, control, direction } = chord(
-        from.centre,
-        to.centre,
-        Math.abs(shortestTurn(from.angle, to.angle)),
-      );
-      const back = pointAt(direction + Math.PI, to.radius + 3);
-      const tip = { x: to.centre.x + back.x, y: to.centre.y + back.y };
+      const turn = Math.abs(shortestTurn(from.angle, to.angle));
+      const { path, control, direction } = chord(from.centre, to.centre, turn);
+      const tip = pointFrom(to.centre, direction + Math.PI, to.radius + 3);
       const arrow = to.peer.isFinger ? arrowPath(tip, direction, 8) : null;
       return { to: to.peer, curve: [from.centre, control, to.centre] as const, path, arrow };
     });

@@ -4,19 +4,17 @@ import { Frame } from '../shared/frame.ts';
 /** Used until the browser has laid the host out. */
 const WIDTH_PX_DEFAULT = 480;
 
-/** Measures the width available for the drawing: that of the host's part found by `selector`. */
+/** Measures the width available for the drawing: that of the host's stage. */
 export class SizeController implements ReactiveController {
   readonly #host: ReactiveElement;
-  readonly #selector: string;
   readonly #frame: Frame;
   #observer: ResizeObserver | undefined;
   #part: Element | undefined;
   #widthPx = WIDTH_PX_DEFAULT;
 
-  constructor(host: ReactiveElement, selector: string) {
+  constructor(host: ReactiveElement) {
     this.#host = host;
-    this.#selector = selector;
-    this.#frame = new Frame(() => host.requestUpdate());
+    this.#frame = new Frame(host);
     host.addController(this);
   }
 
@@ -36,14 +34,13 @@ export class SizeController implements ReactiveController {
     this.#observer?.disconnect();
     this.#observer = undefined;
     this.#part = undefined;
-    this.#frame.cancel();
   }
 
   #observe(): void {
     // Test environments such as jsdom have no layout: the drawing keeps its size there.
     if (!this.#host.isConnected || typeof ResizeObserver !== 'function') return;
     // Nothing is rendered yet when the host is first connected.
-    const part = this.#host.shadowRoot?.querySelector(this.#selector);
+    const part = this.#host.shadowRoot?.querySelector('.stage');
     if (!part || part === this.#part) return;
     this.#observer?.disconnect();
     this.#part = part;

@@ -1,50 +1,34 @@
-import type { LitElement, ReactiveController } from 'lit';
+import type { LitElement } from 'lit';
 import type { Tabring } from '../../api/tabring.ts';
 import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
-import type { JoinState } from '../shared/context.ts';
 import { Frame } from '../shared/frame.ts';
 import { RingController } from '../shared/ring-controller.ts';
 
 export interface SnapshotControllerOptions {
-  readonly onRing?: (ring: Tabring | undefined) => void;
+  readonly onRing: (ring: Tabring | undefined) => void;
   /** Called with every new snapshot, before the host is updated. */
-  readonly onSnapshot?: (snapshot: RingSnapshot) => void;
+  readonly onSnapshot: (snapshot: RingSnapshot) => void;
 }
 
 /** Keeps the snapshot of the host's ring up to date: takes at most one per animation frame. */
-export class SnapshotController implements ReactiveController {
+export class SnapshotController extends RingController {
   readonly #host: LitElement;
   readonly #options: SnapshotControllerOptions;
-  readonly #source: RingController;
-  readonly #frame = new Frame(() => this.#take());
+  readonly #frame: Frame;
   #snapshot: RingSnapshot | undefined;
 
-  constructor(host: LitElement, options: SnapshotControllerOptions = {}) {
-    this.#host = host;
-    this.#options = options;
-    const onChange = (): void => this.#frame.request();
-    this.#source = new RingController(host, {
-      listeners: { ringchange: onChange, statuschange: onChange },
+  constructor(host: LitElement, options: SnapshotControllerOptions) {
+    super(host, {
+      listeners: { ringchange: () => this.refresh(), statuschange: () => this.refresh() },
       onRing: ring => {
         this.#snapshot = undefined;
-        options.onRing?.(ring);
+        options.onRing(ring);
         if (ring) this.#take();
       },
     });
-    host.addController(this);
-  }
-
-  get ring(): Tabring | undefined {
-    return this.#source.ring;
-  }
-
-  /** The state of the enclosing `<tab-ring>`. */
-  get joinState(): JoinState | undefined {
-    return this.#source.joinState;
-  }
-
-  set own(ring: Tabring | undefined) {
-    this.#source.own = ring;
+    this.#host = host;
+    this.#options = options;
+    this.#frame = new Frame(host, () => this.#take());
   }
 
   /** The ring's snapshot of the last frame; undefined without a ring. */
@@ -57,19 +41,16 @@ export class SnapshotController implements ReactiveController {
     if (this.ring) this.#frame.request();
   }
 
-  hostConnected(): void {
+  override hostConnected(): void {
+    super.hostConnected();
     this.refresh(); // Events were missed while the host was out of the document.
-  }
-
-  hostDisconnected(): void {
-    this.#frame.cancel();
   }
 
   #take(): void {
     const { ring } = this;
     if (ring === undefined) return;
     this.#snapshot = ring.snapshot();
-    this.#options.onSnapshot?.(this.#snapshot);
+    this.#options.onSnapshot(this.#snapshot);
     this.#host.requestUpdate();
   }
 }

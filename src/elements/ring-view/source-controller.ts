@@ -6,7 +6,7 @@ import { Frame } from '../shared/frame.ts';
 /** Keeps the snapshot of a source other than a `Tabring` up to date: takes at most one per animation frame. */
 export class SourceController implements ReactiveController {
   readonly #host: ReactiveControllerHost;
-  readonly #frame = new Frame(() => this.#take());
+  readonly #frame: Frame;
   #isConnected = false;
   #source: RingSource | undefined;
   #stop: (() => void) | undefined;
@@ -15,6 +15,7 @@ export class SourceController implements ReactiveController {
 
   constructor(host: ReactiveControllerHost) {
     this.#host = host;
+    this.#frame = new Frame(host, () => this.#take());
     host.addController(this);
   }
 

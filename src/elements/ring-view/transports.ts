@@ -14,7 +14,6 @@ export function transportOf({ kind }: LinkSnapshot): Transport {
 
 /** The name of a link's transport, written on its line. */
 export interface TransportTag {
-  readonly peer: PeerId;
   readonly transport: Transport;
   readonly centre: Point;
 }
@@ -52,7 +51,7 @@ export function placeTransportTags(
         if (taken.some(other => overlaps(other, box))) continue;
         if (obstacles.some(disc => touches(box, disc))) continue;
         taken.push(box);
-        return [{ peer: to.ref.peer, transport, centre }];
+        return [{ transport, centre }];
       }
       return [];
     });

@@ -1,4 +1,4 @@
-import { TabringError, type TabringErrorCode } from '../../core/kernel/errors.ts';
+import { messageOf, TabringError, type TabringErrorCode } from '../../core/kernel/errors.ts';
 
 /** An error in words for the user of a page. */
 export interface ErrorText {
@@ -100,10 +100,6 @@ export function describeError(error: TabringError): ErrorText {
 export function toTabringError(thrown: unknown): TabringError {
   if (isTabringError(thrown)) return thrown;
   return new TabringError('unreachable', messageOf(thrown), { cause: thrown });
-}
-
-function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
 }
 
 /** Checks by structure, because a page may contain the library twice, each copy with its own class. */

@@ -35,7 +35,28 @@ export function describeShare(ref: PeerRef, pred: PeerRef | null | undefined): s
   return `${percent.toFixed(percent < 1 ? 2 : 1)} % of the ring`;
 }
 
+export function degrees({ position }: PeerRef): string {
+  return `${((position / SPACE) * 360).toFixed(1)}°`;
+}
+
+export function inMs(ms: number): string {
+  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`;
+}
+
 export const factStyles = css`
+  .title {
+    margin: 0;
+    font-size: 1.15rem;
+    font-weight: 650;
+  }
+
+  .roles {
+    min-block-size: 1.45em;
+    margin: 0.1rem 0 0;
+    color: var(--_muted);
+    font-size: 0.9rem;
+  }
+
   dl {
     margin: 0;
     font-size: 0.875rem;

@@ -1,13 +1,20 @@
+import type { ReactiveController, ReactiveControllerHost } from 'lit';
+
 /**
  * Runs `work` once in the next animation frame, however often it is requested. A hidden page gets no frames, so the
- * work waits until the page is visible.
+ * work waits until the page is visible. It is cancelled when the host leaves the page.
  */
-export class Frame {
+export class Frame implements ReactiveController {
   readonly #work: () => void;
   #cancel: (() => void) | undefined;
 
-  constructor(work: () => void) {
+  constructor(host: ReactiveControllerHost, work = (): void => host.requestUpdate()) {
     this.#work = work;
+    host.addController(this);
+  }
+
+  hostDisconnected(): void {
+    this.cancel();
   }
 
   request(): void {

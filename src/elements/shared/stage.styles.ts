@@ -20,6 +20,13 @@ export const stageStyles = css`
     overflow: hidden;
   }
 
+  svg.ring {
+    display: block;
+    max-inline-size: 100%;
+    user-select: none;
+    -webkit-user-select: none;
+  }
+
   /* In the middle of the ring. */
   .centre {
     position: absolute;

@@ -4,3 +4,8 @@ export function isStillnessPreferred(): boolean {
   if (typeof matchMedia !== 'function') return true;
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
+
+/** Whether the page is visible, and its user does not prefer stillness. */
+export function isMotionWelcome(): boolean {
+  return !document.hidden && !isStillnessPreferred();
+}

@@ -1,46 +1,32 @@
 import type { Tabring } from '../../api/tabring.ts';
 import type { TabringError } from '../../core/kernel/errors.ts';
+import { Deferred } from '../../runtime/wait.ts';
 
 /**
  * The promise behind `TabRing.ready`. It lasts until it is settled, however many attempts that takes; the next
  * attempt creates a new one.
  */
 export class Ready {
-  #promise!: Promise<Tabring>;
-  #resolve!: (ring: Tabring) => void;
-  #reject!: (error: TabringError) => void;
+  #deferred = new Deferred<Tabring>();
   #isSettled = false;
 
-  constructor() {
-    this.#renew();
-  }
-
   get promise(): Promise<Tabring> {
-    return this.#promise;
+    return this.#deferred.reached;
   }
 
   /** Begins a new attempt. */
   begin(): void {
-    if (this.#isSettled) this.#renew();
+    if (this.#isSettled) this.#deferred = new Deferred();
+    this.#isSettled = false;
   }
 
   resolve(ring: Tabring): void {
     this.#isSettled = true;
-    this.#resolve(ring);
+    this.#deferred.reach(ring);
   }
 
   reject(error: TabringError): void {
     this.#isSettled = true;
-    this.#reject(error);
-  }
-
-  #renew(): void {
-    this.#isSettled = false;
-    this.#promise = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    // Code that awaits the promise handles the failure; otherwise the element shows it.
-    this.#promise.catch(() => {});
+    this.#deferred.fail(error);
   }
 }
