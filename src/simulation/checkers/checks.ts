@@ -2,6 +2,7 @@ import { distance, inOpenOpen, type Id } from '../../core/kernel/identifier.ts';
 import { SUCCESSOR_COUNT } from '../../core/ring/ring-state.ts';
 import { idealsOf } from '../../core/routing/ideals.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
+import { countBefore } from './sorted.ts';
 
 /** Describes the faults of the ring as a whole; empty when it is perfect. */
 export function ringFaults(sim: Simulation): string[] {
@@ -41,11 +42,10 @@ export function overlayFaults(sim: Simulation): string[] {
   members.forEach((host, i) => {
     const { peer } = host;
     if (!peer) return;
+    const { successors } = peer.ring.state;
     const isRight =
-      peer.ring.state.successors.length === count &&
-      peer.ring.state.successors.every(
-        (ref, k) => ref.peer === members[(i + 1 + k) % members.length]?.id,
-      );
+      successors.length === count &&
+      successors.every((ref, k) => ref.peer === members[(i + 1 + k) % members.length]?.id);
     if (!isRight) faults.push(`${host.id}: its successor list is wrong`);
     for (const suspect of peer.detector.suspected) {
       const run = peer.links.incarnation(suspect); // Null if there is no link.
@@ -77,11 +77,8 @@ export function fingerFaults(sim: Simulation): string[] {
       faults.push(`${id}: finger at ${ideal} is ${ref.peer}, not ${owner?.id ?? 'anybody'}`);
     }
     const { position } = state.self;
-    for (const ideal of idealsOf(
-      position,
-      distance(position, state.succ.position),
-      peer.fingers.arity,
-    )) {
+    const reach = distance(position, state.succ.position);
+    for (const ideal of idealsOf(position, reach, peer.fingers.arity)) {
       if (held.has(ideal) || state.isResponsible(ideal)) continue;
       faults.push(`${id}: no finger at ${ideal}`);
     }
@@ -100,13 +97,8 @@ export class OwnerIndex {
 
   /** The first member at or after `id`, clockwise; null when there is none. */
   of(id: Id): SimulatedPeer | null {
-    let [low, high] = [0, this.#members.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (positionOf(this.#members[middle]) < id) low = middle + 1;
-      else high = middle;
-    }
-    return this.#members[low] ?? this.#members[0] ?? null;
+    const index = countBefore(this.#members, host => positionOf(host) < id);
+    return this.#members[index] ?? this.#members[0] ?? null;
   }
 }
 
@@ -133,8 +125,8 @@ export function sortedMembers(sim: Simulation): SimulatedPeer[] {
   return sim.members.sort((a, b) => positionOf(a) - positionOf(b));
 }
 
-function positionOf(host: SimulatedPeer | undefined): number {
-  return host?.peer?.ring.state.self.position ?? 0;
+function positionOf(host: SimulatedPeer): number {
+  return host.peer?.ring.state.self.position ?? 0;
 }
 
 function describeStanding(host: SimulatedPeer): string {

@@ -4,6 +4,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import { INITIAL, labelled } from './linearization-labels.ts';
 import type { RegisterOperation } from './register-operation.ts';
 import { searchOrder, type SearchOperation } from './linearization-search.ts';
+import { countBefore } from './sorted.ts';
 
 export type LinearizabilityVerdict =
   | { readonly type: 'linearizable' }
@@ -86,8 +87,6 @@ function checkOperation({ kind, value, invokedMs, returnedMs }: RegisterOperatio
 
 /** Operations with the same value, and the times that bound their place in an order. */
 type Cluster = {
-  readonly value: string | null;
-  readonly operations: readonly RegisterOperation[];
   /** When the first of its operations returned. */
   readonly firstReturnMs: number;
   /** When the last of its operations was called. */
@@ -115,7 +114,8 @@ class KeyHistory {
     this.#initial = initial;
     this.#operations = operations;
     for (const operation of operations) {
-      const uses = this.#of(operation.value);
+      const uses = this.#uses.get(operation.value) ?? { writes: [], reads: [] };
+      this.#uses.set(operation.value, uses);
       // A read without an answer is no evidence.
       if (operation.kind !== 'read') uses.writes.push(operation);
       else if (operation.returnedMs !== null) uses.reads.push(operation);
@@ -156,14 +156,6 @@ class KeyHistory {
     return told.#isUnique && !told.#readsOfNothing() && !firstClash(told.#clusters());
   }
 
-  #of(value: string | null): Uses {
-    const known = this.#uses.get(value);
-    if (known) return known;
-    const uses: Uses = { writes: [], reads: [] };
-    this.#uses.set(value, uses);
-    return uses;
-  }
-
   #writerCount(value: string | null, { writes }: Uses): number {
     return writes.length + (value === this.#initial ? 1 : 0);
   }
@@ -195,12 +187,11 @@ class KeyHistory {
     for (const [value, uses] of this.#uses) {
       const { writes, reads } = uses;
       if (reads.length > 0 && this.#writerCount(value, uses) === 1) {
-        const isInitial = value === this.#initial;
-        clusters.push(clusterOf(value, [...writes, ...reads], isInitial));
+        clusters.push(clusterOf([...writes, ...reads], value === this.#initial));
         continue;
       }
       for (const operation of [...writes, ...reads]) {
-        if (operation.returnedMs !== null) clusters.push(clusterOf(value, [operation], false));
+        if (operation.returnedMs !== null) clusters.push(clusterOf([operation], false));
       }
     }
     return clusters;
@@ -228,11 +219,7 @@ class KeyHistory {
   }
 }
 
-function clusterOf(
-  value: string | null,
-  operations: readonly RegisterOperation[],
-  isInitial: boolean,
-): Cluster {
+function clusterOf(operations: readonly RegisterOperation[], isInitial: boolean): Cluster {
   let firstReturned: RegisterOperation | null = null;
   let lastCalled: RegisterOperation | null = null;
   for (const operation of operations) {
@@ -240,8 +227,6 @@ function clusterOf(
     if (!lastCalled || operation.invokedMs > lastCalled.invokedMs) lastCalled = operation;
   }
   return {
-    value,
-    operations,
     // The initial value was written before all operations.
     firstReturnMs: isInitial || !firstReturned ? -Infinity : returnOf(firstReturned),
     lastCallMs: lastCalled?.invokedMs ?? -Infinity,
@@ -268,22 +253,11 @@ function firstClash(clusters: readonly Cluster[]): Finding | null {
   }
   for (const cluster of clusters) {
     if (cluster.firstReturnMs < cluster.lastCallMs) continue;
-    const index = countBefore(spans, cluster.lastCallMs) - 1;
+    const index = countBefore(spans, span => span.firstReturnMs < cluster.lastCallMs) - 1;
     const span = longest[index];
     if (span && cluster.firstReturnMs < span.lastCallMs) clashes.push(describeClash(span, cluster));
   }
   return clashes.sort((a, b) => a.evidentMs - b.evidentMs)[0] ?? null;
-}
-
-/** The number of spans that begin before `ms`. */
-function countBefore(spans: readonly Cluster[], ms: number): number {
-  let [low, high] = [0, spans.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((spans[middle]?.firstReturnMs ?? Infinity) < ms) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function describeClash(a: Cluster, b: Cluster): Finding {

@@ -10,9 +10,9 @@ export type ListOp =
   /** Null if there was no list, which is equivalent to an empty one. */
   | { readonly type: 'read'; readonly key: string; readonly list: readonly number[] | null };
 
-/** A transaction on lists as seen by its caller. Times are of one clock, in milliseconds. */
-export type ListTransaction = {
-  /** Unique for each attempt: a repetition after an abort appends other elements. */
+/** A transaction as seen by its caller. Times are of one clock, in milliseconds. */
+export type Call = {
+  /** Unique for each attempt: a repetition after an abort is another transaction. */
   readonly id: string;
   /** The client; used only to describe violations. */
   readonly process: string | number;
@@ -20,6 +20,10 @@ export type ListTransaction = {
   /** Null if no answer came. */
   readonly returnedMs: number | null;
   readonly outcome: TransactionOutcome;
+};
+
+/** A transaction on lists as seen by its caller. Times are of one clock, in milliseconds. */
+export type ListTransaction = Call & {
   /** The steps in order, without reads that had no answer. */
   readonly ops: readonly ListOp[];
 };
@@ -55,15 +59,10 @@ export class ListHistory {
   readonly internalFaults: InternalFault[] = [];
   readonly #appenders = new Map<string, Map<number, number>>();
   readonly #effective: boolean[];
-  readonly #returnsMs: number[];
 
   constructor(transactions: readonly ListTransaction[]) {
     this.transactions = transactions;
     this.#effective = transactions.map(({ outcome }) => outcome === 'committed');
-    // If the caller does not know the outcome, the time at which it took effect is unknown, too.
-    this.#returnsMs = transactions.map(({ outcome, returnedMs }) =>
-      outcome === 'committed' ? (returnedMs ?? Infinity) : Infinity,
-    );
     this.#indexAppends();
     this.#findEffective();
     transactions.forEach(({ ops }, i) => {
@@ -81,11 +80,6 @@ export class ListHistory {
     return this.#effective[index] ?? false;
   }
 
-  /** The latest time at which it took effect; Infinity when its caller does not know the outcome. */
-  returnMs(index: number): number {
-    return this.#returnsMs[index] ?? Infinity;
-  }
-
   /** The transaction that appended this element to the list, effective or not. */
   appenderOf(key: string, element: number): number | null {
     return this.#appenders.get(key)?.get(element) ?? null;
@@ -94,9 +88,8 @@ export class ListHistory {
   #indexAppends(): void {
     const ids = new Set<string>();
     this.transactions.forEach((transaction, i) => {
-      const { id, invokedMs, returnedMs } = transaction;
-      const isOrdered = returnedMs === null || returnedMs >= invokedMs;
-      if (!isOrdered || !Number.isFinite(invokedMs)) refuse(`"${id}" returns before its call`);
+      const { id } = transaction;
+      if (!isOrdered(transaction)) refuse(`"${id}" returns before its call`);
       if (ids.has(id)) refuse(`there are two "${id}"`);
       ids.add(id);
       for (const op of transaction.ops) {
@@ -161,6 +154,16 @@ export class ListHistory {
   }
 }
 
+/** The latest time at which it took effect; Infinity when its caller does not know the outcome. */
+export function returnOf({ outcome, returnedMs }: Call): number {
+  return outcome === 'committed' ? (returnedMs ?? Infinity) : Infinity;
+}
+
+/** Whether it returns no earlier than its call. */
+export function isOrdered({ invokedMs, returnedMs }: Call): boolean {
+  return Number.isFinite(invokedMs) && (returnedMs ?? Infinity) >= invokedMs;
+}
+
 /** The length of the common prefix of two lists. */
 export function commonCount(a: readonly number[], b: readonly number[]): number {
   const count = Math.min(a.length, b.length);
@@ -175,8 +178,7 @@ export function show(list: readonly number[], shownCount = 8): string {
   return `[(${left} more), ${list.slice(left).join(', ')}]`;
 }
 
-export function describeTransaction(transaction: ListTransaction): string {
-  const { id, process, invokedMs, returnedMs, outcome } = transaction;
+export function describeTransaction({ id, process, invokedMs, returnedMs, outcome }: Call): string {
   const until = returnedMs === null || outcome === 'unknown' ? '?' : round(returnedMs);
   return `${id} of ${process} (${round(invokedMs)} to ${until} ms)`;
 }

@@ -3,6 +3,7 @@ import type { DependencyGraph } from './dependency-graph.ts';
 import {
   commonCount,
   describeTransaction,
+  returnOf,
   show,
   type Access,
   type ListHistory,
@@ -26,11 +27,8 @@ export type VersionFault = {
   readonly transactions: readonly number[];
 };
 
-/** An effective transaction that read the list, and the elements that other transactions had appended before. */
-type Reader = {
-  readonly access: Access;
-  readonly list: readonly number[];
-};
+/** The accesses of an effective transaction that read the list. */
+type Reader = Access & { readonly list: readonly number[] };
 
 /** Maximum number of transactions named in one text. */
 const NAMED_COUNT_MAX = 4;
@@ -61,9 +59,7 @@ export class ListVersions {
     this.#history = history;
     this.#key = key;
     this.#accesses = history.accesses.get(key) ?? [];
-    this.#readers = this.#accesses.flatMap(access =>
-      access.list ? [{ access, list: access.list }] : [],
-    );
+    this.#readers = this.#accesses.filter((access): access is Reader => access.list !== null);
     for (const { transaction, appended } of this.#accesses) {
       this.#appended.set(transaction, appended);
     }
@@ -107,7 +103,7 @@ export class ListVersions {
       graph.add({ from: tail, to, kind: 'rw', key, element });
     }
     let updaterCount = 0;
-    for (const { access } of this.#readers) {
+    for (const access of this.#readers) {
       const { transaction: from, baseCount } = access;
       this.#addSource(graph, access);
       const at = next[baseCount] ?? this.#order.length;
@@ -194,11 +190,10 @@ export class ListVersions {
 
   #checkReaders(): void {
     const split = new Set<number>();
-    for (const { access, list } of this.#readers) {
-      const { transaction, baseCount, appended } = access;
+    for (const { transaction, list, baseCount, appended } of this.#readers) {
       const commonLength = commonCount(list, this.#order);
       if (commonLength < list.length) {
-        this.#onOtherOrder(access, list, commonLength);
+        this.#onOtherOrder(transaction, list, commonLength);
         continue;
       }
       if (appended.some(element => (this.#positions.get(element) ?? baseCount) < baseCount)) {
@@ -216,7 +211,7 @@ export class ListVersions {
     }
   }
 
-  #onOtherOrder({ transaction }: Access, list: readonly number[], from: number): void {
+  #onOtherOrder(transaction: number, list: readonly number[], from: number): void {
     this.#checkElements(list, from, transaction);
     if (this.faults.some(({ type }) => type === 'incompatible-order')) return;
     this.#isOrdered = false;
@@ -235,8 +230,7 @@ export class ListVersions {
   /** Checks that the appends of each transaction were read in order and without gaps. */
   #checkAppenders(): void {
     let latest: number | null = null;
-    for (const { access } of this.#readers) {
-      const { transaction: index } = access;
+    for (const { transaction: index } of this.#readers) {
       const beganMs = this.#history.transaction(index).invokedMs;
       if (latest === null || beganMs > this.#history.transaction(latest).invokedMs) latest = index;
     }
@@ -254,7 +248,7 @@ export class ListVersions {
       const lost = appended.find(element => !this.#positions.has(element));
       if (lost === undefined || latest === null || latest === transaction) continue;
       const { invokedMs } = this.#history.transaction(latest);
-      if (this.#history.returnMs(transaction) >= invokedMs) continue;
+      if (returnOf(this.#history.transaction(transaction)) >= invokedMs) continue;
       const text = `${this.#name(transaction)} appended ${lost} to "${this.#key}", but nobody ever read it, not even ${this.#name(latest)}, which began later`;
       this.#add('lost-append', text, [transaction, latest]);
     }
@@ -265,20 +259,20 @@ export class ListVersions {
    * append of the first.
    */
   #checkUpdates(): void {
-    const updates = new Map<string, number[]>();
-    for (const { transaction, list, baseCount, appended } of this.#accesses) {
-      if (!list || appended.length === 0) continue;
-      const base = this.#isOrdered ? `${baseCount}` : list.slice(0, baseCount).join();
-      pushTo(updates, base, transaction);
+    const updates = new Map<string, Reader[]>();
+    for (const reader of this.#readers) {
+      const { list, baseCount, appended } = reader;
+      if (appended.length === 0) continue;
+      pushTo(updates, this.#isOrdered ? `${baseCount}` : list.slice(0, baseCount).join(), reader);
     }
-    for (const transactions of updates.values()) {
-      const [first, ...others] = transactions;
-      if (first === undefined || others.length === 0) continue;
-      const { list, baseCount } = this.#accesses.find(one => one.transaction === first) ?? {};
+    for (const readers of updates.values()) {
+      if (readers.length < 2) continue;
+      const { list, baseCount } = readers[0] as Reader;
+      const transactions = readers.map(({ transaction }) => transaction);
       const names = transactions.slice(0, NAMED_COUNT_MAX).map(one => this.#name(one));
       const more = transactions.length - names.length;
       const all = `${names.join(' and ')}${more > 0 ? ` and ${more} more` : ''}`;
-      const text = `${all} read "${this.#key}" as ${show((list ?? []).slice(0, baseCount))}, and each appended to that: only one of them can have come next`;
+      const text = `${all} read "${this.#key}" as ${show(list.slice(0, baseCount))}, and each appended to that: only one of them can have come next`;
       this.#add('lost-update', text, transactions);
     }
   }
@@ -293,7 +287,7 @@ export class ListVersions {
       ({ list }) => list.length > position && commonCount(list, this.#order) > position,
     );
     if (!reader) throw new RangeError(`nobody read position ${position} of "${this.#key}"`);
-    return reader.access.transaction;
+    return reader.transaction;
   }
 
   #name(transaction: number): string {

@@ -1,5 +1,10 @@
 import { isIn } from '../../core/replication/content/sort-key.ts';
-import { describeTransaction, type ListOp, type ListTransaction } from './list-history.ts';
+import {
+  describeTransaction,
+  type Call,
+  type ListOp,
+  type ListTransaction,
+} from './list-history.ts';
 import {
   checkSerializability,
   type SerializabilityReport,
@@ -33,7 +38,7 @@ export type RangeOp =
       readonly deleted: ReadonlyMap<string, Row>;
     };
 
-export type RangeTransaction = Omit<ListTransaction, 'ops'> & { readonly ops: readonly RangeOp[] };
+export type RangeTransaction = Call & { readonly ops: readonly RangeOp[] };
 
 /**
  * Checks whether transactions that read ranges are strictly serializable: there are no phantoms, and no row is lost.
@@ -86,7 +91,7 @@ function strangeRows(transaction: RangeTransaction): SerializabilityViolation[] 
     const strange =
       op.type === 'range' ? [...op.rows.keys()].find(key => !isIn(op, key)) : undefined;
     if (strange === undefined) return [];
-    const who = describeTransaction({ ...transaction, ops: [] });
+    const who = describeTransaction(transaction);
     const text = `${who} was shown "${strange}" of "${op.partition}", which is not in its range`;
     return [{ type: 'internal' as const, text, transactions: [transaction.id] }];
   });

@@ -30,17 +30,15 @@ export class RegisterHistory {
   }
 
   count(outcome: Outcome): number {
-    let count = 0;
-    for (const operations of this.#keys.values()) {
-      for (const operation of operations) {
-        if ((operation.outcome ?? 'abandoned') === outcome) count += 1;
-      }
-    }
-    return count;
+    return this.#all().filter(one => (one.outcome ?? 'abandoned') === outcome).length;
   }
 
   get size(): number {
-    return [...this.#keys.values()].reduce((sum, operations) => sum + operations.length, 0);
+    return this.#all().length;
+  }
+
+  #all(): Recorded[] {
+    return [...this.#keys.values()].flat();
   }
 
   /** Describes the faults of the histories: one text for each key with a fault. */

@@ -16,9 +16,7 @@ type Holder = { readonly host: SimulatedPeer; readonly keeper: ReplicaKeeper };
  * move; a view that breaks a rule of placement; and owners of one slot with different views.
  */
 export function cellFaults(sim: Simulation): string[] {
-  const faults = new Faults();
-  findCellFaults(sim, holdersOf(sim), faults);
-  return faults.texts;
+  return shortened(findCellFaults(sim, holdersOf(sim)));
 }
 
 /**
@@ -27,10 +25,8 @@ export function cellFaults(sim: Simulation): string[] {
  */
 export function replicaFaults(sim: Simulation): string[] {
   const holders = holdersOf(sim);
-  const faults = new Faults();
-  findCellFaults(sim, holders, faults);
-  if (faults.count === 0) compareReplicas(holders, faults);
-  return faults.texts;
+  const faults = findCellFaults(sim, holders);
+  return shortened(faults.length > 0 ? faults : compareReplicas(holders));
 }
 
 function holdersOf(sim: Simulation): Holder[] {
@@ -40,25 +36,26 @@ function holdersOf(sim: Simulation): Holder[] {
   });
 }
 
-function findCellFaults(sim: Simulation, holders: readonly Holder[], faults: Faults): void {
+function findCellFaults(sim: Simulation, holders: readonly Holder[]): string[] {
   const placement = holders[0]?.keeper.placement;
-  if (!placement) return; // Only an overlay, without any replicas.
+  if (!placement) return []; // Only an overlay, without any replicas.
+  const faults: string[] = [];
   const active = new Set<number>();
   const views = new Map<number, View>();
   for (const { host, keeper } of holders) {
-    if (!keeper.isSettled) faults.add(`${host.id} has cells to take or to give`);
+    if (!keeper.isSettled) faults.push(`${host.id} has cells to take or to give`);
     for (const { slot, view, cells } of keeper.slots()) {
       if (cells.size === 0) continue;
       const known = views.get(slot) ?? view;
       views.set(slot, known);
       if (!isSameEpoch(known, view)) {
-        faults.add(
+        faults.push(
           `slot ${slot} is in epoch ${view.epoch} at ${host.id}, elsewhere ${known.epoch}`,
         );
       }
       for (const [replica, state] of cells) {
         const cell = replica * placement.slotCount + slot;
-        if (state !== 'active') faults.add(`cell ${cell} is ${state} at ${host.id}`);
+        if (state !== 'active') faults.push(`cell ${cell} is ${state} at ${host.id}`);
         else active.add(cell);
       }
     }
@@ -70,14 +67,16 @@ function findCellFaults(sim: Simulation, holders: readonly Holder[], faults: Fau
   for (const [slot, view] of views) {
     if (!verdicts.has(viewKey(view))) verdicts.set(viewKey(view), check.faultOf(view));
     const fault = verdicts.get(viewKey(view));
-    if (fault) faults.add(`slot ${slot} of ${view.owners.join(', ')}: ${fault}`);
+    if (fault) faults.push(`slot ${slot} of ${view.owners.join(', ')}: ${fault}`);
   }
   const missing = placement.cellCount - active.size;
-  if (missing > 0) faults.add(`${missing} of ${placement.cellCount} cells are nowhere active`);
+  if (missing > 0) faults.push(`${missing} of ${placement.cellCount} cells are nowhere active`);
+  return faults;
 }
 
 /** Checks that all owners of a slot have the same items in it. */
-function compareReplicas(holders: readonly Holder[], faults: Faults): void {
+function compareReplicas(holders: readonly Holder[]): string[] {
+  const faults: string[] = [];
   /** By key: the owners of each version. */
   const found = new Map<string, { slot: number; versions: Map<string, SimulatedPeer[]> }>();
   const ownerCounts = new Map<number, number>();
@@ -101,30 +100,21 @@ function compareReplicas(holders: readonly Holder[], faults: Faults): void {
     const texts = [...versions].map(
       ([version, hosts]) => `${version} at ${hosts.map(({ id }) => id).join(', ')}`,
     );
-    faults.add(`the ${ownerCount} owners of "${key}" differ: ${texts.join('; ')}`);
+    faults.push(`the ${ownerCount} owners of "${key}" differ: ${texts.join('; ')}`);
   }
+  return faults;
 }
 
 /** Describes transactions of which any peer still has records: at rest there must be none. */
 export function transactionFaults(sim: Simulation): string[] {
-  const faults = new Faults();
+  const faults: string[] = [];
   for (const { id, peer } of sim.livePeers) {
-    for (const left of peer?.transactions?.leftovers() ?? []) faults.add(`${id} ${left}`);
+    for (const left of peer?.transactions?.leftovers() ?? []) faults.push(`${id} ${left}`);
   }
-  return faults.texts;
+  return shortened(faults);
 }
 
-class Faults {
-  readonly #texts: string[] = [];
-  count = 0;
-
-  add(text: string): void {
-    this.count += 1;
-    if (this.count <= FAULT_COUNT_MAX) this.#texts.push(text);
-  }
-
-  get texts(): string[] {
-    const more = this.count - this.#texts.length;
-    return more > 0 ? [...this.#texts, `and ${more} more`] : this.#texts;
-  }
+function shortened(faults: string[]): string[] {
+  const more = faults.length - FAULT_COUNT_MAX;
+  return more > 0 ? [...faults.slice(0, FAULT_COUNT_MAX), `and ${more} more`] : faults;
 }

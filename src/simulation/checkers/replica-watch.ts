@@ -241,11 +241,8 @@ export class ReplicaWatch {
   }
 
   #checkView(host: SimulatedPeer, slot: number, view: View): void {
-    const views = this.#views.get(slot);
-    if (!views) {
-      this.#viewCount += 1;
-      return void this.#views.set(slot, [view]);
-    }
+    const views = this.#views.get(slot) ?? [];
+    this.#views.set(slot, views);
     const known = views.find(
       ({ lineage, epoch }) => epoch === view.epoch && isSameLineage(lineage, view.lineage),
     );

@@ -1,9 +1,9 @@
 import { inOpenClosed, inOpenOpen, type Id } from '../../core/kernel/identifier.ts';
 import { isSamePeer, type PeerRef } from '../../core/kernel/machine.ts';
-import type { PeerEvent } from '../../core/peer/contract.ts';
 import type { RingState } from '../../core/ring/ring-state.ts';
 import { cycleFault, liveSuccessorOf, type StateOf } from './cycle.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
+import { countBefore } from './sorted.ts';
 
 /** A violation of an invariant. */
 export type Violation = {
@@ -34,8 +34,8 @@ function isSameRef(a: PeerRef, b: PeerRef): boolean {
   return a === b || (isSamePeer(a, b) && a.position === b.position);
 }
 
-/** The range that a peer claimed from a given time on; null for none. */
-type Claim = { readonly sinceMs: number; readonly from: Id; readonly to: Id } | null;
+/** The range that a peer claimed; null for none. */
+type Claim = { readonly from: Id; readonly to: Id } | null;
 
 /** The last observed ring state of a peer, compared after each of its steps. */
 type Seen = {
@@ -105,7 +105,9 @@ export class RingWatch {
       this.#onStep(host);
     });
     sim.onLinkFailed.push(() => this.#onFault());
-    sim.onEvent.push((_, event) => this.#onEvent(event));
+    sim.onEvent.push((_, { type }) => {
+      if (type === 'detector.suspect' || type === 'ring.isolated') this.#onFault();
+    });
   }
 
   /** One in this many changes is checked for `cycle`. */
@@ -159,12 +161,6 @@ export class RingWatch {
     this.#onlyJoinsUntilMs = Math.min(this.#onlyJoinsUntilMs, this.#sim.nowMs);
   }
 
-  #onEvent(event: PeerEvent): void {
-    if (event.type === 'detector.suspect' || event.type === 'ring.isolated') {
-      this.#onFault();
-    }
-  }
-
   #onStep(host: SimulatedPeer): void {
     const state = host.peer?.ring.state;
     const seen = this.#seen.get(host);
@@ -199,8 +195,7 @@ export class RingWatch {
       seen.succ = state.succ;
       seen.self = state.self;
     }
-    const from = seen.pred.position;
-    const claim = isMember ? { sinceMs: this.#sim.nowMs, from, to: seen.self.position } : null;
+    const claim = isMember ? { from: seen.pred.position, to: seen.self.position } : null;
     seen.claims.push({ sinceMs: this.#sim.nowMs, claim });
     if (seen.claims.length > CLAIM_COUNT_MAX) seen.claims.shift();
     if (isMember && (!wasMember || hasMoved)) this.#putIn(host, seen.self.position);
@@ -303,14 +298,7 @@ export class RingWatch {
 
   /** The first index whose member stands at or after `position`. */
   #firstAt(position: Id): number {
-    let [low, high] = [0, this.#order.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const host = this.#order[middle];
-      const at = host && this.#seen.get(host)?.self.position;
-      if (at !== undefined && at < position) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    const positionOf = (host: SimulatedPeer) => this.#seen.get(host)?.self.position ?? Infinity;
+    return countBefore(this.#order, host => positionOf(host) < position);
   }
 }

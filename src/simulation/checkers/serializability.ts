@@ -4,7 +4,13 @@ import {
   type Dependency,
   type DependencyKind,
 } from './dependency-graph.ts';
-import { describeTransaction, ListHistory, round, type ListTransaction } from './list-history.ts';
+import {
+  describeTransaction,
+  ListHistory,
+  returnOf,
+  round,
+  type ListTransaction,
+} from './list-history.ts';
 import { ListVersions, type VersionViolationType } from './list-versions.ts';
 
 /**
@@ -100,23 +106,23 @@ export function checkSerializability(
     unreadCount += versions.unreadCount;
     versions.addTo(graph);
   }
-  graph.addTimes(
-    transactions.flatMap(({ invokedMs }, node) =>
-      history.isEffective(node)
-        ? [{ node, fromMs: invokedMs, untilMs: history.returnMs(node) }]
-        : [],
-    ),
-  );
+  const times = transactions.map((one, node) => ({
+    node,
+    fromMs: one.invokedMs,
+    untilMs: returnOf(one),
+  }));
+  graph.addTimes(times.filter(({ node }) => history.isEffective(node)));
   findings.push(...findCycles(graph, history, findings));
   const recovered = transactions.filter(
     ({ outcome }, i) => outcome === 'unknown' && history.isEffective(i),
   );
+  const count = (outcome: string) => transactions.filter(one => one.outcome === outcome).length;
   return {
     violations: inOrderOfTime(findings, history),
     transactionCount: transactions.length,
-    committedCount: count(transactions, 'committed'),
-    abortedCount: count(transactions, 'aborted'),
-    unknownCount: count(transactions, 'unknown'),
+    committedCount: count('committed'),
+    abortedCount: count('aborted'),
+    unknownCount: count('unknown'),
     recoveredCount: recovered.length,
     unreadCount,
   };
@@ -188,7 +194,7 @@ function describeReason({ from, to, kind, key, element }: Dependency, history: L
     case 'rw':
       return `${before.id} read ${list} without ${element}, which ${after.id} appended`;
     case 'realtime': {
-      const [endedMs, beganMs] = [history.returnMs(from), after.invokedMs];
+      const [endedMs, beganMs] = [returnOf(before), after.invokedMs];
       return `it had returned (${round(endedMs)} ms) when ${after.id} began (${round(beganMs)} ms)`;
     }
   }
@@ -212,11 +218,4 @@ function inOrderOfTime(
       const ids = transactions.map(index => history.transaction(index).id);
       return { type, text, transactions: ids };
     });
-}
-
-function count(
-  transactions: readonly ListTransaction[],
-  outcome: ListTransaction['outcome'],
-): number {
-  return transactions.filter(one => one.outcome === outcome).length;
 }

@@ -39,8 +39,7 @@ export class AimedCrashes {
 
   /** Arms one more crash, at the next message of a random step. */
   arm(): void {
-    const step = STEPS[this.#random.below(STEPS.length)] ?? STEPS[0];
-    this.#armed.set(step, this.#random.below(4));
+    this.#armed.set(this.#random.pick(STEPS), this.#random.below(4));
   }
 
   end(): void {

@@ -146,17 +146,18 @@ type Maker = (options: PlanOptions, random: Random) => Fault[];
 
 const NEIGHBOURS: readonly Neighbour[] = ['succ', 'pred', 'any'];
 
-/** Creates faults at random times, at least one. */
-function scatter(
-  { nodes, durationMs }: PlanOptions,
-  random: Random,
+/** Plans faults at random times and places, at least one. */
+function scattered(
   perPeerAndMinute: number,
-  make: (place: Place, atMs: number) => Fault,
-): Fault[] {
-  const count = Math.max(1, Math.round((nodes * durationMs * perPeerAndMinute) / 60_000));
-  return Array.from({ length: count }, () =>
-    make(1 + random.below(nodes), Math.floor(random.between(0, durationMs))),
-  );
+  make: (at: { atMs: number; place: Place }, random: Random) => Fault,
+): Maker {
+  return ({ nodes, durationMs }, random) => {
+    const count = Math.max(1, Math.round((nodes * durationMs * perPeerAndMinute) / 60_000));
+    return Array.from({ length: count }, () => {
+      const place = 1 + random.below(nodes);
+      return make({ atMs: Math.floor(random.between(0, durationMs)), place }, random);
+    });
+  };
 }
 
 /** A random duration, uniform in its logarithm: from short delays to longer than any link survives. */
@@ -165,14 +166,12 @@ function someMs(random: Random, leastMs: number, mostMs: number): number {
 }
 
 const MAKERS: Readonly<Record<FaultKind, Maker>> = {
-  crash: (options, random) =>
-    scatter(options, random, 0.2, (place, atMs) => ({
-      kind: 'crash',
-      atMs,
-      place,
-      downMs: random.next() < 0.2 ? null : someMs(random, 50, 20_000),
-      isWiped: random.next() < 0.3,
-    })),
+  crash: scattered(0.2, (at, random) => ({
+    kind: 'crash',
+    ...at,
+    downMs: random.next() < 0.2 ? null : someMs(random, 50, 20_000),
+    isWiped: random.next() < 0.3,
+  })),
   partition: ({ durationMs }, random) => {
     const plan: Fault[] = [];
     let atMs = random.between(0, durationMs / 2);
@@ -190,47 +189,39 @@ const MAKERS: Readonly<Record<FaultKind, Maker>> = {
     }
     return plan;
   },
-  suspect: (options, random) =>
-    scatter(options, random, 0.5, (place, atMs) => ({
-      kind: 'suspect',
-      atMs,
-      place,
-      whom: random.pick(NEIGHBOURS),
-      forMs: someMs(random, 10, 10_000),
-    })),
-  pause: (options, random) =>
-    scatter(options, random, 0.2, (place, atMs) => ({
-      kind: 'pause',
-      atMs,
-      place,
-      forMs: someMs(random, 300, 40_000),
-    })),
+  suspect: scattered(0.5, (at, random) => ({
+    kind: 'suspect',
+    ...at,
+    whom: random.pick(NEIGHBOURS),
+    forMs: someMs(random, 10, 10_000),
+  })),
+  pause: scattered(0.2, (at, random) => ({
+    kind: 'pause',
+    ...at,
+    forMs: someMs(random, 300, 40_000),
+  })),
   churn: planChurn,
   link: (options, random) => [
-    ...scatter(options, random, 0.2, (place, atMs) => ({
+    ...scattered(0.2, (at, random) => ({
       kind: 'link',
-      atMs,
-      place,
+      ...at,
       how: random.pick(['drop', 'lose']),
       whom: random.pick(NEIGHBOURS),
-    })),
-    ...scatter(options, random, 0.1, (place, atMs) => ({
+    }))(options, random),
+    ...scattered(0.1, (at, random) => ({
       kind: 'block',
-      atMs,
-      place,
+      ...at,
       whom: random.pick(NEIGHBOURS),
       isOneWay: random.next() < 0.5,
       forMs: someMs(random, 1_000, 40_000),
-    })),
+    }))(options, random),
     ...(options.nodes < 3 ? [] : [planRift(options, random)]),
   ],
-  drift: (options, random) =>
-    scatter(options, random, 0.2, (place, atMs) => ({
-      kind: 'drift',
-      atMs,
-      place,
-      rate: Math.round(random.between(0.8, 1.25) * 1_000) / 1_000,
-    })),
+  drift: scattered(0.2, (at, random) => ({
+    kind: 'drift',
+    ...at,
+    rate: Math.round(random.between(0.8, 1.25) * 1_000) / 1_000,
+  })),
   flash: ({ nodes, durationMs }, random) => [
     {
       kind: 'flash',
@@ -243,24 +234,20 @@ const MAKERS: Readonly<Record<FaultKind, Maker>> = {
       kind: 'latency',
       atMs: Math.floor(random.between(0, durationMs)),
       forMs: someMs(random, 1_000, 20_000),
-      factor: Math.round(someMs(random, 5, 60)),
+      factor: someMs(random, 5, 60),
     },
   ],
-  loss: (options, random) =>
-    scatter(options, random, 0.2, (place, atMs) => ({
-      kind: 'loss',
-      atMs,
-      place,
-      pauseMs: someMs(random, 10, 5_000),
-    })),
-  disk: (options, random) =>
-    scatter(options, random, 0.3, (place, atMs) => ({
-      kind: 'disk',
-      atMs,
-      place,
-      how: random.pick(['full', 'prefix', 'torn', 'damage']),
-      forMs: someMs(random, 50, 15_000),
-    })),
+  loss: scattered(0.2, (at, random) => ({
+    kind: 'loss',
+    ...at,
+    pauseMs: someMs(random, 10, 5_000),
+  })),
+  disk: scattered(0.3, (at, random) => ({
+    kind: 'disk',
+    ...at,
+    how: random.pick(['full', 'prefix', 'torn', 'damage']),
+    forMs: someMs(random, 50, 15_000),
+  })),
 };
 
 function planRift({ nodes, durationMs }: PlanOptions, random: Random): Fault {
@@ -306,75 +293,36 @@ function planChurn(options: PlanOptions, random: Random): Fault[] {
 
 const place = v.pipe(v.number(), v.integer(), v.minValue(1));
 const ms = v.pipe(v.number(), v.minValue(0));
-const whom = v.picklist(['succ', 'pred', 'any']);
+const whom = v.picklist(NEIGHBOURS);
 const share = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
 
+function faultOf<Kind extends string, Entries extends v.ObjectEntries>(kind: Kind, own: Entries) {
+  return v.strictObject({ kind: v.literal(kind), atMs: ms, ...own });
+}
+
 const fault: v.GenericSchema<unknown, Fault> = v.variant('kind', [
-  v.strictObject({
-    kind: v.literal('crash'),
-    atMs: ms,
-    place,
-    downMs: v.nullable(ms),
-    isWiped: v.boolean(),
-  }),
-  v.strictObject({
-    kind: v.literal('partition'),
-    atMs: ms,
+  faultOf('crash', { place, downMs: v.nullable(ms), isWiped: v.boolean() }),
+  faultOf('partition', {
     forMs: ms,
     share,
     by: v.picklist(['chance', 'position']),
     salt: v.pipe(v.number(), v.integer(), v.minValue(0)),
   }),
-  v.strictObject({ kind: v.literal('suspect'), atMs: ms, place, whom, forMs: ms }),
-  v.strictObject({ kind: v.literal('pause'), atMs: ms, place, forMs: ms }),
-  v.strictObject({
-    kind: v.literal('churn'),
-    atMs: ms,
+  faultOf('suspect', { place, whom, forMs: ms }),
+  faultOf('pause', { place, forMs: ms }),
+  faultOf('churn', {
     place,
     how: v.picklist(['leave', 'close', 'crash']),
     pauseMs: v.nullable(ms),
   }),
-  v.strictObject({
-    kind: v.literal('link'),
-    atMs: ms,
-    how: v.picklist(['drop', 'lose']),
-    place,
-    whom,
-  }),
-  v.strictObject({
-    kind: v.literal('block'),
-    atMs: ms,
-    place,
-    whom,
-    isOneWay: v.boolean(),
-    forMs: ms,
-  }),
-  v.strictObject({ kind: v.literal('rift'), atMs: ms, places: v.array(v.array(place)), forMs: ms }),
-  v.strictObject({
-    kind: v.literal('drift'),
-    atMs: ms,
-    place,
-    rate: v.pipe(v.number(), v.minValue(0.01), v.maxValue(100)),
-  }),
-  v.strictObject({
-    kind: v.literal('flash'),
-    atMs: ms,
-    count: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(10_000)),
-  }),
-  v.strictObject({
-    kind: v.literal('latency'),
-    atMs: ms,
-    forMs: ms,
-    factor: v.pipe(v.number(), v.minValue(0)),
-  }),
-  v.strictObject({ kind: v.literal('loss'), atMs: ms, place, pauseMs: ms }),
-  v.strictObject({
-    kind: v.literal('disk'),
-    atMs: ms,
-    how: v.picklist(['full', 'prefix', 'torn', 'damage']),
-    place,
-    forMs: ms,
-  }),
+  faultOf('link', { how: v.picklist(['drop', 'lose']), place, whom }),
+  faultOf('block', { place, whom, isOneWay: v.boolean(), forMs: ms }),
+  faultOf('rift', { places: v.array(v.array(place)), forMs: ms }),
+  faultOf('drift', { place, rate: v.pipe(v.number(), v.minValue(0.01), v.maxValue(100)) }),
+  faultOf('flash', { count: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(10_000)) }),
+  faultOf('latency', { forMs: ms, factor: v.pipe(v.number(), v.minValue(0)) }),
+  faultOf('loss', { place, pauseMs: ms }),
+  faultOf('disk', { how: v.picklist(['full', 'prefix', 'torn', 'damage']), place, forMs: ms }),
 ]);
 
 /** Parses a plan from JSON, in order of time; or returns a description of the error. */

@@ -1,14 +1,10 @@
 import { SPACE } from '../../core/kernel/identifier.ts';
-import type { PeerId } from '../../core/kernel/machine.ts';
-import { unreachable } from '../../core/kernel/machine.ts';
+import { unreachable, type PeerId } from '../../core/kernel/machine.ts';
 import type { Fault, FaultPlan, Neighbour, Place } from './fault-plan.ts';
 import type { LossGuard } from './loss-guard.ts';
 import { Random } from '../world/random.ts';
 import type { CrashedWrites } from '../world/simulated-disk.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
-
-/** The current peer of a place. */
-type Occupant = { host: SimulatedPeer };
 
 /** Pause before a loss is tried again that the data would not have survived. */
 const SAFETY_RETRY_MS = 500;
@@ -30,7 +26,8 @@ const REGAIN_POLL_MS = 100;
  */
 export class FaultPlayer {
   readonly #sim: Simulation;
-  readonly #places = new Map<Place, Occupant>();
+  /** The current peer of each place. */
+  readonly #places = new Map<Place, SimulatedPeer>();
   readonly #counts = new Map<Fault['kind'], number>();
   /** Actions at the end of each fault; `mend` runs them at once. */
   readonly #pending = new Set<() => void>();
@@ -49,7 +46,7 @@ export class FaultPlayer {
     sim.onStep.push(host => {
       if (this.#armed.size > 0 && sim.isWriting(host)) this.#armed.get(host)?.();
     });
-    hosts.forEach((host, i) => this.#places.set(i + 1, { host }));
+    hosts.forEach((host, i) => this.#places.set(i + 1, host));
   }
 
   /** Number of applied faults by kind. */
@@ -63,9 +60,7 @@ export class FaultPlayer {
 
   /** Schedules the faults of a plan, starting now. */
   play(plan: FaultPlan): void {
-    for (const fault of plan) {
-      this.#sim.after(fault.atMs, () => this.#try(fault));
-    }
+    for (const fault of plan) this.#sim.after(fault.atMs, () => this.#try(fault));
   }
 
   #try(fault: Fault): void {
@@ -102,35 +97,8 @@ export class FaultPlayer {
   #happen(fault: Fault): boolean {
     const sim = this.#sim;
     switch (fault.kind) {
-      case 'crash':
-        return this.#crash(fault.place, fault);
       case 'partition':
         return this.#partition(fault);
-      case 'suspect': {
-        const host = this.#at(fault.place);
-        const other = host && this.#neighbour(host, fault.whom);
-        return Boolean(host && other && sim.suspect(host, other.id, fault.forMs));
-      }
-      case 'pause': {
-        const host = this.#at(fault.place);
-        if (host) sim.pause(host, fault.forMs);
-        return host !== null;
-      }
-      case 'churn':
-        return this.#churn(fault.place, fault.how, fault.pauseMs);
-      case 'link': {
-        const host = this.#at(fault.place);
-        const other = host && this.#neighbour(host, fault.whom);
-        if (!host || !other) return false;
-        return fault.how === 'drop' ? sim.dropLink(host, other) : sim.loseLink(host, other);
-      }
-      case 'block': {
-        const host = this.#at(fault.place);
-        const other = host && this.#neighbour(host, fault.whom);
-        if (!host || !other) return false;
-        this.#cut([host.id], [other.id], fault.isOneWay, fault.forMs);
-        return true;
-      }
       case 'rift': {
         const [one = [], two = []] = fault.places.map(places =>
           places.map(place => this.#at(place)?.id).filter(id => id !== undefined),
@@ -139,15 +107,8 @@ export class FaultPlayer {
         this.#cut(one, two, false, fault.forMs);
         return true;
       }
-      case 'drift': {
-        const host = this.#at(fault.place);
-        if (host) sim.setClockRate(host, fault.rate);
-        return host !== null;
-      }
       case 'flash':
-        for (let i = 0; i < fault.count; i++) {
-          this.#places.set(this.#places.size + 1, { host: sim.addPeer() });
-        }
+        for (let i = 0; i < fault.count; i++) this.#addPeerAt(this.#places.size + 1);
         return true;
       case 'latency': {
         sim.setSlowness(fault.factor);
@@ -157,18 +118,56 @@ export class FaultPlayer {
         });
         return true;
       }
-      case 'loss': {
-        const occupant = this.#places.get(fault.place);
-        if (!occupant?.host.peer) return false;
-        this.#lose(occupant.host);
-        this.#later(fault.pauseMs, () => (occupant.host = this.#sim.addPeer()));
-        return true;
+      default: {
+        const host = this.#at(fault.place);
+        return host !== null && this.#befall(host, fault);
       }
+    }
+  }
+
+  /** Applies a fault to the live peer at its place. Returns false when it has no effect. */
+  #befall(host: SimulatedPeer, fault: Extract<Fault, { place: Place }>): boolean {
+    const sim = this.#sim;
+    switch (fault.kind) {
+      case 'crash':
+        this.#crash(host, fault);
+        return true;
+      case 'pause':
+        sim.pause(host, fault.forMs);
+        return true;
+      case 'churn':
+        this.#churn(host, fault);
+        return true;
+      case 'drift':
+        sim.setClockRate(host, fault.rate);
+        return true;
+      case 'loss':
+        this.#lose(host);
+        this.#later(fault.pauseMs, () => this.#addPeerAt(fault.place));
+        return true;
       case 'disk':
-        return this.#disk(fault);
+        return this.#disk(host, fault);
+      case 'suspect': {
+        const other = this.#neighbour(host, fault.whom);
+        return other !== null && sim.suspect(host, other.id, fault.forMs);
+      }
+      case 'link': {
+        const other = this.#neighbour(host, fault.whom);
+        if (!other) return false;
+        return fault.how === 'drop' ? sim.dropLink(host, other) : sim.loseLink(host, other);
+      }
+      case 'block': {
+        const other = this.#neighbour(host, fault.whom);
+        if (other) this.#cut([host.id], [other.id], fault.isOneWay, fault.forMs);
+        return other !== null;
+      }
       default:
         return unreachable(fault);
     }
+  }
+
+  #addPeerAt(place: Place): void {
+    this.#places.set(place, this.#sim.addPeer());
   }
 
   /** Runs an action once: at its time, or when all faults end. */
@@ -181,45 +180,34 @@ export class FaultPlayer {
   }
 
   #at(place: Place): SimulatedPeer | null {
-    const host = this.#places.get(place)?.host;
+    const host = this.#places.get(place);
     return host?.peer ? host : null;
   }
 
-  #crash(place: Place, how: { downMs: number | null; isWiped: boolean }): boolean {
-    const occupant = this.#places.get(place);
-    if (!occupant?.host.peer) return false;
-    const { host } = occupant;
+  #crash(host: SimulatedPeer, { place, downMs, isWiped }: Fault & { kind: 'crash' }): void {
     this.#sim.crash(host);
-    if (how.downMs === null && !this.#guard) {
-      this.#sim.abandon(host);
-      return true;
-    }
-    this.#later(how.downMs ?? Infinity, () => {
+    if (downMs === null && !this.#guard) return this.#sim.abandon(host);
+    this.#later(downMs ?? Infinity, () => {
       if (host.peer) return; // The end of another fault has restarted it.
       // Another peer may have its position by now, if it was leaving: then it returns with its remaining data.
-      if (!how.isWiped || !this.#canLose(host)) return this.#sim.restart(host);
+      if (!isWiped || !this.#canLose(host)) return this.#sim.restart(host);
       this.#lose(host);
-      if (occupant.host === host) occupant.host = this.#sim.addPeer();
+      if (this.#places.get(place) === host) this.#addPeerAt(place);
     });
-    return true;
   }
 
-  #churn(place: Place, how: 'leave' | 'close' | 'crash', pauseMs: number | null): boolean {
-    const occupant = this.#places.get(place);
-    if (!occupant?.host.peer) return false;
-    const { host } = occupant;
+  #churn(host: SimulatedPeer, { place, how, pauseMs }: Fault & { kind: 'churn' }): void {
     const isLost = how === 'leave' || this.#canLose(host);
     this.#sim[how](host);
     // A leaving peer no longer counts as a reliable owner, even if it does not finish leaving.
     if (how === 'leave') this.#guard?.leave(host);
     else if (isLost) this.#guard?.lose(host);
     if (!this.#guard) this.#sim.abandon(host);
-    if (pauseMs === null && isLost) return true;
+    if (pauseMs === null && isLost) return;
     this.#later(pauseMs ?? Infinity, () => {
-      if (isLost) occupant.host = this.#sim.addPeer();
+      if (isLost) this.#addPeerAt(place);
       else this.#sim.restart(host);
     });
-    return true;
   }
 
   #canLose(host: SimulatedPeer): boolean {
@@ -231,9 +219,7 @@ export class FaultPlayer {
     this.#sim.destroy(host);
   }
 
-  #disk({ how, place, forMs }: Fault & { kind: 'disk' }): boolean {
-    const host = this.#at(place);
-    if (!host) return false;
+  #disk(host: SimulatedPeer, { how, forMs }: Fault & { kind: 'disk' }): boolean {
     if (how === 'full') {
       host.store.isFull = true;
       this.#later(forMs, () => (host.store.isFull = false));
@@ -294,33 +280,24 @@ export class FaultPlayer {
   }
 
   #cut(one: readonly PeerId[], two: readonly PeerId[], isOneWay: boolean, forMs: number): void {
-    const sim = this.#sim;
-    const each = (does: (from: PeerId, to: PeerId) => void): void => {
-      for (const from of one) for (const to of two) does(from, to);
+    const each = (how: 'block' | 'unblock'): void => {
+      for (const from of one) {
+        for (const to of two) {
+          this.#sim[how](from, to);
+          if (!isOneWay) this.#sim[how](to, from);
+        }
+      }
     };
-    each((from, to) => {
-      sim.block(from, to);
-      if (!isOneWay) sim.block(to, from);
-    });
-    this.#later(forMs, () =>
-      each((from, to) => {
-        sim.unblock(from, to);
-        if (!isOneWay) sim.unblock(to, from);
-      }),
-    );
+    each('block');
+    this.#later(forMs, () => each('unblock'));
   }
 
   #neighbour(host: SimulatedPeer, whom: Neighbour): SimulatedPeer | null {
     const peer = host.peer;
     if (!peer) return null;
-    const { succ, pred } = peer.ring.state;
     const open = [...peer.links.openLinks.keys()];
     const id =
-      whom === 'succ'
-        ? succ.peer
-        : whom === 'pred'
-          ? pred.peer
-          : open[this.#sim.random.below(Math.max(1, open.length))];
+      whom === 'any' ? open[this.#sim.random.below(open.length)] : peer.ring.state[whom].peer;
     const other = id === undefined ? undefined : this.#sim.hosts.get(id);
     return other && other !== host && other.peer ? other : null;
   }

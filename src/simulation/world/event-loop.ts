@@ -1,11 +1,5 @@
 import { inNextTask } from '../../runtime/next-task.ts';
-
-/** What the loop needs of the simulation. */
-export interface LoopWorld {
-  after(delayMs: number, happening: () => void): void;
-  /** Runs the next event. */
-  happen(): void;
-}
+import type { Timeline } from './timeline.ts';
 
 type Driver = {
   readonly isImplicit: boolean;
@@ -25,7 +19,7 @@ function afterMicrotasks(): Promise<void> {
  * before it takes the next event. So the order of everything depends on the seed alone.
  */
 export class EventLoop {
-  readonly #world: LoopWorld;
+  readonly #time: Timeline;
   readonly #drivers = new Set<Driver>();
   /** Real work, in the order in which it began. Each entry resolves to the function that delivers the result. */
   readonly #external: Promise<() => void>[] = [];
@@ -33,8 +27,8 @@ export class EventLoop {
   #isRunning = false;
   #isAwake = false;
 
-  constructor(world: LoopWorld) {
-    this.#world = world;
+  constructor(time: Timeline) {
+    this.#time = time;
   }
 
   get isRunning(): boolean {
@@ -53,7 +47,7 @@ export class EventLoop {
 
   sleep(durationMs: number): Promise<void> {
     return new Promise(resolve =>
-      this.#world.after(durationMs, () => {
+      this.#time.after(durationMs, () => {
         this.wake();
         resolve();
       }),
@@ -76,7 +70,7 @@ export class EventLoop {
       this.#drivers.add(driver);
       if (!this.#isRunning) void this.#run();
       if (withinMs !== null) {
-        this.#world.after(withinMs, () => end(() => reject(tooLong(withinMs))));
+        this.#time.after(withinMs, () => end(() => reject(tooLong(withinMs))));
       }
       new Promise<T>(settle => settle(work())).then(
         value => end(() => resolve(value)),
@@ -129,7 +123,7 @@ export class EventLoop {
         }
         if (this.#drivers.size === 0) return;
         this.#isAwake = done.length > 0;
-        while (!this.#isAwake) this.#world.happen();
+        while (!this.#isAwake) this.#time.happen();
       }
     } catch (error) {
       for (const driver of this.#drivers) driver.fail(error);

@@ -49,13 +49,8 @@ export class SimulatedSession implements Session {
     return this.#page.formerHosts.flatMap(({ id, peer }): Hosted[] => {
       if (!peer) return [];
       const { isOnRing, self } = peer.ring.state;
-      return [
-        {
-          id,
-          position: isOnRing ? self.position : null,
-          status: isOnRing ? 'serving' : 'starting',
-        },
-      ];
+      const position = isOnRing ? self.position : null;
+      return [{ id, position, status: isOnRing ? 'serving' : 'starting' }];
     });
   }
 

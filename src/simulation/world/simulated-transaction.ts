@@ -170,7 +170,7 @@ function readOf(
   return { key: partition, base: 0, ranges: [seen], value: undefined };
 }
 
-function outcomeOf(result: PeerResult): TransactionOutcome {
+export function outcomeOf(result: PeerResult): TransactionOutcome {
   if (result.type === 'committed') return 'committed';
   return isInVain(result) ? 'aborted' : 'unknown';
 }

@@ -7,11 +7,12 @@ import {
   type PeopleOptions,
   type PeopleReport,
 } from '../workloads/people-run.ts';
+import type { Range } from './cli-options.ts';
 import { forSeeds, type Progress } from './cli-progress.ts';
 
 /** Runs of one scenario over a range of seeds. The functions of this file return figures over all runs. */
 export type Batch = {
-  readonly seeds: readonly [number, number];
+  readonly seeds: Range;
   readonly progress: Progress;
   readonly onFailed: (seed: number, violations: readonly Violation[]) => void;
 };

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import {
   FAULT_KINDS,
@@ -9,11 +10,14 @@ import {
 } from '../../faults/fault-plan.ts';
 import { parseLatency } from '../../world/latency.ts';
 import type { SimulatedNetwork } from '../../world/network.ts';
-import { DATA_WORKLOADS, WORKLOADS, type WorkloadName } from '../workloads/overlay-run.ts';
+import { hasData, WORKLOADS, type WorkloadName } from '../workloads/overlay-run.ts';
 
 export class UsageError extends Error {}
 
 export type Values = ReturnType<typeof parse>;
+
+/** Both ends are included. */
+export type Range = readonly [number, number];
 
 export function parse(args: readonly string[]) {
   const text = { type: 'string' } as const;
@@ -81,38 +85,21 @@ export function parse(args: readonly string[]) {
 }
 
 /** Parses an integer; null when the option is missing. Throws `UsageError` unless it is an integer in the range. */
-export function integer(
-  name: string,
-  text: string | undefined,
-  range: readonly [number, number],
-): number | null {
-  const value = number(name, text, range, 'an integer');
-  if (value !== null && !Number.isInteger(value)) throw outOfRange(name, text, range, 'an integer');
-  return value;
+export function integer(name: string, text: string | undefined, bounds: Range): number | null {
+  return number(name, text, bounds, 'an integer');
 }
 
 export function number(
   name: string,
   text: string | undefined,
-  range: readonly [number, number],
-  kind = 'a number',
+  [least, most]: Range,
+  kind: 'a number' | 'an integer' = 'a number',
 ): number | null {
   if (text === undefined) return null;
   const value = Number(text);
-  const [least, most] = range;
-  if (text.trim() === '' || !Number.isFinite(value) || value < least || value > most) {
-    throw outOfRange(name, text, range, kind);
-  }
-  return value;
-}
-
-function outOfRange(
-  name: string,
-  text: string | undefined,
-  [least, most]: readonly [number, number],
-  kind: string,
-): UsageError {
-  return new UsageError(`--${name} must be ${kind} from ${least} to ${most}, got "${text}"`);
+  const isOfKind = text.trim() !== '' && (kind === 'a number' || Number.isInteger(value));
+  if (isOfKind && value >= least && value <= most) return value;
+  throw new UsageError(`--${name} must be ${kind} from ${least} to ${most}, got "${text}"`);
 }
 
 /** Throws `UsageError` unless the text is one of the known names. */
@@ -123,11 +110,7 @@ export function oneOf<T extends string>(name: string, text: unknown, known: read
 }
 
 /** Parses `A..B`; null for any other form. */
-export function range(
-  name: string,
-  text: string | undefined,
-  bounds: readonly [number, number],
-): readonly [number, number] | null {
+export function range(name: string, text: string | undefined, bounds: Range): Range | null {
   const match = /^(\d+)\.\.(\d+)$/.exec(text ?? '');
   if (!match) return null;
   const from = integer(name, match[1], bounds) ?? 0;
@@ -140,33 +123,25 @@ export function range(
   return [from, to];
 }
 
-type Option = keyof Values;
+const STORM = ['duration', 'faults', 'sessions', 'plan', 'bound', 'shrink'] as const;
+const NETWORK = ['latency', 'per-pair', 'regions', 'unlinkable', 'link-failure'] as const;
+const PEERS = ['nodes', 'one-browser', 'processors', 'mixed', 'degree', 'slots', 'arity'] as const;
 
 /** Options of the default run: a growing ring, a storm of faults, and calm. */
-const OVERLAY: readonly Option[] = [
-  ...(['workload', 'nodes', 'seed', 'seeds', 'duration', 'faults', 'sessions', 'plan'] as const),
-  ...([
-    'latency',
-    'per-pair',
-    'regions',
-    'unlinkable',
-    'link-failure',
-    'one-browser',
-    'processors',
-  ] as const),
-  ...(['degree', 'slots', 'arity', 'bound', 'plain', 'shrink', 'mixed'] as const),
-];
+const OVERLAY = ['workload', 'seed', 'seeds', 'plain', ...STORM, ...NETWORK, ...PEERS] as const;
 
-type Exploration =
-  | 'load'
-  | 'people'
-  | 'availability'
-  | 'explore'
-  | 'explore-views'
-  | 'explore-commit'
-  | 'explore-commit-orders';
+const ORDERS = ['seed', 'schedules', 'schedule'] as const;
+const VIEW_FAULTS = [
+  'crashes',
+  'goodbyes',
+  'suspicions',
+  'late',
+  'timeouts',
+  'duplicates',
+] as const;
+const VIEW_WORK = ['claims', 'writer', 'learners', 'release'] as const;
 
-/** The options that apply to each kind of run; `json` applies to all. */
+/** The options that apply to each kind of run, besides the one that selects it, and `json`. */
 const MEANT = {
   none: OVERLAY,
   lookup: OVERLAY,
@@ -177,43 +152,23 @@ const MEANT = {
   set: OVERLAY,
   range: OVERLAY,
   store: ['workload', 'nodes', 'seed', 'degree', 'slots', 'keys', 'crashes', 'plain'],
-  load: ['load', 'seed', 'seeds'],
-  people: ['people', 'seed', 'seeds', 'plain', 'duration', 'always-on'],
-  availability: ['availability', 'seed', 'seeds', 'plain'],
-  explore: ['explore', 'nodes', 'seed', 'schedules', 'depth', 'scenario', 'schedule'],
-  'explore-commit': ['explore-commit', 'seed', 'degree'],
-  'explore-commit-orders': [
-    ...(['explore-commit-orders', 'seed', 'degree', 'late', 'leads', 'crashes', 'lost'] as const),
-    ...(['schedules', 'schedule'] as const),
-  ],
-  'explore-views': [
-    ...([
-      'explore-views',
-      'degree',
-      'crashes',
-      'goodbyes',
-      'suspicions',
-      'claims',
-      'late',
-      'timeouts',
-      'duplicates',
-    ] as const),
-    ...(['writer', 'learners', 'release', 'states'] as const),
-  ],
-} as const satisfies Readonly<Record<WorkloadName | 'store', readonly Option[]>> &
-  Readonly<Record<Exploration, readonly Option[]>>;
+  load: ['seed', 'seeds'],
+  people: ['seed', 'seeds', 'plain', 'duration', 'always-on'],
+  availability: ['seed', 'seeds', 'plain'],
+  explore: [...ORDERS, 'nodes', 'depth', 'scenario'],
+  'explore-commit': ['seed', 'degree'],
+  'explore-commit-orders': [...ORDERS, 'degree', 'late', 'leads', 'crashes', 'lost'],
+  'explore-views': [...VIEW_FAULTS, ...VIEW_WORK, 'degree', 'states'],
+} as const satisfies Record<string, readonly (keyof Values)[]>;
 
 /** Throws `UsageError` for an option that would have no effect. */
 export function refuseStrange(values: Values, what: keyof typeof MEANT): void {
-  const meant: readonly string[] = MEANT[what];
-  const strange = Object.keys(values).find(name => name !== 'json' && !meant.includes(name));
+  const meant = new Set<string>([what, 'json', ...MEANT[what]]);
+  const strange = Object.keys(values).find(name => !meant.has(name));
   if (strange === undefined) return;
-  const isExploring =
-    ['load', 'people', 'availability'].includes(what) || what.startsWith('explore');
   const flag = values[strange as keyof Values] === false ? `no-${strange}` : strange;
-  throw new UsageError(
-    `--${flag} cannot be used with --${isExploring ? what : `workload ${what}`}`,
-  );
+  const selector = what in values ? what : `workload ${what}`;
+  throw new UsageError(`--${flag} cannot be used with --${selector}`);
 }
 
 /** Parses the choices of one order; null when the option is missing. */
@@ -234,21 +189,29 @@ export function workloadOf(values: Values): WorkloadName | 'store' {
 }
 
 /** Reads the fault plan; null when the option is missing. */
-export function planOf(values: Values, readFile: (name: string) => string): FaultPlan | null {
+export function planOf(values: Values): FaultPlan | null {
   if (values.plan === undefined) return null;
   if (values.faults !== undefined) {
     throw new UsageError('--plan and --faults cannot be used together');
   }
   const isInline = values.plan.trimStart().startsWith('[');
-  const plan = parsePlan(isInline ? values.plan : readFile(values.plan));
+  const plan = parsePlan(isInline ? values.plan : readPlan(values.plan));
   if (typeof plan === 'string') throw new UsageError(`--plan: ${plan}`);
   return plan;
+}
+
+function readPlan(name: string): string {
+  try {
+    return readFileSync(name, 'utf8');
+  } catch (error) {
+    throw new UsageError(`--plan: ${error instanceof Error ? error.message : String(error)}`);
+  }
 }
 
 /** Parses the kinds of faults. `all`: those that apply to the workload. */
 export function faultsOf(values: Values, workload: WorkloadName): readonly FaultKind[] {
   const list = values.faults ?? 'none';
-  const known: readonly FaultKind[] = DATA_WORKLOADS.has(workload)
+  const known: readonly FaultKind[] = hasData(workload)
     ? [...FAULT_KINDS, ...STORE_FAULT_KINDS]
     : FAULT_KINDS;
   if (list === 'none') return [];

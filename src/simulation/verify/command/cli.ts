@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { FINGER_CONFIG } from '../../../core/routing/finger-table.ts';
 import {
@@ -15,22 +14,25 @@ import {
   sessionsOf,
   UsageError,
   workloadOf,
+  type Range,
   type Values,
 } from './cli-options.ts';
 import { AVAILABILITY_SCENARIOS } from '../workloads/availability-run.ts';
 import { availabilityRuns, loadRuns, peopleRuns, type Batch } from './cli-batches.ts';
 import { forSeeds, progressOn } from './cli-progress.ts';
 import { USAGE } from './cli-usage.ts';
-import { viewRun } from './cli-views.ts';
-import { commitOrdersRun } from './cli-commit-orders.ts';
+import { commitOrdersOptionsOf, exploreOptionsOf, viewOptionsOf } from './cli-explorers.ts';
+import { exploreCommitOrders, replayCommitOrder } from '../explorers/commit-orders.ts';
 import { exploreCommit } from '../explorers/commit-explorer.ts';
-import { explore, EXPLORE_SCENARIOS, replaySchedule } from '../explorers/explorer.ts';
+import { explore, replaySchedule, type ExploreReport } from '../explorers/explorer.ts';
+import { exploreViews } from '../explorers/view-explorer.ts';
 import { growStoreCrash, type GrowOptions } from '../workloads/grow-store-crash.ts';
 import { likeLaterRelease } from '../../faults/later-release.ts';
 import {
   runOverlay,
   type OverlayReport,
   type OverlayRunOptions,
+  type WorkloadName,
 } from '../workloads/overlay-run.ts';
 import { Random } from '../../world/random.ts';
 import { shrinkRun } from '../workloads/shrink.ts';
@@ -44,11 +46,10 @@ const CODEC_NODES_MAX = 256;
 /** Time limit of the search for a smaller failing run. */
 const SHRINK_MS = 60_000;
 
+const progress = progressOn(process.stderr);
+
 /** Prints the figures, and returns the exit code. */
-function print<Figures extends { readonly violations: number }>(
-  values: Values,
-  figures: Figures,
-): number {
+function print<T extends { readonly violations: number }>(values: Values, figures: T): number {
   if (values.json) console.log(JSON.stringify(figures));
   else {
     for (const [name, value] of Object.entries(figures)) {
@@ -58,13 +59,13 @@ function print<Figures extends { readonly violations: number }>(
   return figures.violations > 0 ? 1 : 0;
 }
 
-type Changes = Readonly<Record<string, string | true | null>>;
+type Changes = Readonly<Record<string, string | number | true | null>>;
 
 /** The command line of this run with changed options; `null` removes one, `true` is a flag. */
 function commandWith(changes: Changes): string {
   const kept: string[] = [];
-  const { tokens } = parseArgs({ args: process.argv.slice(2), tokens: true, strict: false });
   const args = process.argv.slice(2);
+  const { tokens } = parseArgs({ args, tokens: true, strict: false });
   for (const token of tokens) {
     if (token.kind !== 'option' || token.name in changes) continue;
     kept.push(token.rawName);
@@ -75,7 +76,7 @@ function commandWith(changes: Changes): string {
   for (const [name, value] of Object.entries(changes)) {
     if (value === true) kept.push(`--${name}`);
     else if (value === '') kept.push(`--${name}=`);
-    else if (value !== null) kept.push(`--${name}`, quote(value));
+    else if (value !== null) kept.push(`--${name}`, quote(String(value)));
   }
   return `npm run sim -- ${kept.join(' ')}`;
 }
@@ -103,30 +104,27 @@ function storeRun(values: Values, seed: number): number {
     // With fewer than three replicas a crash can lose data.
     crashes: crashes ?? (degree < 3 ? 0 : Math.min(mostCrashes, Math.floor(nodes / 4))),
     hasCodec: values.plain !== true,
-    onProgress: progressOn(process.stderr),
+    onProgress: progress,
   };
   const { faults, ...figures } = growStoreCrash(options);
   for (const fault of faults) console.error(`violation: ${fault}`);
-  if (figures.violations > 0) console.error(`again: ${commandWith({ seed: String(seed) })}`);
+  if (figures.violations > 0) console.error(`again: ${commandWith({ seed })}`);
   return print(values, figures);
 }
 
-function overlayOptions(values: Values, seed: number, nodes: number): OverlayRunOptions {
-  const workload = workloadOf(values);
-  if (workload === 'store') {
-    throw new UsageError('--seeds and faults cannot be used with --workload store');
-  }
+type Run = Pick<OverlayRunOptions, 'workload' | 'seed' | 'nodes'>;
+
+function overlayOptions(values: Values, run: Run): OverlayRunOptions {
+  const { workload, nodes } = run;
   const durationS = number('duration', values.duration, [0, 86_400]) ?? 30;
   const arity = integer('arity', values.arity, [2, 16]);
   const sessions = sessionsOf(values.sessions);
   const boundS = number('bound', values.bound, [1, 3_600]);
-  const plan = planOf(values, readPlan);
+  const plan = planOf(values);
   const keyCount = integer('keys', values.keys, [1, 100_000]);
   const peersPerMachine = integer('processors', values.processors, [1, 10_000]);
   return {
-    nodes,
-    seed,
-    workload,
+    ...run,
     durationMs: 1_000 * durationS,
     faults: faultsOf(values, workload),
     network: networkOf(values),
@@ -154,15 +152,7 @@ function slotsOf(values: Values): { readonly slotCount?: number } {
   return { slotCount };
 }
 
-function readPlan(name: string): string {
-  try {
-    return readFileSync(name, 'utf8');
-  } catch (error) {
-    throw new UsageError(`--plan: ${error instanceof Error ? error.message : String(error)}`);
-  }
-}
-
-function tellViolations({ found, stormMs }: OverlayReport): void {
+function tellViolations(found: OverlayReport['found'], stormMs: number | null): void {
   for (const { check, atMs, text } of found) {
     const when = stormMs === null ? `${Math.round(atMs)} ms` : `storm ${signed(atMs - stormMs)} ms`;
     console.error(`violation (${check}, ${when}): ${text}`);
@@ -173,13 +163,13 @@ function signed(ms: number): string {
   return `${ms < 0 ? '-' : '+'} ${Math.round(Math.abs(ms))}`;
 }
 
-function overlayRun(values: Values, seed: number): number {
+function overlayRun(values: Values, workload: WorkloadName, seed: number): number {
   const nodes = integer('nodes', values.nodes, NODES) ?? 32;
-  const options = overlayOptions(values, seed, nodes);
-  const report = runOverlay({ ...options, onProgress: progressOn(process.stderr) });
-  tellViolations(report);
+  const options = overlayOptions(values, { workload, seed, nodes });
+  const report = runOverlay({ ...options, onProgress: progress });
+  tellViolations(report.found, report.stormMs);
   if (report.violations > 0) {
-    console.error(`again: ${commandWith({ seed: String(seed) })}`);
+    console.error(`again: ${commandWith({ seed })}`);
     if (values.shrink !== false) shrink(options, report);
   }
   const { found: _, plan, work, cycleStride, ...figures } = report;
@@ -199,7 +189,6 @@ function overlayRun(values: Values, seed: number): number {
 
 function shrink(options: OverlayRunOptions, report: OverlayReport): void {
   const untilMs = Date.now() + SHRINK_MS;
-  const progress = progressOn(process.stderr);
   const small = shrinkRun(options, report, () => {
     progress('looking for a smaller run', Math.min(0.99, 1 - (untilMs - Date.now()) / SHRINK_MS));
     return Date.now() < untilMs;
@@ -210,9 +199,9 @@ function shrink(options: OverlayRunOptions, report: OverlayReport): void {
   const size = `${nodes} peers, ${plan.length} faults, ${durationMs / 1_000} s`;
   console.error(`smaller (of ${small.runs} tried): ${size}: ${first?.text ?? ''}`);
   const changes: Changes = {
-    nodes: String(nodes),
-    seed: String(options.seed),
-    duration: String(durationMs / 1_000),
+    nodes,
+    seed: options.seed,
+    duration: durationMs / 1_000,
     workload,
     faults: null,
     plan: JSON.stringify(plan),
@@ -235,16 +224,16 @@ const SUMMED = [
 ] as const;
 
 /** Summarises many runs. Reports each failing seed with the command that repeats it. */
-function batch(values: Values, seeds: readonly [number, number]): number {
+function batch(values: Values, workload: WorkloadName, seeds: Range): number {
   const sizes = range('nodes', values.nodes, NODES);
   const size = sizes ? null : (integer('nodes', values.nodes, NODES) ?? 32);
   const totals: Record<string, number> & { violations: number } = { events: 0, violations: 0 };
   let cycleStride = 1;
   const heals: number[] = [];
   const [first, last] = seeds;
-  const failed = forSeeds(seeds, progressOn(process.stderr), (seed, onProgress) => {
+  const failed = forSeeds(seeds, progress, (seed, onProgress) => {
     const nodes = size ?? sizeOf(seed, sizes ?? [1, 1]);
-    const report = runOverlay({ ...overlayOptions(values, seed, nodes), onProgress });
+    const report = runOverlay({ ...overlayOptions(values, { workload, seed, nodes }), onProgress });
     cycleStride = Math.max(cycleStride, report.cycleStride);
     for (const figure of SUMMED) totals[figure] = (totals[figure] ?? 0) + report[figure];
     for (const [figure, value] of Object.entries(report.work)) {
@@ -255,11 +244,9 @@ function batch(values: Values, seeds: readonly [number, number]): number {
     }
     if (report.healMs !== null) heals.push(report.healMs);
     if (report.violations === 0) return false;
-    tellViolations(report);
-    // Named explicitly, because the default workload differs without a range of seeds.
-    const workload = workloadOf(values);
-    const again = { seeds: null, seed: String(seed), nodes: String(nodes), workload };
-    console.error(`again: ${commandWith(again)}`);
+    tellViolations(report.found, report.stormMs);
+    // The workload is named, because its default differs without a range of seeds.
+    console.error(`again: ${commandWith({ seeds: null, seed, nodes, workload })}`);
     return true;
   });
   heals.sort((a, b) => a - b);
@@ -277,85 +264,73 @@ function batch(values: Values, seeds: readonly [number, number]): number {
 }
 
 /** Draws a size, uniform in its logarithm, because small rings have most of the special cases. */
-function sizeOf(seed: number, [least, most]: readonly [number, number]): number {
+function sizeOf(seed: number, [least, most]: Range): number {
   return Math.round(least * (most / least) ** new Random(seed ^ 0x2545f491).next());
 }
 
-function exploreRun(values: Values, seed: number): number {
-  const scenario = oneOf('scenario', values.scenario ?? 'join', EXPLORE_SCENARIOS);
-  const options = {
-    scenario,
-    seed,
-    nodes: integer('nodes', values.nodes, [2, 5]) ?? 3,
-    scheduleCountMax: integer('schedules', values.schedules, [1, 10_000_000]) ?? 2_000,
-    stepCountMax: integer('depth', values.depth, [1, 100_000]) ?? 400,
-  };
-  const choices = scheduleOf(values);
-  if (choices) {
-    const { steps, violations } = replaySchedule(options, choices);
-    for (const step of steps) console.error(step);
-    for (const text of violations) console.error(`violation: ${text}`);
-    return print(values, {
-      seed,
-      nodes: options.nodes,
-      events: steps.length,
-      violations: violations.length,
-    });
-  }
-  const progress = progressOn(process.stderr);
-  const { found, ...figures } = explore({ ...options, onProgress: progress });
+function tellSchedules(found: ExploreReport['found'], seed: number): void {
   for (const { text, schedule } of found) {
     console.error(`violation: ${text}`);
-    console.error(`again: ${commandWith({ schedule: schedule.join(','), seed: String(seed) })}`);
+    console.error(`again: ${commandWith({ schedule: schedule.join(','), seed })}`);
   }
-  return print(values, {
-    seed,
-    nodes: options.nodes,
-    scenario,
-    ...figures,
-    violations: found.length,
-  });
+}
+
+function exploreRun(values: Values, seed: number): number {
+  const options = exploreOptionsOf(values, seed);
+  const { nodes, scenario } = options;
+  const schedule = scheduleOf(values);
+  if (schedule) {
+    const { steps, violations } = replaySchedule(options, schedule);
+    for (const step of steps) console.error(step);
+    for (const text of violations) console.error(`violation: ${text}`);
+    return print(values, { seed, nodes, events: steps.length, violations: violations.length });
+  }
+  const { found, ...figures } = explore({ ...options, onProgress: progress });
+  tellSchedules(found, seed);
+  return print(values, { seed, nodes, scenario, ...figures, violations: found.length });
 }
 
 function exploreViewsRun(values: Values): number {
-  const { figures, violations } = viewRun(values, progressOn(process.stderr));
-  for (const { text, steps } of violations) {
+  const options = viewOptionsOf(values);
+  const { found, ...figures } = exploreViews({ ...options, onProgress: progress });
+  for (const { text, steps } of found) {
     for (const [i, step] of steps.entries()) console.error(`${i + 1}. ${step}`);
     console.error(`violation: ${text}`);
   }
-  if (violations.length > 0) console.error(`again: ${commandWith({})}`);
-  return print(values, figures);
+  if (found.length > 0) console.error(`again: ${commandWith({})}`);
+  return print(values, { ...options, ...figures, violations: found.length });
 }
 
 function exploreCommitOrdersRun(values: Values, seed: number): number {
-  const progress = progressOn(process.stderr);
-  const { figures, steps, violations } = commitOrdersRun(values, seed, progress);
-  for (const step of steps) console.error(step);
-  for (const { text, schedule } of violations) {
-    console.error(`violation: ${text}`);
-    console.error(`again: ${commandWith({ schedule: schedule.join(','), seed: String(seed) })}`);
+  const options = commitOrdersOptionsOf(values, seed);
+  const schedule = scheduleOf(values);
+  if (schedule) {
+    const { steps, violations } = replayCommitOrder(options, schedule);
+    for (const step of steps) console.error(step);
+    const found = violations.map(text => ({ text, schedule }));
+    tellSchedules(found, seed);
+    return print(values, { ...options, events: steps.length, violations: found.length });
   }
-  return print(values, figures);
+  const { found, ...figures } = exploreCommitOrders({ ...options, onProgress: progress });
+  tellSchedules(found, seed);
+  return print(values, { ...options, ...figures, violations: found.length });
 }
 
 function exploreCommitRun(values: Values, seed: number): number {
-  const progress = progressOn(process.stderr);
   const degree = integer('degree', values.degree, [1, 8]) ?? 3;
   const onProgress = (share: number): void => progress('crashes', share);
   const { violations, ...figures } = exploreCommit({ seed, degree, onProgress });
   for (const text of violations) console.error(`violation: ${text}`);
-  if (violations.length > 0) console.error(`again: ${commandWith({ seed: String(seed) })}`);
+  if (violations.length > 0) console.error(`again: ${commandWith({ seed })}`);
   return print(values, { seed, degree, ...figures, violations: violations.length });
 }
 
-function batchOf(seeds: readonly [number, number]): Batch {
+function batchOf(seeds: Range): Batch {
   const onFailed: Batch['onFailed'] = (seed, violations) => {
-    for (const { check, atMs, text } of violations) {
-      console.error(`violation (${check}, ${Math.round(atMs)} ms): ${text}`);
-    }
-    console.error(`again: ${commandWith({ seeds: null, seed: String(seed) })}`);
+    tellViolations(violations, null);
+    console.error(`again: ${commandWith({ seeds: null, seed })}`);
   };
-  return { seeds, progress: progressOn(process.stderr), onFailed };
+  return { seeds, progress, onFailed };
 }
 
 function peopleRun(values: Values, runs: Batch): number {
@@ -413,6 +388,6 @@ export function main(): number {
     throw new UsageError('--nodes can be a range only together with --seeds');
   }
   const workload = workloadOf(values);
-  if (seeds) return batch(values, seeds);
-  return workload === 'store' ? storeRun(values, seed) : overlayRun(values, seed);
+  if (workload === 'store') return storeRun(values, seed);
+  return seeds ? batch(values, workload, seeds) : overlayRun(values, workload, seed);
 }

@@ -1,6 +1,7 @@
 import type { PeerResult } from '../../../core/peer/contract.ts';
 import { replicaFaults, transactionFaults } from '../../checkers/replica-checks.ts';
-import { isInVain } from '../../world/simulated-transaction.ts';
+import type { TransactionOutcome } from '../../checkers/list-history.ts';
+import { outcomeOf } from '../../world/simulated-transaction.ts';
 import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
 
 export type CommitExplorerOptions = {
@@ -72,11 +73,7 @@ export function exploreCommit(options: CommitExplorerOptions): CommitExplorerRep
 function runCommit(
   { seed, degree }: CommitExplorerOptions,
   crash: { readonly afterStep: number; readonly peer: number } | null,
-): {
-  readonly stepCount: number;
-  readonly outcome: 'committed' | 'aborted' | 'unknown';
-  readonly faults: readonly string[];
-} {
+): { stepCount: number; outcome: TransactionOutcome; faults: string[] } {
   const sim = new Simulation({ seed, degree, slotCount: 4, hasCodec: false });
   const hosts = Array.from({ length: degree + 1 }, () => {
     const host = sim.addPeer();
@@ -111,19 +108,14 @@ function runCommit(
     sim.run(DOWN_MS);
     for (let ms = 0; ms < CALM_MS_MAX && !isOver(); ms += 250) sim.run(250);
   }
-  const outcome = outcomeOf(result);
+  const outcome = result ? outcomeOf(result) : 'unknown';
   return { stepCount, outcome, faults: crash ? faultsOf(sim, hosts, outcome) : [] };
-}
-
-function outcomeOf(result: PeerResult | null): 'committed' | 'aborted' | 'unknown' {
-  if (result?.type === 'committed') return 'committed';
-  return result && isInVain(result) ? 'aborted' : 'unknown';
 }
 
 function faultsOf(
   sim: Simulation,
   hosts: readonly SimulatedPeer[],
-  outcome: 'committed' | 'aborted' | 'unknown',
+  outcome: TransactionOutcome,
 ): string[] {
   const faults = [...transactionFaults(sim), ...replicaFaults(sim)].slice(0, 3);
   const reader = hosts.find(({ peer }) => peer !== null) as SimulatedPeer;

@@ -8,6 +8,7 @@ import { CommitEnds } from './commit-orders-ends.ts';
 import { CommitPeer, type Mail } from './commit-orders-peer.ts';
 import { chainHashes, sumHashes, textHash } from './order-hash.ts';
 import type { Choice, World } from './order-search.ts';
+import { newRecord } from './view-explorer-parts.ts';
 
 /**
  * The explored scenarios: one write; writes of two keys in two groups; two transactions that write the same key;
@@ -39,6 +40,8 @@ export type CommitWorldOptions = {
   /** Number of lost messages. */
   readonly lostCount: number;
 };
+
+type FaultKind = 'late' | 'lead' | 'crash' | 'lost';
 
 /** After this time the manager stops waiting for missing votes. */
 const VOTES_MS = 60;
@@ -76,7 +79,7 @@ export class CommitWorld implements World {
   /** Owners that have led. */
   readonly #leaders = new Set<PeerId>();
   #pending: Mail[] = [];
-  #left: { late: number; lead: number; crash: number; lost: number };
+  readonly #left: Record<FaultKind, number>;
   #isUsual = false;
   #usualMs = 0;
 
@@ -116,28 +119,19 @@ export class CommitWorld implements World {
   choices(): Choice[] {
     if (this.#isUsual || this.#isDecided) return [this.#next()];
     const told = this.#pending.find(({ payload }) => AT_ONCE.has(payload.type));
-    if (told) return [choice(told, () => this.#deliver(told))];
-    const choices: Choice[] = this.#pending.map(one => choice(one, () => this.#deliver(one)));
+    if (told) return [this.#arrival(told)];
+    const choices: Choice[] = this.#pending.map(one => this.#arrival(one));
     if (choices.length === 0) choices.push(this.#next());
     choices.push(...this.#impatience());
-    if (this.#left.crash > 0) {
-      for (const peer of this.#peers.values()) {
-        const happen = (): void => {
-          this.#left.crash -= 1;
-          this.#pending = this.#pending.filter(mail => !mail.asked || mail.to !== peer.name);
-          peer.crash();
-        };
-        choices.push(fault(`${peer.name} crashes, and is back`, peer.name, happen));
-      }
+    for (const peer of this.#left.crash > 0 ? this.#peers.values() : []) {
+      const crash = (): void => {
+        this.#pending = this.#pending.filter(mail => !mail.asked || mail.to !== peer.name);
+        peer.crash();
+      };
+      choices.push(this.#fault('crash', `${peer.name} crashes, and is back`, peer.name, crash));
     }
-    if (this.#left.lost > 0) {
-      for (const one of this.#pending) {
-        const happen = (): void => {
-          this.#left.lost -= 1;
-          this.#take(one);
-        };
-        choices.push(fault(`lost: ${textOfMail(one)}`, one.to, happen));
-      }
+    for (const one of this.#left.lost > 0 ? this.#pending : []) {
+      choices.push(this.#fault('lost', `lost: ${textOfMail(one)}`, one.to, () => this.#take(one)));
     }
     return choices;
   }
@@ -214,19 +208,27 @@ export class CommitWorld implements World {
     this.#peers.get(NEWCOMER)?.claim(0, [0]);
   }
 
+  /** A fault, whose number is limited. */
+  #fault(kind: FaultKind, text: string, at: PeerId, strike: () => void): Choice {
+    const happen = (): void => {
+      this.#left[kind] -= 1;
+      strike();
+    };
+    return { text, happen, touches: [at, 'faults'], key: textHash(text) };
+  }
+
   /** The possible timeouts. */
   #impatience(): Choice[] {
     const choices: Choice[] = [];
     const add = (text: string, peer: CommitPeer, of: 'late' | 'lead', ms: number): void => {
       const happen = (): void => {
-        this.#left[of] -= 1;
         if (of === 'lead') {
           this.#leaders.add(peer.name);
           for (const manager of this.#managers) peer.suspects.add(manager);
         }
         peer.wait(ms);
       };
-      choices.push(fault(text, peer.name, happen));
+      choices.push(this.#fault(of, text, peer.name, happen));
     };
     for (const name of this.#left.late > 0 ? this.#managers : []) {
       const manager = this.#peers.get(name);
@@ -248,7 +250,7 @@ export class CommitWorld implements World {
    */
   #next(): Choice {
     const [first] = this.#pending;
-    if (first) return choice(first, () => this.#deliver(first));
+    if (first) return this.#arrival(first);
     return {
       text: 'time passes',
       happen: () => {
@@ -275,6 +277,11 @@ export class CommitWorld implements World {
   #post(mail: Mail): void {
     this.#ends.onMail(mail);
     this.#pending.push(mail);
+  }
+
+  #arrival(mail: Mail): Choice {
+    const happen = (): void => this.#deliver(mail);
+    return { text: textOfMail(mail), happen, touches: [mail.to], key: mail.hash };
   }
 
   #deliver(mail: Mail): void {
@@ -327,15 +334,6 @@ export class CommitWorld implements World {
   }
 }
 
-function choice(one: Mail, happen: () => void): Choice {
-  return { text: textOfMail(one), happen, touches: [one.to], key: one.hash };
-}
-
-/** A fault, whose number is limited. */
-function fault(text: string, at: PeerId, happen: () => void): Choice {
-  return { text, happen, touches: [at, 'faults'], key: textHash(text) };
-}
-
 function withoutUnits(mail: Mail): Mail {
   const { payload } = mail;
   if (!('plan' in payload) || !payload.plan) return mail;
@@ -349,17 +347,7 @@ function textOfMail({ from, to, payload }: Mail): string {
 
 function recordOf(slot: number, view: View, peer: PeerId): SlotRecord {
   const replica = view.owners.indexOf(peer);
-  return {
-    slot,
-    view,
-    before: null,
-    cells: replica < 0 ? [] : [{ replica, state: 'holding' }],
-    promised: null,
-    accepted: null,
-    retained: null,
-    collected: 0,
-    raised: 0,
-  };
+  return newRecord(slot, view, { cells: replica < 0 ? [] : [{ replica, state: 'holding' }] });
 }
 
 function keyIn(placement: Placement, slot: number): string {

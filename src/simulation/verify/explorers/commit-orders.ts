@@ -6,11 +6,7 @@ import {
   type SearchReport,
 } from './order-search.ts';
 
-export {
-  COMMIT_SCENARIOS,
-  type CommitScenario,
-  type CommitWorldOptions,
-} from './commit-orders-world.ts';
+export { COMMIT_SCENARIOS, type CommitScenario } from './commit-orders-world.ts';
 
 export type CommitOrdersOptions = CommitWorldOptions &
   Pick<SearchOptions, 'seed' | 'scheduleCountMax' | 'onProgress'>;
@@ -41,15 +37,12 @@ export function replayCommitOrder(
 }
 
 function searchOf(options: CommitOrdersOptions): SearchOptions {
-  const { seed, scheduleCountMax, onProgress } = options;
   return {
+    ...options,
     newWorld: () => new CommitWorld(options),
-    seed,
-    scheduleCountMax,
     stepCountMax: STEP_COUNT_MAX,
     branchCountMax: BRANCH_COUNT_MAX,
     drawCount: DRAW_COUNT,
     isExact: true,
-    onProgress,
   };
 }

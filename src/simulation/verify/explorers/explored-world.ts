@@ -1,5 +1,5 @@
 import { fnv } from '../../../core/kernel/bytes.ts';
-import { inOpenOpen, SPACE, type Id } from '../../../core/kernel/identifier.ts';
+import { inOpenOpen, randomId, type Id } from '../../../core/kernel/identifier.ts';
 import type { PeerId, SessionId } from '../../../core/kernel/machine.ts';
 import type { PeerConfig, PeerEffect, PeerEvent, PeerInput } from '../../../core/peer/contract.ts';
 import * as keeping from '../../../core/peer/keeping.ts';
@@ -37,7 +37,6 @@ type Actor = {
 
 /** A pending event. Events keep their order within a lane, which is one direction of one link. */
 type Pending = {
-  readonly order: number;
   readonly lane: string;
   readonly text: string;
   readonly hash: number;
@@ -58,7 +57,6 @@ export class ExploredWorld implements World {
   readonly #sessions = new Map<SessionId, { from: PeerId; answer: PeerId | null }>();
   #pending: Pending[] = [];
   #nowMs = 0;
-  #order = 0;
 
   constructor(options: WorldOptions) {
     this.#options = options;
@@ -70,10 +68,10 @@ export class ExploredWorld implements World {
     this.#command(first, {
       type: 'found',
       terms: { degree: 4, slotCount: 64, foundedAtMs: 0, founder: first },
-      position: place(random),
+      position: randomId(() => random.next()),
     });
     for (const id of others) {
-      const position = place(random);
+      const position = randomId(() => random.next());
       this.#open(id, first, null);
       this.#command(id, { type: 'join', position });
       if (options.scenario !== 'join') this.#settle();
@@ -172,14 +170,14 @@ export class ExploredWorld implements World {
     if (this.#options.scenario === 'crash') this.#crash(victim);
     else if (this.#options.scenario === 'leave') this.#command(victim, { type: 'leave' });
     else if (succ !== undefined) {
-      for (const [a, b] of [
-        [victim, succ],
-        [succ, victim],
-      ] as const) {
-        this.#actors.get(a)?.links.delete(b);
-        this.#step(a, { type: 'linkDown', peer: b });
-      }
+      this.#linkDown(victim, succ);
+      this.#linkDown(succ, victim);
     }
+  }
+
+  #linkDown(at: PeerId, peer: PeerId): void {
+    this.#actors.get(at)?.links.delete(peer);
+    this.#step(at, { type: 'linkDown', peer });
   }
 
   #add(id: PeerId, random: Random): void {
@@ -236,7 +234,7 @@ export class ExploredWorld implements World {
 
   #later(lane: string, what: { text: string; hash?: number }, happen: () => void): void {
     const { text, hash = hashOf(text) } = what;
-    this.#pending.push({ order: this.#order++, lane, text, hash, happen });
+    this.#pending.push({ lane, text, hash, happen });
   }
 
   #command(id: PeerId, command: (PeerInput & { type: 'command' })['command']): void {
@@ -282,9 +280,7 @@ export class ExploredWorld implements World {
         const { peer } = effect;
         if (!actor.links.delete(peer)) return;
         return this.#later(`${id}>${peer}`, { text: `${peer}: link to ${id} down` }, () => {
-          if (this.#actors.get(peer)?.links.delete(id)) {
-            this.#step(peer, { type: 'linkDown', peer: id });
-          }
+          if (this.#actors.get(peer)?.links.has(id)) this.#linkDown(peer, id);
         });
       }
     }
@@ -377,10 +373,6 @@ export class ExploredWorld implements World {
     actor.timers.clear();
     actor.hash = 1;
   }
-}
-
-function place(random: Random): Id {
-  return Math.floor(random.next() * SPACE) as Id;
 }
 
 function positionOf(actor: Actor): number {

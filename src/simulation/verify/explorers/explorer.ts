@@ -28,15 +28,11 @@ export function replaySchedule(
 }
 
 function searchOf(options: ExploreOptions): SearchOptions {
-  const { seed, scheduleCountMax, stepCountMax, onProgress } = options;
   return {
+    ...options,
     newWorld: () => new ExploredWorld(options),
-    seed,
-    scheduleCountMax,
-    stepCountMax,
     branchCountMax: BRANCH_COUNT_MAX,
     drawCount: 1,
     isExact: false,
-    onProgress,
   };
 }

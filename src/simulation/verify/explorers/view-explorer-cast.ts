@@ -9,6 +9,7 @@ import {
   type View,
 } from '../../../core/replication/views/view.ts';
 import type { Cast, Troupe, ViewExploreOptions, ViewScenario } from './view-explorer-contract.ts';
+import { newRecord } from './view-explorer-parts.ts';
 
 /** The initial peers, and the content of their stores. */
 export function troupeOf(options: ViewExploreOptions): Troupe {
@@ -130,16 +131,5 @@ function recordOf(view: View, own: Partial<Pick<SlotRecord, 'cells' | 'retained'
     view.epoch === 1 || first === undefined
       ? null
       : { ...view, epoch: 1, owners: [FORMER, ...others], since: view.since.map(() => 1) };
-  return {
-    slot: 0,
-    view,
-    before,
-    cells: [],
-    promised: null,
-    accepted: null,
-    retained: null,
-    collected: 0,
-    raised: 0,
-    ...own,
-  };
+  return newRecord(0, view, { before, ...own });
 }

@@ -103,8 +103,7 @@ export class LocalStates {
 
   #nodeAt(local: Local): ExploredNode {
     const live = this.#live[local.node];
-    if (live?.at === local) return live.node;
-    return this.#replay(local, []);
+    return live?.at === local ? live.node : this.#replay(local, []);
   }
 
   /** Creates a peer in this state, and then applies further inputs. */

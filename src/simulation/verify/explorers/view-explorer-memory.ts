@@ -5,13 +5,7 @@ import type { SlotRecord } from '../../../core/replication/views/slot-records.ts
 import { isSameEpoch, type Ballot, type View } from '../../../core/replication/views/view.ts';
 
 /** The phase of the attempt to which the request belongs. */
-export function attemptName({
-  type,
-  ballot,
-}: {
-  readonly type: 'view.prepare' | 'view.accept';
-  readonly ballot: Ballot;
-}): string {
+export function attemptName({ type, ballot }: { type: string; ballot: Ballot }): string {
   return `${type} ${ballot.counter} ${ballot.peer} ${ballot.incarnation}`;
 }
 
@@ -58,11 +52,7 @@ export class ReplicaMemory {
     return attemptName({ type: proposal === null ? 'view.prepare' : 'view.accept', ballot });
   }
 
-  onAsked(
-    payload: ReplicaRequest,
-    slot: SlotView | null,
-    words: LastWordsRecord | null = null,
-  ): void {
+  onAsked(payload: ReplicaRequest, slot: SlotView | null, words: LastWordsRecord | null): void {
     if (payload.type === 'view.ask') this.#hasAsked = true;
     if (payload.type === 'view.prepare') {
       const { ballot } = payload;

@@ -2,6 +2,7 @@ import { toId } from '../../../core/kernel/identifier.ts';
 import type { Placement } from '../../../core/replication/views/placement.ts';
 import type { ReplicaOut } from '../../../core/replication/replica-contract.ts';
 import type { ReplicaPull } from '../../../core/replication/replica-message.ts';
+import type { SlotRecord } from '../../../core/replication/views/slot-records.ts';
 import type { View } from '../../../core/replication/views/view.ts';
 import { RingState } from '../../../core/ring/ring-state.ts';
 import type { Cast } from './view-explorer-contract.ts';
@@ -43,4 +44,10 @@ export function newRing(
 /** A message that tells a peer the view, with no other effect on a peer without cells. */
 export function pullOf(view: View): ReplicaPull {
   return { type: 'replica.pull', groups: [{ slots: [[0, 0]], view }], digests: [''], after: null };
+}
+
+/** The record of a slot whose peer has promised nothing, and has only what `own` names. */
+export function newRecord(slot: number, view: View, own: Partial<SlotRecord>): SlotRecord {
+  const untouched = { promised: null, accepted: null, retained: null, collected: 0, raised: 0 };
+  return { slot, view, before: null, cells: [], ...untouched, ...own };
 }

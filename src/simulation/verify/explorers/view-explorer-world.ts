@@ -31,15 +31,17 @@ export type Move = {
   readonly durableCount: number | null;
 };
 
+type AddMove = (node: number, input: number) => void;
+
 /**
  * All peers with the messages between them. A state is a list of numbers: the states of the peers, the remaining
  * external events, the data of the checks, and the messages on their way in ascending order.
  */
 export class ViewWorld {
+  readonly locals: LocalStates;
   readonly #cast: readonly Cast[];
   readonly #options: ViewExploreOptions;
   readonly #messages = new MessageTable();
-  readonly #locals: LocalStates;
   readonly #log = new ViewLog();
   readonly #spentKeys = new Map<number, string>();
   /** Index of the external events in a state. */
@@ -57,21 +59,11 @@ export class ViewWorld {
       cast.peer === 'writer'
         ? new ExploredWriter(cast, troupe, this.#messages)
         : new ExploredReplica(cast, troupe, this.#messages);
-    this.#locals = new LocalStates(this.#cast.map(make));
+    this.locals = new LocalStates(this.#cast.map(make));
     this.#budgetAt = this.#cast.length;
     this.#staleAt = this.#budgetAt + 1;
     this.#logAt = this.#budgetAt + 2;
     this.#messagesAt = this.#budgetAt + 3;
-  }
-
-  /** Number of different states of single peers. */
-  get localCount(): number {
-    return this.#locals.size;
-  }
-
-  /** Number of steps of single peers that were executed after two different sequences, with the same result. */
-  get auditCount(): number {
-    return this.#locals.auditCount;
   }
 
   first(): number[] {
@@ -98,9 +90,7 @@ export class ViewWorld {
     if (hasOpening) first = this.#afterOpening(first);
     if (!this.#options.hasWriter) return first;
     // The writer's state does not change before the first answer, so it can begin at once.
-    const node = this.#cast.length - 1;
-    const write = { node, input: encodeInput('write'), isTwice: false, durableCount: null };
-    return this.after(first, write).next;
+    return this.after(first, plainMove(this.#cast.length - 1, encodeInput('write'))).next;
   }
 
   /** All possible next moves. */
@@ -112,7 +102,7 @@ export class ViewWorld {
       const local = this.#local(state, node);
       // Whether writes become durable matters only for a peer that sends something and then crashes.
       if (!mayRestart || local.state.isStalled || !this.#speaks(node)) return;
-      const { writeCount } = this.#locals.step(local, input);
+      const { writeCount } = this.locals.step(local, input);
       for (let durableCount = 0; durableCount < writeCount; durableCount++) {
         moves.push({ node, input, isTwice, durableCount });
       }
@@ -127,12 +117,7 @@ export class ViewWorld {
     for (const { index } of this.#cast) {
       const { may, waiting, durable, isGone } = this.#local(state, index).state;
       if (isGone) {
-        moves.push({
-          node: index,
-          input: encodeInput('return'),
-          isTwice: false,
-          durableCount: null,
-        });
+        moves.push(plainMove(index, encodeInput('return')));
         continue;
       }
       if (may.kept) add(index, encodeInput('kept'));
@@ -165,7 +150,7 @@ export class ViewWorld {
   #afterOpening(first: number[]): number[] {
     let state = first;
     const step = (node: number, input: number): void => {
-      state = this.after(state, { node, input, isTwice: false, durableCount: null }).next;
+      state = this.after(state, plainMove(node, input)).next;
     };
     const deliverAll = (): void => {
       for (let id = state[this.#messagesAt]; id !== undefined; id = state[this.#messagesAt]) {
@@ -183,11 +168,7 @@ export class ViewWorld {
   }
 
   /** Adds the opening of links to all live peers; only the incarnation at the other end matters. */
-  #addMeetings(
-    add: (node: number, input: number) => void,
-    state: readonly number[],
-    node: number,
-  ): void {
+  #addMeetings(add: AddMove, state: readonly number[], node: number): void {
     const { met } = this.#local(state, node).state;
     for (const { index, slot, claim } of this.#cast) {
       const { isGone, incarnation } = this.#local(state, index).state;
@@ -198,11 +179,7 @@ export class ViewWorld {
   }
 
   /** Adds suspicions of all sets of other owners that have half of the cells, whether or not the peer is the senior. */
-  #addSuspicions(
-    add: (node: number, input: number) => void,
-    state: readonly number[],
-    node: number,
-  ): void {
+  #addSuspicions(add: AddMove, state: readonly number[], node: number): void {
     const { view } = this.#local(state, node).state;
     const peerOf = (index: number) => this.#cast[index]?.peer;
     if (!view?.owners.some(owner => owner === peerOf(node))) return;
@@ -213,7 +190,7 @@ export class ViewWorld {
       if (2 * cellCount !== bits.length) continue;
       // A suspicion that starts no view change is only a leap, which `late` covers.
       const input = encodeInput('suspect', peers);
-      const { to } = this.#locals.step(this.#local(state, node), input);
+      const { to } = this.locals.step(this.#local(state, node), input);
       const isAlone = 2 * bits.filter(bit => bit === 1 << node).length === bits.length;
       if (isAlone ? to.state.may.kept : to.state.attempt !== null) add(node, input);
     }
@@ -228,8 +205,8 @@ export class ViewWorld {
   #addRestart(moves: Move[], state: readonly number[], node: number): void {
     const local = this.#local(state, node);
     const input = encodeInput('restart');
-    const { to } = this.#locals.step(local, input);
-    if (to !== local) moves.push({ node, input, isTwice: false, durableCount: null });
+    const { to } = this.locals.step(local, input);
+    if (to !== local) moves.push(plainMove(node, input));
   }
 
   /** The state after the move, and its fault, if there is one. */
@@ -241,8 +218,8 @@ export class ViewWorld {
     this.#spend(next, input, isTwice);
     const from = this.#local(state, node);
     const stalled =
-      durableCount === null ? from : this.#locals.step(from, encodeInput('stall', durableCount)).to;
-    const { to, sent, dropped } = this.#locals.step(stalled, move.input);
+      durableCount === null ? from : this.locals.step(from, encodeInput('stall', durableCount)).to;
+    const { to, sent, dropped } = this.locals.step(stalled, move.input);
     next[node] = to.id;
     if (input.type === 'deliver' && !isTwice) remove(under, input.message);
     if (dropped.length > 0) under = this.#withoutDropped(under, dropped);
@@ -285,7 +262,7 @@ export class ViewWorld {
   }
 
   #local(state: readonly number[], node: number): Local {
-    return this.#locals.get(state[node] as number);
+    return this.locals.get(state[node] as number);
   }
 
   #left(state: readonly number[], budget: Budget): number {
@@ -359,6 +336,10 @@ export class ViewWorld {
     const late = kind === 'oneWay' && !isTold ? ' (given up)' : '';
     return `${sender} → ${receiver}: ${payload.type}${detailOf(payload)}${late}`;
   }
+}
+
+function plainMove(node: number, input: number): Move {
+  return { node, input, isTwice: false, durableCount: null };
 }
 
 function remove(sorted: number[], value: number): void {

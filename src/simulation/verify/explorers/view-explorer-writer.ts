@@ -7,12 +7,12 @@ import { LockTable } from '../../../core/replication/locks/lock-table.ts';
 import { OwnerPost } from '../../../core/replication/views/owner-post.ts';
 import { Placement } from '../../../core/replication/views/placement.ts';
 import { Quorums } from '../../../core/replication/content/quorum.ts';
-import { REPLICA_CONFIG, type ReplicaOut } from '../../../core/replication/replica-contract.ts';
-import type {
-  ReplicaAnswer,
-  ReplicaRequest,
-  ReplicaRouted,
-} from '../../../core/replication/replica-message.ts';
+import {
+  REPLICA_CONFIG,
+  type ReplicaOut,
+  type ReplicaRouter,
+} from '../../../core/replication/replica-contract.ts';
+import type { ReplicaRequest, ReplicaRouted } from '../../../core/replication/replica-message.ts';
 import type { ReplicaParts } from '../../../core/replication/replica-parts.ts';
 import { SlotTable } from '../../../core/replication/views/slot-table.ts';
 import { ViewFinder } from '../../../core/replication/views/view-finder.ts';
@@ -60,13 +60,8 @@ export class ExploredWriter implements ExploredNode {
     const placement = new Placement({ degree: view.owners.length, slotCount: 1 });
     this.#slots = new SlotTable(cast.peer, [], { slots: new Set(), isAll: false });
     this.#slots.adopt(0, view, null);
-    const router = {
-      request: (
-        _key: unknown,
-        payload: ReplicaRequest,
-        { only }: { only?: PeerId | null },
-        onAnswer: (answer: ReplicaRouted | null) => void,
-      ) => this.#ask(only ?? null, payload, onAnswer),
+    const router: ReplicaRouter = {
+      request: (_key, payload, { only }, onAnswer) => this.#ask(only ?? null, payload, onAnswer),
       send: () => undefined,
       answer: () => undefined,
     };
@@ -201,7 +196,7 @@ export class ExploredWriter implements ExploredNode {
     const onAnswer = this.#waiting.get(message.request);
     if (!onAnswer) return;
     this.#drop(message.request);
-    const { from, payload }: { from: number; payload: ReplicaAnswer } = message;
+    const { from, payload } = message;
     if (payload.type === 'replica.no') this.#refusals.push(from);
     else this.#answers.push(`${from} ${JSON.stringify(payload)}`);
     onAnswer(payload);

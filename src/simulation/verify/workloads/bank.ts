@@ -1,5 +1,6 @@
 import { TabringError } from '../../../core/kernel/errors.ts';
-import { round, type TransactionOutcome } from '../../checkers/list-history.ts';
+import { isOrdered, returnOf, round, type Call } from '../../checkers/list-history.ts';
+import { countBefore } from '../../checkers/sorted.ts';
 import type { Random } from '../../world/random.ts';
 
 /** The next transaction of a client of the bank. */
@@ -22,18 +23,12 @@ export type BankPlanOptions = {
 };
 
 /** A transaction of the bank as seen by its caller. Times are of one clock, in milliseconds. */
-export type BankTransaction = {
-  readonly id: string;
-  readonly process: string | number;
-  readonly invokedMs: number;
-  /** Null if no answer came. */
-  readonly returnedMs: number | null;
-  readonly outcome: TransactionOutcome;
-} & (
-  | Extract<BankPlan, { type: 'transfer' }>
-  /** Balances by account; null if the account did not exist. */
-  | { readonly type: 'snapshot'; readonly balances: Readonly<Record<string, number | null>> }
-);
+export type BankTransaction = Call &
+  (
+    | Extract<BankPlan, { type: 'transfer' }>
+    /** Balances by account; null if the account did not exist. */
+    | { readonly type: 'snapshot'; readonly balances: Readonly<Record<string, number | null>> }
+  );
 
 export type BankOptions = {
   /** The initial balance of every account. */
@@ -105,16 +100,14 @@ export function checkBank(
 }
 
 function addTransfer(accounts: ReadonlyMap<string, AccountBounds>, transfer: Transfer): void {
-  const { id, from, to, amount, invokedMs, returnedMs, outcome } = transfer;
+  const { id, from, to, amount, invokedMs, returnedMs } = transfer;
   const [source, target] = [accounts.get(from), accounts.get(to)];
-  const isOrdered = Number.isFinite(invokedMs) && (returnedMs ?? Infinity) >= invokedMs;
-  if (!source || !target || !Number.isSafeInteger(amount) || !isOrdered) {
+  if (!source || !target || !Number.isSafeInteger(amount) || !isOrdered(transfer)) {
     const what = `${amount} from "${from}" to "${to}", ${invokedMs} to ${returnedMs} ms`;
     throw new TabringError('invalid-argument', `no transfer of this bank: "${id}", ${what}`);
   }
-  const untilMs = outcome === 'committed' ? (returnedMs ?? Infinity) : Infinity;
-  source.add(-amount, invokedMs, untilMs);
-  target.add(amount, invokedMs, untilMs);
+  source.add(-amount, invokedMs, returnOf(transfer));
+  target.add(amount, invokedMs, returnOf(transfer));
 }
 
 type Bank = Pick<BankOptions, 'mayBeNegative'> & {
@@ -213,13 +206,6 @@ class SumsByTime {
   }
 
   #sumOf(isIn: (change: Change) => boolean): Sums {
-    let [low, high] = [0, this.#changes.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const change = this.#changes[middle];
-      if (change && isIn(change)) low = middle + 1;
-      else high = middle;
-    }
-    return this.#sums[low] ?? { taken: 0, given: 0 };
+    return this.#sums[countBefore(this.#changes, isIn)] as Sums;
   }
 }

@@ -3,7 +3,7 @@ import type { PeerMessage } from '../../../core/peer/protocol.ts';
 import type { Random } from '../../world/random.ts';
 import type { RingWatch } from '../../checkers/ring-watch.ts';
 import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
-import { Tally, type Workload } from './workload.ts';
+import { isThere, Tally, type Workload } from './workload.ts';
 
 /** One broadcast, with the peers that must receive it and those that have. */
 type Spread = {
@@ -128,8 +128,7 @@ export class BroadcastWorkload implements Workload {
     this.#spreads.delete(number);
     let missed = 0;
     for (const [host, incarnation] of spread.members) {
-      const isThere = host.peer !== null && host.incarnation === incarnation;
-      if (!isThere || host === spread.origin) continue;
+      if (!isThere({ host, incarnation }) || host === spread.origin) continue;
       this.#expected += 1;
       if (!spread.receivers.has(host)) missed += 1;
     }

@@ -2,6 +2,7 @@ import { randomId } from '../../../core/kernel/identifier.ts';
 import { OverlapCounter, ringFaults } from '../../checkers/checks.ts';
 import { cellFaults } from '../../checkers/replica-checks.ts';
 import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
+import { readOp, writeOp } from './recorded-calls.ts';
 import { Tally } from './workload.ts';
 
 export type GrowOptions = {
@@ -16,34 +17,7 @@ export type GrowOptions = {
   readonly onProgress: (text: string, share: number) => void;
 };
 
-export type GrowReport = {
-  readonly seed: number;
-  readonly nodes: number;
-  readonly events: number;
-  readonly virtualSeconds: number;
-  readonly violations: number;
-  readonly keys: number;
-  readonly written: number;
-  readonly readRight: number;
-  readonly readWrong: number;
-  readonly readRefused: number;
-  readonly crashes: number;
-  /** Mean time from a crash until the ring is perfect and every cell is active again. */
-  readonly healMsMean: number;
-  readonly healMsMax: number;
-  /** Number of times that two peers claimed the same identifier while the ring was growing. */
-  readonly overlapsGrowing: number;
-  /** The same during the crashes. */
-  readonly overlapsCrashing: number;
-  readonly lookupHopsMean: number;
-  readonly lookupHopsMax: number;
-  readonly joinMessagesMean: number;
-  readonly messages: number;
-  readonly bytes: number;
-  readonly traceHash: string;
-  /** Descriptions of the faults found. */
-  readonly faults: readonly string[];
-};
+export type GrowReport = ReturnType<GrowStoreCrash['report']>;
 
 /** How long the ring may take to become perfect after a change: detection, repair, transfers. */
 const SETTLE_MS = 30_000;
@@ -115,8 +89,7 @@ class GrowStoreCrash {
   #store(): void {
     for (let i = 0; i < this.#options.keys; i++) {
       const [key, value] = [`key-${i}`, `value-${i}-${this.#sim.random.below(1e9)}`];
-      const put = { type: 'put', key, value: new TextEncoder().encode(value) } as const;
-      const result = this.#sim.await(this.#anyone(), put);
+      const result = this.#sim.await(this.#anyone(), writeOp(key, value));
       if (result.type === 'written') this.#expected.set(key, value);
       else this.#faults.push(`${key} was not written: ${result.type}`);
     }
@@ -135,7 +108,7 @@ class GrowStoreCrash {
 
   #readBack(): void {
     for (const [key, expected] of this.#expected) {
-      const result = this.#sim.await(this.#anyone(), { type: 'get', key, isLocal: false });
+      const result = this.#sim.await(this.#anyone(), readOp(key));
       if (result.type !== 'value') {
         this.#readRefused += 1;
         this.#faults.push(`${key} cannot be read: ${result.type}`);
@@ -148,7 +121,7 @@ class GrowStoreCrash {
     }
   }
 
-  report(): GrowReport {
+  report() {
     const { seed, nodes, keys } = this.#options;
     return {
       seed,
@@ -162,9 +135,12 @@ class GrowStoreCrash {
       readWrong: this.#readWrong,
       readRefused: this.#readRefused,
       crashes: this.#healMs.count,
+      /** Mean time from a crash until the ring is perfect and every cell is active again. */
       healMsMean: Math.round(this.#healMs.mean),
       healMsMax: Math.round(this.#healMs.max),
+      /** Number of times that two peers claimed the same identifier while the ring was growing. */
       overlapsGrowing: this.#overlapsGrowing,
+      /** The same during the crashes. */
       overlapsCrashing: this.#overlaps.count - this.#overlapsGrowing,
       lookupHopsMean: this.#hops.mean,
       lookupHopsMax: this.#hops.max,

@@ -1,13 +1,13 @@
 import type { PeerConfig, PeerOp, PeerResult } from '../../../core/peer/contract.ts';
 import { overlayFaults } from '../../checkers/checks.ts';
-import type { ProcessorOptions } from '../../world/processors.ts';
-import { PAGES } from '../../world/processors.ts';
+import { PAGES, type ProcessorOptions } from '../../world/processors.ts';
 import { Random } from '../../world/random.ts';
 import { RegisterHistory } from '../../checkers/register-history.ts';
 import { replicaFaults, transactionFaults } from '../../checkers/replica-checks.ts';
 import { ReplicaWatch } from '../../checkers/replica-watch.ts';
 import { RingWatch, type Violation } from '../../checkers/ring-watch.ts';
 import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
+import { readOp, writeOp } from './recorded-calls.ts';
 import { Tally, tenths } from './workload.ts';
 
 export type LoadRunOptions = {
@@ -61,6 +61,8 @@ const TIDY_MS_MAX = 30_000;
 
 /** Number of keys that clients share. */
 const SHARED_KEYS = 6;
+
+const utf8 = new TextDecoder();
 
 /**
  * One run: a ring of tabs with simulated processors, more load than it can handle, and a check of the state
@@ -180,10 +182,7 @@ class LoadRun {
       const host = this.#host(i);
       const beganMs = this.#sim.nowMs;
       const key = `probe ${i % 4}`;
-      const op: PeerOp =
-        i % 2 === 0
-          ? { type: 'get', key, isLocal: false }
-          : { type: 'put', key, value: bytes(when) };
+      const op = i % 2 === 0 ? readOp(key) : writeOp(key, when);
       const { type } = this.#sim.await(host, op);
       if (type !== 'value' && type !== 'written') this.#report(`a ${op.type} ${when}: ${type}`);
       times.add(this.#sim.nowMs - beganMs);
@@ -195,6 +194,10 @@ class LoadRun {
     const host = this.#sim.members[number % this.#sim.memberCount];
     if (!host) throw new Error('no peer is running');
     return host;
+  }
+
+  #anyHost(): SimulatedPeer {
+    return this.#host(this.#random.below(this.#nodes));
   }
 
   #begin(): void {
@@ -211,7 +214,7 @@ class LoadRun {
   /** Writes `count` records at once, at one peer. */
   #import(count: number): void {
     this.#load.push(`${count} writes at once`);
-    const host = this.#host(this.#random.below(this.#nodes));
+    const host = this.#anyHost();
     for (let i = 0; i < count; i++) this.#put(host, `import ${host.number} ${i}`);
   }
 
@@ -232,12 +235,13 @@ class LoadRun {
   /** Runs transactions that each write 200 keys, all of which every tab observes. */
   #transactions(count: number): void {
     this.#load.push(`${count} transactions of 200 keys, observed by all`);
-    const host = this.#host(this.#random.below(this.#nodes));
+    const host = this.#anyHost();
     const next = (number: number, attempt = 0): void => {
       if (number === count) return;
       const keys = Array.from({ length: 200 }, (_, i) => `row ${number % 4} ${i}`);
       if (number < 4 && attempt === 0) this.#observe(keys);
-      const items = keys.map(key => ({ key, base: null, value: bytes(String(number)) }));
+      const valueOf = (): Uint8Array => new TextEncoder().encode(String(number));
+      const items = keys.map(key => ({ key, base: null, value: valueOf() }));
       this.#call(host, { type: 'commit', items, attempt }, ({ type }) => {
         // A conflicting transaction was first, or owners have changed: the caller repeats it.
         if (type === 'conflict' && attempt < ATTEMPTS_MAX) return next(number, attempt + 1);
@@ -260,14 +264,14 @@ class LoadRun {
 
   #reads(count: number): void {
     this.#load.push(`${count} reads at once`);
-    const host = this.#host(this.#random.below(this.#nodes));
+    const host = this.#anyHost();
     for (let i = 0; i < count; i++) {
       this.#operate(host, `shared ${i % SHARED_KEYS}`, true, `reader ${i}`, () => undefined);
     }
   }
 
   #put(host: SimulatedPeer, key: string): void {
-    this.#call(host, { type: 'put', key, value: bytes('imported') }, result => {
+    this.#call(host, writeOp(key, 'imported'), result => {
       if (result.type !== 'written') return this.#report(`a write of an import: ${result.type}`);
       this.#replicas.onAcknowledged(key, result.version);
       this.#written.add(key);
@@ -286,20 +290,14 @@ class LoadRun {
     const kind = isRead ? 'read' : 'write';
     const invokedMs = this.#sim.nowMs;
     const operation = this.#history.begin({ process, key, kind, value, invokedMs });
-    const op: PeerOp = isRead
-      ? { type: 'get', key, isLocal: false }
-      : { type: 'put', key, value: bytes(value ?? '') };
-    this.#call(host, op, result => {
+    this.#call(host, isRead ? readOp(key) : writeOp(key, value), result => {
       operation.endedMs = this.#sim.nowMs;
       const isDone = result.type === 'value' || result.type === 'written';
-      operation.outcome = isDone
-        ? 'acknowledged'
-        : result.type === 'unknown'
-          ? 'unknown'
-          : 'refused';
+      const failure = result.type === 'unknown' ? 'unknown' : 'refused';
+      operation.outcome = isDone ? 'acknowledged' : failure;
       if (isDone) operation.version = result.version;
       else this.#report(`a ${kind} of "${key}": ${result.type}`);
-      if (result.type === 'value' && result.value) operation.value = text(result.value);
+      if (result.type === 'value') operation.value = result.value && utf8.decode(result.value);
       onEnd();
     });
   }
@@ -319,11 +317,7 @@ class LoadRun {
     for (const text of this.#history.faults()) this.#watch.report({ check: 'register', text });
     const keys = this.#random.sample([...this.#written], 20);
     for (const key of keys) {
-      const result = sim.await(this.#host(this.#random.below(this.#nodes)), {
-        type: 'get',
-        key,
-        isLocal: false,
-      });
+      const result = sim.await(this.#anyHost(), readOp(key));
       const isThere = result.type === 'value' && result.value !== null;
       if (!isThere) this.#report(`"${key}" was written; a look for it afterwards: ${result.type}`);
     }
@@ -349,12 +343,4 @@ function slowed(factor: number, coreCount: number): ProcessorOptions {
     stepMs: factor * stepMs,
     writeMs: factor * writeMs,
   };
-}
-
-function bytes(value: string): Uint8Array {
-  return new TextEncoder().encode(value);
-}
-
-function text(value: Uint8Array): string {
-  return new TextDecoder().decode(value);
 }

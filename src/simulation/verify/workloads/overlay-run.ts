@@ -1,6 +1,5 @@
 import type { ProcessorOptions } from '../../world/processors.ts';
 import type { PeerConfig } from '../../../core/peer/contract.ts';
-import { unreachable } from '../../../core/kernel/machine.ts';
 import { BroadcastWorkload } from './broadcast-workload.ts';
 import { fingerFaults, overlayFaults } from '../../checkers/checks.ts';
 import {
@@ -20,17 +19,15 @@ import { Simulation, type SimulationOptions } from '../../world/simulation.ts';
 import { TransactionWorkload } from './transaction-workload.ts';
 import { LookupWorkload, tenths, type Workload } from './workload.ts';
 
-export const WORKLOADS = [
-  ...(['none', 'lookup', 'broadcast'] as const),
-  ...(['register', 'append', 'bank', 'set', 'range'] as const),
-] as const;
-
-/** The workloads that need replicas. */
-export const DATA_WORKLOADS: ReadonlySet<string> = new Set([
-  ...(['register', 'append', 'bank', 'set', 'range'] satisfies WorkloadName[]),
-]);
+const DATA_WORKLOADS = ['register', 'append', 'bank', 'set', 'range'] as const;
+export const WORKLOADS = ['none', 'lookup', 'broadcast', ...DATA_WORKLOADS] as const;
 
 export type WorkloadName = (typeof WORKLOADS)[number];
+
+/** Whether the workload needs replicas. */
+export function hasData(workload: WorkloadName): boolean {
+  return DATA_WORKLOADS.some(name => name === workload);
+}
 
 export type OverlayRunOptions = {
   readonly nodes: number;
@@ -186,16 +183,12 @@ class OverlayRun {
       ...(options.processors && { processors: options.processors }),
       degree: options.degree ?? 4,
       slotCount: options.slotCount ?? SLOT_COUNT,
-      config: {
-        hasReplicas: DATA_WORKLOADS.has(options.workload),
-        replicas: COLLECTING,
-        ...options.config,
-      },
+      config: { hasReplicas: hasData(options.workload), replicas: COLLECTING, ...options.config },
       ...(network && { network }),
       ...(tamper && { tamper }),
     });
     this.#watch = new RingWatch(this.#sim);
-    const replicas = DATA_WORKLOADS.has(options.workload)
+    const replicas = hasData(options.workload)
       ? new ReplicaWatch(this.#sim, violation => this.#watch.report(violation))
       : null;
     this.#guard = replicas && new LossGuard(this.#sim, replicas);
@@ -206,33 +199,22 @@ class OverlayRun {
   }
 
   #makeWork(replicas: ReplicaWatch | null): Workload | null {
-    const { workload, nodes, keyCount } = this.#options;
+    const { workload, nodes, keyCount = KEY_COUNT } = this.#options;
     const [sim, watch] = [this.#sim, this.#watch];
-    switch (workload) {
-      case 'none':
-        return null;
-      case 'lookup':
-        return new LookupWorkload(sim, watch, nodes);
-      case 'broadcast':
-        return new BroadcastWorkload(sim, watch, nodes);
-      case 'register':
-        return replicas
-          ? new RegisterWorkload({ sim, watch, replicas }, { keyCount: keyCount ?? KEY_COUNT })
-          : null;
-      case 'append':
-      case 'bank':
-      case 'set':
-      case 'range':
-        return replicas && new TransactionWorkload({ sim, watch, replicas }, workload);
-      default:
-        return unreachable(workload);
-    }
+    if (workload === 'lookup') return new LookupWorkload(sim, watch, nodes);
+    if (workload === 'broadcast') return new BroadcastWorkload(sim, watch, nodes);
+    if (workload === 'none' || !replicas) return null;
+    const parts = { sim, watch, replicas };
+    if (workload === 'register') return new RegisterWorkload(parts, { keyCount });
+    return new TransactionWorkload(parts, workload);
   }
 
   /** Plays the run. A failed assertion of a peer ends it, and is reported as a violation. */
   run(): void {
     try {
-      if (this.#grow() && this.#storm() && this.#calm()) this.#rest();
+      if (!this.#grow()) return;
+      this.#storm();
+      if (this.#calm()) this.#rest();
     } catch (error) {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
       this.#watch.report({ check: 'exception', text });
@@ -299,7 +281,7 @@ class OverlayRun {
     return this.#growMs > 0 && this.#untilDone('growing', 0.35) !== null;
   }
 
-  #storm(): boolean {
+  #storm(): void {
     const sim = this.#sim;
     const { durationMs } = this.#options;
     this.#work?.prepare?.();
@@ -319,7 +301,6 @@ class OverlayRun {
     }
     this.#stormRate = (60_000 * (sim.messageCount - messages)) / Math.max(1, peerMs);
     this.#player.mend();
-    return true;
   }
 
   #calm(): boolean {
@@ -388,20 +369,17 @@ class OverlayRun {
     const beganMs = this.#sim.nowMs;
     const hasFaults = this.#stormMs !== null && this.#plan.length > 0;
     const stayMs = hasFaults ? STAY_SHARE * (network?.linkFailureMs ?? LINK_FAILURE_MS) : 0;
-    let faults: readonly string[] = [];
     for (;;) {
       const leftMs = beganMs + healMsMax - this.#sim.nowMs;
       if (this.#until(() => this.#faults(), leftMs, share) === null) break;
       const perfectMs = this.#sim.nowMs;
-      while (faults.length === 0) {
+      do {
         if (this.#sim.nowMs - perfectMs >= stayMs) return Math.max(1, perfectMs - beganMs);
         this.#work?.onHealing();
         this.#sim.run(Math.min(stayMs, 1_000));
-        faults = this.#faults();
-      }
-      faults = [];
+      } while (this.#faults().length === 0);
     }
-    faults = this.#faults();
+    const faults = this.#faults();
     const text = `${healMsMax} ms after ${since}, ${faults.length} faults: `;
     this.#watch.report({ check: 'healing', text: text + faults.slice(0, 3).join('; ') });
     return null;

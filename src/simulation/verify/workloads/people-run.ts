@@ -2,7 +2,6 @@ import { Random } from '../../world/random.ts';
 import { RecordedCalls } from './recorded-calls.ts';
 import type { Recorded } from '../../checkers/register-history.ts';
 import { replicaFaults } from '../../checkers/replica-checks.ts';
-import type { Violation } from '../../checkers/ring-watch.ts';
 import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
 
 export type PeopleOptions = {
@@ -16,24 +15,7 @@ export type PeopleOptions = {
   readonly hasAlwaysOn?: boolean;
 };
 
-export type PeopleReport = {
-  readonly seed: number;
-  readonly people: number;
-  readonly events: number;
-  /** Number of acknowledged operations. */
-  readonly acknowledged: number;
-  /** Number of all operations. */
-  readonly operations: number;
-  /** Number of pages that closed or were reloaded, with last messages. */
-  readonly goodbyes: number;
-  /** Number of pages that crashed. */
-  readonly crashes: number;
-  /** Time in which any person was present. */
-  readonly thereMs: number;
-  /** Time in which a present person could not write, by reason. */
-  readonly lockedMs: Readonly<Record<Reason, number>>;
-  readonly violations: readonly Violation[];
-};
+export type PeopleReport = ReturnType<PeopleRun['run']>;
 
 /**
  * Why a person cannot write. `missing`: too few cells of the key are present to intersect every majority, so that the
@@ -111,9 +93,12 @@ class PeopleRun {
   readonly #calls: RecordedCalls;
   readonly #people: Person[] = [];
   #isOver = false;
+  /** Number of pages that closed or were reloaded, with last messages. */
   #goodbyes = 0;
   #crashes = 0;
+  /** Time in which any person was present. */
   #thereMs = 0;
+  /** Time in which a present person could not write, by reason. */
   readonly #lockedMs: Record<Reason, number> = { missing: 0, silent: 0, held: 0, late: 0 };
 
   constructor(options: PeopleOptions) {
@@ -130,7 +115,7 @@ class PeopleRun {
     this.#calls = new RecordedCalls(this.#sim);
   }
 
-  run(): PeopleReport {
+  run() {
     const { seed, durationMs = DURATION_MS } = this.#options;
     const sim = this.#sim;
     const count = 2 + Math.floor((PEOPLE_MAX - 1) * this.#random.next() ** 2);
@@ -172,11 +157,11 @@ class PeopleRun {
     };
   }
 
-  #planEnd({ life, sinceMs, ...rest }: Person): void {
+  #planEnd(person: Person): void {
+    const { life, sinceMs } = person;
     const isTogether = life.next() < TOGETHER_SHARE;
     this.#sim.after(life.exponential(STAY_MS), () => {
-      const person = this.#people.find(({ host }) => host === rest.host);
-      if (this.#isOver || !person || person.sinceMs !== sinceMs) return;
+      if (this.#isOver || person.sinceMs !== sinceMs) return;
       for (const one of isTogether ? this.#people : [person]) {
         this.#sim.after(one.life.between(0, 100), () => this.#end(one));
       }
@@ -211,12 +196,10 @@ class PeopleRun {
     const { nowMs } = this.#sim;
     const there = this.#people.filter(({ sinceMs }) => sinceMs !== null);
     if (there.length > 0) this.#thereMs += SAMPLE_MS;
-    const why = there
-      .filter(({ waitingMs }) => nowMs - waitingMs > LOCKED_MS)
-      .map(person => this.#whyLocked(person));
-    const reasons = new Set(why);
-    const [first] = REASONS.filter(reason => reasons.has(reason)).reverse();
-    if (first) this.#lockedMs[first] += SAMPLE_MS;
+    const locked = there.filter(({ waitingMs }) => nowMs - waitingMs > LOCKED_MS);
+    const reasons = new Set(locked.map(person => this.#whyLocked(person)));
+    const last = REASONS.findLast(reason => reasons.has(reason));
+    if (last) this.#lockedMs[last] += SAMPLE_MS;
     for (const person of there) {
       const isMember = person.host.peer?.ring.state.standing === 'member';
       if (!isMember) continue;
@@ -232,9 +215,7 @@ class PeopleRun {
     const slot = placement.slotOf(open.key);
     const owners = this.#calls.replicas.newestView(slot)?.owners ?? [];
     const away = this.#people.filter(({ host: { id, peer } }) => !peer && owners.includes(id));
-    const thereCount = owners.filter(
-      owner => !away.some(({ host: { id } }) => id === owner),
-    ).length;
+    const thereCount = owners.filter(owner => !away.some(({ host }) => host.id === owner)).length;
     if (thereCount < placement.recoveryQuorum) return 'missing';
     const there = this.#people.filter(({ host: { id, peer } }) => peer && owners.includes(id));
     const isSaid = there.some(one => away.every(({ hasTold }) => hasTold.includes(one)));
@@ -261,11 +242,9 @@ class PeopleRun {
     for (const person of this.#people) if (!person.host.peer) sim.restart(person.host);
     const isWhole = (): boolean => sim.eventCount % 50 === 0 && replicaFaults(sim).length === 0;
     if (!sim.runUntil(isWhole, CALM_MS_MAX)) {
-      const text = replicaFaults(sim).slice(0, 3).join('; ');
-      this.#calls.watch.report({
-        check: 'replicas',
-        text: `all are back, and after ${CALM_MS_MAX} ms ${text}`,
-      });
+      const faults = replicaFaults(sim).slice(0, 3).join('; ');
+      const text = `all are back, and after ${CALM_MS_MAX} ms ${faults}`;
+      this.#calls.watch.report({ check: 'replicas', text });
     }
     const reader = sim.anyMember(this.#random);
     if (reader) this.#calls.requireAll(reader, 'read', KEYS);

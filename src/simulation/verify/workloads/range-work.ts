@@ -17,6 +17,7 @@ import {
   type SimulatedBatch,
   type SimulatedTransaction,
 } from '../../world/simulated-transaction.ts';
+import type { Run } from './workload.ts';
 
 const PARTITIONS = ['red', 'blue'];
 
@@ -74,10 +75,7 @@ export class RangeWork {
     this.#random = random;
   }
 
-  next(): () => {
-    readonly transaction: SimulatedTransaction;
-    record(as: Omit<RangeTransaction, 'ops'> & { readonly values: ReadValues | null }): void;
-  } {
+  next(): () => Run {
     const random = this.#random;
     const partitions = random.sample(PARTITIONS, random.next() < BOTH_SHARE ? 2 : 1);
     const plans = partitions.map(partition => this.#plan(partition));

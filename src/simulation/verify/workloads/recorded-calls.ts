@@ -7,38 +7,13 @@ import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
 
 export const OPERATION_MS = 10_000;
 
-type Parts = {
-  readonly sim: Simulation;
-  readonly history: RegisterHistory;
-  readonly replicas: ReplicaWatch;
-};
+export function readOp(key: string): PeerOp {
+  return { type: 'get', key, isLocal: false };
+}
 
-/** Starts an operation, and records it in the history. `onEnd` is not called if the peer goes down first. */
-export function callRecorded(
-  { sim, history, replicas }: Parts,
-  host: SimulatedPeer,
-  { kind, key, value }: Pick<Recorded, 'kind' | 'key' | 'value'>,
-  onEnd: (recorded: Recorded, result: PeerResult) => void,
-): Recorded {
-  const process = `${host.id}.${host.incarnation}`;
-  const recorded = history.begin({ process, key, kind, value, invokedMs: sim.nowMs });
-  const op: PeerOp =
-    kind === 'read'
-      ? { type: 'get', key, isLocal: false }
-      : { type: 'put', key, value: value === null ? null : new TextEncoder().encode(value) };
-  const onResult = (result: PeerResult): void => {
-    recorded.endedMs = sim.nowMs;
-    const isDone = result.type === (kind === 'read' ? 'value' : 'written');
-    recorded.outcome = isDone ? 'acknowledged' : isInVain(result) ? 'refused' : 'unknown';
-    if (result.type === 'value') {
-      recorded.value = result.value && new TextDecoder().decode(result.value);
-    }
-    if (result.type === 'value' || result.type === 'written') recorded.version = result.version;
-    if (result.type === 'written') replicas.onAcknowledged(key, result.version);
-    onEnd(recorded, result);
-  };
-  sim.call(host, op, onResult, OPERATION_MS);
-  return recorded;
+/** Null deletes the key. */
+export function writeOp(key: string, text: string | null): PeerOp {
+  return { type: 'put', key, value: text === null ? null : new TextEncoder().encode(text) };
 }
 
 /** Makes reads and writes of single keys in a simulation, and checks views, disks and the history of each key. */
@@ -49,21 +24,35 @@ export class RecordedCalls {
   readonly #sim: Simulation;
   #valueCount = 0;
 
-  constructor(sim: Simulation) {
+  constructor(sim: Simulation, watch = new RingWatch(sim), replicas?: ReplicaWatch) {
     this.#sim = sim;
-    this.watch = new RingWatch(sim);
-    this.replicas = new ReplicaWatch(sim, violation => this.watch.report(violation));
+    this.watch = watch;
+    this.replicas = replicas ?? new ReplicaWatch(sim, violation => watch.report(violation));
   }
 
-  /** Starts an operation. `onEnd` is not called if the peer goes down first. */
+  /** Starts an operation, and records it in the history. `onEnd` is not called if the peer goes down first. */
   start(
     host: SimulatedPeer,
     { kind, key }: Pick<Recorded, 'kind' | 'key'>,
-    onEnd: (recorded: Recorded) => void = () => {},
+    onEnd: (recorded: Recorded, result: PeerResult) => void = () => {},
   ): Recorded {
+    const sim = this.#sim;
     const value = kind === 'write' ? String(++this.#valueCount) : null;
-    const parts = { sim: this.#sim, history: this.history, replicas: this.replicas };
-    return callRecorded(parts, host, { kind, key, value }, onEnd);
+    const process = `${host.id}.${host.incarnation}`;
+    const recorded = this.history.begin({ process, key, kind, value, invokedMs: sim.nowMs });
+    const onResult = (result: PeerResult): void => {
+      recorded.endedMs = sim.nowMs;
+      const isDone = result.type === (kind === 'read' ? 'value' : 'written');
+      recorded.outcome = isDone ? 'acknowledged' : isInVain(result) ? 'refused' : 'unknown';
+      if (result.type === 'value') {
+        recorded.value = result.value && new TextDecoder().decode(result.value);
+      }
+      if (result.type === 'value' || result.type === 'written') recorded.version = result.version;
+      if (result.type === 'written') this.replicas.onAcknowledged(key, result.version);
+      onEnd(recorded, result);
+    };
+    sim.call(host, kind === 'read' ? readOp(key) : writeOp(key, value), onResult, OPERATION_MS);
+    return recorded;
   }
 
   /** Runs the simulation until the peer has made this operation on all keys. Reports those that fail. */

@@ -1,12 +1,12 @@
 import type { PeerResult } from '../../../core/peer/contract.ts';
 import type { Random } from '../../world/random.ts';
-import { RegisterHistory, type Recorded } from '../../checkers/register-history.ts';
+import type { Recorded } from '../../checkers/register-history.ts';
 import { replicaFaults, transactionFaults } from '../../checkers/replica-checks.ts';
 import type { ReplicaWatch } from '../../checkers/replica-watch.ts';
 import type { RingWatch } from '../../checkers/ring-watch.ts';
 import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
-import { callRecorded, OPERATION_MS } from './recorded-calls.ts';
-import { Tally, type Workload } from './workload.ts';
+import { OPERATION_MS, RecordedCalls } from './recorded-calls.ts';
+import { isThere, Tally, type Caller, type Workload } from './workload.ts';
 
 /** Number of keys that half of the operations use, so that many conflict. */
 const HOT_COUNT = 2;
@@ -37,19 +37,12 @@ export class RegisterWorkload implements Workload {
   readonly perSecond = 25;
   readonly calmCount = 50;
   readonly #sim: Simulation;
-  readonly #watch: RingWatch;
-  readonly #replicas: ReplicaWatch;
+  readonly #calls: RecordedCalls;
   readonly #random: Random;
   readonly #keys: readonly string[];
-  readonly #history = new RegisterHistory();
   readonly #answerMs = new Tally();
-  /** The open operations, each with its caller and the caller's incarnation. */
-  readonly #open = new Map<
-    Recorded,
-    { readonly host: SimulatedPeer; readonly incarnation: number }
-  >();
+  readonly #open = new Map<Recorded, Caller>();
   #beganMs: number | null = null;
-  #valueCount = 0;
   #healingMs = 0;
   #healingCount = 0;
   /** When the faults ended. */
@@ -60,8 +53,7 @@ export class RegisterWorkload implements Workload {
     { keyCount }: RegisterOptions,
   ) {
     this.#sim = parts.sim;
-    this.#watch = parts.watch;
-    this.#replicas = parts.replicas;
+    this.#calls = new RecordedCalls(parts.sim, parts.watch, parts.replicas);
     this.#random = parts.sim.random.fork();
     this.#keys = Array.from({ length: Math.max(1, keyCount) }, (_, i) => `key-${i}`);
   }
@@ -100,10 +92,7 @@ export class RegisterWorkload implements Workload {
 
   /** Whether all operations are answered, except those whose callers are gone. */
   get isIdle(): boolean {
-    for (const { host, incarnation } of this.#open.values()) {
-      if (host.peer !== null && host.incarnation === incarnation) return false;
-    }
-    return true;
+    return ![...this.#open.values()].some(isThere);
   }
 
   faults(): readonly string[] {
@@ -116,18 +105,17 @@ export class RegisterWorkload implements Workload {
 
   /** Checks that all keys can be read, and that the histories are correct. */
   finish(): void {
-    for (const [operation, { host, incarnation }] of this.#open) {
-      if (host.peer === null || host.incarnation !== incarnation) continue;
-      const { kind, key, invokedMs } = operation;
-      const text = `${host.id} never heard of its ${kind} of "${key}", begun at ${invokedMs} ms`;
-      this.#report(text);
+    for (const [{ kind, key, invokedMs }, caller] of this.#open) {
+      if (!isThere(caller)) continue;
+      const { id } = caller.host;
+      this.#report(`${id} never heard of its ${kind} of "${key}", begun at ${invokedMs} ms`);
     }
     for (const key of this.#keys) this.#readBack(key);
-    for (const text of this.#history.faults()) this.#report(text);
+    this.#calls.checkHistory();
   }
 
   get figures() {
-    const history = this.#history;
+    const { history, replicas } = this.#calls;
     return {
       operationsTried: history.size,
       operationsAcknowledged: history.count('acknowledged'),
@@ -139,8 +127,8 @@ export class RegisterWorkload implements Workload {
       operationMsMean: this.#answerMs.mean,
       operationMsP99: this.#answerMs.quantile(0.99),
       keyUnavailableMsMax: history.unavailableMsMax(this.#beganMs ?? 0, this.#sim.nowMs),
-      views: this.#replicas.viewCount,
-      slotChanges: this.#replicas.changeCount,
+      views: replicas.viewCount,
+      slotChanges: replicas.changeCount,
     };
   }
 
@@ -152,11 +140,7 @@ export class RegisterWorkload implements Workload {
   }
 
   #call(host: SimulatedPeer, key: string, kind: Recorded['kind']): Recorded {
-    const value = kind === 'write' ? String(++this.#valueCount) : null;
-    const parts = { sim: this.#sim, history: this.#history, replicas: this.#replicas };
-    const operation = callRecorded(parts, host, { kind, key, value }, (ended, result) =>
-      this.#onResult(ended, result),
-    );
+    const operation = this.#calls.start(host, { kind, key }, (...end) => this.#onResult(...end));
     if (!operation.outcome) this.#open.set(operation, { host, incarnation: host.incarnation });
     return operation;
   }
@@ -180,6 +164,6 @@ export class RegisterWorkload implements Workload {
   }
 
   #report(text: string): void {
-    this.#watch.report({ check: 'register', text });
+    this.#calls.watch.report({ check: 'register', text });
   }
 }

@@ -19,15 +19,13 @@ export function shrinkRun(
   report: OverlayReport,
   hasTime: () => boolean,
 ): Shrunk {
-  const shrinking = new Shrinking(options, report, hasTime);
-  shrinking.run();
-  return shrinking.best;
+  return new Shrinking(options, report, hasTime).run();
 }
 
 class Shrinking {
   readonly #check: string;
   readonly #hasTime: () => boolean;
-  #best: Shrunk;
+  #best: Omit<Shrunk, 'runs'>;
   #runs = 0;
 
   constructor(options: OverlayRunOptions, report: OverlayReport, hasTime: () => boolean) {
@@ -36,14 +34,10 @@ class Shrinking {
     this.#check = first.check;
     this.#hasTime = hasTime;
     const { onProgress: _, ...rest } = options;
-    this.#best = { options: { ...rest, plan: report.plan }, report, runs: 0 };
+    this.#best = { options: { ...rest, plan: report.plan }, report };
   }
 
-  get best(): Shrunk {
-    return { ...this.#best, runs: this.#runs };
-  }
-
-  run(): void {
+  run(): Shrunk {
     this.#try({ plan: [] });
     for (let size = Infinity; size !== this.#size() && this.#hasTime();) {
       size = this.#size();
@@ -52,6 +46,7 @@ class Shrinking {
       this.#leaveOutPeers();
     }
     if (this.#check !== 'lookup' && this.#check !== 'broadcast') this.#try({ workload: 'none' });
+    return { ...this.#best, runs: this.#runs };
   }
 
   #size(): number {
@@ -66,7 +61,7 @@ class Shrinking {
     this.#runs += 1;
     const report = runOverlay(options);
     if (!report.found.some(({ check }) => check === this.#check)) return false;
-    this.#best = { options, report, runs: this.#runs };
+    this.#best = { options, report };
     return true;
   }
 
@@ -82,7 +77,7 @@ class Shrinking {
         if (!this.#hasTime()) return;
       }
       if (portion === 1 && !didShrink) return;
-      portion = portion === 1 ? 1 : Math.ceil(portion / 2);
+      portion = Math.ceil(portion / 2);
     }
   }
 

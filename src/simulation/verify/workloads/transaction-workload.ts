@@ -19,7 +19,7 @@ import {
 } from '../../world/simulated-transaction.ts';
 import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
 import { checkSets, SetPlanner, type SetOperation, type SetPlan } from './value-sets.ts';
-import { Tally, type Workload } from './workload.ts';
+import { isThere, Tally, type Caller, type Run, type Workload } from './workload.ts';
 
 /** Timeout of a transaction. */
 const TRANSACTION_MS = 10_000;
@@ -52,28 +52,8 @@ const OPEN_ATTEMPTS = 10;
 
 export type TransactionKind = 'append' | 'bank' | 'set' | 'range';
 
-/** One run of a transaction, with the function that records it in its history. */
-type Run = {
-  readonly transaction: SimulatedTransaction;
-  /** Records the outcome; called once. `values` is null when they are unknown. */
-  record(as: {
-    readonly id: string;
-    readonly process: string;
-    readonly invokedMs: number;
-    readonly returnedMs: number | null;
-    readonly outcome: TransactionOutcome;
-    readonly values: ReadValues | null;
-  }): void;
-};
-
-/** An open run, with its peer and that peer's incarnation. */
-type OpenRun = {
-  readonly run: Run;
-  readonly host: SimulatedPeer;
-  readonly incarnation: number;
-  readonly id: string;
-  readonly invokedMs: number;
-};
+/** An open run, with its caller. */
+type OpenRun = Caller & { readonly run: Run; readonly id: string; readonly invokedMs: number };
 
 /**
  * Concurrent transactions on a few keys at random members, while peers crash in the middle of them. `append`: lists
@@ -95,7 +75,7 @@ export class TransactionWorkload implements Workload {
   readonly #lists: ListTransaction[] = [];
   readonly #bank: BankTransaction[] = [];
   readonly #sets: SetOperation[] = [];
-  #ranges: RangeWork | null = null;
+  readonly #ranges: RangeWork;
   readonly #setPlanners: ReadonlyMap<string, SetPlanner>;
   readonly #open = new Set<OpenRun>();
   readonly #counts: Record<TransactionOutcome, number> = { committed: 0, aborted: 0, unknown: 0 };
@@ -119,6 +99,7 @@ export class TransactionWorkload implements Workload {
     this.#kind = kind;
     this.#random = parts.sim.random.fork();
     this.#planner = new ListPlanner(this.#random, LISTS);
+    this.#ranges = new RangeWork(this.#random);
     this.#setPlanners = new Map(
       SETS.map(name => [name, new SetPlanner(this.#random.fork(), SET_PLAN)]),
     );
@@ -179,7 +160,7 @@ export class TransactionWorkload implements Workload {
       case 'set':
         return checkSets(this.#sets).violations;
       case 'range':
-        return this.#ranges?.check() ?? [];
+        return this.#ranges.check();
       case 'bank':
         return checkBank(this.#bank, {
           initial: Object.fromEntries(ACCOUNTS.map(account => [account, INITIAL])),
@@ -230,12 +211,8 @@ export class TransactionWorkload implements Workload {
     });
   }
 
-  #onEnd(
-    { id, host }: OpenRun,
-    outcome: TransactionOutcome,
-    attempt: number,
-    beganMs: number,
-  ): void {
+  #onEnd(open: OpenRun, outcome: TransactionOutcome, attempt: number, beganMs: number): void {
+    const { id, host } = open;
     this.#counts[outcome] += 1;
     this.#attempts.add(attempt + 1);
     if (outcome === 'committed') this.#answerMs.add(this.#sim.nowMs - beganMs);
@@ -258,7 +235,6 @@ export class TransactionWorkload implements Workload {
       case 'set':
         return this.#setWork();
       case 'range':
-        this.#ranges ??= new RangeWork(this.#random);
         return this.#ranges.next();
       case 'bank':
         return this.#bankWork();
@@ -386,10 +362,6 @@ export class TransactionWorkload implements Workload {
   #report(text: string): void {
     this.#watch.report({ check: 'transactions', text });
   }
-}
-
-function isThere({ host, incarnation }: OpenRun): boolean {
-  return host.peer !== null && host.incarnation === incarnation;
 }
 
 function parseList(text: string | null | undefined): number[] {

@@ -1,5 +1,5 @@
 import { TabringError } from '../../../core/kernel/errors.ts';
-import { round, type TransactionOutcome } from '../../checkers/list-history.ts';
+import { returnOf, round, type Call } from '../../checkers/list-history.ts';
 import type { Random } from '../../world/random.ts';
 
 export type SetValue = string | number;
@@ -20,19 +20,13 @@ export type SetPlanOptions = {
 };
 
 /** One operation on a set of values as seen by its caller. Times are of one clock, in milliseconds. */
-export type SetOperation = {
-  readonly id: string;
-  readonly process: string | number;
+export type SetOperation = Call & {
   /** The key of the set. */
   readonly key: string;
-  readonly invokedMs: number;
-  /** Null if no answer came. */
-  readonly returnedMs: number | null;
-  readonly outcome: TransactionOutcome;
 } & (
-  | { readonly type: 'add' | 'remove'; readonly value: SetValue }
-  | { readonly type: 'read'; readonly values: readonly SetValue[] }
-);
+    | { readonly type: 'add' | 'remove'; readonly value: SetValue }
+    | { readonly type: 'read'; readonly values: readonly SetValue[] }
+  );
 
 export type SetViolation = {
   readonly type: 'missing' | 'unexpected' | 'duplicate';
@@ -77,12 +71,7 @@ type Change = Extract<SetOperation, { type: 'add' | 'remove' }>;
 type Read = Extract<SetOperation, { type: 'read' }>;
 
 /** A committed read, with its index among the reads of its set, by the time of their calls. */
-type Numbered = {
-  readonly read: Read;
-  readonly index: number;
-  readonly fromMs: number;
-  readonly untilMs: number;
-};
+type Numbered = { readonly read: Read; readonly index: number };
 
 /**
  * Checks whether reads of sets return the added values without the removed ones. Once a value is known to be in the
@@ -130,12 +119,9 @@ function duplicates(reads: readonly Read[]): SetViolation[] {
 
 /** Finds, for every value, the violation shown by its first faulty read. */
 function valueFaults(changes: readonly Change[], reads: readonly Read[]): SetViolation[] {
-  const byCall = [...reads]
-    .sort((a, b) => a.invokedMs - b.invokedMs)
-    .map((read, index) => {
-      return { read, index, fromMs: read.invokedMs, untilMs: returnOf(read) };
-    });
-  const byReturn = [...byCall].sort((a, b) => a.untilMs - b.untilMs);
+  const sorted = [...reads].sort((a, b) => a.invokedMs - b.invokedMs);
+  const byCall = sorted.map((read, index) => ({ read, index }));
+  const byReturn = [...byCall].sort((a, b) => returnOf(a.read) - returnOf(b.read));
   const byValue = new Map<SetValue, { readonly shownBy: number[]; readonly changes: Change[] }>();
   const usesOf = (value: SetValue) => {
     const uses = byValue.get(value) ?? { shownBy: [], changes: [] };
@@ -197,12 +183,12 @@ class ValueHistory {
 
   firstFault(): SetViolation | null {
     const { byCall, isShown } = this.#reads;
-    for (const numbered of byCall) {
-      this.#pass(numbered.fromMs);
-      const isIn = isShown[numbered.index] === 1;
+    for (const { read, index } of byCall) {
+      this.#pass(read.invokedMs);
+      const isIn = isShown[index] === 1;
       const witness = isIn ? this.#out : this.#in;
-      if (!witness || this.#canHaveCome(isIn ? 'add' : 'remove', witness, numbered)) continue;
-      return this.#describe(numbered.read, isIn, witness);
+      if (!witness || this.#canHaveCome(isIn ? 'add' : 'remove', witness, read)) continue;
+      return this.#describe(read, isIn, witness);
     }
     return null;
   }
@@ -217,7 +203,7 @@ class ValueHistory {
     const { byReturn, isShown } = this.#reads;
     for (; ; this.#nextRead++) {
       const numbered = byReturn[this.#nextRead];
-      if (!numbered || numbered.untilMs >= ms) break;
+      if (!numbered || returnOf(numbered.read) >= ms) break;
       this.#note(numbered.read, isShown[numbered.index] === 1);
     }
   }
@@ -230,7 +216,8 @@ class ValueHistory {
   }
 
   /** Whether a change of this kind may have taken effect after the witness and before the read. */
-  #canHaveCome(type: Change['type'], { fromMs }: Witness, { untilMs }: Numbered): boolean {
+  #canHaveCome(type: Change['type'], { fromMs }: Witness, read: Read): boolean {
+    const untilMs = returnOf(read);
     return this.#changes.some(
       change => change.type === type && change.invokedMs <= untilMs && returnOf(change) >= fromMs,
     );
@@ -255,11 +242,6 @@ function describe(operation: SetOperation): string {
   if (type === 'add') what = `add of ${show(operation.value)} to "${key}"`;
   if (type === 'remove') what = `removal of ${show(operation.value)} from "${key}"`;
   return `${id} of ${process}, ${what} (${round(invokedMs)} to ${until === Infinity ? '?' : round(until)} ms)`;
-}
-
-/** The latest time at which an operation took effect; Infinity if its outcome is unknown. */
-function returnOf({ outcome, returnedMs }: SetOperation): number {
-  return outcome === 'committed' ? (returnedMs ?? Infinity) : Infinity;
 }
 
 function show(value: SetValue): string {

@@ -1,9 +1,11 @@
-import { randomId, type Id } from '../../../core/kernel/identifier.ts';
-import type { PeerId } from '../../../core/kernel/machine.ts';
+import { randomId } from '../../../core/kernel/identifier.ts';
+import type { PeerResult } from '../../../core/peer/contract.ts';
 import { OwnerIndex, sortedMembers } from '../../checkers/checks.ts';
 import type { Random } from '../../world/random.ts';
 import type { RingWatch } from '../../checkers/ring-watch.ts';
-import type { Simulation } from '../../world/simulation.ts';
+import type { Call } from '../../checkers/list-history.ts';
+import type { ReadValues, SimulatedTransaction } from '../../world/simulated-transaction.ts';
+import type { SimulatedPeer, Simulation } from '../../world/simulation.ts';
 
 /** The work of peers during faults, with its checks. */
 export interface Workload {
@@ -28,6 +30,20 @@ export interface Workload {
   /** Ends the work, and reports violations that only the complete history shows. */
   finish(): void;
   readonly figures: Readonly<Record<string, number>>;
+}
+
+/** One run of a transaction, with the function that records it in its history. */
+export type Run = {
+  readonly transaction: SimulatedTransaction;
+  /** Records the outcome; called once. `values` is null when they are unknown. */
+  record(as: Call & { readonly values: ReadValues | null }): void;
+};
+
+/** A peer in the incarnation in which it made a call. */
+export type Caller = { readonly host: SimulatedPeer; readonly incarnation: number };
+
+export function isThere({ host, incarnation }: Caller): boolean {
+  return host.peer !== null && host.incarnation === incarnation;
 }
 
 /** Timeout of a lookup. */
@@ -69,22 +85,24 @@ export class LookupWorkload implements Workload {
     const owners = this.#owners;
     this.#begun += 1;
     if (owners) this.#openCount += 1;
-    this.#sim.call(
-      host,
-      { type: 'lookup', key },
-      result => {
-        if (owners) this.#openCount -= 1;
-        if (result.type !== 'found') {
-          this.#unanswered += 1;
-          if (owners) this.#report(`${host.id} got no answer for ${key} in a calm ring`);
-          return;
-        }
-        this.#hops.add(result.hops);
-        this.#answerMs.add(this.#sim.nowMs - beganMs);
-        this.#check({ key, owner: result.owner.peer, beganMs, owners });
-      },
-      LOOKUP_MS,
-    );
+    const onResult = (result: PeerResult): void => {
+      if (owners) this.#openCount -= 1;
+      if (result.type !== 'found') {
+        this.#unanswered += 1;
+        if (owners) this.#report(`${host.id} got no answer for ${key} in a calm ring`);
+        return;
+      }
+      this.#hops.add(result.hops);
+      this.#answerMs.add(this.#sim.nowMs - beganMs);
+      const owner = result.owner.peer;
+      const answerer = this.#sim.hosts.get(owner);
+      if (!answerer || !this.#watch.didClaim(answerer, key, beganMs)) {
+        this.#report(`${owner} answered for ${key}, and did not claim it`);
+      } else if (owners && owners.of(key) !== answerer) {
+        this.#report(`${owner} answered for ${key} in a calm ring, not ${owners.of(key)?.id}`);
+      }
+    };
+    this.#sim.call(host, { type: 'lookup', key }, onResult, LOOKUP_MS);
   }
 
   onHealing(): void {
@@ -121,16 +139,6 @@ export class LookupWorkload implements Workload {
       lookupMsMean: this.#answerMs.mean,
       lookupMsP99: this.#answerMs.quantile(0.99),
     };
-  }
-
-  #check(answer: { key: Id; owner: PeerId; beganMs: number; owners: OwnerIndex | null }): void {
-    const { key, owner, beganMs, owners } = answer;
-    const host = this.#sim.hosts.get(owner);
-    if (!host || !this.#watch.didClaim(host, key, beganMs)) {
-      this.#report(`${owner} answered for ${key}, and did not claim it`);
-    } else if (owners && owners.of(key) !== host) {
-      this.#report(`${owner} answered for ${key} in a calm ring, not ${owners.of(key)?.id}`);
-    }
   }
 
   #report(text: string): void {
