@@ -9,6 +9,11 @@ function simulate(alwaysOn = ['club']): Simulation {
   return new Simulation({ seed: 1, slotCount: 16, alwaysOn });
 }
 
+function drive(test: (sim: Simulation) => Promise<void>): Promise<void> {
+  const sim = simulate();
+  return sim.drive(() => test(sim));
+}
+
 /** Founds the network with one booking, and stops its always-on peer. */
 async function bookAndStop(sim: Simulation): Promise<Tabring> {
   const peer = await sim.join(ALWAYS_ON);
@@ -25,9 +30,8 @@ const outcomeOf = (sim: Simulation, options: JoinOptions): Promise<string> =>
   );
 
 describe('A network that is marked as having an always-on peer (simulated)', () => {
-  it('makes new devices wait together, and join when the peer is back', async () => {
-    const sim = simulate();
-    await sim.drive(async () => {
+  it('makes new devices wait together, and join when the peer is back', () =>
+    drive(async sim => {
       const peer = await bookAndStop(sim);
       const obstacles: string[] = [];
       const onObstacle = ({ code }: { code: string }): void => void obstacles.push(code);
@@ -37,8 +41,7 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       expect(obstacles).to.deep.equal(Array(3).fill('always-on-away'));
       await sim.reload(peer);
       for (const ring of await Promise.all(joins)) expect(await ring.get('hall')).to.equal('Ann');
-    });
-  });
+    }));
 
   it('is replaced by an empty one without the mark', async () => {
     const sim = simulate(['another']);
@@ -48,32 +51,27 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
     });
   });
 
-  it('is founded by its always-on peer, even if a new device came first', async () => {
-    const sim = simulate();
-    await sim.drive(async () => {
+  it('is founded by its always-on peer, even if a new device came first', () =>
+    drive(async sim => {
       const early = sim.join(CLUB);
       await sim.sleep(5_000);
       expect(sim.memberCount).to.equal(0);
       await (await sim.join(ALWAYS_ON)).put('hall', 'Ann');
       expect(await (await early).get('hall')).to.equal('Ann');
-    });
-  });
+    }));
 
-  it('lets a page with a store start alone', async () => {
-    const sim = simulate();
-    await sim.drive(async () => {
+  it('lets a page with a store start alone', () =>
+    drive(async sim => {
       const peer = await sim.join(ALWAYS_ON);
       const ann = await sim.join({ ...CLUB, role: 'member' });
       await sim.sleep(5_000);
       sim.close(ann);
       sim.close(peer);
       expect((await sim.reload(ann)).status).to.equal('alone');
-    });
-  });
+    }));
 
-  it('ends the wait at the timeout or the signal, and refuses those that may not found', async () => {
-    const sim = simulate();
-    await sim.drive(async () => {
+  it('ends the wait at the timeout or the signal, and refuses those that may not found', () =>
+    drive(async sim => {
       await bookAndStop(sim);
       const late = await sim.join({ ...CLUB, timeoutMs: 5_000 }).catch((error: unknown) => error);
       expect(late).to.have.property('code', 'timeout');
@@ -83,12 +81,10 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       expect(await outcomeOf(sim, { ...CLUB, signal: abort.signal })).to.equal('aborted');
       expect(await outcomeOf(sim, { ...CLUB, role: 'guest' })).to.equal('nobody-there');
       expect(await outcomeOf(sim, { ...CLUB, mayFound: false })).to.equal('nobody-there');
-    });
-  });
+    }));
 
-  it('keeps a running page that has lost its store waiting, beyond the timeout of a join', async () => {
-    const sim = simulate();
-    await sim.drive(async () => {
+  it('keeps a running page that has lost its store waiting, beyond the timeout of a join', () =>
+    drive(async sim => {
       const peer = await sim.join(ALWAYS_ON);
       await peer.put('hall', 'Ann');
       const ann = await sim.join(CLUB);
@@ -102,12 +98,10 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       expect([ann.status, ...problems]).to.deep.equal(['joining', 'always-on-away']);
       await sim.reload(peer);
       expect(await ann.get('hall')).to.equal('Ann');
-    });
-  });
+    }));
 
-  it('is not founded again by a running always-on peer that has lost its store', async () => {
-    const sim = simulate();
-    await sim.drive(async () => {
+  it('is not founded again by a running always-on peer that has lost its store', () =>
+    drive(async sim => {
       const peer = await sim.join(ALWAYS_ON);
       const problems = new Set<string>();
       peer.on('problem', ({ error }) => problems.add(error.code));
@@ -116,12 +110,10 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       sim.tabOf(peer).store.wipe();
       await sim.sleep(30_000);
       expect([sim.memberCount, ...problems]).to.deep.equal([0, 'nobody-there']);
-    });
-  });
+    }));
 
-  it('keeps its links and its mark while the signaling server restarts', async () => {
-    const sim = simulate();
-    await sim.drive(async () => {
+  it('keeps its links and its mark while the signaling server restarts', () =>
+    drive(async sim => {
       const peer = await sim.join(ALWAYS_ON);
       const ann = await sim.join(CLUB);
       sim.stopSignaling();
@@ -136,8 +128,7 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       expect(sim.memberCount).to.equal(0);
       await sim.reload(peer);
       expect(await (await bob).get('hall')).to.equal('Ann');
-    });
-  });
+    }));
 
   it('takes a token only from an always-on peer, and only a long one', async () => {
     const signalingToken = 'a token of the operator';

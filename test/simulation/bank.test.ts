@@ -6,34 +6,21 @@ import {
   drawBankPlan,
   Random,
   type BankTransaction,
-  type TransactionOutcome,
 } from '../../src/simulation/index.ts';
+import { call } from './histories.ts';
 
 const INITIAL = { a: 10, b: 10, c: 10 };
 const ACCOUNTS = Object.keys(INITIAL);
 
-let count = 0;
+type Route = readonly [from: string, to: string, amount: number];
+type Times = Parameters<typeof call>;
 
-function call(invokedMs: number, returnedMs: number | null) {
-  const outcome: TransactionOutcome = returnedMs === null ? 'unknown' : 'committed';
-  return { id: `t${++count}`, process: 'p', invokedMs, returnedMs, outcome };
+function transfer([from, to, amount]: Route, ...times: Times): BankTransaction {
+  return { ...call(...times), type: 'transfer', from, to, amount };
 }
 
-function transfer(
-  route: readonly [from: string, to: string, amount: number],
-  invokedMs: number,
-  returnedMs: number | null,
-): BankTransaction {
-  const [from, to, amount] = route;
-  return { ...call(invokedMs, returnedMs), type: 'transfer', from, to, amount };
-}
-
-function snapshot(
-  balances: Record<string, number | null>,
-  invokedMs: number,
-  returnedMs: number | null,
-): BankTransaction {
-  return { ...call(invokedMs, returnedMs), type: 'snapshot', balances };
+function snapshot(balances: Record<string, number | null>, ...times: Times): BankTransaction {
+  return { ...call(...times), type: 'snapshot', balances };
 }
 
 function check(history: readonly BankTransaction[], mayBeNegative = false) {
@@ -42,30 +29,27 @@ function check(history: readonly BankTransaction[], mayBeNegative = false) {
 
 const GOOD: Record<string, BankTransaction[]> = {
   'nothing at all': [],
-  'the first balances': [snapshot({ a: 10, b: 10, c: 10 }, 0, 1)],
+  'the first balances': [snapshot(INITIAL, 0, 1)],
   'a transfer': [transfer(['a', 'b', 3], 0, 1), snapshot({ a: 7, b: 13, c: 10 }, 2, 3)],
-  'a transfer under way, not seen yet': [
-    transfer(['a', 'b', 3], 0, 9),
-    snapshot({ a: 10, b: 10, c: 10 }, 2, 3),
-  ],
+  'a transfer under way, not seen yet': [transfer(['a', 'b', 3], 0, 9), snapshot(INITIAL, 2, 3)],
   'a transfer under way, seen already': [
     transfer(['a', 'b', 3], 0, 9),
     snapshot({ a: 7, b: 13, c: 10 }, 2, 3),
   ],
   'an unknown transfer that did not happen': [
     transfer(['a', 'b', 3], 0, null),
-    snapshot({ a: 10, b: 10, c: 10 }, 2, 3),
+    snapshot(INITIAL, 2, 3),
   ],
   'an unknown transfer that happened late': [
     transfer(['a', 'b', 3], 0, null),
-    snapshot({ a: 10, b: 10, c: 10 }, 2, 3),
+    snapshot(INITIAL, 2, 3),
     snapshot({ a: 7, b: 13, c: 10 }, 4, 5),
   ],
   'an aborted transfer, and what an aborted or unknown snapshot saw': [
     { ...transfer(['a', 'b', 3], 0, 1), outcome: 'aborted' },
     { ...snapshot({ a: 0, b: 0, c: 0 }, 0, 1), outcome: 'aborted' },
     snapshot({ a: 0, b: 0, c: 0 }, 0, null),
-    snapshot({ a: 10, b: 10, c: 10 }, 2, 3),
+    snapshot(INITIAL, 2, 3),
   ],
 };
 
@@ -95,7 +79,7 @@ const BAD: Record<string, readonly [BankTransaction[], RegExp]> = {
     /negative: .* saw -1 in account "a"/,
   ],
   'a lost transfer': [
-    [transfer(['a', 'b', 3], 0, 1), snapshot({ a: 10, b: 10, c: 10 }, 2, 3)],
+    [transfer(['a', 'b', 3], 0, 1), snapshot(INITIAL, 2, 3)],
     /balance: .* saw 10 in account "a", where only 7 can have been/,
   ],
   'a transfer that nobody made': [

@@ -38,47 +38,51 @@ describe('the simulator’s command', () => {
   });
 
   it('refuses bad options, says what is wrong, and exits with 2', () => {
-    const cases: [string[], RegExp][] = [
-      [['--nodes', '0'], /--nodes must be an integer from 1 to 10000, got "0"/],
-      [['--nodes', 'many'], /--nodes must be an integer/],
-      [['--seed', '-1'], /seed/],
-      [['--degree', '9'], /--degree must be an integer from 1 to 8/],
-      [['--nodes', '8', '--crashes', '5'], /--crashes must be an integer from 0 to 4/],
-      [['--sed', '1'], /--sed/],
-      [['--nodes', '10001', '--duration', '1'], /--nodes must be an integer from 1 to 10000/],
-      [['--faults', 'crash,flood'], /--faults must be a comma-separated list of .*, got "flood"/],
+    const cases: [string, RegExp][] = [
+      ['--nodes 0', /--nodes must be an integer from 1 to 10000, got "0"/],
+      ['--nodes many', /--nodes must be an integer/],
+      ['--seed -1', /seed/],
+      ['--degree 9', /--degree must be an integer from 1 to 8/],
+      ['--nodes 8 --crashes 5', /--crashes must be an integer from 0 to 4/],
+      ['--sed 1', /--sed/],
+      ['--nodes 10001 --duration 1', /--nodes must be an integer from 1 to 10000/],
+      ['--faults crash,flood', /--faults must be a comma-separated list of .*, got "flood"/],
       [
-        ['--workload', 'dance'],
+        '--workload dance',
         /--workload must be one of none, lookup, .*, append, bank, set, range, store/,
       ],
-      [['--workload', 'lookup', '--keys', '3'], /--keys cannot be used with/],
+      ['--workload lookup --keys 3', /--keys cannot be used with/],
       [
-        ['--workload', 'lookup', '--faults', 'loss'],
+        '--workload lookup --faults loss',
         /--faults must be a comma-separated list of .*, got "loss"/,
       ],
-      [['--nodes', '4', '--slots', '100'], /--slots must be a power of two, got "100"/],
-      [['--workload', 'register', '--slots', '0'], /--slots must be an integer from 1 to 65536/],
-      [['--workload', 'store', '--faults', 'all'], /--faults cannot be used with/],
-      [['--seeds', '5'], /--seeds must be a range/],
-      [['--seeds', '5..1'], /--seeds must be a range from the lower/],
-      [['--duration', 'long'], /--duration must be a number/],
-      [['--latency', '20..1', '--duration', '1'], /--latency must be a distribution/],
-      [['--plan', '[{"kind":"flood"}]'], /--plan: /],
-      [['--plan', '/nowhere/plan.json'], /--plan: /],
-      [['--explore', '--nodes', '6'], /--nodes must be an integer from 2 to 5/],
-      [['--explore-commit-orders', 'all'], /--explore-commit-orders must be one of one, groups, /],
+      ['--nodes 4 --slots 100', /--slots must be a power of two, got "100"/],
+      ['--workload register --slots 0', /--slots must be an integer from 1 to 65536/],
+      ['--workload store --faults all', /--faults cannot be used with/],
+      ['--seeds 5', /--seeds must be a range/],
+      ['--seeds 5..1', /--seeds must be a range from the lower/],
+      ['--duration long', /--duration must be a number/],
+      ['--latency 20..1 --duration 1', /--latency must be a distribution/],
+      ['--plan [{"kind":"flood"}]', /--plan: /],
+      ['--plan /nowhere/plan.json', /--plan: /],
+      ['--explore --nodes 6', /--nodes must be an integer from 2 to 5/],
+      ['--explore-commit-orders all', /--explore-commit-orders must be one of one, groups, /],
+      ['--explore-commit-orders one --leads 4', /--leads must be an integer from 0 to 3/],
       [
-        ['--explore-commit-orders', 'one', '--leads', '4'],
-        /--leads must be an integer from 0 to 3/,
+        '--explore-views dance',
+        /--explore-views must be one of same, different, newcomer, owner, one, pair, guest, trio, junior, juniors, got "dance"/,
       ],
-      [['--explore', '--faults', 'all'], /--faults cannot be used with --explore/],
-      [['--people', '--no-shrink'], /--no-shrink cannot be used with --people/],
-      [['--schedules', '5'], /--schedules cannot be used with/],
-      [['--nodes', '4..8', '--duration', '1'], /--nodes can be a range only together with --seeds/],
+      ['--explore-views same --degree 6', /--degree must be an integer from 2 to 5, got "6"/],
+      ['--explore-views same --late 3', /--late must be an integer from 0 to 2, got "3"/],
+      ['--explore-views same --states all', /--states must be an integer/],
+      ['--explore --faults all', /--faults cannot be used with --explore/],
+      ['--people --no-shrink', /--no-shrink cannot be used with --people/],
+      ['--schedules 5', /--schedules cannot be used with/],
+      ['--nodes 4..8 --duration 1', /--nodes can be a range only together with --seeds/],
     ];
     for (const [args, message] of cases) {
-      const { status, stderr, stdout } = simulate(...args);
-      assert.equal(status, 2, args.join(' '));
+      const { status, stderr, stdout } = simulate(...args.split(' '));
+      assert.equal(status, 2, args);
       assert.match(stderr, message);
       assert.equal(stdout, '', 'nothing for whoever reads the report');
     }
@@ -139,16 +143,7 @@ describe('the simulator’s command', () => {
   });
 
   it('runs one seed after the other, with sizes of their own', () => {
-    const batch = report(
-      '--seeds',
-      '1..4',
-      '--nodes',
-      '2..9',
-      '--duration',
-      '3',
-      '--faults',
-      'pause',
-    );
+    const batch = report(...'--seeds 1..4 --nodes 2..9 --duration 3 --faults pause'.split(' '));
     assert.deepEqual(
       [batch['seeds'], batch['runs'], batch['violations'], batch['failedSeeds']],
       ['1..4', 4, 0, []],
@@ -206,5 +201,14 @@ describe('the simulator’s command', () => {
     assert.ok(Number(explored['states']) > 40);
     assert.equal(report('--explore', '--schedule', '1,0,1')['violations'], 0);
     assert.equal(report('--explore', '--schedule=')['violations'], 0);
+  });
+
+  it('reports how many states of view changes there are, and that it has been to all of them', () => {
+    const one = report('--explore-views', 'same', '--degree', '2', '--learners');
+    assert.ok(Number(one['states']) > 5_000, 'states');
+    assert.ok(Number(one['transitions']) > Number(one['states']), 'transitions');
+    assert.ok(Number(one['depth']) > 20, 'depth');
+    assert.equal(one['isExhaustive'], true);
+    assert.equal(one['violations'], 0);
   });
 });

@@ -6,6 +6,7 @@ import {
   type LinearizabilityVerdict,
   type RegisterOperation,
 } from '../../src/simulation/index.ts';
+import { call, hasAnyOrder } from './histories.ts';
 
 let processCount = 0;
 
@@ -24,19 +25,11 @@ const read = (value: string | null, from: number, to: number | null) =>
   operation('read', value, from, to);
 const erase = (from: number, to: number | null) => operation('delete', null, from, to);
 
-/** Tries every order of every choice of operations: the definition itself. For small histories. */
-function bruteForce(history: readonly RegisterOperation[], initial: string | null): boolean {
-  const place = (rest: readonly RegisterOperation[], held: string | null): boolean => {
-    if (rest.every(({ returnedMs }) => returnedMs === null)) return true;
-    const firstReturnMs = Math.min(...rest.map(({ returnedMs }) => returnedMs ?? Infinity));
-    return rest.some(next => {
-      if (next.invokedMs > firstReturnMs) return false; // Another one was over before it began.
-      const others = rest.filter(one => one !== next);
-      if (next.kind !== 'read') return place(others, next.value);
-      return (next.value === held || next.returnedMs === null) && place(others, held);
-    });
-  };
-  return place(history, initial);
+function hasOrder(history: readonly RegisterOperation[]): boolean {
+  const calls = history.map(one => ({ ...call(one.invokedMs, one.returnedMs), ...one }));
+  return hasAnyOrder(calls, null as string | null, ({ kind, value }, held) =>
+    kind !== 'read' || value === held ? value : undefined,
+  );
 }
 
 /** The same operations, put in an order in which each takes effect within its time. */
@@ -162,29 +155,42 @@ function textOf(verdict: LinearizabilityVerdict): string {
 function randomHistories(values: readonly string[]) {
   const [value, time] = [fc.constantFrom(...values), fc.nat(12)];
   const kind = fc.constantFrom('read', 'read', 'write', 'delete' as const);
-  return fc.array(
-    fc.record({
-      kind,
-      value,
-      at: time,
-      forMs: fc.nat(6),
-      isUnknown: fc.integer({ max: 4, min: 0 }),
-    }),
-    { maxLength: 8 },
-  );
+  const isUnknown = fc.integer({ max: 4, min: 0 });
+  const step = fc.record({ kind, value, at: time, forMs: fc.nat(6), isUnknown });
+  return fc.array(step, { maxLength: 8 });
+}
+
+type Step = ReturnType<typeof randomHistories> extends fc.Arbitrary<(infer One)[]> ? One : never;
+
+/** A read gives something that is written before or after it, or nothing. */
+function writtenOnce(steps: readonly Step[]): RegisterOperation[] {
+  const written = steps.flatMap(({ kind }, i) => (kind === 'write' ? [`v${i}`] : []));
+  return steps.map(({ kind, value, at, forMs, isUnknown }, i) => {
+    const seen =
+      value === '' ? null : (written[(at * 7 + i) % Math.max(1, written.length)] ?? null);
+    const content = kind === 'write' ? `v${i}` : kind === 'read' ? seen : null;
+    return operation(kind, content, at, isUnknown === 0 ? null : at + forMs);
+  });
+}
+
+function writtenOften(steps: readonly Step[]): RegisterOperation[] {
+  return steps.map(({ kind, value, at, forMs, isUnknown }) => {
+    const content = kind === 'delete' || (kind === 'read' && value === '') ? null : value;
+    return operation(kind, content, at, isUnknown === 0 ? null : at + forMs);
+  });
 }
 
 describe('linearizability', () => {
   for (const [what, history] of Object.entries(GOOD)) {
     it(`accepts ${what}`, () => {
-      expect(bruteForce(history, null)).to.equal(true);
+      expect(hasOrder(history)).to.equal(true);
       expect(textOf(checkLinearizability(history))).to.equal('linearizable');
     });
   }
 
   for (const [what, [history, words]] of Object.entries(BAD)) {
     it(`finds ${what}`, () => {
-      expect(bruteForce(history, null)).to.equal(false);
+      expect(hasOrder(history)).to.equal(false);
       expect(textOf(checkLinearizability(history))).to.match(words);
     });
   }
@@ -224,41 +230,21 @@ describe('linearizability', () => {
     }
   });
 
-  it('agrees with trying every order, where every value is written once', () => {
-    let [goodCount, badCount] = [0, 0];
-    const property = fc.property(randomHistories(['', 'x']), steps => {
-      // A read gives something that is written before or after it, or nothing.
-      const written = steps.flatMap(({ kind }, i) => (kind === 'write' ? [`v${i}`] : []));
-      const history = steps.map(({ kind, value, at, forMs, isUnknown }, i) => {
-        const seen =
-          value === '' ? null : (written[(at * 7 + i) % Math.max(1, written.length)] ?? null);
-        const content = kind === 'write' ? `v${i}` : kind === 'read' ? seen : null;
-        return operation(kind, content, at, isUnknown === 0 ? null : at + forMs);
+  for (const [where, seed, histories] of [
+    ['every value is written once', 1, randomHistories(['', 'x']).map(writtenOnce)],
+    ['values are written again and again', 2, randomHistories(['', 'x', 'y']).map(writtenOften)],
+  ] as const) {
+    it(`agrees with trying every order, where ${where}`, () => {
+      const counts = { linearizable: 0, violated: 0 };
+      const property = fc.property(histories, history => {
+        const expected = hasOrder(history) ? 'linearizable' : 'violated';
+        counts[expected] += 1;
+        expect(checkLinearizability(history).type).to.equal(expected);
       });
-      const isGood = bruteForce(history, null);
-      if (isGood) goodCount += 1;
-      else badCount += 1;
-      expect(checkLinearizability(history).type).to.equal(isGood ? 'linearizable' : 'violated');
+      fc.assert(property, { seed, numRuns: 3_000 });
+      expect(Math.min(...Object.values(counts)), 'histories of the rarer kind').to.be.above(300);
     });
-    fc.assert(property, { seed: 1, numRuns: 3_000 });
-    expect(Math.min(goodCount, badCount), 'histories of the rarer kind').to.be.above(300);
-  });
-
-  it('agrees with trying every order, where values are written again and again', () => {
-    let [goodCount, badCount] = [0, 0];
-    const property = fc.property(randomHistories(['', 'x', 'y']), steps => {
-      const history = steps.map(({ kind, value, at, forMs, isUnknown }) => {
-        const content = kind === 'delete' || (kind === 'read' && value === '') ? null : value;
-        return operation(kind, content, at, isUnknown === 0 ? null : at + forMs);
-      });
-      const isGood = bruteForce(history, null);
-      if (isGood) goodCount += 1;
-      else badCount += 1;
-      expect(checkLinearizability(history).type).to.equal(isGood ? 'linearizable' : 'violated');
-    });
-    fc.assert(property, { seed: 2, numRuns: 3_000 });
-    expect(Math.min(goodCount, badCount), 'histories of the rarer kind').to.be.above(300);
-  });
+  }
 
   it('accepts whatever a register did, and finds one answer that it did not give', () => {
     let foundCount = 0;
@@ -306,14 +292,11 @@ describe('linearizability', () => {
   it('tells equal values apart by their versions, and believes no version that says otherwise', () => {
     const versions = fc.array(fc.nat(3), { minLength: 8, maxLength: 8 });
     const property = fc.property(randomHistories(['', 'x']), versions, (steps, drawn) => {
-      const history = steps.map(({ kind, value, at, forMs, isUnknown }, i) => {
-        const content = kind === 'delete' || (kind === 'read' && value === '') ? null : value;
-        const returnedMs = isUnknown === 0 ? null : at + forMs;
-        const version = drawn[i] === 0 ? null : `v${drawn[i]}`;
-        return { ...operation(kind, content, at, returnedMs), version };
+      const history = writtenOften(steps).map((one, i) => {
+        return { ...one, version: drawn[i] === 0 ? null : `v${drawn[i]}` };
       });
       const { type } = checkLinearizability(history);
-      expect(type).to.equal(bruteForce(history, null) ? 'linearizable' : 'violated');
+      expect(type).to.equal(hasOrder(history) ? 'linearizable' : 'violated');
     });
     fc.assert(property, { seed: 4, numRuns: 3_000 });
     // Many deletions and writes under way at once: without versions there are too many orders.

@@ -5,11 +5,10 @@ import type {
   Random,
   TransactionOutcome,
 } from '../../src/simulation/index.ts';
+import { call, hasAnyOrder } from './histories.ts';
 
 export const append = (key: string, element: number): ListOp => ({ type: 'append', key, element });
 export const read = (key: string, ...list: number[]): ListOp => ({ type: 'read', key, list });
-
-let count = 0;
 
 /** A committed transaction, with a name of its own. Null: nobody knows its outcome. */
 export function transaction(
@@ -17,51 +16,24 @@ export function transaction(
   returnedMs: number | null,
   ...ops: ListOp[]
 ): ListTransaction {
-  const outcome = returnedMs === null ? 'unknown' : 'committed';
-  return { id: `t${++count}`, process: 'p', invokedMs, returnedMs, outcome, ops };
+  return { ...call(invokedMs, returnedMs), ops };
 }
 
 export function aborted(invokedMs: number, returnedMs: number, ...ops: ListOp[]): ListTransaction {
   return { ...transaction(invokedMs, returnedMs, ...ops), outcome: 'aborted' };
 }
 
-/** Tries every order of every choice of transactions: the definition itself. For small histories. */
 export function hasOrder(history: readonly ListTransaction[]): boolean {
-  const place = (
-    rest: readonly ListTransaction[],
-    lists: ReadonlyMap<string, readonly number[]>,
-  ): boolean => {
-    if (rest.every(({ outcome }) => outcome === 'unknown')) return true;
-    const firstReturnMs = Math.min(...rest.map(untilMs));
-    return rest.some(next => {
-      if (next.invokedMs > firstReturnMs) return false; // Another one was over before it began.
-      const changed = run(next.ops, lists);
-      return (
-        changed !== null &&
-        place(
-          rest.filter(one => one !== next),
-          changed,
-        )
-      );
-    });
-  };
-  return place(
-    history.filter(({ outcome }) => outcome !== 'aborted'),
-    new Map(),
-  );
+  return hasAnyOrder(history, new Map<string, readonly number[]>(), run);
 }
 
-function untilMs({ outcome, returnedMs }: ListTransaction): number {
-  return outcome === 'unknown' ? Infinity : (returnedMs ?? Infinity);
-}
-
-/** The lists after these steps; null: one of the reads gives something else. */
-function run(ops: readonly ListOp[], lists: ReadonlyMap<string, readonly number[]>) {
+/** The lists after the transaction; undefined if one of its reads gives something else. */
+function run({ ops }: ListTransaction, lists: ReadonlyMap<string, readonly number[]>) {
   const changed = new Map(lists);
   for (const op of ops) {
     const list = changed.get(op.key) ?? [];
     if (op.type === 'append') changed.set(op.key, [...list, op.element]);
-    else if (list.join() !== (op.list ?? []).join()) return null;
+    else if (list.join() !== (op.list ?? []).join()) return undefined;
   }
   return changed;
 }
@@ -154,10 +126,8 @@ export function looseHistory(random: Random): ListTransaction[] {
       }
       return { type: 'read', key, list: [...base, ...mine] };
     });
-    const [invokedMs, returnedMs] = [
-      10 * i - random.below(overlapMs),
-      10 * i + random.below(overlapMs),
-    ];
+    const invokedMs = 10 * i - random.below(overlapMs);
+    const returnedMs = 10 * i + random.below(overlapMs);
     return { id: `t${i}`, process: i, invokedMs, returnedMs, outcome, ops };
   });
 }

@@ -1,22 +1,15 @@
 import { expect } from 'chai';
-import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 import { Processors, type ProcessorOptions } from '../../src/simulation/world/processors.ts';
+import { Timeline } from '../../src/simulation/world/timeline.ts';
 
 /** Machines in virtual time. */
 function machines(options: ProcessorOptions) {
-  const queue = new EventQueue<() => void>();
-  let nowMs = 0;
-  const processors = new Processors(options, (delayMs, go) => queue.push(nowMs + delayMs, go));
+  const time = new Timeline();
   return {
-    processors,
-    run(): void {
-      for (let next = queue.pop(); next; next = queue.pop()) {
-        nowMs = next.atMs;
-        next.item();
-      }
-    },
+    processors: new Processors(options, time.after),
+    run: () => time.run(1_000),
     /** A job that takes so long, and notes when it was over. */
-    job: (costMs: number, ends: number[]) => () => ({ costMs, onEnd: () => void ends.push(nowMs) }),
+    job: (costMs: number, ends: number[]) => () => ({ costMs, onEnd: () => ends.push(time.now()) }),
   };
 }
 

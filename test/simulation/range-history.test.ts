@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { checkRanges, type RangeOp, type RangeTransaction } from '../../src/simulation/index.ts';
+import { call } from './histories.ts';
 
 type Rows = Record<string, readonly number[]>;
 
@@ -17,11 +18,8 @@ const remove = (sortKey: string, element: number): RangeOp => {
   return { type: 'delete', partition: 'p', sortKey, element };
 };
 
-let count = 0;
-
 function transaction(invokedMs: number, returnedMs: number, ...ops: RangeOp[]): RangeTransaction {
-  const id = `t${++count}`;
-  return { id, process: 'x', invokedMs, returnedMs, outcome: 'committed', ops };
+  return { ...call(invokedMs, returnedMs), ops };
 }
 
 function typesOf(...history: RangeTransaction[]): string[] {

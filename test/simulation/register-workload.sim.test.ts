@@ -143,14 +143,9 @@ describe('the register workload', function () {
     const caller = sim.members.find(({ id }) => !owners.has(id)) ?? anyone(sim);
     const results: PeerResult['type'][] = [];
     const beganMs = sim.nowMs;
-    const value = bytes('never');
-    sim.call(
-      caller,
-      { type: 'get', key: 'key', isLocal: false },
-      ({ type }) => results.push(type),
-      3_000,
-    );
-    sim.call(caller, { type: 'put', key: 'key', value }, ({ type }) => results.push(type), 3_000);
+    const note = ({ type }: PeerResult): void => void results.push(type);
+    sim.call(caller, { type: 'get', key: 'key', isLocal: false }, note, 3_000);
+    sim.call(caller, { type: 'put', key: 'key', value: bytes('never') }, note, 3_000);
     expect(sim.runUntil(() => results.length === 2, 4_000)).to.equal(true);
     expect(results).to.deep.equal(['noMajority', 'noMajority']);
     expect(sim.nowMs - beganMs).to.be.at.most(3_500);

@@ -19,16 +19,17 @@ function watched(count: number) {
   sim.run(5_000);
   expect(found).to.deep.equal([]);
 
-  const pretend = (host: SimulatedPeer, slot: number, change: Partial<SlotView>): void => {
+  /** An owner of slot 2. */
+  const host = owners(sim, 2)[0]!;
+  const { view } = host.peer!.keeper!.slot(2)!;
+  const pretend = (change: Partial<SlotView>): void => {
     const keeper = host.peer!.keeper!;
-    const real = keeper.slot(slot)!;
-    keeper.slot = asked => (asked === slot ? { ...real, ...change } : null);
-    for (const tell of sim.onEvent) tell(host, { type: 'replica.slotsChanged', slots: [slot] });
+    const real = keeper.slot(2)!;
+    keeper.slot = asked => (asked === 2 ? { ...real, ...change } : null);
+    for (const tell of sim.onEvent) tell(host, { type: 'replica.slotsChanged', slots: [2] });
     for (const check of sim.onStep) check(host);
   };
-  const owner = (slot: number): SimulatedPeer =>
-    sim.members.find(host => (host.peer?.keeper?.slot(slot)?.cells.size ?? 0) > 0)!;
-  return { sim, watch, found, pretend, owner };
+  return { sim, watch, found, pretend, host, view };
 }
 
 describe('ReplicaWatch', function () {
@@ -46,40 +47,33 @@ describe('ReplicaWatch', function () {
   });
 
   it('finds two views of one epoch', () => {
-    const { found, pretend, owner } = watched(6);
-    const host = owner(2);
-    const { view } = host.peer!.keeper!.slot(2)!;
+    const { found, pretend, view } = watched(6);
     const since = view.since.map(epoch => epoch + 1);
-    pretend(host, 2, { view: { ...view, since } });
+    pretend({ view: { ...view, since } });
     expect(found.map(({ check }) => check)).to.deep.equal(['view']);
     expect(found[0]?.text).to.match(/slot 2 has two views of epoch \d+/);
   });
 
   it('finds a cell at a peer that its view does not name', () => {
-    const { found, pretend, owner } = watched(6);
-    const host = owner(2);
-    const { view } = host.peer!.keeper!.slot(2)!;
+    const { found, pretend, host, view } = watched(6);
     const replica = view.owners.findIndex(other => other !== host.id);
-    pretend(host, 2, { cells: new Map([[replica, 'active']]) });
+    pretend({ cells: new Map([[replica, 'active']]) });
     expect(found.map(({ check }) => check)).to.deep.equal(['cell']);
   });
 
   it('finds an epoch that goes back, and a promise', () => {
-    const { found, pretend, owner } = watched(6);
-    const host = owner(2);
-    const { view } = host.peer!.keeper!.slot(2)!;
+    const { found, pretend, host, view } = watched(6);
     const ballot = (counter: number) => ({ counter, peer: host.id, incarnation: 1 });
-    pretend(host, 2, { promised: ballot(5) });
-    pretend(host, 2, { promised: ballot(4) });
+    pretend({ promised: ballot(5) });
+    pretend({ promised: ballot(4) });
     expect(found.map(({ check }) => check)).to.deep.equal(['promise']);
     expect(found[0]?.text).to.match(/promised 5 of .*, now 4 of/);
-    pretend(host, 2, { view: { ...view, epoch: view.epoch - 1 } });
+    pretend({ view: { ...view, epoch: view.epoch - 1 } });
     expect(found.at(-1)?.text).to.match(/from epoch \d+ to \d+/);
   });
 
   it('finds a peer that comes back without what it had written', () => {
-    const { sim, found, owner } = watched(1);
-    const host = owner(2);
+    const { sim, found, host } = watched(1);
     sim.crash(host);
     // Without a word of damage: what no honest store does.
     host.store.commit([{ table: 'cells', key: '0', value: undefined }], host.store.incarnation);

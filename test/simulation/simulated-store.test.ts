@@ -8,6 +8,7 @@ import { WriteQueue } from '../../src/runtime/store/write-queue.ts';
 import { Random } from '../../src/simulation/index.ts';
 import { SimulatedDisk, type CrashedWrites } from '../../src/simulation/world/simulated-disk.ts';
 import { SimulatedStore } from '../../src/simulation/world/simulated-store.ts';
+import { Timeline } from '../../src/simulation/world/timeline.ts';
 import { put, runStoreConformance } from '../support/conformance/store.ts';
 
 /** A simulated store as a tab would use it: one that knows promises, and copies. */
@@ -30,8 +31,7 @@ class SimulatedPeerStore implements PeerStore {
     this.#incarnation = incarnation;
     this.#writes = new WriteQueue(async changes => this.#commit(store, changes, incarnation));
     const copies = records.map(({ value, ...row }) => ({ ...row, value: copyValue(value) }));
-    const image = { peer: 'simulated' as PeerId, incarnation, records: copies, damaged };
-    return image;
+    return { peer: 'simulated' as PeerId, incarnation, records: copies, damaged };
   }
 
   async write(changes: readonly Change[], durability: Durability): Promise<void> {
@@ -86,8 +86,7 @@ const PING = { type: 'detector.ping' } as unknown as PeerMessage;
 
 /** A disk of its own, with a clock that is turned by hand. */
 function diskOf(store: SimulatedStore, seed = 1) {
-  let nowMs = 0;
-  const due: { readonly atMs: number; readonly happening: () => void }[] = [];
+  const time = new Timeline();
   const sent: PeerMessage[] = [];
   const { incarnation } = store.open();
   const disk = new SimulatedDisk(
@@ -97,22 +96,11 @@ function diskOf(store: SimulatedStore, seed = 1) {
       placement: () => null,
       count: () => {},
       lose: () => expect.fail('the store is not lost'),
-      after: (delayMs, happening) => due.push({ atMs: nowMs + delayMs, happening }),
+      after: time.after,
       send: (_, message) => sent.push(message),
     },
   );
-  const run = (ms: number): void => {
-    const endMs = nowMs + ms;
-    for (;;) {
-      due.sort((a, b) => a.atMs - b.atMs);
-      const next = due[0];
-      if (!next || next.atMs > endMs) break;
-      due.shift();
-      nowMs = next.atMs;
-      next.happening();
-    }
-    nowMs = endMs;
-  };
+  const run = (ms: number): void => time.run(ms);
   const write = (key: string, value: number): void =>
     disk.persist([put('items', key, value)], 'strict');
   return { disk, run, sent, write };

@@ -5,7 +5,7 @@ import {
   overlayFaults,
   OwnerIndex,
   RingWatch,
-  Simulation,
+  type Simulation,
   sortedMembers,
   SPACE,
   type Id,
@@ -146,12 +146,9 @@ describe('faults of the simulated world', function () {
 
   it('heals when links are dropped or lost, and has others on a block', () => {
     const sim = ringOf(8);
-    for (const break_ of [
-      (a: SimulatedPeer, b: SimulatedPeer) => sim.dropLink(a, b),
-      (a: SimulatedPeer, b: SimulatedPeer) => sim.loseLink(a, b),
-    ]) {
+    for (const how of ['dropLink', 'loseLink'] as const) {
       const host = sim.anyMember()!;
-      expect(break_(host, follower(sim, host))).to.equal(true);
+      expect(sim[how](host, follower(sim, host))).to.equal(true);
       sim.run(20_000);
       untilPerfect(sim);
     }
@@ -167,9 +164,8 @@ describe('faults of the simulated world', function () {
   it('never opens a link between two that cannot have one, and lookups still are right', () => {
     const isPair = (a: PeerId, b: PeerId) =>
       Number(a.slice(5)) % 2 === 0 && Number(b.slice(5)) % 2 === 0;
-    const config = { hasReplicas: false };
     const network = { canLink: (a: PeerId, b: PeerId) => !isPair(a, b) };
-    const sim = new Simulation({ seed: 5, hasCodec: false, config, network });
+    const sim = overlay({ seed: 5, network });
     const watch = new RingWatch(sim);
     addPeers(sim, 12, 200);
     sim.run(40_000);

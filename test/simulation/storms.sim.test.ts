@@ -6,10 +6,7 @@ import { runOverlay, type FaultKind } from '../../src/simulation/index.ts';
  * lookups, checked after every step and again once the faults are over; seeds that are known to be
  * right with the source as it is.
  */
-const STORMS: readonly {
-  readonly faults: readonly FaultKind[];
-  readonly seeds: readonly number[];
-}[] = [
+const STORMS: readonly { faults: FaultKind[]; seeds: number[] }[] = [
   { faults: ['suspect', 'pause'], seeds: [1, 2] },
   { faults: ['crash', 'churn'], seeds: [1, 2] },
   { faults: ['partition'], seeds: [1, 2] },
@@ -17,8 +14,9 @@ const STORMS: readonly {
 ];
 
 const FIFTH_MISSING = {
-  latency: { type: 'uniform', minMs: 1, maxMs: 20 },
-  unlinkableShare: 0.2,
+  durationMs: 5_000,
+  hasCodec: false,
+  network: { latency: { type: 'uniform', minMs: 1, maxMs: 20 }, unlinkableShare: 0.2 },
 } as const;
 
 describe('storms', () => {
@@ -41,36 +39,21 @@ describe('storms', () => {
   }
 
   // Each of these left a peer without a place, a range that nobody claimed, or one that two did.
-  for (const { fault, seed, workload } of [
-    { fault: 'crash', seed: 12, workload: 'none' },
-    { fault: 'crash', seed: 20, workload: 'lookup' },
-    { fault: 'churn', seed: 10, workload: 'none' },
-    { fault: 'churn', seed: 23, workload: 'lookup' },
+  for (const { faults, seed, workload } of [
+    { faults: ['crash'], seed: 12, workload: 'none' },
+    { faults: ['crash'], seed: 20, workload: 'lookup' },
+    { faults: ['churn'], seed: 10, workload: 'none' },
+    { faults: ['churn'], seed: 23, workload: 'lookup' },
   ] as const) {
-    it(`of ${fault} where a fifth of the pairs never have a link leave each range one owner (seed ${seed})`, () => {
-      const { found } = runOverlay({
-        nodes: 24,
-        seed,
-        faults: [fault],
-        durationMs: 5_000,
-        workload,
-        hasCodec: false,
-        network: FIFTH_MISSING,
-      });
+    it(`of ${faults[0]} where a fifth of the pairs never have a link leave each range one owner (seed ${seed})`, () => {
+      const { found } = runOverlay({ ...FIFTH_MISSING, nodes: 24, seed, faults, workload });
       expect(found).to.deep.equal([]);
     });
   }
 
   it('leave a range to the peer that two others have lost their way to', () => {
-    const { found, overlaps } = runOverlay({
-      nodes: 16,
-      seed: 75,
-      faults: ['churn'],
-      durationMs: 5_000,
-      workload: 'none',
-      hasCodec: false,
-      network: FIFTH_MISSING,
-    });
+    const options = { nodes: 16, seed: 75, faults: ['churn'], workload: 'none' } as const;
+    const { found, overlaps } = runOverlay({ ...FIFTH_MISSING, ...options });
     expect([found, overlaps]).to.deep.equal([[], 0]);
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { runOverlay } from '../../src/simulation/index.ts';
+import { runOverlay, type OverlayRunOptions } from '../../src/simulation/index.ts';
 import { seeds } from '../support/scale.ts';
 
 /**
@@ -12,23 +12,25 @@ const STORMS = [
   { degree: 4, nodes: 6, all: [10, 11] },
 ] as const;
 
+const FAULTS = ['crash', 'suspect', 'pause', 'churn', 'loss'] as const;
+
+function expectSound(options: Omit<OverlayRunOptions, 'durationMs'>): void {
+  const { found, work } = runOverlay({
+    durationMs: 8_000,
+    slotCount: 8,
+    hasCodec: false,
+    ...options,
+  });
+  expect(work['transactionsCommitted'], 'too mild a test').to.be.above(20);
+  expect(found).to.deep.equal([]);
+}
+
 describe('storms over transactions', function () {
   this.timeout(120_000);
   for (const { degree, nodes, all } of STORMS) {
     for (const seed of seeds(all)) {
       it(`leave ${degree} replicas strictly serializable (seed ${seed})`, () => {
-        const { found, work } = runOverlay({
-          nodes,
-          seed,
-          degree,
-          faults: ['crash', 'suspect', 'pause', 'churn', 'loss'],
-          durationMs: 8_000,
-          workload: 'append',
-          slotCount: 8,
-          hasCodec: false,
-        });
-        expect(work['transactionsCommitted'], 'too mild a test').to.be.above(20);
-        expect(found).to.deep.equal([]);
+        expectSound({ nodes, seed, degree, faults: FAULTS, workload: 'append' });
       });
     }
   }
@@ -43,18 +45,7 @@ describe('storms over ranges', function () {
   ] as const) {
     for (const seed of seeds(all)) {
       it(`let no phantom in, and lose no row, with ${degree} replicas (seed ${seed})`, () => {
-        const { found, work } = runOverlay({
-          nodes: 6,
-          seed,
-          degree,
-          faults: ['crash', 'suspect', 'pause', 'churn', 'loss', 'disk'],
-          durationMs: 8_000,
-          workload: 'range',
-          slotCount: 8,
-          hasCodec: false,
-        });
-        expect(work['transactionsCommitted'], 'too mild a test').to.be.above(20);
-        expect(found).to.deep.equal([]);
+        expectSound({ nodes: 6, seed, degree, faults: [...FAULTS, 'disk'], workload: 'range' });
       });
     }
   }

@@ -7,31 +7,19 @@ import {
   SetPlanner,
   type SetOperation,
   type SetValue,
-  type TransactionOutcome,
 } from '../../src/simulation/index.ts';
+import { call, hasAnyOrder } from './histories.ts';
 
-let count = 0;
-
-function call(invokedMs: number, returnedMs: number | null) {
-  const outcome: TransactionOutcome = returnedMs === null ? 'unknown' : 'committed';
-  return { id: `o${++count}`, process: 'p', key: 's', invokedMs, returnedMs, outcome };
+function operation<const Step>(step: Step, from: number, to: number | null) {
+  return { ...call(from, to), key: 's', ...step };
 }
 
-const add = (value: SetValue, from: number, to: number | null): SetOperation => ({
-  ...call(from, to),
-  type: 'add',
-  value,
-});
-const remove = (value: SetValue, from: number, to: number | null): SetOperation => ({
-  ...call(from, to),
-  type: 'remove',
-  value,
-});
-const read = (values: SetValue[], from: number, to: number | null): SetOperation => ({
-  ...call(from, to),
-  type: 'read',
-  values,
-});
+const add = (value: SetValue, from: number, to: number | null): SetOperation =>
+  operation({ type: 'add', value }, from, to);
+const remove = (value: SetValue, from: number, to: number | null): SetOperation =>
+  operation({ type: 'remove', value }, from, to);
+const read = (values: SetValue[], from: number, to: number | null): SetOperation =>
+  operation({ type: 'read', values }, from, to);
 const aborted = (operation: SetOperation): SetOperation => ({ ...operation, outcome: 'aborted' });
 
 const GOOD: Record<string, SetOperation[]> = {
@@ -80,7 +68,7 @@ const GOOD: Record<string, SetOperation[]> = {
 const BAD: Record<string, readonly [SetOperation[], RegExp]> = {
   'a lost add': [
     [add(1, 0, 1), read([], 2, 3)],
-    /missing: o\d+ of p, read of "s" \(2 to 3 ms\) lacks 1, but no removal can have come between it and o\d+ of p, add of 1 to "s" \(0 to 1 ms\)/,
+    /missing: t\d+ of p, read of "s" \(2 to 3 ms\) lacks 1, but no removal can have come between it and t\d+ of p, add of 1 to "s" \(0 to 1 ms\)/,
   ],
   'a removal that did not take': [
     [add(1, 0, 1), remove(1, 2, 3), read([1], 4, 5)],
@@ -99,44 +87,27 @@ const BAD: Record<string, readonly [SetOperation[], RegExp]> = {
   'one value twice': [[add(1, 0, 1), read([1, 1], 2, 3)], /duplicate: .* shows 1 twice/],
   'a value that was seen, and goes away by itself': [
     [add(1, 0, null), read([1], 2, 3), read([], 4, 5)],
-    /missing: .* between it and o\d+ of p, read of "s" \(2 to 3 ms\)/,
+    /missing: .* between it and t\d+ of p, read of "s" \(2 to 3 ms\)/,
   ],
   'a value that comes back by itself': [
     [add(1, 0, 1), remove(1, 2, null), read([], 4, 5), read([1], 6, 7)],
-    /unexpected: .* between it and o\d+ of p, read of "s" \(4 to 5 ms\)/,
+    /unexpected: .* between it and t\d+ of p, read of "s" \(4 to 5 ms\)/,
   ],
 };
 
 const typesOf = (history: readonly SetOperation[]) =>
   checkSets(history).violations.map(({ type }) => type);
 
-/** Tries every order of every choice of operations: the definition itself. For small histories. */
 function hasOrder(history: readonly SetOperation[]): boolean {
-  const untilMs = ({ outcome, returnedMs }: SetOperation) =>
-    outcome === 'unknown' ? Infinity : (returnedMs ?? Infinity);
-  const place = (rest: readonly SetOperation[], held: ReadonlySet<SetValue>): boolean => {
-    if (rest.every(({ outcome }) => outcome === 'unknown')) return true;
-    const firstReturnMs = Math.min(...rest.map(untilMs));
-    return rest.some(next => {
-      if (next.invokedMs > firstReturnMs) return false;
-      const others = rest.filter(one => one !== next);
-      if (next.type !== 'read') {
-        const values = [...held].filter(value => value !== next.value);
-        return place(others, new Set(next.type === 'add' ? [...values, next.value] : values));
-      }
-      const isSame =
-        next.values.length === held.size && next.values.every(value => held.has(value));
-      return isSame && place(others, held);
-    });
-  };
-  return place(
-    history.filter(one => one.outcome !== 'aborted' && !isUnknownRead(one)),
-    new Set(),
-  );
-}
-
-function isUnknownRead({ type, outcome }: SetOperation): boolean {
-  return type === 'read' && outcome === 'unknown';
+  return hasAnyOrder(history, [] as SetValue[], (next, held) => {
+    if (next.type === 'read') {
+      const { values } = next;
+      const isSame = values.length === held.length && values.every(value => held.includes(value));
+      return isSame ? held : undefined;
+    }
+    const others = held.filter(value => value !== next.value);
+    return next.type === 'add' ? [...others, next.value] : others;
+  });
 }
 
 /** Operations on one set; what `show` makes of the state is what a read returns. */
@@ -158,7 +129,7 @@ function drawHistory(
     if (plan.type === 'read') return { ...read(show([...held]), from, to), outcome };
     if (isDone && plan.type === 'add') held.add(plan.value);
     if (isDone && plan.type === 'remove') held.delete(plan.value);
-    return { ...call(from, to), outcome, ...plan };
+    return { ...operation(plan, from, to), outcome };
   });
 }
 

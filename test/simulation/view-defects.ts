@@ -1,6 +1,22 @@
 import type { ReplicaRequest } from '../../src/core/replication/replica-message.ts';
 import type { SlotView } from '../../src/core/replication/replica-contract.ts';
-import type { ViewDefect } from '../../src/simulation/index.ts';
+import type { ViewDefect, ViewExploreOptions } from '../../src/simulation/index.ts';
+
+/** A small world without faults, which tests vary. */
+export const VIEWS: ViewExploreOptions = {
+  scenario: 'same',
+  degree: 3,
+  claimCount: 1,
+  crashCount: 0,
+  goodbyeCount: 0,
+  lateCount: 0,
+  timeoutCount: 0,
+  duplicateCount: 0,
+  hasWriter: false,
+  hasLearners: false,
+  hasRelease: false,
+  stateCountMax: 400_000,
+};
 
 /** The promise is made, and not kept through a restart. */
 export const PROMISE_NOT_WRITTEN: ViewDefect = {

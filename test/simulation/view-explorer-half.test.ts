@@ -1,22 +1,14 @@
 import { expect } from 'chai';
 import { exploreViews, type ViewExploreOptions } from '../../src/simulation/index.ts';
-import { CONFIRMATION_SURVIVES, CONFIRMS_AFTER_PROMISE } from './view-defects.ts';
+import { CONFIRMATION_SURVIVES, CONFIRMS_AFTER_PROMISE, VIEWS } from './view-defects.ts';
 
-const HALF: ViewExploreOptions = {
+const HALF = {
+  ...VIEWS,
   scenario: 'junior',
   degree: 4,
-  claimCount: 1,
-  crashCount: 0,
   goodbyeCount: 1,
   suspicionCount: 1,
-  lateCount: 0,
-  timeoutCount: 0,
-  duplicateCount: 0,
-  hasWriter: false,
-  hasLearners: false,
-  hasRelease: false,
-  stateCountMax: 400_000,
-};
+} as const;
 
 /**
  * Goal: the senior's half, goodbyes and majorities never choose two views for one epoch. Method: the states of small

@@ -7,23 +7,11 @@ import {
 import * as defects from './view-defects.ts';
 import { seeds } from '../support/scale.ts';
 
-const VIEWS: ViewExploreOptions = {
-  scenario: 'same',
-  degree: 3,
-  claimCount: 1,
-  crashCount: 0,
-  goodbyeCount: 0,
-  lateCount: 0,
-  timeoutCount: 0,
-  duplicateCount: 0,
-  hasWriter: false,
-  hasLearners: false,
-  hasRelease: false,
-  stateCountMax: 400_000,
-};
+const { VIEWS } = defects;
 
 /** A write, and cells that learn. */
 const DATA = { scenario: 'one', hasWriter: true, hasLearners: true } as const;
+const PEOPLE = { scenario: 'pair', degree: 4, goodbyeCount: 2 } as const;
 
 /**
  * Goal: no order of messages, crashes and returns brings two views of one epoch, takes back a promise
@@ -138,22 +126,19 @@ describe('the explorer of view changes', function () {
       { ...DATA, timeoutCount: 1 },
       /^data: cells .* of epoch 2 can be read without the acknowledged write$/,
     ],
-  ];
-  const people = { scenario: 'pair', degree: 4, goodbyeCount: 2 } as const;
-  planted.push(
     [
       'a peer that goes on after its last words',
       { isTalkative: true },
-      people,
+      PEOPLE,
       /^view: epoch 2 is /,
     ],
     [
       'last words that reach the next run of a peer',
       { areWordsForAnyRun: true },
-      people,
+      PEOPLE,
       /^view: epoch 2 is /,
     ],
-  );
+  ];
   for (const [name, defect, options, text] of planted) {
     it(`finds ${name}`, () => {
       const { found } = exploreViews({ ...VIEWS, ...options, defect });
