@@ -1,44 +1,40 @@
-import type { Area } from './mutant.ts';
+import { mutantsOf, type Area } from './mutant.ts';
 
 /** The swarm of files: no unchecked byte leaves it, and its memory does not grow with a file. */
 export const filesArea: Area = {
   name: 'files',
   tests: ['test/services/files/faults.sim.test.ts', 'test/services/files/memory.test.ts'],
-  mutants: [
-    {
-      name: 'received-piece-unchecked',
-      file: 'src/services/files/swarm/local-copy.ts',
-      source: `if (!(await this.#isIntact(index, piece))) return false;`,
-      replacement: ``,
-      why: 'A lying holder reaches the reader, its disk and the peers that it serves.',
+  mutants: mutantsOf({
+    'src/services/files/swarm/local-copy.ts': {
+      'received-piece-unchecked': {
+        source: `if (!(await this.#isIntact(index, piece))) return false;`,
+        replacement: ``,
+        why: 'A lying holder reaches the reader, its disk and the peers that it serves.',
+      },
+      'stored-piece-unchecked': {
+        source: `if (piece && (await this.#isIntact(index, piece))) return piece;`,
+        replacement: `if (piece) return piece;`,
+        why: 'A flipped bit on the own disk reaches the reader.',
+      },
+      'manifest-unchecked': {
+        source: `return id === this.id ? manifest : null;`,
+        replacement: `return id ? manifest : null;`,
+        why: 'A holder chooses the hashes against which its pieces are checked.',
+      },
     },
-    {
-      name: 'stored-piece-unchecked',
-      file: 'src/services/files/swarm/local-copy.ts',
-      source: `if (piece && (await this.#isIntact(index, piece))) return piece;`,
-      replacement: `if (piece) return piece;`,
-      why: 'A flipped bit on the own disk reaches the reader.',
+    'src/services/files/swarm/download.ts': {
+      'requests-outrun-the-disk': {
+        source: `if (this.#checkingCount + unwrittenCount >= BACKLOG_COUNT_MAX) return;`,
+        replacement: ``,
+        why: 'With a slow disk, the whole file waits in memory.',
+      },
     },
-    {
-      name: 'manifest-unchecked',
-      file: 'src/services/files/swarm/local-copy.ts',
-      source: `return id === this.id ? manifest : null;`,
-      replacement: `return id ? manifest : null;`,
-      why: 'A holder chooses the hashes against which its pieces are checked.',
+    'src/services/files/swarm/swarm.ts': {
+      'piece-cache-unbounded': {
+        source: `cache: new Recent(CACHE_COUNT),`,
+        replacement: `cache: new Recent(Infinity),`,
+        why: 'Every piece that a tab has sent or received stays in memory.',
+      },
     },
-    {
-      name: 'requests-outrun-the-disk',
-      file: 'src/services/files/swarm/download.ts',
-      source: `if (this.#checkingCount + unwrittenCount >= BACKLOG_COUNT_MAX) return;`,
-      replacement: ``,
-      why: 'With a slow disk, the whole file waits in memory.',
-    },
-    {
-      name: 'piece-cache-unbounded',
-      file: 'src/services/files/swarm/swarm.ts',
-      source: `cache: new Recent(CACHE_COUNT),`,
-      replacement: `cache: new Recent(Infinity),`,
-      why: 'Every piece that a tab has sent or received stays in memory.',
-    },
-  ],
+  }),
 };

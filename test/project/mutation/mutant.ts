@@ -19,6 +19,15 @@ export type Area = {
   readonly mutants: readonly Mutant[];
 };
 
+type Change = Omit<Mutant, 'name' | 'file'>;
+
+/** Lists mutants that are given by file, and within a file by name. */
+export function mutantsOf(byFile: Record<string, Record<string, Change>>): Mutant[] {
+  return Object.entries(byFile).flatMap(([file, byName]) =>
+    Object.entries(byName).map(([name, change]) => ({ name, file, ...change })),
+  );
+}
+
 /** `text` with the defect in it. Throws `Error` unless the mutant's source is there exactly once. */
 export function mutate(mutant: Mutant, text: string): string {
   const count = text.split(mutant.source).length - 1;

@@ -1,4 +1,4 @@
-import type { Area } from './mutant.ts';
+import { mutantsOf, type Area } from './mutant.ts';
 
 /** What observers of keys are told. (src/core/replication/observe-*.ts) */
 export const observersArea: Area = {
@@ -10,78 +10,66 @@ export const observersArea: Area = {
     'test/core/replication/observation/observe-cost.sim.test.ts',
     'test/core/replication/observation/observe-tellers.sim.test.ts',
   ],
-  mutants: [
-    {
-      name: 'leap-is-no-gap',
-      file: 'src/core/replication/observation/observe-key.ts',
-      source: `const isNext = counter <= this.#knownUntil(next) + 1;`,
-      replacement: `const isNext = counter > 0;`,
-      why: 'What the owner has missed the observer misses, and does not know.',
+  mutants: mutantsOf({
+    'src/core/replication/observation/observe-key.ts': {
+      'leap-is-no-gap': {
+        source: `const isNext = counter <= this.#knownUntil(next) + 1;`,
+        replacement: `const isNext = counter > 0;`,
+        why: 'What the owner has missed the observer misses, and does not know.',
+      },
+      'forgotten-deletion-proves-all': {
+        source: `return this.#hasValue ? this.counter : Math.max(`,
+        replacement: `return Math.max(`,
+        why: 'A key that had a value has been deleted at least, and that was not told.',
+      },
+      'resumed-as-if-nothing-was': {
+        source: `this.#isGapDue = isOther || next > this.counter + 1;`,
+        replacement: `this.#isGapDue = isOther;`,
+        why: 'What was written while the peer was away is not told, and not missed.',
+      },
     },
-    {
-      name: 'forgotten-deletion-proves-all',
-      file: 'src/core/replication/observation/observe-key.ts',
-      source: `return this.#hasValue ? this.counter : Math.max(`,
-      replacement: `return Math.max(`,
-      why: 'A key that had a value has been deleted at least, and that was not told.',
-    },
-    {
-      name: 'resumed-as-if-nothing-was',
-      file: 'src/core/replication/observation/observe-key.ts',
-      source: `this.#isGapDue = isOther || next > this.counter + 1;`,
-      replacement: `this.#isGapDue = isOther;`,
-      why: 'What was written while the peer was away is not told, and not missed.',
-    },
-    {
-      name: 'older-commit-not-told',
-      file: 'src/core/replication/observation/observe-server.ts',
-      source: `  onConfirmed(item: Item, out: ReplicaOut): void {
+    'src/core/replication/observation/observe-server.ts': {
+      'older-commit-not-told': {
+        source: `  onConfirmed(item: Item, out: ReplicaOut): void {
     this.#tell(item, out);`,
-      replacement: `  onConfirmed(item: Item, out: ReplicaOut): void {
+        replacement: `  onConfirmed(item: Item, out: ReplicaOut): void {
     if (this.#byKey.size < 0) this.#tell(item, out);`,
-      why: 'Of two versions that come in the wrong order the first is lost.',
+        why: 'Of two versions that come in the wrong order the first is lost.',
+      },
+      'lock-is-no-news': {
+        source: `if (isFull || locks.pendingCounter(key) < before) open.push(key);`,
+        replacement: `if (isFull) open.push(key);`,
+        why: 'A version that is about to be applied counts as one that nobody has.',
+      },
+      'replaced-owner-keeps-silent': {
+        source: `if (!known || holdingReplicas(known).length > 0) continue;`,
+        replacement: `if (!known || known.view.epoch > 0) continue;`,
+        why: 'Observers wait for news from a peer that hears of none.',
+      },
     },
-    {
-      name: 'lock-is-no-news',
-      file: 'src/core/replication/observation/observe-server.ts',
-      source: `if (isFull || locks.pendingCounter(key) < before) open.push(key);`,
-      replacement: `if (isFull) open.push(key);`,
-      why: 'A version that is about to be applied counts as one that nobody has.',
+    'src/core/replication/observation/observe-stream.ts': {
+      'deputy-says-nothing': {
+        source: `if (latest > counter) this.note(id, latest, nowMs);`,
+        replacement: ``,
+        why: 'The last change before whoever tells is gone is heard of with the next one.',
+      },
+      'one-message-a-change': {
+        source: `if (length === KEYS_MAX) break;`,
+        replacement: `if (length > 0) break;`,
+        why: 'A transaction of 250 keys costs as many messages, one after the other.',
+      },
     },
-    {
-      name: 'replaced-owner-keeps-silent',
-      file: 'src/core/replication/observation/observe-server.ts',
-      source: `if (!known || holdingReplicas(known).length > 0) continue;`,
-      replacement: `if (!known || known.view.epoch > 0) continue;`,
-      why: 'Observers wait for news from a peer that hears of none.',
+    'src/core/replication/observation/observe-client.ts': {
+      'late-teller-stays': {
+        source: `if (isLate && teller) this.#change(observation, teller.owner, true, out);`,
+        replacement: `if (isLate && !teller) this.#see(observation, out);`,
+        why: 'An observer without a link to it does not notice that it is gone.',
+      },
+      'observer-asks-others-for-what-it-holds': {
+        source: `if (this.#isActive(slot)) {`,
+        replacement: `if (slot < 0 && this.#isActive(slot)) {`,
+        why: 'Where three tabs hold everything, each change travels once more to each of them.',
+      },
     },
-    {
-      name: 'deputy-says-nothing',
-      file: 'src/core/replication/observation/observe-stream.ts',
-      source: `if (latest > counter) this.note(id, latest, nowMs);`,
-      replacement: ``,
-      why: 'The last change before whoever tells is gone is heard of with the next one.',
-    },
-    {
-      name: 'late-teller-stays',
-      file: 'src/core/replication/observation/observe-client.ts',
-      source: `if (isLate && teller) this.#change(observation, teller.owner, true, out);`,
-      replacement: `if (isLate && !teller) this.#see(observation, out);`,
-      why: 'An observer without a link to it does not notice that it is gone.',
-    },
-    {
-      name: 'one-message-a-change',
-      file: 'src/core/replication/observation/observe-stream.ts',
-      source: `if (length === KEYS_MAX) break;`,
-      replacement: `if (length > 0) break;`,
-      why: 'A transaction of 250 keys costs as many messages, one after the other.',
-    },
-    {
-      name: 'observer-asks-others-for-what-it-holds',
-      file: 'src/core/replication/observation/observe-client.ts',
-      source: `if (this.#isActive(slot)) {`,
-      replacement: `if (slot < 0 && this.#isActive(slot)) {`,
-      why: 'Where three tabs hold everything, each change travels once more to each of them.',
-    },
-  ],
+  }),
 };

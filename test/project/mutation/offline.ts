@@ -1,30 +1,28 @@
-import type { Area } from './mutant.ts';
+import { mutantsOf, type Area } from './mutant.ts';
 
 /** What makes an offline action commit exactly once, and show exactly once. (src/services/collections/offline) */
 export const offlineArea: Area = {
   name: 'offline',
   tests: ['test/services/collections/offline/storm.test.ts'],
-  mutants: [
-    {
-      name: 'outbox-no-counter',
-      file: 'src/services/collections/offline/sender.ts',
-      source: `receipts.verdictOf(action, meta.doubted) !== 'open'`,
-      replacement: `false`,
-      why: 'A tab that crashes after its commit leaves an action that is committed again.',
+  mutants: mutantsOf({
+    'src/services/collections/offline/sender.ts': {
+      'outbox-no-counter': {
+        source: `receipts.verdictOf(action, meta.doubted) !== 'open'`,
+        replacement: `false`,
+        why: 'A tab that crashes after its commit leaves an action that is committed again.',
+      },
     },
-    {
-      name: 'overlay-dropped-early',
-      file: 'src/services/collections/offline/synchronizer.ts',
-      source: `await Promise.all(tables.map(({ ring }) => ring.read()));`,
-      replacement: `await Promise.all(tables.map(({ ring }) => (sent[0] && ring.isRead) || ring.read()));`,
-      why: 'An action leaves the overlay before the rows include its commit, so it vanishes for a moment.',
+    'src/services/collections/offline/synchronizer.ts': {
+      'overlay-dropped-early': {
+        source: `await Promise.all(tables.map(({ ring }) => ring.read()));`,
+        replacement: `await Promise.all(tables.map(({ ring }) => (sent[0] && ring.isRead) || ring.read()));`,
+        why: 'An action leaves the overlay before the rows include its commit, so it vanishes for a moment.',
+      },
+      'outbox-two-senders': {
+        source: `await this.#ports.device.exclusively(`,
+        replacement: `await ((work: () => Promise<void>) => work())(`,
+        why: 'Two tabs of one browser send the same actions at the same time.',
+      },
     },
-    {
-      name: 'outbox-two-senders',
-      file: 'src/services/collections/offline/synchronizer.ts',
-      source: `await this.#ports.device.exclusively(`,
-      replacement: `await ((work: () => Promise<void>) => work())(`,
-      why: 'Two tabs of one browser send the same actions at the same time.',
-    },
-  ],
+  }),
 };

@@ -1,47 +1,39 @@
-import type { Area, Mutant } from './mutant.ts';
+import { mutantsOf, type Area } from './mutant.ts';
 
-const CONFIRMATIONS = 'src/core/replication/views/confirmations.ts';
-const HALF = 'src/core/replication/views/seniors-half.ts';
 const OF_ALL = `const epoch = confirmations.firstEpoch(slot, view.owners);`;
 
-const mutants: readonly Mutant[] = [
-  {
-    name: 'half-without-confirmation',
-    file: HALF,
-    source: OF_ALL,
-    replacement: `const epoch = confirmations.firstEpoch(slot, []);`,
-    why: "The other half goes on too, by the goodbye of the senior's former run.",
-  },
-  {
-    name: 'half-confirmed-by-a-majority',
-    file: HALF,
-    source: OF_ALL,
-    replacement: `const epochs = view.owners.map(owner => confirmations.firstEpoch(slot, [owner]));
+const mutants = mutantsOf({
+  'src/core/replication/views/seniors-half.ts': {
+    'half-without-confirmation': {
+      source: OF_ALL,
+      replacement: `const epoch = confirmations.firstEpoch(slot, []);`,
+      why: "The other half goes on too, by the goodbye of the senior's former run.",
+    },
+    'half-confirmed-by-a-majority': {
+      source: OF_ALL,
+      replacement: `const epochs = view.owners.map(owner => confirmations.firstEpoch(slot, [owner]));
     const epoch = epochs.sort((a, b) => a - b)[placement.majority - 1] ?? 0;`,
-    why: "The owner that has not confirmed goes on by the senior's goodbye.",
+      why: "The owner that has not confirmed goes on by the senior's goodbye.",
+    },
+    'half-without-the-senior': {
+      source: `if (seniorOf(view) !== ring.self.peer) return false;`,
+      replacement: `if (!view.owners.includes(ring.self.peer)) return false;`,
+      why: 'Both sides of a partition go on.',
+    },
   },
-  {
-    name: 'confirms-after-a-promise',
-    file: CONFIRMATIONS,
-    source: `const epoch = isPromised ? latest + 1 : latest;`,
-    replacement: `const epoch = slots.view(slot)?.epoch ?? Number(isPromised);`,
-    why: "The peer has already used the senior's goodbye in this epoch.",
+  'src/core/replication/views/confirmations.ts': {
+    'confirms-after-a-promise': {
+      source: `const epoch = isPromised ? latest + 1 : latest;`,
+      replacement: `const epoch = slots.view(slot)?.epoch ?? Number(isPromised);`,
+      why: "The peer has already used the senior's goodbye in this epoch.",
+    },
+    'confirmation-survives-a-restart': {
+      source: `if (confirmation?.to !== ring.self.incarnation) return;`,
+      replacement: `if (!confirmation || confirmation.to > ring.self.incarnation) return;`,
+      why: 'The run that was confirmed has said goodbye since.',
+    },
   },
-  {
-    name: 'confirmation-survives-a-restart',
-    file: CONFIRMATIONS,
-    source: `if (confirmation?.to !== ring.self.incarnation) return;`,
-    replacement: `if (!confirmation || confirmation.to > ring.self.incarnation) return;`,
-    why: 'The run that was confirmed has said goodbye since.',
-  },
-  {
-    name: 'half-without-the-senior',
-    file: HALF,
-    source: `if (seniorOf(view) !== ring.self.peer) return false;`,
-    replacement: `if (!view.owners.includes(ring.self.peer)) return false;`,
-    why: 'Both sides of a partition go on.',
-  },
-];
+});
 
 /** The senior's half. Only the explorer is run, so that it alone must catch these. */
 export const seniorsHalfArea: Area = {

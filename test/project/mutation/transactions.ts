@@ -1,260 +1,228 @@
-import type { Area, Mutant } from './mutant.ts';
+import { mutantsOf, type Area } from './mutant.ts';
 
-const participants: readonly Mutant[] = [
-  {
-    name: 'votes-in-an-epoch-that-is-over',
-    file: 'src/core/transaction/participant.ts',
-    source: `if (!cells || !isSameEpoch(cells.slot.view, view) || cells.slot.view.isClosed) return [];`,
-    replacement: `if (!cells || cells.slot.view.isClosed) return [];`,
-    why: 'A majority is made of cells of two groups that need not meet.',
-  },
-  {
-    name: 'validates-the-new-version',
-    file: 'src/core/transaction/participant.ts',
-    source: `return counter <= base && !(wasAbsent === true && isThere);`,
-    replacement: `return counter <= base + 1 && !(wasAbsent === true && isThere);`,
-    why: 'Two that have read the same both write: the first is lost.',
-  },
-  {
-    name: 'takes-a-floor-for-a-version',
-    file: 'src/core/transaction/participant.ts',
-    source: `return counter <= base && !(wasAbsent === true && isThere);`,
-    replacement: `return counter <= base;`,
-    why: 'Who has read that there is nothing overwrites what has come since.',
-  },
-  {
-    name: 'agrees-without-a-lock',
-    file: 'src/core/transaction/participant.ts',
-    source: `    locks.lock(part, number);
+const participants = mutantsOf({
+  'src/core/transaction/participant.ts': {
+    'votes-in-an-epoch-that-is-over': {
+      source: `if (!cells || !isSameEpoch(cells.slot.view, view) || cells.slot.view.isClosed) return [];`,
+      replacement: `if (!cells || cells.slot.view.isClosed) return [];`,
+      why: 'A majority is made of cells of two groups that need not meet.',
+    },
+    'validates-the-new-version': {
+      source: `return counter <= base && !(wasAbsent === true && isThere);`,
+      replacement: `return counter <= base + 1 && !(wasAbsent === true && isThere);`,
+      why: 'Two that have read the same both write: the first is lost.',
+    },
+    'takes-a-floor-for-a-version': {
+      source: `return counter <= base && !(wasAbsent === true && isThere);`,
+      replacement: `return counter <= base;`,
+      why: 'Who has read that there is nothing overwrites what has come since.',
+    },
+    'agrees-without-a-lock': {
+      source: `    locks.lock(part, number);
 `,
-    replacement: ``,
-    why: 'The next one is agreed to as well.',
-  },
-  {
-    name: 'waits-for-those-before-it',
-    file: 'src/core/transaction/participant.ts',
-    source: `comparePriorities(prepare, rival) > 0`,
-    replacement: `comparePriorities(prepare, rival) !== 0`,
-    why: 'Two wait for each other.',
-  },
-  {
-    name: 'acknowledges-without-the-value',
-    file: 'src/core/transaction/participant.ts',
-    source: `    this.#fetch(key, version, isBatch, out);
+      replacement: ``,
+      why: 'The next one is agreed to as well.',
+    },
+    'waits-for-those-before-it': {
+      source: `comparePriorities(prepare, rival) > 0`,
+      replacement: `comparePriorities(prepare, rival) !== 0`,
+      why: 'Two wait for each other.',
+    },
+    'acknowledges-without-the-value': {
+      source: `    this.#fetch(key, version, isBatch, out);
     return false;`,
-    replacement: `    return true;`,
-    why: 'Everything is forgotten, and one replica has never got it.',
+      replacement: `    return true;`,
+      why: 'Everything is forgotten, and one replica has never got it.',
+    },
+    'withdraws-for-others': {
+      source: `if (cast.length === 0 || !cast.every(one => replicas.includes(one))) return;`,
+      replacement: `if (cast.length === 0) return;`,
+      why: 'New cells were made of those that had agreed: a majority may agree yet.',
+    },
   },
-  {
-    name: 'withdraws-for-others',
-    file: 'src/core/transaction/participant.ts',
-    source: `if (cast.length === 0 || !cast.every(one => replicas.includes(one))) return;`,
-    replacement: `if (cast.length === 0) return;`,
-    why: 'New cells were made of those that had agreed: a majority may agree yet.',
+  'src/core/transaction/transaction-records.ts': {
+    'damaged-vote-cast-again': {
+      source: `areVotesLost: damagedParts.length > 0 || isAnyUnknown,`,
+      replacement: `areVotesLost: isAnyUnknown,`,
+      why: 'A cell votes for two transactions that have read the same.',
+    },
   },
-  {
-    name: 'damaged-vote-cast-again',
-    file: 'src/core/transaction/transaction-records.ts',
-    source: `areVotesLost: damagedParts.length > 0 || isAnyUnknown,`,
-    replacement: `areVotesLost: isAnyUnknown,`,
-    why: 'A cell votes for two transactions that have read the same.',
-  },
-];
+});
 
 /** What belongs to the data of a slot, and goes with it. */
-const locks: readonly Mutant[] = [
-  {
-    name: 'read-locks-let-writers-in',
-    file: 'src/core/replication/locks/lock-table.ts',
-    source: `if (!isRead || isWrite(part, number)) rivals.add(part);`,
-    replacement: `if (isWrite(part, number)) rivals.add(part);`,
-    why: 'Two that each read what the other writes both commit: write skew.',
-  },
-  {
-    name: 'reads-do-not-wait-for-locks',
-    file: 'src/core/replication/content/content-server.ts',
-    source: `if (locks.isWriteLocked(read.key)) {`,
-    replacement: `if (locks.waitingCount < 0) {`,
-    why: 'What was committed is not seen by who reads next.',
-  },
-  {
-    name: 'new-owner-without-locks',
-    file: 'src/core/replication/content/learner.ts',
-    source: `const written = pending.flatMap(of => locks.adopt(slot, of, out.now));`,
-    replacement: `const written = pending.flatMap(() => []);`,
-    why: 'A vote is forgotten with its owner, and another one given.',
-  },
-  {
-    name: 'old-owner-keeps-locks-to-itself',
-    file: 'src/core/replication/content/content-server.ts',
-    source: `.pendingIn(slot)`,
-    replacement: `.pendingIn(-1 - slot)`,
-    why: 'A vote is forgotten with its owner, and another one given.',
-  },
-  {
-    name: 'new-owner-not-told-of-commits',
-    file: 'src/core/replication/locks/lock-table.ts',
-    source: `for (const { id, plan, outcome: end } of this.#ended.get(slot) ?? []) {`,
-    replacement: `for (const { id, plan, outcome: end } of this.#ended.get(-1 - slot) ?? []) {`,
-    why: 'Whoever leads hears of no end, and of votes that are forgotten: it aborts what was committed.',
-  },
-  {
-    name: 'large-locks-never-told',
-    file: 'src/core/replication/content/content-server.ts',
-    source: `if (index > 0) continue;`,
-    replacement: `continue;`,
-    why: 'Large values that are locked for long keep a slot from its new owner.',
-  },
-  {
-    name: 'new-cells-have-refused-everything',
-    file: 'src/core/replication/content/learner.ts',
-    source: `      inheritVotes(locks, placement, { slot: known, own, told });
+const locks = mutantsOf({
+  'src/core/replication/locks/lock-table.ts': {
+    'read-locks-let-writers-in': {
+      source: `if (!isRead || isWrite(part, number)) rivals.add(part);`,
+      replacement: `if (isWrite(part, number)) rivals.add(part);`,
+      why: 'Two that each read what the other writes both commit: write skew.',
+    },
+    'new-owner-not-told-of-commits': {
+      source: `for (const { id, plan, outcome: end } of this.#ended.get(slot) ?? []) {`,
+      replacement: `for (const { id, plan, outcome: end } of this.#ended.get(-1 - slot) ?? []) {`,
+      why: 'Whoever leads hears of no end, and of votes that are forgotten: it aborts what was committed.',
+    },
+    'promises-stay-behind': {
+      source: `        ...(led.has(part) && promised && { promised }),
 `,
-    replacement: ``,
-    why: 'What all have agreed to is aborted by whoever leads when two of them are replaced.',
-  },
-  {
-    name: 'new-cells-have-agreed-where-one-has',
-    file: 'src/core/replication/locks/cast-votes.ts',
-    source: `    if (counter === null) return null;
+      replacement: ``,
+      why: 'A new owner accepts what a majority has promised to refuse.',
+    },
+    'accepted-ends-stay-behind': {
+      source: `        ...(led.has(part) && accepted && { accepted }),
 `,
-    replacement: `    if (counter === null) continue;
-`,
-    why: 'What most have refused is committed by whoever leads later.',
+      replacement: ``,
+      why: 'Whoever leads after two changes of the view decides anew.',
+    },
   },
-  {
-    name: 'promises-stay-behind',
-    file: 'src/core/replication/locks/lock-table.ts',
-    source: `        ...(led.has(part) && promised && { promised }),
-`,
-    replacement: ``,
-    why: 'A new owner accepts what a majority has promised to refuse.',
+  'src/core/replication/content/content-server.ts': {
+    'reads-do-not-wait-for-locks': {
+      source: `if (locks.isWriteLocked(read.key)) {`,
+      replacement: `if (locks.waitingCount < 0) {`,
+      why: 'What was committed is not seen by who reads next.',
+    },
+    'old-owner-keeps-locks-to-itself': {
+      source: `.pendingIn(slot)`,
+      replacement: `.pendingIn(-1 - slot)`,
+      why: 'A vote is forgotten with its owner, and another one given.',
+    },
+    'large-locks-never-told': {
+      source: `if (index > 0) continue;`,
+      replacement: `continue;`,
+      why: 'Large values that are locked for long keep a slot from its new owner.',
+    },
   },
-  {
-    name: 'accepted-ends-stay-behind',
-    file: 'src/core/replication/locks/lock-table.ts',
-    source: `        ...(led.has(part) && accepted && { accepted }),
+  'src/core/replication/content/learner.ts': {
+    'new-owner-without-locks': {
+      source: `const written = pending.flatMap(of => locks.adopt(slot, of, out.now));`,
+      replacement: `const written = pending.flatMap(() => []);`,
+      why: 'A vote is forgotten with its owner, and another one given.',
+    },
+    'new-cells-have-refused-everything': {
+      source: `      inheritVotes(locks, placement, { slot: known, own, told });
 `,
-    replacement: ``,
-    why: 'Whoever leads after two changes of the view decides anew.',
+      replacement: ``,
+      why: 'What all have agreed to is aborted by whoever leads when two of them are replaced.',
+    },
   },
-  {
-    name: 'settled-transactions-stay-behind',
-    file: 'src/core/transaction/transactions.ts',
-    source: `        for (const of of answer.runs) this.#noteSettled(of);
+  'src/core/replication/locks/cast-votes.ts': {
+    'new-cells-have-agreed-where-one-has': {
+      source: `    if (counter === null) return null;
 `,
-    replacement: ``,
-    why: 'A new owner locks, or refuses, what is long over.',
+      replacement: `    if (counter === null) continue;
+`,
+      why: 'What most have refused is committed by whoever leads later.',
+    },
   },
-];
+  'src/core/transaction/transactions.ts': {
+    'settled-transactions-stay-behind': {
+      source: `        for (const of of answer.runs) this.#noteSettled(of);
+`,
+      replacement: ``,
+      why: 'A new owner locks, or refuses, what is long over.',
+    },
+  },
+});
 
 /** How transactions end. */
-const managers: readonly Mutant[] = [
-  {
-    name: 'commits-what-most-have-agreed-to',
-    file: 'src/core/transaction/tally.ts',
-    source: `if (yesCount === degree) return { counter };`,
-    replacement: `if (yesCount >= majority) return { counter };`,
-    why: 'Whoever leads hears of the refusal, and aborts it.',
+const managers = mutantsOf({
+  'src/core/transaction/tally.ts': {
+    'commits-what-most-have-agreed-to': {
+      source: `if (yesCount === degree) return { counter };`,
+      replacement: `if (yesCount >= majority) return { counter };`,
+      why: 'Whoever leads hears of the refusal, and aborts it.',
+    },
+    'aborts-what-half-have-refused': {
+      source: `return cast - yesCount >= majority ? { counter: null } : null;`,
+      replacement: `return 2 * (cast - yesCount) >= degree ? { counter: null } : null;`,
+      why: 'New cells are made of the others, and whoever leads commits it.',
+    },
+    'blind-write-after-the-highest': {
+      source: `for (const entry of counts) if (entry[1] > most[1]) most = entry;`,
+      replacement: `for (const [counter, n] of counts) most = [Math.max(most[0], counter), most[1] + n];`,
+      why: 'Replicas that do not agree on what there is get one version twice.',
+    },
   },
-  {
-    name: 'aborts-what-half-have-refused',
-    file: 'src/core/transaction/tally.ts',
-    source: `return cast - yesCount >= majority ? { counter: null } : null;`,
-    replacement: `return 2 * (cast - yesCount) >= degree ? { counter: null } : null;`,
-    why: 'New cells are made of the others, and whoever leads commits it.',
-  },
-  {
-    name: 'agrees-on-different-versions',
-    file: 'src/core/replication/locks/cast-votes.ts',
-    source: `    if (agreed !== null && own !== agreed) return null;
+  'src/core/replication/locks/cast-votes.ts': {
+    'agrees-on-different-versions': {
+      source: `    if (agreed !== null && own !== agreed) return null;
 `,
-    replacement: ``,
-    why: 'Replicas that do not agree on what there is get one version twice.',
+      replacement: ``,
+      why: 'Replicas that do not agree on what there is get one version twice.',
+    },
   },
-  {
-    name: 'blind-write-after-the-highest',
-    file: 'src/core/transaction/tally.ts',
-    source: `for (const entry of counts) if (entry[1] > most[1]) most = entry;`,
-    replacement: `for (const [counter, n] of counts) most = [Math.max(most[0], counter), most[1] + n];`,
-    why: 'Replicas that do not agree on what there is get one version twice.',
-  },
-  {
-    name: 'abort-without-leading',
-    file: 'src/core/transaction/manager.ts',
-    source: `    if (!this.#leader.isFree(id, out.now)) return;
+  'src/core/transaction/manager.ts': {
+    'abort-without-leading': {
+      source: `    if (!this.#leader.isFree(id, out.now)) return;
     log.add('lead', null, out.now);`,
-    replacement: `    const items = plan.items.map(({ key }) => ({ key, version: null }));
+      replacement: `    const items = plan.items.map(({ key }) => ({ key, version: null }));
     if (id.counter > 0) return this.#decide(running, { isCommitted: false, items }, out);
     log.add('lead', null, out.now);`,
-    why: 'The manager calls aborted what others find committed.',
+      why: 'The manager calls aborted what others find committed.',
+    },
   },
-  {
-    name: 'leader-ignores-what-was-accepted',
-    file: 'src/core/transaction/leader.ts',
-    source: `this.propose(this.#accepted?.outcome ?? outcomeHeard(id, plan, votes));`,
-    replacement: `this.propose(outcomeHeard(id, plan, votes));`,
-    why: 'What the caller was told to be committed is aborted.',
+  'src/core/transaction/leader.ts': {
+    'leader-ignores-what-was-accepted': {
+      source: `this.propose(this.#accepted?.outcome ?? outcomeHeard(id, plan, votes));`,
+      replacement: `this.propose(outcomeHeard(id, plan, votes));`,
+      why: 'What the caller was told to be committed is aborted.',
+    },
+    'leader-heeds-the-lowest-ballot': {
+      source: `compareBallots(accepted.ballot, this.#accepted.ballot) > 0);`,
+      replacement: `compareBallots(accepted.ballot, this.#accepted.ballot) < 0);`,
+      why: 'A leader undoes what the one before has decided.',
+    },
   },
-  {
-    name: 'leader-heeds-the-lowest-ballot',
-    file: 'src/core/transaction/leader.ts',
-    source: `compareBallots(accepted.ballot, this.#accepted.ballot) > 0);`,
-    replacement: `compareBallots(accepted.ballot, this.#accepted.ballot) < 0);`,
-    why: 'A leader undoes what the one before has decided.',
-  },
-  {
-    name: 'counts-cells-of-two-epochs',
-    file: 'src/core/transaction/owner-round.ts',
-    source: `        const ofEpoch = ofItem.get(epoch) ?? new Map<number, number | null>();
+  'src/core/transaction/owner-round.ts': {
+    'counts-cells-of-two-epochs': {
+      source: `        const ofEpoch = ofItem.get(epoch) ?? new Map<number, number | null>();
         ofItem.set(epoch, ofEpoch);`,
-    replacement: `        const ofEpoch = ofItem.get(0) ?? new Map<number, number | null>();
+      replacement: `        const ofEpoch = ofItem.get(0) ?? new Map<number, number | null>();
         ofItem.set(0, ofEpoch);`,
-    why: 'One of them is made of the other: together they are no majority of anything.',
+      why: 'One of them is made of the other: together they are no majority of anything.',
+    },
   },
-  {
-    name: 'lower-ballot-promised',
-    file: 'src/core/transaction/acceptor.ts',
-    source: `if (isHome && before && compareBallots(ballot, before.promised) < 0) {`,
-    replacement: `if (isHome && before && before.votes.size < 0) {`,
-    why: 'Two leaders hear of nothing that the other wants, and decide differently.',
+  'src/core/transaction/acceptor.ts': {
+    'lower-ballot-promised': {
+      source: `if (isHome && before && compareBallots(ballot, before.promised) < 0) {`,
+      replacement: `if (isHome && before && before.votes.size < 0) {`,
+      why: 'Two leaders hear of nothing that the other wants, and decide differently.',
+    },
+    'lower-ballot-accepted': {
+      source: `if (compareBallots(end.ballot, part.promised) < 0) {`,
+      replacement: `if (part.votes.size < 0) {`,
+      why: 'Two leaders decide differently.',
+    },
   },
-  {
-    name: 'lower-ballot-accepted',
-    file: 'src/core/transaction/acceptor.ts',
-    source: `if (compareBallots(end.ballot, part.promised) < 0) {`,
-    replacement: `if (part.votes.size < 0) {`,
-    why: 'Two leaders decide differently.',
+  'src/core/transaction/active-cells.ts': {
+    'answers-while-its-view-is-changed': {
+      source: `if (!isOfLineage(slot, view) || slot.accepted) return null;`,
+      replacement: `if (!isOfLineage(slot, view)) return null;`,
+      why: 'The owners to come have asked already, and never hear of what it votes, promises or accepts.',
+    },
   },
-  {
-    name: 'answers-while-its-view-is-changed',
-    file: 'src/core/transaction/active-cells.ts',
-    source: `if (!isOfLineage(slot, view) || slot.accepted) return null;`,
-    replacement: `if (!isOfLineage(slot, view)) return null;`,
-    why: 'The owners to come have asked already, and never hear of what it votes, promises or accepts.',
+  'src/core/transaction/ledger.ts': {
+    'forgets-without-a-floor': {
+      source: `return run !== undefined && (counter < run.floor || run.settled.has(counter));`,
+      replacement: `return run !== undefined && run.settled.has(-counter);`,
+      why: 'A prepare that comes late locks for ever, or is decided anew.',
+    },
   },
-  {
-    name: 'forgets-without-a-floor',
-    file: 'src/core/transaction/ledger.ts',
-    source: `return run !== undefined && (counter < run.floor || run.settled.has(counter));`,
-    replacement: `return run !== undefined && run.settled.has(-counter);`,
-    why: 'A prepare that comes late locks for ever, or is decided anew.',
+  'src/core/transaction/settler.ts': {
+    'settled-in-different-epochs': {
+      source: `return first >= view.epoch && epochs.every(epoch => epoch === first);`,
+      replacement: `return first >= 0;`,
+      why: 'An owner to come still learns the lock from one that has not heard.',
+    },
   },
-  {
-    name: 'settled-in-different-epochs',
-    file: 'src/core/transaction/settler.ts',
-    source: `return first >= view.epoch && epochs.every(epoch => epoch === first);`,
-    replacement: `return first >= 0;`,
-    why: 'An owner to come still learns the lock from one that has not heard.',
+  'src/core/transaction/client.ts': {
+    'snapshot-not-compared': {
+      source: `isSame &&= found?.isAbsent === wasAbsent && found.base === base;`,
+      replacement: `isSame &&= found !== undefined;`,
+      why: 'What was read at different times is taken for one moment.',
+    },
   },
-  {
-    name: 'snapshot-not-compared',
-    file: 'src/core/transaction/client.ts',
-    source: `isSame &&= found?.isAbsent === wasAbsent && found.base === base;`,
-    replacement: `isSame &&= found !== undefined;`,
-    why: 'What was read at different times is taken for one moment.',
-  },
-];
+});
 
 export const transactionsArea: Area = {
   name: 'transactions',
@@ -283,29 +251,29 @@ export const transactionsArea: Area = {
 export const commitOrdersArea: Area = {
   name: 'commit-orders',
   tests: ['test/simulation/commit-orders.sim.test.ts'],
-  mutants: [
-    {
-      name: 'refusal-forgotten',
-      file: 'src/core/transaction/acceptor.ts',
-      source: `      for (const vote of allVotes(missed)) castVote(kept.votes, vote);
+  mutants: mutantsOf({
+    'src/core/transaction/acceptor.ts': {
+      'refusal-forgotten': {
+        source: `      for (const vote of allVotes(missed)) castVote(kept.votes, vote);
 `,
-      replacement: ``,
-      why: 'An owner that a leader has heard refuse agrees later: the manager commits what was aborted.',
+        replacement: ``,
+        why: 'An owner that a leader has heard refuse agrees later: the manager commits what was aborted.',
+      },
     },
-    {
-      name: 'answer-from-memory',
-      file: 'src/core/transaction/transactions.ts',
-      source: `    this.#flush();
+    'src/core/transaction/transactions.ts': {
+      'answer-from-memory': {
+        source: `    this.#flush();
     const { trail, request } = from;`,
-      replacement: `    const { trail, request } = from;`,
-      why: 'After a crash it accepts what it has promised a leader to refuse.',
+        replacement: `    const { trail, request } = from;`,
+        why: 'After a crash it accepts what it has promised a leader to refuse.',
+      },
     },
-    {
-      name: 'vote-before-it-is-durable',
-      file: 'src/core/transaction/transaction-message.ts',
-      source: `return isAnswer || type === 'transaction.vote' ? 'durable' : 'none';`,
-      replacement: `return isAnswer ? 'durable' : 'none';`,
-      why: 'A crash takes the lock, and the vote is counted.',
+    'src/core/transaction/transaction-message.ts': {
+      'vote-before-it-is-durable': {
+        source: `return isAnswer || type === 'transaction.vote' ? 'durable' : 'none';`,
+        replacement: `return isAnswer ? 'durable' : 'none';`,
+        why: 'A crash takes the lock, and the vote is counted.',
+      },
     },
-  ],
+  }),
 };
