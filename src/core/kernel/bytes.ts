@@ -15,6 +15,10 @@ export function toHex(bytes: Uint8Array): string {
   return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
 }
 
+export function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+}
+
 /** FNV-1a over UTF-16 code units, as a signed 32-bit integer. Its low bits are weak. Stored data depends on it. */
 export function fnv(text: string, seed = 0x811c9dc5): number {
   let hash = seed;

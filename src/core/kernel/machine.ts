@@ -107,6 +107,18 @@ export function pushTo<K, V>(map: Map<K, V[]>, key: K, item: V): void {
   else map.set(key, [item]);
 }
 
+/** Adds the item to the set of this key. */
+export function addTo<K, V>(map: Map<K, Set<V>>, key: K, item: V): void {
+  map.set(key, (map.get(key) ?? new Set<V>()).add(item));
+}
+
+/** Removes the item from the set of this key, and the key with its last item. */
+export function removeFrom<K, V>(map: Map<K, Set<V>>, key: K, item: V): void {
+  const items = map.get(key);
+  items?.delete(item);
+  if (items?.size === 0) map.delete(key);
+}
+
 /** Adds the entry to the map as the newest; the oldest is removed when there are more than `countMax`. */
 export function remember<K, V>(map: Map<K, V>, key: K, value: V, countMax: number): void {
   map.delete(key);

@@ -60,3 +60,11 @@ export const versionName = v.pipe(v.string(), v.minLength(1), v.maxLength(64));
 export const valueBytes = v.custom<Uint8Array>(
   bytes => bytes instanceof Uint8Array && bytes.length <= VALUE_BYTES_MAX,
 );
+
+/** Makes the parser of a stored record. It returns null for a record that is not valid. */
+export function parserOf<T>(schema: v.GenericSchema<unknown, T>): (value: unknown) => T | null {
+  return value => {
+    const parsed = v.safeParse(schema, value);
+    return parsed.success ? parsed.output : null;
+  };
+}

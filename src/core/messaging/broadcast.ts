@@ -1,7 +1,5 @@
 import { distance, inClosedOpen, inOpenOpen, toId, type Id } from '../kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
-import type { FailureDetector } from '../ring/failure-detector.ts';
-import type { LinkTable } from '../ring/link-table.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { AnswerSum, MergeAnswers } from './answer-sum.ts';
@@ -12,7 +10,7 @@ import { joinIntervals } from './join-intervals.ts';
 import type {
   HandlerOutcome,
   MessagingOut,
-  MessagingRouter,
+  MessagingParts,
   OnResult,
 } from './messaging-contract.ts';
 import { originOf } from './origin.ts';
@@ -48,6 +46,8 @@ export type QuestionParts = {
   readonly AnswerSum: typeof AnswerSum;
   readonly OwnAnswers: typeof OwnAnswers;
 };
+
+export type BroadcastParts = MessagingParts & { questions(): QuestionParts };
 
 /** With less time left than this no part is given to another peer. */
 const RETRY_MS_MIN = 300;
@@ -101,6 +101,10 @@ type Job = {
   isDone: boolean;
 };
 
+type NewJob = Pick<Job, 'name' | 'content' | 'hops' | 'deadlineMs' | 'isAgain' | 'report'> & {
+  readonly question: Question | undefined;
+};
+
 /**
  * Reaches every peer of the ring with one message each, by delegation of intervals: a peer gives each peer that
  * it knows in its interval the part up to the next one. (El-Ansary, Alima, Brand and Haridi 2003; Ghodsi 2006,
@@ -124,15 +128,11 @@ type Job = {
  */
 export class Broadcast {
   readonly #ring: RingState;
-  readonly #links: LinkTable;
-  readonly #detector: FailureDetector;
-  readonly #router: MessagingRouter;
-  readonly #shortcuts: () => Iterable<PeerRef>;
+  readonly #parts: BroadcastParts;
   readonly #config: BroadcastConfig;
   readonly #delivered: Repeats;
   readonly #limits: BroadcastLimits;
   readonly #budgets: Budgets;
-  readonly #questions: () => QuestionParts;
   /** Null before the first question. */
   #own: OwnAnswers | null = null;
   readonly #jobs = new Map<string, Job>();
@@ -141,25 +141,14 @@ export class Broadcast {
   #nextTask = 0;
 
   constructor(
-    parts: {
-      ring: RingState;
-      links: LinkTable;
-      detector: FailureDetector;
-      router: MessagingRouter;
-      shortcuts: () => Iterable<PeerRef>;
-      questions: () => QuestionParts;
-      budgets: Budgets;
-    },
+    parts: BroadcastParts,
+    budgets: Budgets,
     config: BroadcastConfig,
     repeats: RepeatsConfig,
   ) {
     this.#ring = parts.ring;
-    this.#links = parts.links;
-    this.#detector = parts.detector;
-    this.#router = parts.router;
-    this.#shortcuts = parts.shortcuts;
-    this.#questions = parts.questions;
-    this.#budgets = parts.budgets;
+    this.#parts = parts;
+    this.#budgets = budgets;
     this.#config = config;
     this.#delivered = new Repeats(repeats);
     this.#limits = new BroadcastLimits(config.retryCountMax);
@@ -170,11 +159,7 @@ export class Broadcast {
   }
 
   start(
-    {
-      payload,
-      number,
-      handler,
-    }: { readonly payload: Uint8Array; readonly number: number; readonly handler?: string },
+    { payload, number, handler }: Pick<Content, 'payload' | 'number'> & { handler?: string },
     timeoutMs: number,
     onResult: OnResult,
     out: MessagingOut,
@@ -275,7 +260,7 @@ export class Broadcast {
         const done: BroadcastDone = { type: 'broadcast.done', task, reached, unreached, ...told };
         if (!delivery) return out.send(giver, done);
         const { trail, request } = delivery;
-        this.#router.answer({ trail, request, payload: done });
+        this.#parts.router.answer({ trail, request, payload: done });
       },
     });
     job.delivery = delivery;
@@ -333,7 +318,7 @@ export class Broadcast {
       if (isBegun) this.#concludeIfDone(job, out);
     };
     const asked = { name, from: origin.peer, payload, untilMs, isNew };
-    this.#own ??= new (this.#questions().OwnAnswers)(this.#config.jobCountMax);
+    this.#own ??= new (this.#parts.questions().OwnAnswers)(this.#config.jobCountMax);
     const isWanted = this.#own.want(asked, answers.question, onOutcome, out);
     if (!isWanted) answers.isAwaited = false;
     isBegun = true;
@@ -375,7 +360,7 @@ export class Broadcast {
   #pieces(hi: Id, skipped: Id | null): Piece[] {
     const { self, succ, successors } = this.#ring;
     const known = new Map<PeerId, PeerRef>();
-    for (const ref of [...successors, ...this.#shortcuts()]) {
+    for (const ref of [...successors, ...this.#parts.shortcuts()]) {
       const isInside = inOpenOpen(ref.position, self.position, hi);
       // Other peers may reach a successor that this one cannot; no other peer is before it.
       const isTaken = this.#isUsable(ref.peer) || ref.peer === succ.peer;
@@ -434,7 +419,7 @@ export class Broadcast {
       ...(question && { question }),
     };
     if (to !== null) return out.send(to, message);
-    this.#router.request(part.at, message, { timeoutMs: leftMs * patienceShare }, answer => {
+    this.#parts.router.request(part.at, message, { timeoutMs: leftMs * patienceShare }, answer => {
       if (!job.tasks.has(number)) return;
       if (answer?.type !== 'broadcast.done' || answer.task !== number) {
         return this.#passOn(job, number, out);
@@ -515,18 +500,10 @@ export class Broadcast {
     this.#jobOfTask.delete(number);
   }
 
-  #newJob(
-    out: MessagingOut,
-    {
-      question,
-      ...fields
-    }: Pick<Job, 'name' | 'content' | 'hops' | 'deadlineMs' | 'isAgain' | 'report'> & {
-      readonly question: Question | undefined;
-    },
-  ): Job {
+  #newJob(out: MessagingOut, { question, ...fields }: NewJob): Job {
     const path = question && [...question.path, this.#nextNumber(out)];
     const answers =
-      path && new (this.#questions().AnswerSum)({ ...question, path }, this.#config.merge);
+      path && new (this.#parts.questions().AnswerSum)({ ...question, path }, this.#config.merge);
     const job: Job = {
       ...fields,
       answers: answers ?? null,
@@ -541,7 +518,7 @@ export class Broadcast {
   }
 
   #isUsable(peer: PeerId): boolean {
-    return this.#links.isOpen(peer) && !this.#detector.isSuspected(peer);
+    return this.#parts.links.isOpen(peer) && !this.#parts.detector.isSuspected(peer);
   }
 
   #distance({ position }: PeerRef): number {

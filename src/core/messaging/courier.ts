@@ -1,9 +1,5 @@
 import { pushTo, type PeerId, type PeerRef } from '../kernel/machine.ts';
-import type { FailureDetector } from '../ring/failure-detector.ts';
-import type { LinkTable } from '../ring/link-table.ts';
-import type { RingState } from '../ring/ring-state.ts';
-import type { PeerDirectory } from './directory.ts';
-import type { MailFailure, MessagingOut, MessagingRouter } from './messaging-contract.ts';
+import type { MailFailure, MessagingOut, MessagingParts } from './messaging-contract.ts';
 import type { MessagingRouted } from './messaging-message.ts';
 
 export type CourierConfig = {
@@ -67,31 +63,14 @@ type Going = {
  * receivers must handle them idempotently.
  */
 export class Courier {
-  readonly #ring: RingState;
-  readonly #links: LinkTable;
-  readonly #detector: FailureDetector;
-  readonly #directory: PeerDirectory;
-  readonly #router: MessagingRouter;
+  readonly #parts: MessagingParts;
   readonly #config: CourierConfig;
   readonly #going = new Set<Going>();
   readonly #perPeer = new Map<PeerId, number>();
   readonly #waiting = new Map<PeerId, Errand[]>();
 
-  constructor(
-    parts: {
-      ring: RingState;
-      links: LinkTable;
-      detector: FailureDetector;
-      directory: PeerDirectory;
-      router: MessagingRouter;
-    },
-    config: CourierConfig,
-  ) {
-    this.#ring = parts.ring;
-    this.#links = parts.links;
-    this.#detector = parts.detector;
-    this.#directory = parts.directory;
-    this.#router = parts.router;
+  constructor(parts: MessagingParts, config: CourierConfig) {
+    this.#parts = parts;
     this.#config = config;
   }
 
@@ -138,10 +117,11 @@ export class Courier {
     const { errand, tryCount } = going;
     going.resumeMs = null;
     going.isLinked = false;
-    const { self } = this.#ring;
+    const { ring, links, detector, directory } = this.#parts;
+    const { self } = ring;
     const { peer, hint } = errand;
     if (peer === self.peer) return this.#try(going, { ...self, isLinked: true }, out);
-    const incarnation = this.#detector.isSuspected(peer) ? null : this.#links.incarnation(peer);
+    const incarnation = detector.isSuspected(peer) ? null : links.incarnation(peer);
     if (incarnation !== null) {
       return this.#try(going, { position: self.position, incarnation, isLinked: true }, out);
     }
@@ -153,8 +133,8 @@ export class Courier {
       else this.#pause(going, out);
     };
     // After a pause because no directory answered, the first lookup is repeated with its full timeout.
-    if (tryCount === 0 && going.missCount === 0) this.#directory.locate(peer, onFound, out);
-    else this.#directory.resolveAnew(peer, onFound, out);
+    if (tryCount === 0 && going.missCount === 0) directory.locate(peer, onFound, out);
+    else directory.resolveAnew(peer, onFound, out);
   }
 
   #try(going: Going, place: Place, out: MessagingOut): void {
@@ -180,23 +160,16 @@ export class Courier {
       if (going.resumeMs !== null) going.resumeMs = Math.max(going.resumeMs, out.now + forMs);
     };
     const options = { timeoutMs, only, hasRetries: !isSingle, onMoving };
-    this.#router.request(place.position, payload, options, answer => {
+    this.#parts.router.request(place.position, payload, options, answer => {
       if (!this.#going.has(going)) return; // The errand has ended before.
-      this.#onAnswer(going, { answer, place, isLatest: attempt === going.tryCount }, out);
+      this.#onAnswer(going, answer, { place, isLatest: attempt === going.tryCount }, out);
     });
   }
 
   #onAnswer(
     going: Going,
-    {
-      answer,
-      place,
-      isLatest,
-    }: {
-      answer: MessagingRouted | null;
-      place: Place;
-      isLatest: boolean;
-    },
+    answer: MessagingRouted | null,
+    { place, isLatest }: { place: Place; isLatest: boolean },
     out: MessagingOut,
   ): void {
     if (!answer) {

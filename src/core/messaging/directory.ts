@@ -2,7 +2,7 @@ import { idOf, inOpenClosed, type Id } from '../kernel/identifier.ts';
 import { remember, type Outbox, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import { REFS_MAX } from '../kernel/schema.ts';
 import type { RingState } from '../ring/ring-state.ts';
-import type { Delivery, Reply, RequestOptions } from '../routing/router.ts';
+import type { Delivery, ModuleRouter } from '../routing/router.ts';
 import type { DirectoryRecords, DirectoryRequest, DirectoryRouted } from './messaging-message.ts';
 import { symmetricPoints } from './symmetric-points.ts';
 
@@ -28,15 +28,7 @@ export const DIRECTORY_CONFIG: DirectoryConfig = {
   recordCountMax: 10_000,
 };
 
-export interface DirectoryRouter {
-  request(
-    key: Id,
-    payload: DirectoryRequest,
-    options: RequestOptions,
-    onAnswer: (answer: DirectoryRouted | null) => void,
-  ): void;
-  answer(to: Reply<DirectoryRouted>): void;
-}
+type DirectoryRouter = ModuleRouter<DirectoryRequest, DirectoryRouted>;
 
 /** `isCertain`: at least one point has answered; if `ref` is null, that it has no record. */
 type OnFound = (ref: PeerRef | null, isCertain: boolean) => void;

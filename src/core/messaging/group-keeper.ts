@@ -3,7 +3,7 @@ import type { PeerId, PeerRef } from '../kernel/machine.ts';
 import { REFS_MAX } from '../kernel/schema.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
-import type { Courier } from './courier.ts';
+import type { Courier, Errand } from './courier.ts';
 import {
   GROUP_MEMBERS_MAX,
   type GroupAnswer,
@@ -329,29 +329,26 @@ export class GroupKeeper {
       else if (hasIt === null) publishing.undelivered.push(ref.peer);
       if (publishing.openCount < this.#config.fanOut) this.#fanOut(publishing, out);
     };
-    const isCarried = this.#courier.carry(
-      {
-        peer: ref.peer,
-        hint: ref,
-        // This leaves some time for the report.
-        deadlineMs: out.now + (publishing.deadlineMs - out.now) * 0.8,
-        isSingle: false,
-        mayWait: true,
-        payload: () => message,
-        onAnswer: answer => {
-          if (answer.type !== 'group.deliverOk') return 'wait';
-          if (!answer.isMember && isSame()) this.#remove(group, ref.peer);
-          isOver(answer.isStale ? null : answer.isMember);
-          return 'done';
-        },
-        onEnd: reason => {
-          if (reason !== 'silent' && isSame()) this.#remove(group, ref.peer); // It is not on the ring.
-          isOver(null);
-        },
+    const errand: Errand = {
+      peer: ref.peer,
+      hint: ref,
+      // This leaves some time for the report.
+      deadlineMs: out.now + (publishing.deadlineMs - out.now) * 0.8,
+      isSingle: false,
+      mayWait: true,
+      payload: () => message,
+      onAnswer: answer => {
+        if (answer.type !== 'group.deliverOk') return 'wait';
+        if (!answer.isMember && isSame()) this.#remove(group, ref.peer);
+        isOver(answer.isStale ? null : answer.isMember);
+        return 'done';
       },
-      out,
-    );
-    if (!isCarried) isOver(null);
+      onEnd: reason => {
+        if (reason !== 'silent' && isSame()) this.#remove(group, ref.peer); // It is not on the ring.
+        isOver(null);
+      },
+    };
+    if (!this.#courier.carry(errand, out)) isOver(null);
   }
 
   #answer({ trail, request }: Delivery<GroupRequest>, payload: GroupAnswer): void {

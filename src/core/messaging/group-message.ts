@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageOf } from '../kernel/message-family.ts';
 import { count, key, peerId, peerRef, peerRefs, quantity } from '../kernel/schema.ts';
 import { payloadBytes } from './mail-message.ts';
 
@@ -100,14 +101,10 @@ export type GroupPublish = v.InferOutput<typeof groupPublish>;
 export type GroupPublished = v.InferOutput<typeof groupPublished>;
 export type GroupRecords = v.InferOutput<typeof groupRecords>;
 /** Requests to the keepers of a group's members. */
-export type GroupRequest =
-  | v.InferOutput<typeof groupJoin>
-  | v.InferOutput<typeof groupLeave>
-  | GroupPublish
-  | v.InferOutput<typeof groupMembers>;
-export type GroupAnswer =
-  | v.InferOutput<typeof groupJoinOk>
-  | v.InferOutput<typeof groupLeaveOk>
-  | GroupPublished
-  | v.InferOutput<typeof groupMembersOk>
-  | v.InferOutput<typeof groupDeliverOk>;
+export type GroupRequest = MessageOf<
+  [typeof groupJoin, typeof groupLeave, typeof groupPublish, typeof groupMembers]
+>;
+export type GroupAnswer = Exclude<
+  MessageOf<typeof groupRoutedSchemas>,
+  GroupRequest | GroupDeliver
+>;

@@ -1,3 +1,4 @@
+import { Alarm } from '../kernel/alarm.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
@@ -40,8 +41,7 @@ export class Groups {
   readonly #own = new Set<string>();
   readonly #repeats: Repeats;
   #nextNumber = 1;
-  /** When the memberships are refreshed next; Infinity while there is no reason to. */
-  #refreshAtMs = Infinity;
+  readonly #refresh = new Alarm('groups.refresh');
 
   constructor(
     ring: RingState,
@@ -65,7 +65,7 @@ export class Groups {
       });
     }
     this.#own.add(group);
-    this.#refreshIn(this.#nextRoundMs(out), out);
+    this.#refresh.setIn(this.#nextRoundMs(out), out);
     this.#say(group, timeoutMs, onResult);
   }
 
@@ -157,9 +157,9 @@ export class Groups {
 
   /** Tells all keepers that this peer is still a member. */
   refresh(out: MessagingOut): void {
-    this.#refreshAtMs = Infinity;
+    this.#refresh.reset();
     if (this.#own.size === 0) return;
-    this.#refreshIn(this.#nextRoundMs(out), out);
+    this.#refresh.setIn(this.#nextRoundMs(out), out);
     for (const group of this.#own) {
       this.#say(group, this.#config.joinMs, () => {
         // Unanswered: the next round tries again.
@@ -169,19 +169,12 @@ export class Groups {
 
   /** Called when a silent peer is back: keepers may have removed this peer meanwhile. */
   hurry(out: MessagingOut): void {
-    if (this.#own.size > 0) this.#refreshIn(HURRY_MS, out);
+    if (this.#own.size > 0) this.#refresh.setIn(HURRY_MS, out);
   }
 
   /** Random, so that peers that joined together do not all refresh at once. */
   #nextRoundMs(out: MessagingOut): number {
     return this.#config.refreshMs * (0.75 + out.random() / 2);
-  }
-
-  /** Never postpones the timer: other events must not delay the refresh again and again. */
-  #refreshIn(inMs: number, out: MessagingOut): void {
-    if (this.#refreshAtMs <= out.now + inMs) return;
-    this.#refreshAtMs = out.now + inMs;
-    out.setTimer('groups.refresh', inMs);
   }
 
   #say(group: string, timeoutMs: number, onResult: OnResult): void {

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { MessageOf } from '../kernel/message-family.ts';
 import { count, peerId, quantity } from '../kernel/schema.ts';
 
 /** Maximum encoded size of a message, a request, a reply, a broadcast or a publication. */
@@ -86,10 +87,4 @@ export const mailRoutedSchemas = [
 export type MailSend = v.InferOutput<typeof mailSend>;
 export type MailRequest = v.InferOutput<typeof mailRequest>;
 export type MailFailed = v.InferOutput<typeof mailFailed>;
-export type MailAnswer =
-  | v.InferOutput<typeof mailSendOk>
-  | v.InferOutput<typeof mailNotHere>
-  | v.InferOutput<typeof mailReply>
-  | v.InferOutput<typeof mailRunning>
-  | v.InferOutput<typeof mailOtherRun>
-  | MailFailed;
+export type MailAnswer = Exclude<MessageOf<typeof mailRoutedSchemas>, MailSend | MailRequest>;

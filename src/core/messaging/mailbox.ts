@@ -1,7 +1,7 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
-import type { Courier } from './courier.ts';
+import type { Courier, Errand } from './courier.ts';
 import type { MailSend } from './mail-message.ts';
 import type { MessagingOut, MessagingRouter, OnResult } from './messaging-contract.ts';
 import { originOf } from './origin.ts';
@@ -35,23 +35,20 @@ export class Mailbox {
     const message: MailSend = { type: 'mail.send', to: peer, incarnation, number, payload };
     const fail = (reason: 'unknown' | 'absent' | 'silent' | 'busy', text: string) =>
       onResult({ type: 'mailFailed', reason, text });
-    const isCarried = this.#courier.carry(
-      {
-        peer,
-        deadlineMs: out.now + timeoutMs,
-        isSingle: false,
-        payload: () => message,
-        onAnswer: answer => {
-          if (answer.type === 'mail.sendOk') onResult({ type: 'delivered' });
-          else if (answer.type === 'mail.failed') fail('silent', answer.reason);
-          else return 'wait'; // Not a valid answer to this message: the sender is at fault.
-          return 'done';
-        },
-        onEnd: reason => fail(reason, ''),
+    const errand: Errand = {
+      peer,
+      deadlineMs: out.now + timeoutMs,
+      isSingle: false,
+      payload: () => message,
+      onAnswer: answer => {
+        if (answer.type === 'mail.sendOk') onResult({ type: 'delivered' });
+        else if (answer.type === 'mail.failed') fail('silent', answer.reason);
+        else return 'wait'; // Not a valid answer to this message: the sender is at fault.
+        return 'done';
       },
-      out,
-    );
-    if (!isCarried) fail('busy', '');
+      onEnd: reason => fail(reason, ''),
+    };
+    if (!this.#courier.carry(errand, out)) fail('busy', '');
   }
 
   onDelivery(delivery: Delivery<MailSend>, out: MessagingOut): void {

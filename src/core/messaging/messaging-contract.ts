@@ -1,7 +1,10 @@
-import type { Id } from '../kernel/identifier.ts';
 import type { Outbox, PeerId, PeerRef } from '../kernel/machine.ts';
-import type { Delivery, Reply, RequestOptions } from '../routing/router.ts';
+import type { FailureDetector } from '../ring/failure-detector.ts';
+import type { LinkTable } from '../ring/link-table.ts';
+import type { RingState } from '../ring/ring-state.ts';
+import type { ModuleRouter } from '../routing/router.ts';
 import type { Answer, Interval, Unanswered } from './broadcast-message.ts';
+import type { PeerDirectory } from './directory.ts';
 import type { MessagingMessage, MessagingRouted } from './messaging-message.ts';
 
 /** The messaging operations that a peer offers to its application. */
@@ -108,16 +111,17 @@ export type MessagingEvent =
       readonly payload: Uint8Array;
     };
 
-export interface MessagingRouter {
-  request(
-    key: Id,
-    payload: MessagingRouted,
-    options: RequestOptions,
-    onAnswer: (answer: MessagingRouted | null) => void,
-  ): void;
-  answer(to: Reply<MessagingRouted>): void;
-  handOn(to: PeerId, delivery: Delivery<MessagingRouted>): boolean;
-}
+export type MessagingRouter = ModuleRouter<MessagingRouted>;
+
+/** The modules of the peer that messaging uses. */
+export type MessagingParts = {
+  readonly ring: RingState;
+  readonly links: LinkTable;
+  readonly detector: FailureDetector;
+  readonly directory: PeerDirectory;
+  readonly router: MessagingRouter;
+  shortcuts(): Iterable<PeerRef>;
+};
 
 export type OnResult = (result: MessagingResult) => void;
 export type MessagingOut = Outbox<MessagingMessage, MessagingEvent>;

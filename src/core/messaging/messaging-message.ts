@@ -50,6 +50,9 @@ export const surveyVisit = v.object({
   members: v.pipe(v.array(member), v.maxLength(SURVEY_MEMBERS_MAX)),
 });
 
+const directoryRequests = [directoryPublish, directoryResolve] as const;
+const directoryAnswers = [directoryPublishOk, directoryResolveOk] as const;
+
 export const messagingRoutedSchemas = [
   ...mailRoutedSchemas,
   ...groupRoutedSchemas,
@@ -65,14 +68,8 @@ export type MessagingRouted = MessageOf<typeof messagingRoutedSchemas>;
 /** The services' messages that travel over links. */
 export type MessagingMessage = MessageOf<typeof messagingSchemas>;
 
-export type DirectoryRouted =
-  | v.InferOutput<typeof directoryPublish>
-  | v.InferOutput<typeof directoryPublishOk>
-  | v.InferOutput<typeof directoryResolve>
-  | v.InferOutput<typeof directoryResolveOk>;
-export type DirectoryRequest =
-  | v.InferOutput<typeof directoryPublish>
-  | v.InferOutput<typeof directoryResolve>;
+export type DirectoryRouted = MessageOf<typeof directoryRequests | typeof directoryAnswers>;
+export type DirectoryRequest = MessageOf<typeof directoryRequests>;
 export type DirectoryRecords = v.InferOutput<typeof directoryRecords>;
 export type SurveyVisit = v.InferOutput<typeof surveyVisit>;
 export type SurveyMember = v.InferOutput<typeof member>;

@@ -1,17 +1,14 @@
 import { unreachable, type PeerId, type PeerRef } from '../kernel/machine.ts';
-import type { FailureDetector } from '../ring/failure-detector.ts';
-import type { LinkTable } from '../ring/link-table.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import {
   Broadcast,
   BROADCAST_CONFIG,
   type BroadcastConfig,
-  type QuestionParts,
+  type BroadcastParts,
 } from './broadcast.ts';
 import { Budgets } from './budgets.ts';
 import { Courier, COURIER_CONFIG, type CourierConfig } from './courier.ts';
-import type { PeerDirectory } from './directory.ts';
 import { GroupKeeper, GROUP_KEEPER_CONFIG, type GroupKeeperConfig } from './group-keeper.ts';
 import { Groups, GROUPS_CONFIG, type GroupsConfig } from './groups.ts';
 import { Mailbox } from './mailbox.ts';
@@ -62,15 +59,7 @@ export class Messaging {
   #hasExpiry = false;
 
   constructor(
-    parts: {
-      ring: RingState;
-      links: LinkTable;
-      detector: FailureDetector;
-      directory: PeerDirectory;
-      router: MessagingRouter;
-      shortcuts: () => Iterable<PeerRef>;
-      questions: () => QuestionParts;
-    },
+    parts: BroadcastParts,
     config: MessagingConfig = {},
     courier: CourierConfig = { ...COURIER_CONFIG, ...config.courier },
   ) {
@@ -86,7 +75,7 @@ export class Messaging {
     const serverConfig = { ...REQUEST_SERVER_CONFIG, ...config.requests };
     this.requestServer = new RequestServer(ring, router, serverConfig, repeats);
     const broadcastConfig = { ...BROADCAST_CONFIG, ...config.broadcast, isAttended };
-    this.broadcast = new Broadcast({ ...parts, budgets: this.budgets }, broadcastConfig, repeats);
+    this.broadcast = new Broadcast(parts, this.budgets, broadcastConfig, repeats);
     this.#groups = new Groups(ring, router, { ...GROUPS_CONFIG, ...config.groups }, repeats);
     const keeperConfig = { ...GROUP_KEEPER_CONFIG, ...config.groupKeeper };
     this.groupKeeper = new GroupKeeper(ring, router, this.courier, keeperConfig);

@@ -1,6 +1,6 @@
-import type { PeerId } from '../kernel/machine.ts';
+import { addTo, removeFrom, type PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
-import type { Courier } from './courier.ts';
+import type { Courier, Errand } from './courier.ts';
 import type { MailFailed, MailRequest } from './mail-message.ts';
 import type { MailFailure, MessagingOut, OnResult } from './messaging-contract.ts';
 import type { MessagingRouted } from './messaging-message.ts';
@@ -46,28 +46,24 @@ export class RequestClient {
       ...request,
       deadlineMs: out.now + timeoutMs,
       onResult: result => {
-        this.#close(asked);
+        removeFrom(this.#open, asked.peer, asked.number);
         onResult(result);
       },
       bound: null,
       openCount: 0,
       isRunning: false,
     };
-    const open = this.#open.get(asked.peer) ?? new Set();
-    this.#open.set(asked.peer, open.add(asked.number));
-    const isCarried = this.#courier.carry(
-      {
-        peer: asked.peer,
-        deadlineMs: asked.deadlineMs,
-        isSingle: true,
-        payload: incarnation => this.#bind(asked, incarnation, out),
-        onAnswer: answer => this.#onAnswer(asked, answer),
-        onNotHere: () => void (asked.openCount -= 1),
-        onEnd: reason => this.#onEnd(asked, reason),
-      },
-      out,
-    );
-    if (!isCarried) fail(asked, 'busy');
+    addTo(this.#open, asked.peer, asked.number);
+    const errand: Errand = {
+      peer: asked.peer,
+      deadlineMs: asked.deadlineMs,
+      isSingle: true,
+      payload: incarnation => this.#bind(asked, incarnation, out),
+      onAnswer: answer => this.#onAnswer(asked, answer),
+      onNotHere: () => void (asked.openCount -= 1),
+      onEnd: reason => this.#onEnd(asked, reason),
+    };
+    if (!this.#courier.carry(errand, out)) fail(asked, 'busy');
   }
 
   #bind(asked: Asked, incarnation: number, out: MessagingOut): MailRequest | null {
@@ -93,12 +89,6 @@ export class RequestClient {
   #settled({ peer, number }: Asked): number {
     const smallest = this.#open.get(peer)?.values().next().value; // Numbers were added in order.
     return Math.min(number, smallest ?? number);
-  }
-
-  #close({ peer, number }: Asked): void {
-    const open = this.#open.get(peer);
-    open?.delete(number);
-    if (open?.size === 0) this.#open.delete(peer);
   }
 
   #onAnswer(asked: Asked, answer: MessagingRouted): 'done' | 'wait' | { incarnation: number } {

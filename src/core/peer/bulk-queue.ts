@@ -1,3 +1,4 @@
+import { isSameBytes } from '../kernel/bytes.ts';
 import { textOf } from '../replication/locks/plan.ts';
 import { isBulk, isStrange, type PeerMessage } from './protocol.ts';
 
@@ -46,7 +47,8 @@ export class BulkQueue {
     const topic = this.#entries.length > 0 ? topicOf(message) : null;
     const isFollowing = topic !== null && this.#entries.some(entry => entry.topic === topic);
     if (!isLarge && !isFollowing && !isBulk(message)) return 'usual';
-    return this.#entries.some(entry => isEqual(entry.bytes, bytes)) ? 'duplicate' : 'bulk';
+    const isCopy = bytes && this.#entries.some(one => one.bytes && isSameBytes(one.bytes, bytes));
+    return isCopy ? 'duplicate' : 'bulk';
   }
 
   /** The link has accepted a bulk message. */
@@ -84,8 +86,4 @@ function topicOf(message: PeerMessage): string | null {
     default:
       return null;
   }
-}
-
-function isEqual(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return a !== null && a.length === b?.length && a.every((byte, i) => byte === b[i]);
 }

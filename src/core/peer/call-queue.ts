@@ -63,6 +63,16 @@ export type CallQueueOptions = {
   readonly mustRest?: () => boolean;
 };
 
+const DEFAULTS: Required<Omit<CallQueueOptions, 'pace' | 'share'>> = {
+  mustYield: () => false,
+  owedCount: () => 0,
+  onBegun: () => undefined,
+  wake: () => undefined,
+  isGathering: false,
+  groupCountMax: 2,
+  mustRest: () => false,
+};
+
 /** Calls that have begun together: the group is over when no more than `overCount` of them are open. */
 type Group = {
   readonly sinceMs: number;
@@ -122,14 +132,8 @@ type Turn = {
  */
 export class CallQueue {
   readonly #pace: Pace;
-  readonly #mustYield: () => boolean;
   readonly #share: () => number;
-  readonly #owedCount: () => number;
-  readonly #onBegun: () => void;
-  readonly #wake: (inMs: number) => void;
-  readonly #isGathering: boolean;
-  readonly #groupCountMax: number;
-  readonly #mustRest: () => boolean;
+  readonly #options: typeof DEFAULTS;
   /** All waiting calls, oldest first. */
   readonly #waiting = new Map<number, Entry>();
   /** The waiting calls in the line, from `#lineStart` on. */
@@ -156,26 +160,10 @@ export class CallQueue {
   #doneMs = -Infinity;
   #isMajorityMissing = false;
 
-  constructor({
-    pace,
-    mustYield = () => false,
-    share = () => 1,
-    owedCount = () => 0,
-    onBegun = () => undefined,
-    wake = () => undefined,
-    isGathering = false,
-    groupCountMax = 2,
-    mustRest = () => false,
-  }: CallQueueOptions = {}) {
-    this.#groupCountMax = groupCountMax;
-    this.#mustRest = mustRest;
-    this.#isGathering = isGathering;
+  constructor({ pace, share = () => 1, ...options }: CallQueueOptions = {}) {
     this.#pace = pace instanceof Pace ? pace : new Pace(pace);
-    this.#mustYield = mustYield;
     this.#share = share;
-    this.#owedCount = owedCount;
-    this.#onBegun = onBegun;
-    this.#wake = wake;
+    this.#options = { ...DEFAULTS, ...options };
   }
 
   get waitingCount(): number {
@@ -254,24 +242,24 @@ export class CallQueue {
   }
 
   #beginSoon(nowMs: number): void {
-    if (!this.#isGathering) return this.#begin(nowMs);
-    if (this.#waiting.size > 0) this.#wake(0);
+    if (!this.#options.isGathering) return this.#begin(nowMs);
+    if (this.#waiting.size > 0) this.#options.wake(0);
   }
 
   /** Begins all waiting calls that may begin, as one group. */
   #begin(nowMs: number): void {
     if (this.#isBeginning || this.#waiting.size === 0) return;
     const heldUpMs = this.#passHeldUp(nowMs);
-    const groupCountMax = this.#waiting.size >= BULK_COUNT ? 1 : this.#groupCountMax;
-    if (this.#groupCount >= groupCountMax) return this.#wake(heldUpMs);
-    if (nowMs < this.#restMs) return this.#wake(this.#restMs - nowMs);
+    const groupCountMax = this.#waiting.size >= BULK_COUNT ? 1 : this.#options.groupCountMax;
+    if (this.#groupCount >= groupCountMax) return this.#options.wake(heldUpMs);
+    if (nowMs < this.#restMs) return this.#options.wake(this.#restMs - nowMs);
     const yieldMs = this.#begunMs + YIELD_MS - nowMs;
-    if (yieldMs > 0 && this.#mustYield()) return this.#wake(yieldMs);
+    if (yieldMs > 0 && this.#options.mustYield()) return this.#options.wake(yieldMs);
     this.#isBeginning = true; // A call that ends at once asks for the next: there may be thousands.
     const owedCountMax = Math.max(OWED_COUNT_MIN, OWED_SHARE * this.#pace.count);
     const group: Group = { sinceMs: nowMs, openCount: 0, overCount: -1, weight: 0, itemCount: 0 };
     this.#groups.add(group);
-    while (this.#hasRoom(group) && this.#owedCount() < owedCountMax) {
+    while (this.#hasRoom(group) && this.#options.owedCount() < owedCountMax) {
       const next = this.#next(group);
       if (!next) break;
       const waitedMs = nowMs - (this.#waiting.get(next.call)?.sinceMs ?? nowMs);
@@ -290,8 +278,8 @@ export class CallQueue {
       this.#begunMs = nowMs;
     } else this.#groups.delete(group);
     this.#isBeginning = false;
-    if (this.#waiting.size > 0) this.#wake(this.#passHeldUp(nowMs));
-    this.#onBegun();
+    if (this.#waiting.size > 0) this.#options.wake(this.#passHeldUp(nowMs));
+    this.#options.onBegun();
   }
 
   #hasRoom({ openCount, itemCount }: Group): boolean {
@@ -322,7 +310,7 @@ export class CallQueue {
     if (group.openCount === 0 && group.overCount >= 0) this.#groups.delete(group);
     if (!isOver) return;
     this.#groupCount -= 1;
-    const bulkShare = group.itemCount >= BULK_COUNT && this.#mustRest() ? REST_SHARE : 0;
+    const bulkShare = group.itemCount >= BULK_COUNT && this.#options.mustRest() ? REST_SHARE : 0;
     const restShare = Math.max(bulkShare, 1 / Math.max(this.#share(), SHARE_MIN) - 1);
     if (restShare === 0) return;
     this.#restMs = nowMs + Math.min(restShare * (nowMs - group.sinceMs), REST_MS_MAX);

@@ -4,9 +4,7 @@ import { ACQUAINTANCES_KEY } from '../replication/lineage/acquaintances.ts';
 import { NOTES_KEY } from '../replication/lineage/lineage-notes.ts';
 import {
   REPLICA_CONFIG,
-  type OnLineageConflict,
   type PlacementPorts,
-  type ReplicaConfig,
   type Whereabouts,
 } from '../replication/replica-contract.ts';
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
@@ -14,14 +12,14 @@ import type { ReplicaRouted } from '../replication/replica-message.ts';
 import { deletionOf, FORGOTTEN_KEY } from '../replication/views/slot-records.ts';
 import type { LinkTable } from '../ring/link-table.ts';
 import type { Ring } from '../ring/ring.ts';
-import { TRANSACTION_CONFIG, type TransactionConfig } from '../transaction/transaction-contract.ts';
+import type { ModuleRouter } from '../routing/router.ts';
+import { TRANSACTION_CONFIG } from '../transaction/transaction-contract.ts';
 import type { TransactionRouted } from '../transaction/transaction-message.ts';
 import type { Transactions } from '../transaction/transactions.ts';
 import type { PeerEnvironment } from './contract.ts';
 import type { PeerOutbox } from './outbox.ts';
 import { PLACE_KEY } from './place.ts';
 import type { StoredRecords } from './records.ts';
-import type { moduleRouterOf } from './routers.ts';
 
 type Parts = {
   readonly ring: Ring;
@@ -29,8 +27,8 @@ type Parts = {
   readonly whereabouts: Whereabouts;
   readonly placing: PlacementPorts;
   labelOf(peer: PeerId): string | null;
-  readonly replicaRouter: ReturnType<typeof moduleRouterOf<ReplicaRouted>>;
-  readonly transactionRouter: ReturnType<typeof moduleRouterOf<TransactionRouted>>;
+  readonly replicaRouter: ModuleRouter<ReplicaRouted>;
+  readonly transactionRouter: ModuleRouter<TransactionRouted>;
 };
 
 /** The contents of a peer's store when it was opened, and the two modules that keep and change them. */
@@ -43,19 +41,12 @@ export class Holdings {
   readonly #environment: PeerEnvironment;
   readonly #parts: Parts;
   readonly #out: PeerOutbox;
-  readonly #replicaConfig: ReplicaConfig;
-  readonly #transactionConfig: TransactionConfig;
-  readonly #onLineageConflict: OnLineageConflict | null;
   #stored: StoredRecords | null = null;
 
   constructor(environment: PeerEnvironment, parts: Parts, out: PeerOutbox) {
-    const { config = {} } = environment;
     this.#environment = environment;
     this.#parts = parts;
     this.#out = out;
-    this.#replicaConfig = { ...REPLICA_CONFIG, ...config.replicas };
-    this.#transactionConfig = { ...TRANSACTION_CONFIG, ...config.transactions };
-    this.#onLineageConflict = config.onLineageConflict ?? null;
   }
 
   get #records(): StoredRecords {
@@ -78,7 +69,7 @@ export class Holdings {
     const { ring, links, whereabouts, placing, replicaRouter, transactionRouter } = this.#parts;
     const out = this.#out;
     const { ReplicaKeeper, Transactions } = this.#environment.keeping();
-    const { onDisk } = this.#environment;
+    const { onDisk, config = {} } = this.#environment;
     const keeper = new ReplicaKeeper(
       { ring: ring.state, router: replicaRouter, whereabouts, placing },
       this.#records.replicas,
@@ -92,8 +83,8 @@ export class Holdings {
         wallMs: () => this.#environment.wallMs?.() ?? out.now,
         ...(onDisk && { disk: { ...onDisk, read: of => out.read(of) } }),
       },
-      this.#replicaConfig,
-      this.#onLineageConflict,
+      { ...REPLICA_CONFIG, ...config.replicas },
+      config.onLineageConflict,
     );
     this.keeper = keeper;
     const { parts: replicas, finder, register } = keeper;
@@ -101,7 +92,7 @@ export class Holdings {
       { replicas, finder, register, router: transactionRouter, whereabouts },
       this.#records.transactions,
       out,
-      this.#transactionConfig,
+      { ...TRANSACTION_CONFIG, ...config.transactions },
     );
     this.transactions = transactions;
     for (const [peer, { incarnation }] of links.openLinks) {

@@ -1,3 +1,4 @@
+import { Alarm } from '../kernel/alarm.ts';
 import type { Id } from '../kernel/identifier.ts';
 import { unreachable, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { PeerDirectory } from '../messaging/directory.ts';
@@ -68,8 +69,8 @@ export class PeerCalls {
   readonly #out: PeerOutbox;
   readonly #reads: CallLanes;
   readonly #writes: CallLanes;
-  /** When waiting calls are checked next. */
-  #tickMs = Infinity;
+  /** The next check of waiting calls. */
+  readonly #alarm = new Alarm('calls.tick');
   /** When `calls.waiting` was last emitted. */
   #toldMs = -Infinity;
   /** Whether the last value that was read was small: the next ones are assumed to be alike. */
@@ -145,7 +146,7 @@ export class PeerCalls {
   }
 
   onTimer(): void {
-    this.#tickMs = Infinity;
+    this.#alarm.reset();
     const expire = (): void => {
       this.#reads.expire(this.#out.now);
       this.#writes.expire(this.#out.now);
@@ -168,10 +169,7 @@ export class PeerCalls {
   }
 
   #tick(inMs = TICK_MS): void {
-    const dueMs = this.#out.now + inMs;
-    if (this.waitingCount === 0 || this.#tickMs <= dueMs) return;
-    this.#tickMs = dueMs;
-    this.#out.setTimer('calls.tick', inMs);
+    if (this.waitingCount > 0) this.#alarm.setIn(inMs, this.#out);
   }
 
   #weightOf(op: PeerOp): number {
@@ -236,12 +234,9 @@ export class PeerCalls {
     const { directory, links } = this.#parts;
     const onFound = (ref: PeerRef | null): void => {
       if (ref) {
-        links.onNewRun(peer, ref.incarnation, [], out);
-        links.connect(
-          peer,
-          { path: this.#parts.pathTo(ref), position: ref.position, incarnation: ref.incarnation },
-          out,
-        );
+        const { position, incarnation } = ref;
+        links.onNewRun(peer, incarnation, [], out);
+        links.connect(peer, { path: this.#parts.pathTo(ref), position, incarnation }, out);
       }
       done({ type: 'resolved', ref });
     };

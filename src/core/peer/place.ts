@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { id } from '../kernel/schema.ts';
+import { id, parserOf } from '../kernel/schema.ts';
 import { ringTerms } from '../ring/ring-message.ts';
 
 /** The key of the record in the store's table `meta`. */
@@ -11,7 +11,4 @@ const place = v.object({ position: id, terms: ringTerms });
 export type PeerPlace = v.InferOutput<typeof place>;
 
 /** Parses a stored place; null for anything that no release of tabring wrote. */
-export function parsePlace(value: unknown): PeerPlace | null {
-  const parsed = v.safeParse(place, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parsePlace = parserOf(place);

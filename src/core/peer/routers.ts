@@ -1,8 +1,8 @@
 import type { Id } from '../kernel/identifier.ts';
-import type { Outbox, PeerId } from '../kernel/machine.ts';
+import type { Outbox } from '../kernel/machine.ts';
 import type { RingRouter } from '../ring/ring-contract.ts';
 import type { BadFinger } from '../routing/finger-message.ts';
-import type { Delivery, Reply, RequestOptions, Router } from '../routing/router.ts';
+import type { ModuleRouter, Router } from '../routing/router.ts';
 import type { RouteMessage, RoutingLookupOk } from '../routing/routing-message.ts';
 import type { RoutedPayload } from './protocol.ts';
 
@@ -37,15 +37,10 @@ export function ringRouterOf({ router, out }: Parts): RingRouter {
   };
 }
 
-/** Routing for the modules above it: with their own messages, and without an outbox to pass. */
-export function moduleRouterOf<Payload extends RoutedPayload>({ router, out }: Parts) {
+export function moduleRouterOf<Payload extends RoutedPayload>(parts: Parts): ModuleRouter<Payload> {
+  const { router, out } = parts;
   return {
-    request: (
-      key: Id,
-      payload: Payload,
-      options: RequestOptions,
-      onAnswer: (answer: Payload | null) => void,
-    ) => {
+    request(key, payload, options, onAnswer) {
       const { only, timeoutMs } = options;
       // A peer that is merely slow must have the time to answer: a repeated request makes it slower.
       const leastMs = only ? router().patienceMs(only) : 0;
@@ -58,9 +53,9 @@ export function moduleRouterOf<Payload extends RoutedPayload>({ router, out }: P
         out,
       );
     },
-    send: (key: Id, payload: Payload, only: PeerId) => router().send(key, payload, { only }, out),
-    answer: (to: Reply<Payload>) => router().answer(to, out),
-    handOn: (to: PeerId, delivery: Delivery<Payload>) => router().handOn(to, delivery, out),
+    send: (key, payload, only) => router().send(key, payload, { only }, out),
+    answer: to => router().answer(to, out),
+    handOn: (to, delivery) => router().handOn(to, delivery, out),
   };
 }
 

@@ -1,7 +1,7 @@
 import type { Id } from '../kernel/identifier.ts';
 import type { Outbox, PeerId, PeerRef } from '../kernel/machine.ts';
 import type { Roster } from '../ring/roster.ts';
-import type { Reply, RequestOptions } from '../routing/router.ts';
+import type { ModuleRouter } from '../routing/router.ts';
 import type { MissingPeer } from './lineage/unknown-slots.ts';
 import type { ObserveEvent } from './observation/observe-contract.ts';
 import type { Item, ReplicaRequest, ReplicaRouted } from './replica-message.ts';
@@ -121,17 +121,7 @@ export const REPLICA_CONFIG: ReplicaConfig = {
 };
 
 /** Routing for modules that address peers by name. */
-export interface NameRouter<Request, Routed> {
-  request(
-    key: Id,
-    payload: Request,
-    options: RequestOptions,
-    onAnswer: (answer: Routed | null) => void,
-  ): void;
-  /** Sends once, to this peer only; the message may get lost. */
-  send(key: Id, payload: Request, only: PeerId): void;
-  answer(to: Reply<Routed>): void;
-}
+export type NameRouter<Request, Routed> = Omit<ModuleRouter<Request, Routed>, 'handOn'>;
 
 /**
  * Writes one item if it is unchanged since it was read; see `PlannedItem`. `changed`: another write came first, or is

@@ -1,3 +1,4 @@
+import { Alarm } from '../kernel/alarm.ts';
 import { assert, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { RingState } from '../ring/ring-state.ts';
@@ -112,8 +113,8 @@ export class ReplicaKeeper {
   readonly #quorums: Quorums;
   /** Records of another network, to be deleted. */
   #strange: ReplicaRecords | null;
-  /** When the next check of work in progress is due. */
-  #tickMs = Infinity;
+  /** The next check of work in progress. */
+  readonly #alarm = new Alarm('replica.tick');
 
   constructor(
     parts: {
@@ -195,13 +196,8 @@ export class ReplicaKeeper {
     this.#collector = new Collector(this.parts);
     this.#busyCollector = new BusyCollector(this.parts, copier);
     this.#quorums = new Quorums(this.parts, finder);
-    this.register = new RegisterClient(() => ring.self, this.parts, this.#quorums);
-    this.partitions = new PartitionReader(
-      () => ring.self,
-      this.parts,
-      this.#quorums,
-      this.register,
-    );
+    this.register = new RegisterClient(this.parts, this.#quorums);
+    this.partitions = new PartitionReader(this.parts, this.#quorums, this.register);
     this.host = new LineageHost(this.parts, this.register, ports.write);
     this.reports = new MergeReports(router, placing?.roster ?? null);
     this.dissolver = new Dissolver(
@@ -417,7 +413,7 @@ export class ReplicaKeeper {
   onTimer(name: string, out: ReplicaOut): void {
     switch (name) {
       case 'replica.tick':
-        this.#tickMs = Infinity;
+        this.#alarm.reset();
         return this.#tick(out);
       case 'replica.repair':
         out.setTimer('replica.repair', this.#config.repairMs * (0.75 + out.random() / 2));
@@ -456,10 +452,7 @@ export class ReplicaKeeper {
 
   /** Schedules the next check of work in progress. */
   #wake(out: ReplicaOut, inMs = 0): void {
-    const dueMs = out.now + inMs;
-    if (this.#tickMs <= dueMs) return;
-    this.#tickMs = dueMs;
-    out.setTimer('replica.tick', inMs);
+    this.#alarm.setIn(inMs, out);
   }
 
   #whenKept(go: () => void): void {

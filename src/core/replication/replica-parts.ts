@@ -1,6 +1,6 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
-import type { Delivery } from '../routing/router.ts';
+import type { From } from '../routing/router.ts';
 import type { ItemTable } from './content/item-table.ts';
 import type { LargeValues, ValueDisk } from './content/large-values.ts';
 import type { Version } from './content/version.ts';
@@ -11,7 +11,7 @@ import type { OwnerPost } from './views/owner-post.ts';
 import type { Cell, Placement } from './views/placement.ts';
 import type { ItemWriter, ReplicaConfig, ReplicaOut, ReplicaRouter } from './replica-contract.ts';
 import type { Item, ReplicaAnswer, ReplicaRequest, ReplicaRouted } from './replica-message.ts';
-import { SlotGroups, type SlotRuns } from './views/slot-runs.ts';
+import { SlotGroups, slotsOf, type SlotRuns } from './views/slot-runs.ts';
 import type { SlotTable } from './views/slot-table.ts';
 import type { View } from './views/view.ts';
 
@@ -74,10 +74,27 @@ export type KeeperPorts = {
 
 export function answer(
   router: ReplicaRouter,
-  { trail, request }: Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>,
+  { trail, request }: From,
   payload: ReplicaAnswer,
 ): void {
   router.answer({ trail, request, payload });
+}
+
+/** Adopts the views of an answer that fit this network. Returns the number of slots for which they were newer. */
+export function adoptViews(
+  { slots, placement }: Pick<ReplicaParts, 'slots' | 'placement'>,
+  groups: readonly { readonly slots: SlotRuns; readonly view: View }[],
+  out: ReplicaOut,
+): number {
+  let newerCount = 0;
+  for (const { slots: runs, view } of groups) {
+    if (view.owners.length !== placement.degree) continue;
+    for (const slot of slotsOf(runs)) {
+      if (slot < placement.slotCount && slots.adopt(slot, view, null)) newerCount += 1;
+    }
+  }
+  slots.flush(out);
+  return newerCount;
 }
 
 /** Whether the key was deleted with this version or a later one, and the deletion is forgotten here. */

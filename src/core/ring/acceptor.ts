@@ -1,11 +1,9 @@
 import { distance, inOpenOpen, SPACE, type Id } from '../kernel/identifier.ts';
 import { assert, type PeerId, type PeerRef } from '../kernel/machine.ts';
-import type { Connector } from './connector.ts';
-import type { LinkTable } from './link-table.ts';
 import { isSameNetwork, type RingJoin, type RingJoinOk } from './ring-message.ts';
 import type { RingOut, RingRouter } from './ring-contract.ts';
 import { isUsable, sendFix, type RingParts } from './ring-parts.ts';
-import { SUCCESSOR_COUNT, type RingState } from './ring-state.ts';
+import { SUCCESSOR_COUNT } from './ring-state.ts';
 import { splitPoint } from './split.ts';
 
 /** Maximum number of joiners that links are being made to at a time. */
@@ -26,9 +24,6 @@ type Pending = { readonly join: RingJoin; readonly trail: readonly PeerId[] };
  */
 export class Acceptor {
   readonly #parts: RingParts;
-  readonly #state: RingState;
-  readonly #links: LinkTable;
-  readonly #connector: Connector;
   readonly #router: RingRouter;
   readonly #pending = new Map<PeerId, Pending>();
   /** The last answer, to be repeated when the joiner repeats its request. */
@@ -36,36 +31,31 @@ export class Acceptor {
 
   constructor(parts: RingParts, router: RingRouter) {
     this.#parts = parts;
-    this.#state = parts.state;
-    this.#links = parts.links;
-    this.#connector = parts.connector;
     this.#router = router;
   }
 
   onJoin(join: RingJoin, trail: readonly PeerId[], out: RingOut): void {
-    const { state } = this;
+    const { state } = this.#parts;
     if (join.peer === state.self.peer) return out.count('ring.joinOfSelf');
-    if (!this.#isReady) return this.#refuse(join, trail, out);
+    if (!this.#isReady) return this.#refuse(join, trail);
     const { terms } = state;
     const isSentAway = join.former
       ? terms !== null && !isSameNetwork(terms, join.former)
       : state.sendsAwayUntilMs > out.now;
     if (terms && isSentAway) {
       const { nonce } = join;
-      return this.#router.answer(trail, { type: 'ring.otherLineage', nonce, terms }, out);
+      return this.#router.answer(trail, { type: 'ring.otherLineage', nonce, terms });
     }
     const known = state.pred.peer === join.peer ? state.pred : null;
     if (known?.incarnation === join.incarnation) return this.#repeat(join, trail, out);
     // An older run of the joiner may still stand here; the end of its link will tell.
-    if (known) return this.#refuse(join, trail, out);
-    if (!this.#links.isOpen(join.peer) && this.#pending.size >= PENDING_COUNT_MAX) {
-      return this.#refuse(join, trail, out);
-    }
-    if (this.#isRaceLost(join)) return this.#refuse(join, trail, out);
+    if (known) return this.#refuse(join, trail);
+    const isFull = !this.#parts.links.isOpen(join.peer) && this.#pending.size >= PENDING_COUNT_MAX;
+    if (isFull || this.#isRaceLost(join)) return this.#refuse(join, trail);
     this.#pending.set(join.peer, { join, trail });
     const ref: PeerRef = { peer: join.peer, incarnation: join.incarnation, position: join.wish };
     const back = [...trail].reverse();
-    if (this.#connector.want(ref, 'accept', back, out)) this.onLinkUp(join.peer, out);
+    if (this.#parts.connector.want(ref, 'accept', back, out)) this.onLinkUp(join.peer, out);
   }
 
   onLinkUp(peer: PeerId, out: RingOut): void {
@@ -73,22 +63,22 @@ export class Acceptor {
     this.#pending.delete(peer);
     if (!pending) return;
     const { join, trail } = pending;
-    const isSameRun = this.#links.incarnation(peer) === join.incarnation;
+    const isSameRun = this.#parts.links.incarnation(peer) === join.incarnation;
     // The state may have changed while the link was being made: check all of it again. A joiner that seems dead
     // may be dead: its request took long to arrive, and the link to it is a leftover.
     const isThere = isSameRun && isUsable(this.#parts, peer);
-    if (!this.#isReady || !isThere || !this.state.isResponsible(join.wish)) {
-      return this.#refuse(join, trail, out);
+    if (!this.#isReady || !isThere || !this.#parts.state.isResponsible(join.wish)) {
+      return this.#refuse(join, trail);
     }
-    if (this.#isRaceLost(join)) return this.#refuse(join, trail, out);
+    if (this.#isRaceLost(join)) return this.#refuse(join, trail);
     const position = this.#place(join, out);
     if (position !== null) return this.#accept(join, position, out);
-    this.#router.answer(trail, { type: 'ring.positionTaken', nonce: join.nonce }, out);
+    this.#router.answer(trail, { type: 'ring.positionTaken', nonce: join.nonce });
   }
 
   /** The joiner confirms its place. */
   onFix(peer: PeerId): void {
-    if (this.state.newcomer === peer) this.state.newcomer = null;
+    if (this.#parts.state.newcomer === peer) this.#parts.state.newcomer = null;
   }
 
   /**
@@ -97,9 +87,9 @@ export class Acceptor {
    */
   remind(peer: PeerId, out: RingOut): void {
     const last = this.#lastOk;
-    const { newcomer, pred } = this.state;
+    const { newcomer, pred } = this.#parts.state;
     if (last?.to !== peer || newcomer !== peer || pred.peer !== peer) return;
-    if (this.#links.incarnation(peer) === pred.incarnation) out.send(peer, last.message);
+    if (this.#parts.links.incarnation(peer) === pred.incarnation) out.send(peer, last.message);
   }
 
   /** Whether the joiner has been given its place again after the answer to `nonce`. */
@@ -109,7 +99,7 @@ export class Acceptor {
 
   /** The joiner returns the place that it was given: true if the place belongs to this peer again. */
   takeBack(peer: PeerId, out: RingOut): boolean {
-    const { state } = this;
+    const { state } = this.#parts;
     const last = this.#lastOk;
     if (last?.to !== peer || state.newcomer !== peer || state.pred.peer !== peer) return false;
     this.#lastOk = null;
@@ -125,22 +115,19 @@ export class Acceptor {
     return true;
   }
 
-  onLinkFailed(peer: PeerId, out: RingOut): void {
+  onLinkFailed(peer: PeerId): void {
     const pending = this.#pending.get(peer);
     this.#pending.delete(peer);
-    if (pending) this.#refuse(pending.join, pending.trail, out);
-  }
-
-  get state(): RingState {
-    return this.#state;
+    if (pending) this.#refuse(pending.join, pending.trail);
   }
 
   get #isReady(): boolean {
-    return this.#state.standing === 'member' && !this.#state.isPredSuspected;
+    const { standing, isPredSuspected } = this.#parts.state;
+    return standing === 'member' && !isPredSuspected;
   }
 
   #accept(join: RingJoin, position: Id, out: RingOut): void {
-    const { state } = this;
+    const { state } = this.#parts;
     const { pred: from, terms } = state;
     assert(terms, 'a member knows the terms of its ring');
     const joined: PeerRef = { peer: join.peer, incarnation: join.incarnation, position };
@@ -165,15 +152,15 @@ export class Acceptor {
     // If we go now, our successor must know that the joiner comes before us. Otherwise it would take over the
     // joiner's range as well (case C10 of `test/core/ring/join-table.ts`).
     if (!state.isSelf(state.succ) && state.succ.peer !== joined.peer) {
-      if (this.#links.isOpen(state.succ.peer)) sendFix(this.#parts, state.succ, null, out);
+      if (this.#parts.links.isOpen(state.succ.peer)) sendFix(this.#parts, state.succ, null, out);
     }
   }
 
   /** Answers a repeated request alike: a new attempt gets the same place. */
   #repeat(join: RingJoin, trail: readonly PeerId[], out: RingOut): void {
     const last = this.#lastOk;
-    if (last?.to !== join.peer || !this.#links.isOpen(join.peer)) {
-      return this.#refuse(join, trail, out);
+    if (last?.to !== join.peer || !this.#parts.links.isOpen(join.peer)) {
+      return this.#refuse(join, trail);
     }
     const message = { ...last.message, nonce: join.nonce };
     this.#lastOk = { to: join.peer, message };
@@ -182,7 +169,7 @@ export class Acceptor {
 
   /** The joiner's own position if it has one that is free; else the middle of our range. */
   #place(join: RingJoin, out: RingOut): Id | null {
-    const { pred, self, terms } = this.#state;
+    const { pred, self, terms } = this.#parts.state;
     assert(terms, 'a member knows the terms of its ring');
     const place = join.isFixed
       ? join.wish
@@ -197,15 +184,15 @@ export class Acceptor {
    */
   #isRaceLost(join: RingJoin): boolean {
     if (join.isFixed || join.seenWidth === 0) return false;
-    const { pred, self } = this.#state;
+    const { pred, self } = this.#parts.state;
     const width = distance(pred.position, self.position) || SPACE;
-    return !this.#state.isResponsible(join.wish) || width < SEEN_SHARE * join.seenWidth;
+    return !this.#parts.state.isResponsible(join.wish) || width < SEEN_SHARE * join.seenWidth;
   }
 
   /** A joiner that has lost a race may look for another range at once. */
-  #refuse(join: RingJoin, trail: readonly PeerId[], out: RingOut): void {
+  #refuse(join: RingJoin, trail: readonly PeerId[]): void {
     const { nonce } = join;
     const retryMs = this.#isReady && this.#isRaceLost(join) ? 0 : RETRY_MS;
-    this.#router.answer(trail, { type: 'ring.joinLater', nonce, retryMs }, out);
+    this.#router.answer(trail, { type: 'ring.joinLater', nonce, retryMs });
   }
 }

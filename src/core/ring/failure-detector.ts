@@ -1,4 +1,5 @@
 import { TIMER_SLACK, type Outbox, type PeerId } from '../kernel/machine.ts';
+import { UsualTime } from '../kernel/usual-time.ts';
 import type { DetectorMessage } from './link-message.ts';
 
 export type DetectorEvent =
@@ -80,8 +81,7 @@ type Watch = {
   lastPingMs: number;
   /** The end of the last outage: answers to earlier pings measure the outage, not a round trip. */
   backMs: number;
-  roundTripMs: number | null;
-  deviationMs: number;
+  readonly roundTrip: UsualTime;
   growth: number;
   lastMistakeMs: number;
   isSuspected: boolean;
@@ -149,8 +149,7 @@ export class FailureDetector {
       lastHeardMs: out.now,
       lastPingMs: 0,
       backMs: 0,
-      roundTripMs: null,
-      deviationMs: 0,
+      roundTrip: new UsualTime(),
       growth: 1,
       lastMistakeMs: out.now,
       isSuspected: false,
@@ -214,7 +213,7 @@ export class FailureDetector {
 
   /** Smoothed round trip in milliseconds; null before the first answer. */
   roundTripMs(peer: PeerId): number | null {
-    return this.#watched.get(peer)?.roundTripMs ?? null;
+    return this.#watched.get(peer)?.roundTrip.meanMs ?? null;
   }
 
   /** Called on any message from this peer. */
@@ -262,14 +261,7 @@ export class FailureDetector {
       return out.count('detector.strangePong');
     }
     const sampleMs = Math.min(out.now - message.sentMs, SAMPLE_SHARE_MAX * this.#config.patienceMs);
-    if (watch.roundTripMs === null) {
-      watch.roundTripMs = sampleMs;
-      watch.deviationMs = sampleMs / 2;
-    } else {
-      const errorMs = Math.abs(sampleMs - watch.roundTripMs);
-      watch.deviationMs += (errorMs - watch.deviationMs) / 4;
-      watch.roundTripMs += (sampleMs - watch.roundTripMs) / 8;
-    }
+    watch.roundTrip.measure(sampleMs);
   }
 
   /**
@@ -356,7 +348,7 @@ export class FailureDetector {
     if (watch.isSuspected) return;
     const { patienceMs } = this.#config;
     const silenceMs = this.#silenceMs(watch, out.now) ?? 0;
-    const roundTripMs = (watch.roundTripMs ?? 0) + 4 * watch.deviationMs;
+    const roundTripMs = watch.roundTrip.longMs;
     const growth = fadedGrowth(watch, out.now);
     const allowedMs = this.#pingMs(watch) + Math.max(patienceMs, roundTripMs) * growth;
     const isCertain = watch.evidence === 1;

@@ -260,16 +260,11 @@ export class Joiner {
     const sampling = this.#mode;
     if (sampling.mode !== 'sampling') return;
     sampling.sample.askedCount += 1;
-    this.#router.sample(
-      key,
-      contact,
-      answer => {
-        if (sampling !== this.#mode) return; // The answer came too late.
-        sampling.sample.add(answer, peer => (this.#inVain.get(peer) ?? 0) < VAIN_COUNT_MAX);
-        this.#onProbed(sampling.sample, contact, out.now - sampling.sinceMs, out);
-      },
-      out,
-    );
+    this.#router.sample(key, contact, answer => {
+      if (sampling !== this.#mode) return; // The answer came too late.
+      sampling.sample.add(answer, peer => (this.#inVain.get(peer) ?? 0) < VAIN_COUNT_MAX);
+      this.#onProbed(sampling.sample, contact, out.now - sampling.sinceMs, out);
+    });
   }
 
   #onProbed(sample: RangeSample, contact: PeerId, tookMs: number, out: RingOut): void {
@@ -277,11 +272,8 @@ export class Joiner {
     const wanted = Math.ceil(Math.log2(sample.peerCountEstimate));
     const count = Math.min(Math.max(wanted, sampleCountMin), sampleCountMax);
     while (sample.askedCount < count) {
-      this.#probe(
-        randomId(() => out.random()),
-        contact,
-        out,
-      );
+      const key = randomId(() => out.random());
+      this.#probe(key, contact, out);
     }
     if (sample.answerCount === sample.askedCount) return out.setTimer('ring.join', 0);
     const untilMs = Math.min(Math.max(2 * tookMs, sampleMs), sampleMsMax);
@@ -313,6 +305,6 @@ export class Joiner {
     out.setTimer('ring.join', wish.isFixed ? Math.min(attemptMs, returnsMs) : attemptMs);
     const { former } = this.#parts.state;
     const join: RingJoin = { type: 'ring.join', peer, incarnation, ...wish, former, nonce };
-    this.#router.sendTo(wish.wish, join, { via: contact }, out);
+    this.#router.sendTo(wish.wish, join, { via: contact });
   }
 }

@@ -120,16 +120,12 @@ export class Leaver {
   }
 
   /** At the peer that takes over. */
-  accept(trail: readonly PeerId[], out: RingOut): void {
-    this.#router.answer(trail, { type: 'ring.leaveOk', src: this.#state.self }, out);
+  accept(trail: readonly PeerId[]): void {
+    this.#router.answer(trail, { type: 'ring.leaveOk', src: this.#state.self });
   }
 
-  refuse(
-    why: { readonly number: number; readonly isLeaving: boolean },
-    trail: readonly PeerId[],
-    out: RingOut,
-  ): void {
-    this.#router.answer(trail, { type: 'ring.leaveLater', ...why, retryMs: 300 }, out);
+  refuse(why: { number: number; isLeaving: boolean }, trail: readonly PeerId[]): void {
+    this.#router.answer(trail, { type: 'ring.leaveLater', ...why, retryMs: 300 });
   }
 
   #advance(out: RingOut): void {
@@ -159,12 +155,7 @@ export class Leaver {
     out.setTimer('ring.leave', RETRY_MS);
     const next = toId(self.position + 1);
     const to = this.#isByName ? { only: succ.peer } : {};
-    this.#router.sendTo(
-      next,
-      { type: 'ring.leave', number: this.#number, src: self, pred },
-      to,
-      out,
-    );
+    this.#router.sendTo(next, { type: 'ring.leave', number: this.#number, src: self, pred }, to);
   }
 
   #finish(out: RingOut, to: PeerRef | null = null): void {

@@ -330,17 +330,8 @@ export class LinkTable {
     if (!state && !this.#hasRoom(false, out)) return out.count('link.refused');
     const dropped = state?.isInitiator ? state.session : null;
     this.#cancelDialing(peer, out);
-    this.#startDialing(
-      peer,
-      {
-        session: signal.session,
-        isInitiator: false,
-        isWanted: state?.isWanted ?? false,
-        dropped,
-        ...wayBack(signal),
-      },
-      out,
-    );
+    const side = { isInitiator: false, isWanted: state?.isWanted ?? false, dropped };
+    this.#startDialing(peer, { session: signal.session, ...side, ...wayBack(signal) }, out);
     out.signal(peer, signal.session, signal.data);
   }
 
@@ -369,16 +360,9 @@ export class LinkTable {
   #lose(signal: LinkSignal, out: Out): void {
     out.count('link.signalLost');
     if (!signal.isOffer) return;
-    this.#sendBack(
-      {
-        type: 'link.unreachable',
-        from: signal.to,
-        to: signal.from.peer,
-        session: signal.session,
-        path: [...signal.trail].reverse(),
-      },
-      out,
-    );
+    const { to, from, session, trail } = signal;
+    const path = [...trail].reverse();
+    this.#sendBack({ type: 'link.unreachable', from: to, to: from.peer, session, path }, out);
   }
 
   #onUnreachable(message: LinkUnreachable, out: Out): void {

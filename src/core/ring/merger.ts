@@ -378,7 +378,7 @@ export class Merger {
       // ranges begin. (In a merge links that failed over a partition are tried again: there the next step waits
       // for one.)
       if (depth === 0 && isNext && connector.hasFailed(target.peer)) {
-        this.#router.answer(trail, { type: 'ring.predHint', pred: self, succ }, out);
+        this.#router.answer(trail, { type: 'ring.predHint', pred: self, succ });
         if (isUsable(this.#parts, succ.peer)) {
           out.send(succ.peer, { type: 'ring.predHint', pred: target, succ: null });
         }
@@ -452,17 +452,13 @@ export class Merger {
     const linked = [...this.#parts.links.openLinks.keys()].filter(
       peer => peer !== state.succ.peer && isUsable(this.#parts, peer),
     );
-    const far = anyOf(
-      linked.filter(peer => known.has(peer)),
-      out,
-    );
+    const pointedTo = linked.filter(peer => known.has(peer));
+    const far = anyOf(pointedTo, out);
     if (far) askForPlace(this.#parts, far, out);
     // A link that was made over the ring may lead to another ring by now: a partition takes pointers, not all
     // of the links. The peer at its other end is not searched for, and no first contact will ever be made.
-    const stranger = anyOf(
-      linked.filter(peer => !known.has(peer)),
-      out,
-    );
+    const strangers = linked.filter(peer => !known.has(peer));
+    const stranger = anyOf(strangers, out);
     if (stranger) this.greet(stranger, true, out);
   }
 

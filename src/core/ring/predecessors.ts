@@ -89,7 +89,7 @@ export class Predecessors {
         if (state.isGone(pred)) continue;
         const hint = { type: 'ring.predHint', pred, succ: null } as const;
         if (links.isOpen(owner.peer)) out.send(owner.peer, hint);
-        else this.#router.sendTo(owner.position, hint, { only: owner.peer }, out);
+        else this.#router.sendTo(owner.position, hint, { only: owner.peer });
         break;
       }
     }
@@ -108,19 +108,14 @@ export class Predecessors {
       !isOutOfQuestion && (isInside() || (state.isOnRing && state.isPredSuspected));
     if (this.#isHinted || !isWanted()) return out.count('ring.hintUnwanted');
     this.#isHinted = true;
-    this.#router.ask(
-      pred,
-      this.#fixMs,
-      found => {
-        this.#isHinted = false;
-        if (!found || !isSamePlace(found, pred) || !isWanted()) return;
-        out.count('ring.hintedPred');
-        if (isInside()) return this.#adopt(found, out);
-        // It is alive but we cannot reach it: it waits for its turn like any other candidate.
-        this.#candidates.set(found.peer, found);
-      },
-      out,
-    );
+    this.#router.ask(pred, this.#fixMs, found => {
+      this.#isHinted = false;
+      if (!found || !isSamePlace(found, pred) || !isWanted()) return;
+      out.count('ring.hintedPred');
+      if (isInside()) return this.#adopt(found, out);
+      // It is alive but we cannot reach it: it waits for its turn like any other candidate.
+      this.#candidates.set(found.peer, found);
+    });
   }
 
   /** At a joiner: the peer before it has a closer successor already. */
@@ -232,23 +227,18 @@ export class Predecessors {
     if (this.#isAsking) return;
     this.#isAsking = true;
     const askedMs = out.now;
-    this.#router.ask(
-      pred,
-      this.#fixMs,
-      found => {
-        this.#isAsking = false;
-        const { state } = this.#parts;
-        if (!state.isOnRing || !state.isPredSuspected) return;
-        if (!isSamePeer(state.pred, pred)) return this.askNext(out); // The predecessor has changed since.
-        // Another peer has confirmed since that it is alive: it only answers slowly.
-        if (!found && state.predConfirmedMs > askedMs) return this.askNext(out);
-        if (!found || !isSamePlace(found, pred)) return this.#takeNearest(out);
-        out.count('ring.predAlive');
-        this.settle();
-        state.predConfirmedMs = out.now;
-      },
-      out,
-    );
+    this.#router.ask(pred, this.#fixMs, found => {
+      this.#isAsking = false;
+      const { state } = this.#parts;
+      if (!state.isOnRing || !state.isPredSuspected) return;
+      if (!isSamePeer(state.pred, pred)) return this.askNext(out); // The predecessor has changed since.
+      // Another peer has confirmed since that it is alive: it only answers slowly.
+      if (!found && state.predConfirmedMs > askedMs) return this.askNext(out);
+      if (!found || !isSamePlace(found, pred)) return this.#takeNearest(out);
+      out.count('ring.predAlive');
+      this.settle();
+      state.predConfirmedMs = out.now;
+    });
   }
 
   /** The expected predecessor did not announce itself: takes the nearest of the candidates that did. */

@@ -1,5 +1,5 @@
 import type { Id } from '../kernel/identifier.ts';
-import type { LinkOutbox, Outbox, PeerId, PeerRef } from '../kernel/machine.ts';
+import type { LinkOutbox, PeerId, PeerRef } from '../kernel/machine.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { LinkEvent } from './link-table.ts';
 import type { RingMessage, RingRouted, RingSampleOk, RingTerms } from './ring-message.ts';
@@ -48,12 +48,7 @@ export interface RingRouter {
    * Asks `ref` itself, by way of peers that reach it, where it stands: null when it has no place, or has not
    * answered in time.
    */
-  ask(
-    ref: PeerRef,
-    timeoutMs: number,
-    onAnswer: (found: PeerRef | null) => void,
-    out: Outbox<never, never>,
-  ): void;
+  ask(ref: PeerRef, timeoutMs: number, onAnswer: (found: PeerRef | null) => void): void;
   /**
    * Sends `message` towards `key`, `via` a contact or by this peer's own neighbours; to one peer `only`,
    * wherever the key may lead.
@@ -62,17 +57,11 @@ export interface RingRouter {
     key: Id,
     message: RingRouted,
     options: { readonly via?: PeerId | null; readonly only?: PeerId },
-    out: Outbox<never, never>,
   ): void;
   /** Sends an answer back the way a message came. */
-  answer(trail: readonly PeerId[], message: RingRouted, out: Outbox<never, never>): void;
+  answer(trail: readonly PeerId[], message: RingRouted): void;
   /** Asks, through `contact`, which ranges there are from `key` on. No retries. */
-  sample(
-    key: Id,
-    contact: PeerId,
-    onAnswer: (answer: RingSampleOk) => void,
-    out: Outbox<never, never>,
-  ): void;
+  sample(key: Id, contact: PeerId, onAnswer: (answer: RingSampleOk) => void): void;
 }
 
 export type RingOut = LinkOutbox<RingMessage | LinkMessage, RingEvent | LinkEvent>;

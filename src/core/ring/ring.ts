@@ -314,7 +314,7 @@ export class Ring {
   onLinkFailed(peer: PeerId, out: RingOut): void {
     const wanted = this.#connector.settle(peer);
     this.#connector.onFailed(peer, out.now);
-    this.#acceptor.onLinkFailed(peer, out); // Even if no link was wanted: the connector may have been full.
+    this.#acceptor.onLinkFailed(peer); // Even if no link was wanted: the connector may have been full.
     if (!wanted) return;
     const { succ, pred } = this.state;
     // The peer cannot be reached: it counts as gone until it says otherwise itself. Other peers may reach it,
@@ -464,7 +464,7 @@ export class Ring {
   #onFix(from: PeerId, message: RingFix, out: RingOut): void {
     if (this.state.standing === 'handedOver') return this.#leaver.redirect(from, out);
     if (message.src.peer === from && this.state.isLastLeaver(message.src)) {
-      return this.#leaver.accept([from], out); // It has not heard that its range was taken over.
+      return this.#leaver.accept([from]); // It has not heard that its range was taken over.
     }
     this.#acceptor.onFix(from);
     this.#predecessors.onFix(from, message, out);
@@ -520,7 +520,7 @@ export class Ring {
 
   #onLeave({ src, pred, number }: RingLeave, trail: readonly PeerId[], out: RingOut): void {
     const { state } = this;
-    if (state.isLastLeaver(src)) return this.#leaver.accept(trail, out);
+    if (state.isLastLeaver(src)) return this.#leaver.accept(trail);
     // The last two peers leave together: one of them, always the same, stays until the end.
     const isLast =
       state.standing === 'leaving' &&
@@ -531,10 +531,10 @@ export class Ring {
     const isOurs = isSamePeer(state.pred, src); // Otherwise another peer is our predecessor.
     if (!isReady || state.isPredSuspected || !isOurs) {
       const isLeaving = isOurs && state.standing === 'leaving';
-      return this.#leaver.refuse({ number, isLeaving }, trail, out);
+      return this.#leaver.refuse({ number, isLeaving }, trail);
     }
     if (this.#leaver.isStuck) this.#leaver.stay(out);
-    this.#leaver.accept(trail, out);
+    this.#leaver.accept(trail);
     state.lastLeaver = src;
     state.unfollow(src.peer);
     state.markGone(src.peer, src.incarnation, Infinity);

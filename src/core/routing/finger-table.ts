@@ -1,3 +1,4 @@
+import { Alarm } from '../kernel/alarm.ts';
 import { distance, inOpenClosed, type Id } from '../kernel/identifier.ts';
 import {
   isSamePeer,
@@ -127,7 +128,7 @@ export class FingerTable {
   /** Ideals that are being looked up. */
   readonly #lookups = new Set<Id>();
   #refreshMs: number;
-  #dueMs = Infinity;
+  readonly #refresh = new Alarm('fingers.refresh');
   #checked = 0;
 
   /** Throws `RangeError` when the arity is not a whole number from 2 to 16. */
@@ -199,14 +200,14 @@ export class FingerTable {
     this.#sync(out);
     this.#guessed.clear();
     this.#refreshMs = this.#config.refreshMs;
-    this.#setRefresh(this.#refreshMs * (0.5 + out.random()), out);
+    this.#refresh.setIn(this.#refreshMs * (0.5 + out.random()), out);
   }
 
   onTimer(name: string, out: Out): void {
     if (name === 'fingers.tell') return this.users.onTellTimer(out);
     this.#refreshMs = Math.min(this.#refreshMs * 2, this.#config.refreshMsMax);
-    this.#dueMs = Infinity;
-    this.#setRefresh(this.#refreshMs * (0.75 + out.random() / 2), out);
+    this.#refresh.reset();
+    this.#refresh.setIn(this.#refreshMs * (0.75 + out.random() / 2), out);
     this.#forget(out);
     this.#sync(out);
     for (const peer of this.#told.keys()) this.#tell(peer, out);
@@ -246,7 +247,7 @@ export class FingerTable {
     const pauseMs = Math.min(AVOID_MS * 2 ** count, AVOID_MS_MAX);
     const avoided = { count: count + 1, untilMs: out.now + pauseMs };
     remember(this.#avoided, peer, avoided, AVOID_COUNT_MAX);
-    this.#setRefresh(Math.max(pauseMs, this.#refreshMs) * (1 + out.random()), out);
+    this.#refresh.setIn(Math.max(pauseMs, this.#refreshMs) * (1 + out.random()), out);
   }
 
   /** The peer is suspected, or its link is gone: looks for other fingers. */
@@ -262,15 +263,7 @@ export class FingerTable {
     this.#doubts.delete(peer);
     this.#changed(out);
     this.#refreshMs = this.#config.refreshMs;
-    this.#setRefresh(this.#refreshMs * (1 + out.random()), out);
-  }
-
-  /** Never postpones the timer: however much happens, the refresh comes. */
-  #setRefresh(delayMs: number, out: Out): void {
-    const dueMs = out.now + delayMs;
-    if (dueMs >= this.#dueMs) return;
-    this.#dueMs = dueMs;
-    out.setTimer('fingers.refresh', delayMs);
+    this.#refresh.setIn(this.#refreshMs * (1 + out.random()), out);
   }
 
   /** Which ideals count depends on the successor and on this peer's range. */
@@ -325,7 +318,7 @@ export class FingerTable {
     if (dueMs > out.now) return; // It will be asked anyway.
     const pauseMs = Math.min(DOUBT_MS * 2 ** count, this.#config.refreshMsMax);
     this.#doubts.set(peer, { count: count + 1, dueMs: out.now + pauseMs });
-    this.#setRefresh(pauseMs, out);
+    this.#refresh.setIn(pauseMs, out);
   }
 
   /** Ideals that have no finger, and for which no peer is being asked. */
@@ -481,7 +474,7 @@ export class FingerTable {
     const hintCount = (isAsked && asked ? asked.hintCount : 0) + 1;
     if (hintCount > HINTS_ROW_MAX) {
       out.count('fingers.farHint');
-      return this.#setRefresh(DOUBT_MS, out); // The ideal is looked up then.
+      return this.#refresh.setIn(DOUBT_MS, out); // The ideal is looked up then.
     }
     this.#ask(better, [ideal], [from], out, hintCount);
   }

@@ -1,3 +1,4 @@
+import { Alarm } from '../kernel/alarm.ts';
 import { distance, inOpenClosed, inOpenOpen, type Id } from '../kernel/identifier.ts';
 import {
   RELAXED_MS,
@@ -141,8 +142,20 @@ export type RequestOptions = {
   readonly onMoving?: (forMs: number) => void;
 };
 
+/** Where the answer to a delivered message goes. */
+export type From = Pick<Delivery<unknown>, 'trail' | 'request'>;
+
 /** An answer to the origin of a delivered message. */
-export type Reply<Payload> = Pick<Delivery<Payload>, 'trail' | 'request' | 'payload'>;
+export type Reply<Payload> = From & { readonly payload: Payload };
+
+/** Routing for a module: with its own messages, and without an outbox to pass. */
+export interface ModuleRouter<Request, Routed = Request> {
+  request(key: Id, payload: Request, options: RequestOptions, onAnswer: OnAnswer<Routed>): void;
+  /** Sends once, to this peer only; the message may get lost. */
+  send(key: Id, payload: Request, only: PeerId): void;
+  answer(to: Reply<Routed>): void;
+  handOn(to: PeerId, delivery: Delivery<Routed>): boolean;
+}
 
 /** The next hop of a message, with the fields that it is sent with. */
 type Step = { readonly peer: PeerId; readonly root: PeerId | null; readonly ideal: Id | null };
@@ -186,8 +199,7 @@ export class Router<Payload> {
   readonly #usual = new Map<PeerId, UsualTime>();
   /** Requests that expired without an answer: a late answer still tells how long it took. */
   readonly #givenUp = new Map<number, Request<Payload>>();
-  /** When the timer is due. */
-  #timerMs = Infinity;
+  readonly #alarm = new Alarm('router.requests');
 
   constructor(parts: {
     ring: RingState;
@@ -284,7 +296,7 @@ export class Router<Payload> {
   }
 
   onTimer(out: Out<Payload>): void {
-    this.#timerMs = Infinity;
+    this.#alarm.reset();
     for (const [number, request] of [...this.#requests]) {
       if (request.deadlineMs <= out.now) {
         remember(this.#givenUp, number, request, GIVEN_UP_COUNT_MAX);
@@ -362,12 +374,9 @@ export class Router<Payload> {
     return this.#requests.size;
   }
 
-  #newForward(fields: {
-    key: Id;
-    payload: Payload;
-    request: number | null;
-    only: PeerId | null;
-  }): Forward<Payload> {
+  #newForward(
+    fields: Pick<Forward<Payload>, 'key' | 'payload' | 'request' | 'only'>,
+  ): Forward<Payload> {
     const { incarnation } = this.#ring.self;
     return { type: 'route.forward', ...fields, root: null, ideal: null, trail: [], incarnation };
   }
@@ -661,9 +670,7 @@ export class Router<Payload> {
       dueMs = Math.min(dueMs, ownMs, deadlineMs);
     }
     // A timer that fires too early does no harm: most requests are answered long before they are due.
-    if (dueMs >= this.#timerMs) return;
-    this.#timerMs = dueMs;
-    out.setTimer('router.requests', Math.max(0, dueMs - out.now));
+    this.#alarm.setAt(dueMs, out);
   }
 }
 

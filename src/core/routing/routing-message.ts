@@ -52,7 +52,7 @@ export const ROUTING_MESSAGES: MessageFamily<
 };
 
 /** The fields of a routed message, without its payload. */
-const forwardEntries = {
+const forward = v.object({
   type: v.literal('route.forward'),
   key: id,
   /** Identifies the request at its origin, for the answer; null for a message that wants none. */
@@ -70,14 +70,14 @@ const forwardEntries = {
   trail: path,
   /** The origin's run: a peer that still has a link to a former run must not answer over that link. */
   incarnation: count,
-};
+});
 
 /** The answer to a routed request, on its way back along the trail. */
-const answerEntries = {
+const answer = v.object({
   type: v.literal('route.answer'),
   request: v.nullable(count),
   trail: path,
-};
+});
 
 /** The message did not reach a peer that answers: tells the origin, so that it need not wait for its timeout. */
 export const routeFailed = v.object({
@@ -86,24 +86,11 @@ export const routeFailed = v.object({
   trail: path,
 });
 
-export type Forward<Payload> = {
-  readonly type: 'route.forward';
-  readonly key: v.InferOutput<typeof id>;
-  readonly request: number | null;
-  readonly root: v.InferOutput<typeof peerId> | null;
-  readonly ideal: v.InferOutput<typeof id> | null;
-  readonly only: v.InferOutput<typeof peerId> | null;
-  readonly trail: v.InferOutput<typeof path>;
-  readonly incarnation: number;
-  readonly payload: Payload;
-};
+type With<Envelope, Payload> = Readonly<Envelope & { payload: Payload }>;
 
-export type Answer<Payload> = {
-  readonly type: 'route.answer';
-  readonly request: number | null;
-  readonly trail: v.InferOutput<typeof path>;
-  readonly payload: Payload;
-};
+export type Forward<Payload> = With<v.InferOutput<typeof forward>, Payload>;
+
+export type Answer<Payload> = With<v.InferOutput<typeof answer>, Payload>;
 
 export type RouteMessage<Payload> =
   | Forward<Payload>
@@ -116,8 +103,8 @@ export function routeMessages<Payload>(): MessageFamily<RouteMessage<Payload>> {
   const payload = v.custom<Payload>(value => typeOf(value) !== null);
   return {
     linked: [
-      v.object({ ...forwardEntries, payload }),
-      v.object({ ...answerEntries, payload }),
+      v.object({ ...forward.entries, payload }),
+      v.object({ ...answer.entries, payload }),
       routeFailed,
     ],
     unanswered: ['route.answer'],

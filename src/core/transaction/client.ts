@@ -2,7 +2,7 @@ import { conflictPauseMs } from '../kernel/conflict-pause.ts';
 import { pushTo, type PeerId } from '../kernel/machine.ts';
 import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
 import { EARLIER_MAX } from '../replication/locks/written.ts';
-import type { RegisterClient } from '../replication/content/register-client.ts';
+import type { OnBase, RegisterClient } from '../replication/content/register-client.ts';
 import type { Version } from '../replication/content/version.ts';
 import type {
   CommitItem,
@@ -208,17 +208,13 @@ export class TransactionClient {
     let isWhole = true;
     items.forEach((item, i) => {
       if (item.base !== null) return;
-      this.#register.check(
-        item.key,
-        deadlineMs - out.now,
-        found => {
-          isWhole &&= found !== null;
-          if (found) based[i] = { ...item, base: found.base, wasAbsent: found.isAbsent };
-          openCount -= 1;
-          if (openCount === 0) onDone(isWhole ? based : null);
-        },
-        out,
-      );
+      const onBase: OnBase = found => {
+        isWhole &&= found !== null;
+        if (found) based[i] = { ...item, base: found.base, wasAbsent: found.isAbsent };
+        openCount -= 1;
+        if (openCount === 0) onDone(isWhole ? based : null);
+      };
+      this.#register.check(item.key, deadlineMs - out.now, onBase, out);
     });
   }
 
@@ -233,19 +229,15 @@ export class TransactionClient {
   #writeOver(write: Write, attempt: number, out: TransactionOut): void {
     const { key, deadlineMs } = write;
     const timeoutMs = deadlineMs - out.now;
-    this.#register.check(
-      key,
-      timeoutMs,
-      (found, answerCount) => {
-        if (found) {
-          const { base, isAbsent: wasAbsent } = found;
-          return this.#commit(write, { ...written(write), base, wasAbsent }, attempt, out);
-        }
-        const { majority } = this.#parts.replicas.placement;
-        this.#end(write, { type: 'noMajority', answerCount, neededCount: majority }, out);
-      },
-      out,
-    );
+    const onBase: OnBase = (found, answerCount) => {
+      if (found) {
+        const { base, isAbsent: wasAbsent } = found;
+        return this.#commit(write, { ...written(write), base, wasAbsent }, attempt, out);
+      }
+      const { majority } = this.#parts.replicas.placement;
+      this.#end(write, { type: 'noMajority', answerCount, neededCount: majority }, out);
+    };
+    this.#register.check(key, timeoutMs, onBase, out);
   }
 
   #commit(write: Write, item: CommitItem, attempt: number, out: TransactionOut): void {
@@ -302,24 +294,20 @@ export class TransactionClient {
     let isSame = true;
     let answerCountMin = Infinity;
     for (const { key, base, wasAbsent = false } of items) {
-      this.#register.check(
-        key,
-        timeoutMs,
-        (found, answerCount) => {
-          answerCountMin = Math.min(answerCountMin, answerCount);
-          isSame &&= found?.isAbsent === wasAbsent && found.base === base;
-          openCount -= 1;
-          if (openCount > 0) return;
-          const { majority } = this.#parts.replicas.placement;
-          if (answerCountMin < majority) {
-            const counts = { answerCount: answerCountMin, neededCount: majority };
-            return onResult({ type: 'noMajority', ...counts });
-          }
-          if (!isSame) return onResult({ type: 'conflict', id: null, isMixed: false });
-          onResult({ type: 'committed', id: null, versions: items.map(() => null) });
-        },
-        out,
-      );
+      const onBase: OnBase = (found, answerCount) => {
+        answerCountMin = Math.min(answerCountMin, answerCount);
+        isSame &&= found?.isAbsent === wasAbsent && found.base === base;
+        openCount -= 1;
+        if (openCount > 0) return;
+        const { majority } = this.#parts.replicas.placement;
+        if (answerCountMin < majority) {
+          const counts = { answerCount: answerCountMin, neededCount: majority };
+          return onResult({ type: 'noMajority', ...counts });
+        }
+        if (!isSame) return onResult({ type: 'conflict', id: null, isMixed: false });
+        onResult({ type: 'committed', id: null, versions: items.map(() => null) });
+      };
+      this.#register.check(key, timeoutMs, onBase, out);
     }
   }
 }

@@ -1,5 +1,5 @@
-import * as v from 'valibot';
 import { remember, type Change, type PeerId } from '../kernel/machine.ts';
+import { parserOf } from '../kernel/schema.ts';
 import { textOf, type Outcome, type Plan, type TransactionId } from '../replication/locks/plan.ts';
 import { committedUnits, unitId } from '../replication/locks/units.ts';
 import {
@@ -143,8 +143,4 @@ function recordOf(name: string, { floor, settled }: Run): SettledOf {
   };
 }
 
-/** Parses a record from the store; null if it is not valid. */
-export function parseSettled(value: unknown): SettledOf | null {
-  const parsed = v.safeParse(settledOf, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parseSettled = parserOf(settledOf);

@@ -117,16 +117,12 @@ export class Orphans {
     if (this.#isAlone(part)) return this.#takeOver(part);
     const { post, config } = this.#parts;
     this.#openCount += 1;
-    post.askByName(
-      id.manager,
-      { type: 'transaction.resolve', id, plan },
-      config.requestTimeoutMs,
-      answer => {
-        this.#openCount -= 1;
-        if (answer) return this.#onAnswer(id, answer);
-        if (out.now - part.sinceMs >= this.#orphanMs(part)) this.#takeOver(part);
-      },
-    );
+    const message = { type: 'transaction.resolve', id, plan } as const;
+    post.askByName(id.manager, message, config.requestTimeoutMs, answer => {
+      this.#openCount -= 1;
+      if (answer) return this.#onAnswer(id, answer);
+      if (out.now - part.sinceMs >= this.#orphanMs(part)) this.#takeOver(part);
+    });
   }
 
   /**

@@ -1,12 +1,11 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { CastVotes } from '../replication/locks/cast-votes.ts';
 import type { Plan, Vote } from '../replication/locks/plan.ts';
-import { slotsOf } from '../replication/views/slot-runs.ts';
+import { adoptViews } from '../replication/replica-parts.ts';
 import { replicasOf, type View } from '../replication/views/view.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type {
   TransactionAccept,
-  TransactionAcceptOk,
   TransactionClaim,
   TransactionRouted,
 } from './transaction-message.ts';
@@ -69,16 +68,11 @@ export class OwnerRound {
     const slots = new Set(keys.map(key => replicas.placement.slotOf(key)));
     this.#openCount = slots.size;
     for (const slot of slots) {
-      finder.find(
-        slot,
-        replicas.slots.view(slot),
-        this.#out.now + config.requestTimeoutMs,
-        this.#out,
-        () => {
-          this.#openCount -= 1;
-          if (!this.#isOver) this.#goOn();
-        },
-      );
+      const untilMs = this.#out.now + config.requestTimeoutMs;
+      finder.find(slot, replicas.slots.view(slot), untilMs, this.#out, () => {
+        this.#openCount -= 1;
+        if (!this.#isOver) this.#goOn();
+      });
     }
   }
 
@@ -109,7 +103,8 @@ export class OwnerRound {
   }
 
   #onAnswer(owner: PeerId, answer: TransactionRouted): void {
-    if ('newer' in answer) this.#learn(answer.newer);
+    const newer = 'newer' in answer ? answer.newer : [];
+    if (newer.length > 0) adoptViews(this.#parts.replicas, newer, this.#out);
     const cells = this.#ports.onAnswer(answer);
     if (cells === null) {
       this.#isOver = true;
@@ -153,18 +148,6 @@ export class OwnerRound {
     const planned = this.#of.plan.items[item];
     if (!planned) return undefined;
     return slots.view(placement.slotOf(planned.key)) ?? this.#of.plan.groups[planned.group];
-  }
-
-  #learn(newer: TransactionAcceptOk['newer']): void {
-    if (newer.length === 0) return;
-    const { slots, placement } = this.#parts.replicas;
-    for (const { slots: runs, view } of newer) {
-      if (view.owners.length !== placement.degree) continue;
-      for (const slot of slotsOf(runs)) {
-        if (slot < placement.slotCount) slots.adopt(slot, view, null);
-      }
-    }
-    slots.flush(this.#out);
   }
 
   #end(votes: CastVotes | null): void {

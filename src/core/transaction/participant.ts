@@ -11,6 +11,7 @@ import {
   type Vote,
 } from '../replication/locks/plan.ts';
 import { writesOf, type Written } from '../replication/locks/written.ts';
+import type { ReplicaFetch } from '../replication/replica-message.ts';
 import { counterOf, isForgotten, ViewGroups } from '../replication/replica-parts.ts';
 import { holdingReplicas } from '../replication/views/slot-table.ts';
 import { partitionOf } from '../replication/content/partition-key.ts';
@@ -369,21 +370,13 @@ export class Participant {
       if (owner === undefined || isHere) return void this.#fetching.delete(key);
       if (isBatch) return replicas.copy(owner, slot, out, next);
       const cell = placement.cell(slot, Math.max(0, slots.view(slot)?.owners.indexOf(owner) ?? 0));
-      post.ask(
-        owner,
-        cell,
-        { type: 'replica.fetch', keys: [key] },
-        config.requestTimeoutMs,
-        answer => {
-          const found = answer?.type === 'replica.fetchOk' ? answer.items : [];
-          replicas.apply(
-            found.filter(item => item.key === key),
-            'relaxed',
-            out,
-          );
-          next();
-        },
-      );
+      const message: ReplicaFetch = { type: 'replica.fetch', keys: [key] };
+      post.ask(owner, cell, message, config.requestTimeoutMs, answer => {
+        const found = answer?.type === 'replica.fetchOk' ? answer.items : [];
+        const wanted = found.filter(item => item.key === key);
+        replicas.apply(wanted, 'relaxed', out);
+        next();
+      });
     };
     next();
   }

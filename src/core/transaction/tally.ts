@@ -141,7 +141,7 @@ export function aborted({ items }: Plan): Outcome {
 }
 
 /** The most frequent counter among the yes votes, and its number of votes. */
-function mostAgreed(
+export function mostAgreed(
   counters: Iterable<number | null>,
   item: PlannedItem,
 ): readonly [counter: number, count: number] {

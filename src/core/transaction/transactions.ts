@@ -1,3 +1,4 @@
+import { Alarm } from '../kernel/alarm.ts';
 import type { Change, PeerId } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
@@ -15,7 +16,7 @@ import type { ItemWriter, NameRouter, Whereabouts } from '../replication/replica
 import type { RegisterClient } from '../replication/content/register-client.ts';
 import type { ReplicaParts } from '../replication/replica-parts.ts';
 import type { ViewFinder } from '../replication/views/view-finder.ts';
-import type { Delivery } from '../routing/router.ts';
+import type { Delivery, From } from '../routing/router.ts';
 import { TransactionClient } from './client.ts';
 import { Foreground } from './foreground.ts';
 import { Forgetting } from './forgetting.ts';
@@ -55,8 +56,6 @@ import {
   type TransactionRecords,
 } from './transaction-records.ts';
 
-type From = Pick<Delivery<TransactionRouted>, 'trail' | 'request'>;
-
 /**
  * A peer's part in transactions: the roles of the commit protocol, side by side, and what happens between them. The
  * manager (TM) runs this peer's own transactions, the participant (TP) locks and changes the items that this peer
@@ -78,8 +77,8 @@ export class Transactions {
   readonly #forgetting: Forgetting;
   readonly #ledger: SettledLedger;
   readonly #out: TransactionOut;
-  /** When the next check of work in progress is due. */
-  #tickMs = Infinity;
+  /** The next check of work in progress. */
+  readonly #alarm = new Alarm('transaction.tick');
   #pauses: { readonly dueMs: number; readonly go: () => void }[] = [];
 
   constructor(
@@ -336,7 +335,7 @@ export class Transactions {
 
   onTimer(): void {
     const out = this.#out;
-    this.#tickMs = Infinity;
+    this.#alarm.reset();
     const due = this.#pauses.filter(({ dueMs }) => dueMs <= out.now);
     this.#pauses = this.#pauses.filter(({ dueMs }) => dueMs > out.now);
     for (const { go } of due) go();
@@ -351,10 +350,7 @@ export class Transactions {
   }
 
   #wake(inMs: number): void {
-    const dueMs = this.#out.now + inMs;
-    if (this.#tickMs <= dueMs) return;
-    this.#tickMs = dueMs;
-    this.#out.setTimer('transaction.tick', inMs);
+    this.#alarm.setIn(inMs, this.#out);
   }
 
   get #self(): PeerId {

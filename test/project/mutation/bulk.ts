@@ -114,7 +114,7 @@ const batches = mutantsOf({
 const rests = mutantsOf({
   'src/core/peer/call-queue.ts': {
     'rests-alone': {
-      source: ` && this.#mustRest()`,
+      source: ` && this.#options.mustRest()`,
       replacement: ``,
       why: 'An import takes three times as long although nobody waits.',
     },

@@ -16,6 +16,8 @@ const votes = mutantsOf({
       const found = outcomeOf(this.#id, this.#plan, all);`,
       why: 'A majority may know of no vote that most of them have: whoever takes over decides otherwise.',
     },
+  },
+  'src/core/transaction/tally.ts': {
     'former-blind-write-after-the-highest': {
       source: `for (const entry of counts) if (entry[1] > most[1]) most = entry;`,
       replacement: `for (const [counter, n] of counts) most = [Math.max(most[0], counter), most[1] + n];`,

@@ -13,7 +13,7 @@ export const loadArea: Area = {
   mutants: mutantsOf({
     'src/core/peer/call-queue.ts': {
       'any-number-under-way': {
-        source: `while (this.#hasRoom(group) && this.#owedCount() < owedCountMax) {`,
+        source: `while (this.#hasRoom(group) && this.#options.owedCount() < owedCountMax) {`,
         replacement: `while (this.#begunWeight < Infinity || owedCountMax > 0) {`,
         why: 'An import floods the ring, and everybody waits for all of it.',
       },

@@ -144,7 +144,7 @@ export const ringArea: Area = {
     },
     'src/core/ring/acceptor.ts': {
       'acceptor-trusts-old-check': {
-        source: `if (!this.#isReady || !isThere || !this.state.isResponsible(join.wish)) {`,
+        source: `if (!this.#isReady || !isThere || !this.#parts.state.isResponsible(join.wish)) {`,
         replacement: `if (!isThere) {`,
         why: 'Much may have happened while the link to the joiner was made: the range may be less by now, or another’s.',
       },
@@ -174,7 +174,7 @@ export const ringArea: Area = {
         why: 'A joiner that took another place leaves a range that nobody claims.',
       },
       'lost-place-never-told-again': {
-        source: `if (this.#links.incarnation(peer) === pred.incarnation) out.send(peer, last.message);`,
+        source: `if (this.#parts.links.incarnation(peer) === pred.incarnation) out.send(peer, last.message);`,
         replacement: ``,
         why: 'A peer whose answer got lost asks itself for its place, until it gives that up.',
       },

@@ -1,15 +1,13 @@
 import type { PeerId } from '../../kernel/machine.ts';
-import type { Delivery } from '../../routing/router.ts';
+import type { From } from '../../routing/router.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type { CollectSync, ReplicaRouted } from '../replica-message.ts';
+import type { CollectSync } from '../replica-message.ts';
 import type { HeldItem } from './large-values.ts';
 import { answer, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import { SlotGroups, slotsOf, toRuns } from '../views/slot-runs.ts';
 import { replicasOf, type View } from '../views/view.ts';
 import { activeSlot } from './collector.ts';
 import type { Copied, Copier } from './copier.ts';
-
-type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
 
 /** The answer to `collect.sync` comes after a copy, which takes several requests for a large slot. */
 const SYNC_REQUEST_COUNT = 8;

@@ -1,19 +1,12 @@
 import type { PeerId } from '../../kernel/machine.ts';
-import type { Delivery } from '../../routing/router.ts';
+import type { From } from '../../routing/router.ts';
 import { isUnknownSlot } from '../lineage/unknown-slots.ts';
 import { answer, contentDigest, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type {
-  CollectDrop,
-  CollectRaise,
-  CollectRaiseOk,
-  ReplicaRouted,
-} from '../replica-message.ts';
+import type { CollectDrop, CollectRaise, CollectRaiseOk } from '../replica-message.ts';
 import { SlotGroups, slotsOf } from '../views/slot-runs.ts';
 import { holdingReplicas, type Slot } from '../views/slot-table.ts';
-import { isSameEpoch, replicasOf, type View } from '../views/view.ts';
-
-type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
+import { isSameEpoch, type View } from '../views/view.ts';
 
 /** A collection under way, with the content digest that each replica of the slot has reported. */
 type Collection = {
@@ -24,6 +17,9 @@ type Collection = {
 
 /** What owners are told about a slot; the digest is empty until all have reported the same one. */
 type Floor = Omit<Collection, 'digests'> & { readonly digest: string };
+
+/** The floors for one owner, and a cell of that owner. */
+type Floors = { readonly cell: number; readonly groups: SlotGroups<Floor> };
 
 /**
  * Forgets deletions. A missing key counts as having the version `collected`, so no replica may say so before all
@@ -46,7 +42,7 @@ export class Collector {
 
   /** Starts collections for slots that have old deletions, and whose first cell is this peer's. */
   start(out: ReplicaOut): void {
-    const { slots, items, ring, placement, config } = this.#parts;
+    const { slots, items, ring, config } = this.#parts;
     this.#collections.clear(); // Collections that have not ended by now have failed.
     for (const slot of items.slots()) {
       const known = slots.get(slot);
@@ -58,9 +54,9 @@ export class Collector {
       const floor = Math.max(deleted, known.collected);
       this.#collections.set(slot, { view: known.view, floor, digests: new Map() });
     }
-    for (const [owner, groups] of this.#byOwner([...this.#collections.keys()])) {
-      const message = { type: 'collect.raise', groups: groups.toRaise() } as const;
-      const cell = placement.cell(groups.firstSlot, groups.replica);
+    for (const [owner, { cell, groups }] of this.#byOwner([...this.#collections.keys()])) {
+      const floors = groups.map(({ view, floor }, runs) => ({ slots: runs, view, floor }));
+      const message = { type: 'collect.raise', groups: floors } as const;
       this.#parts.post.ask(owner, cell, message, config.requestTimeoutMs, answer => {
         if (answer?.type === 'collect.raiseOk') this.#onRaised(owner, answer, out);
       });
@@ -129,9 +125,9 @@ export class Collector {
         else this.#collections.delete(slot); // Retried after the replicas have been repaired.
       }
     }
-    for (const [peer, toTell] of this.#byOwner(agreed)) {
-      const message = { type: 'collect.drop', groups: toTell.toDrop() } as const;
-      const cell = placement.cell(toTell.firstSlot, toTell.replica);
+    for (const [peer, { cell, groups: toTell }] of this.#byOwner(agreed)) {
+      const floors = toTell.map((of, slots) => ({ slots, ...of }));
+      const message = { type: 'collect.drop', groups: floors } as const;
       this.#parts.post.ask(peer, cell, message, config.requestTimeoutMs, () => {
         // An owner that misses this message learns the floor by repair.
       });
@@ -140,16 +136,19 @@ export class Collector {
     if (agreed.length > 0) out.count('replica.collected');
   }
 
-  #byOwner(slots: readonly number[]): Map<PeerId, FloorGroups> {
-    const owners = new Map<PeerId, FloorGroups>();
+  #byOwner(slots: readonly number[]): Map<PeerId, Floors> {
+    const { placement } = this.#parts;
+    const owners = new Map<PeerId, Floors>();
     for (const slot of slots) {
       const collection = this.#collections.get(slot);
       if (!collection) continue;
-      for (const owner of new Set(collection.view.owners)) {
-        const replica = replicasOf(collection.view, owner)[0] ?? 0;
-        const groups = owners.get(owner) ?? new FloorGroups(slot, replica);
-        groups.add(slot, { ...collection, digest: collection.digests.get(0) ?? '' });
-        owners.set(owner, groups);
+      const { view, floor } = collection;
+      const digest = collection.digests.get(0) ?? '';
+      for (const owner of new Set(view.owners)) {
+        const cell = placement.cell(slot, view.owners.indexOf(owner));
+        const floors = owners.get(owner) ?? { cell, groups: new SlotGroups<Floor>() };
+        floors.groups.add(`${viewKey(view)} ${floor} ${digest}`, slot, { view, floor, digest });
+        owners.set(owner, floors);
       }
     }
     return owners;
@@ -163,28 +162,4 @@ export function activeSlot(parts: ReplicaParts, slot: number, view: View): Slot 
   // In a slot without a copy, a tombstone is the only record that a key was deleted.
   if (known.view.isClosed || isUnknownSlot(parts.items, slot)) return null;
   return holdingReplicas(known).length > 0 ? known : null;
-}
-
-class FloorGroups {
-  readonly #groups = new SlotGroups<Floor>();
-
-  readonly firstSlot: number;
-  readonly replica: number;
-
-  constructor(firstSlot: number, replica: number) {
-    this.firstSlot = firstSlot;
-    this.replica = replica;
-  }
-
-  add(slot: number, { view, floor, digest }: Floor): void {
-    this.#groups.add(`${viewKey(view)} ${floor} ${digest}`, slot, { view, floor, digest });
-  }
-
-  toRaise() {
-    return this.#groups.map(({ view, floor }, slots) => ({ slots, view, floor }));
-  }
-
-  toDrop() {
-    return this.#groups.map(({ view, floor, digest }, slots) => ({ slots, view, floor, digest }));
-  }
 }

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../routing/router.ts';
+import type { From } from '../../routing/router.ts';
 import { itemBytes } from './item-table.ts';
 import type { HeldItem } from './large-values.ts';
 import { textOf, type Pending, type TransactionId } from '../locks/plan.ts';
@@ -17,7 +17,6 @@ import {
   type ReplicaReadRange,
   type ReplicaReadSet,
   type ReplicaReadSetOk,
-  type ReplicaRouted,
   type ReplicaWrite,
 } from '../replica-message.ts';
 import { unknownField } from '../lineage/unknown-slots.ts';
@@ -29,7 +28,6 @@ import { SlotGroups, slotsOf, toRuns } from '../views/slot-runs.ts';
 import { holdingReplicas, isOfLineage, type Slot } from '../views/slot-table.ts';
 import { isNewer, isSameEpoch, type View } from '../views/view.ts';
 
-type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
 /** The approximate size of a partition's item in an answer, without its element and value. */
 const ELEMENT_BYTES = 96;
 
@@ -235,17 +233,15 @@ export class ContentServer {
 
   #answerPull(from: From, portions: Portion[], rest: Omit<ReplicaPullOk, 'different'>): void {
     const { values, router } = this.#parts;
-    values.load(
-      portions.flatMap(({ items }) => items),
-      filled => {
-        let at = 0;
-        const different = portions.map(one => ({
-          ...one,
-          items: filled.slice(at, (at += one.items.length)),
-        }));
-        answer(router, from, { ...rest, different });
-      },
-    );
+    const held = portions.flatMap(({ items }) => items);
+    values.load(held, filled => {
+      let at = 0;
+      const different = portions.map(one => ({
+        ...one,
+        items: filled.slice(at, (at += one.items.length)),
+      }));
+      answer(router, from, { ...rest, different });
+    });
   }
 
   onFetch({ keys }: ReplicaFetch, from: From): void {

@@ -1,8 +1,9 @@
 import type { PeerId } from '../../kernel/machine.ts';
+import type { OnAnswer } from '../../routing/router.ts';
 import { contentDigest, isForgotten, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { textOf, type Pending, type TransactionId } from '../locks/plan.ts';
-import type { Item, ReplicaPullOk } from '../replica-message.ts';
+import type { Item, ReplicaPullOk, ReplicaRequest, ReplicaRouted } from '../replica-message.ts';
 import { ITEMS_MAX } from '../replica-message.ts';
 import { slotsOf } from '../views/slot-runs.ts';
 import { compareVersions } from './version.ts';
@@ -11,7 +12,7 @@ import { replicasOf, type View } from '../views/view.ts';
 /** The epoch of a copied slot's data, and the replicas that the source has of it. */
 export type Copied = { readonly epoch: number; readonly replicas: readonly number[] };
 
-type OnCopied = (
+export type OnCopied = (
   copied: ReadonlyMap<number, readonly Copied[]>,
   /** The pending transactions of the copied slots, as last reported by the source. */
   pending: ReadonlyMap<number, readonly Pending[]>,
@@ -120,27 +121,21 @@ export class Copier {
       knowsBatches: true,
       ...(toldTo && { toldTo }),
     } as const;
-    const { post } = this.#parts;
-    post.ask(
-      copy.source,
-      this.#cellOf(copy.source, first),
-      message,
-      copy.requestTimeoutMs,
-      answer => {
-        if (answer?.type === 'replica.pullOk') this.#onPulled(copy, { asked, after }, answer, out);
-        else copy.onEnd(copy.done, copy.pending);
-      },
-    );
+    this.#ask(copy, first, message, answer => {
+      if (answer?.type === 'replica.pullOk') this.#onPulled(copy, { asked, after }, answer, out);
+      else copy.onEnd(copy.done, copy.pending);
+    });
   }
 
-  #cellOf(source: PeerId, slot: number): number {
-    const { slots, placement } = this.#parts;
+  #ask(copy: Copy, slot: number, message: ReplicaRequest, onAnswer: OnAnswer<ReplicaRouted>): void {
+    const { source, requestTimeoutMs } = copy;
+    const { slots, placement, post } = this.#parts;
     const known = slots.get(slot);
     const own = known && [
       ...replicasOf(known.view, source),
       ...(known.before ? replicasOf(known.before, source) : []),
     ];
-    return placement.cell(slot, own?.[0] ?? 0);
+    post.ask(source, placement.cell(slot, own?.[0] ?? 0), message, requestTimeoutMs, onAnswer);
   }
 
   #onPulled(
@@ -286,28 +281,22 @@ export class Copier {
     onEnd: (isWhole: boolean) => void,
   ): void {
     if (keys.length === 0) return onEnd(true);
-    const { post, config, placement } = this.#parts;
+    const { config, placement } = this.#parts;
     const some = keys.slice(0, Math.min(ITEMS_MAX, config.portionItemsMax));
     const slot = placement.slotOf(some[0] ?? '');
     const message = { type: 'replica.fetch', keys: some } as const;
-    post.ask(
-      copy.source,
-      this.#cellOf(copy.source, slot),
-      message,
-      copy.requestTimeoutMs,
-      answer => {
-        if (answer?.type !== 'replica.fetchOk' || answer.asked === 0) return onEnd(false);
-        const asked = some.slice(0, answer.asked);
-        const wanted = new Set(asked);
-        const found = answer.items.filter(({ key }) => wanted.has(key));
-        const isLeft = ({ key }: Item) => copy.left.has(placement.slotOf(key));
-        this.#parts.apply(found.filter(isLeft), 'relaxed', out);
-        // If the source lacks an item that it had listed, it may have dropped the whole slot.
-        const isWhole = new Set(found.map(({ key }) => key)).size === asked.length;
-        if (isWhole) this.#fetch(copy, keys.slice(asked.length), out, onEnd);
-        else onEnd(false);
-      },
-    );
+    this.#ask(copy, slot, message, answer => {
+      if (answer?.type !== 'replica.fetchOk' || answer.asked === 0) return onEnd(false);
+      const asked = some.slice(0, answer.asked);
+      const wanted = new Set(asked);
+      const found = answer.items.filter(({ key }) => wanted.has(key));
+      const isLeft = ({ key }: Item) => copy.left.has(placement.slotOf(key));
+      this.#parts.apply(found.filter(isLeft), 'relaxed', out);
+      // If the source lacks an item that it had listed, it may have dropped the whole slot.
+      const isWhole = new Set(found.map(({ key }) => key)).size === asked.length;
+      if (isWhole) this.#fetch(copy, keys.slice(asked.length), out, onEnd);
+      else onEnd(false);
+    });
   }
 
   #finish(copy: Copy, slot: number, held: ReadonlyMap<number, readonly Copied[]>): void {

@@ -1,9 +1,9 @@
-import * as v from 'valibot';
 import { utf8Length } from '../../kernel/bytes.ts';
+import { parserOf } from '../../kernel/schema.ts';
 import { hash } from './hash.ts';
 import { isOnDisk, type HeldItem } from './large-values.ts';
 import { Placement } from '../views/placement.ts';
-import { item as itemSchema, type Item } from '../replica-message.ts';
+import { item as itemSchema } from '../replica-message.ts';
 import { digestOfItems, PartitionIndex, textOfItem } from './partition-index.ts';
 import { partitionOf, type ElementRange } from './partition-key.ts';
 import { WHOLE } from './sort-key.ts';
@@ -218,11 +218,7 @@ export function itemBytes(item: HeldItem): number {
   return ITEM_OVERHEAD_BYTES + utf8Length(item.key) + (item.value?.length ?? 0);
 }
 
-/** Parses a record from the store; null if it is not valid. */
-export function parseItem(value: unknown): Item | null {
-  const parsed = v.safeParse(itemSchema, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parseItem = parserOf(itemSchema);
 
 /** Parses an item, or the head of one whose value is on disk; null if it is neither. */
 export function parseHeld(record: unknown): HeldItem | null {

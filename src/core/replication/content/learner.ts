@@ -1,5 +1,5 @@
 import { pushTo, type PeerId } from '../../kernel/machine.ts';
-import type { Copied, Copier } from './copier.ts';
+import type { Copied, Copier, OnCopied } from './copier.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { patience } from '../views/owner-post.ts';
 import { inheritVotes, type Told } from '../locks/inherited-votes.ts';
@@ -109,10 +109,7 @@ export class Learner {
         this.#ports.patienceMs(),
         patience(this.#parts.config.requestTimeoutMs, this.#failureCounts.get(source) ?? 0),
       );
-      const onEnd = (
-        copied: ReadonlyMap<number, readonly Copied[]>,
-        pending: ReadonlyMap<number, readonly Pending[]>,
-      ) => {
+      const onEnd: OnCopied = (copied, pending) => {
         const brought = { copied, pending };
         if (copied.size === 0) return this.#onCopied(source, lessons, brought, out);
         // Asked after the data was copied: transactions missing in it are settled, and are reported now.
@@ -235,7 +232,7 @@ export class Learner {
       slots.touch(slot);
       for (const owner of known.before ? distinctOwners(known.before) : []) {
         if (owner === ring.self.peer || known.view.owners.includes(owner)) continue;
-        toTell.set(owner, [...(toTell.get(owner) ?? []), slot]);
+        pushTo(toTell, owner, slot);
       }
     }
     locks.flush(out);

@@ -1,5 +1,6 @@
 import { TabringError } from '../../kernel/errors.ts';
 import { utf8Length } from '../../kernel/bytes.ts';
+import { pushTo } from '../../kernel/machine.ts';
 import { RANGES_MAX, type ReadRange } from '../locks/plan.ts';
 import { digestOfItems } from './partition-index.ts';
 import type { ElementRange } from './partition-key.ts';
@@ -133,9 +134,7 @@ export class ReadRanges {
   /** The ranges that the transaction has read, to be compared when it commits. */
   items() {
     const byPartition = new Map<string, ReadRange[]>();
-    for (const { partition, range } of this.#seen.values()) {
-      byPartition.set(partition, [...(byPartition.get(partition) ?? []), range]);
-    }
+    for (const { partition, range } of this.#seen.values()) pushTo(byPartition, partition, range);
     return [...byPartition].map(([key, ranges]) => ({ key, base: 0, ranges, value: undefined }));
   }
 

@@ -1,4 +1,3 @@
-import type { PeerRef } from '../../kernel/machine.ts';
 import { unknownIn } from '../lineage/unknown-slots.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type {
@@ -79,18 +78,11 @@ type Reading = RangeQuery & {
  * without it. Otherwise the rows have to be compared under a lock, as a transaction does.
  */
 export class PartitionReader {
-  readonly #self: () => PeerRef;
   readonly #parts: ReplicaParts;
   readonly #quorums: Quorums;
   readonly #register: RegisterClient;
 
-  constructor(
-    self: () => PeerRef,
-    parts: ReplicaParts,
-    quorums: Quorums,
-    register: RegisterClient,
-  ) {
-    this.#self = self;
+  constructor(parts: ReplicaParts, quorums: Quorums, register: RegisterClient) {
     this.#parts = parts;
     this.#quorums = quorums;
     this.#register = register;
@@ -170,7 +162,7 @@ export class PartitionReader {
   #ask(reading: Reading, valued: 'one' | 'all', out: ReplicaOut): void {
     const { partition, deadlineMs } = reading;
     const { placement } = this.#parts;
-    const self = this.#self().peer;
+    const self = this.#parts.ring.self.peer;
     const drawn = out.random();
     this.#quorums.ask(
       {

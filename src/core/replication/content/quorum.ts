@@ -1,3 +1,4 @@
+import { Alarm } from '../../kernel/alarm.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type {
@@ -55,8 +56,8 @@ export class Quorums {
   readonly finder: ViewFinder;
   readonly #parts: ReplicaParts;
   readonly #pauses = new Set<Pause>();
-  /** When the timer fires that was set last; Infinity when it has fired. */
-  #timerMs = Infinity;
+  /** A timer that fires too early does no harm: most questions are answered long before anything is due. */
+  readonly #alarm = new Alarm('register.retry');
   readonly #open = new Set<Asking>();
 
   constructor(parts: ReplicaParts, finder: ViewFinder) {
@@ -65,7 +66,7 @@ export class Quorums {
   }
 
   ask(question: QuorumQuestion, out: ReplicaOut, onDone: (answers: QuorumAnswers) => void): void {
-    const asking = new Asking(this.#parts, this.finder, question, this, answers => {
+    const asking = new Asking(this.#parts, question, this, answers => {
       this.#open.delete(asking);
       onDone(answers);
     });
@@ -89,24 +90,17 @@ export class Quorums {
   after(delayMs: number, go: () => void, out: ReplicaOut): () => void {
     const pause = { dueMs: out.now + delayMs, go };
     this.#pauses.add(pause);
-    this.#setTimer(pause.dueMs, out);
+    this.#alarm.setAt(pause.dueMs, out);
     return () => void this.#pauses.delete(pause);
   }
 
   onTimer(out: ReplicaOut): void {
-    this.#timerMs = Infinity;
+    this.#alarm.reset();
     const due = [...this.#pauses].filter(({ dueMs }) => dueMs <= out.now);
     for (const pause of due) if (this.#pauses.delete(pause)) pause.go();
     let nextMs = Infinity;
     for (const { dueMs } of this.#pauses) nextMs = Math.min(nextMs, dueMs);
-    this.#setTimer(nextMs, out);
-  }
-
-  /** A timer that fires too early does no harm: most questions are answered long before anything is due. */
-  #setTimer(dueMs: number, out: ReplicaOut): void {
-    if (dueMs >= this.#timerMs) return;
-    this.#timerMs = dueMs;
-    out.setTimer('register.retry', Math.max(0, dueMs - out.now));
+    this.#alarm.setAt(nextMs, out);
   }
 }
 
@@ -114,7 +108,6 @@ type Pause = { readonly dueMs: number; readonly go: () => void };
 
 class Asking {
   readonly #parts: ReplicaParts;
-  readonly #finder: ViewFinder;
   readonly #question: QuorumQuestion;
   readonly #quorums: Quorums;
   readonly #onDone: (answers: QuorumAnswers) => void;
@@ -129,13 +122,11 @@ class Asking {
 
   constructor(
     parts: ReplicaParts,
-    finder: ViewFinder,
     question: QuorumQuestion,
     quorums: Quorums,
     onDone: (answers: QuorumAnswers) => void,
   ) {
     this.#parts = parts;
-    this.#finder = finder;
     this.#question = question;
     this.#quorums = quorums;
     this.#onDone = onDone;
@@ -185,7 +176,7 @@ class Asking {
     if (this.#isFinding) return;
     this.#isFinding = true;
     const { slot, deadlineMs } = this.#question;
-    this.#finder.find(slot, than, deadlineMs, out, view => {
+    this.#quorums.finder.find(slot, than, deadlineMs, out, view => {
       this.#isFinding = false;
       if (this.#isDone) return;
       if (view && (!this.#view || isNewer(view, this.#view))) return this.#begin(view, out);

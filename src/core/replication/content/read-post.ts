@@ -1,5 +1,5 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { Delivery } from '../../routing/router.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
+import type { From } from '../../routing/router.ts';
 import { ContentServer } from './content-server.ts';
 import { OwnerPost } from '../views/owner-post.ts';
 import type { Cell } from '../views/placement.ts';
@@ -53,9 +53,7 @@ export class ReadPost extends OwnerPost<ReplicaRequest, ReplicaRouted> {
     if (!this.#asked || payload.type !== 'replica.read') {
       return super.ask(owner, near, payload, timeoutMs, onAnswer);
     }
-    const reads = this.#asked.get(owner) ?? [];
-    reads.push({ read: payload, near, timeoutMs, onAnswer });
-    this.#asked.set(owner, reads);
+    pushTo(this.#asked, owner, { read: payload, near, timeoutMs, onAnswer });
   }
 
   #askMany(owner: PeerId, reads: readonly Asked[]): void {
@@ -114,11 +112,7 @@ export class ManyReader {
     this.#content = new ContentServer({ ...parts, router });
   }
 
-  onReadMany(
-    { groups }: ReplicaReadMany,
-    from: Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>,
-    out: ReplicaOut,
-  ): void {
+  onReadMany({ groups }: ReplicaReadMany, from: From, out: ReplicaOut): void {
     const { items, values, locks, config, router } = this.#parts;
     const answers: ReplicaReadManyOk['answers'] = [];
     let bytes = 0;

@@ -1,11 +1,10 @@
-import type { PeerRef } from '../../kernel/machine.ts';
 import { VALUE_BYTES_MAX } from '../../kernel/schema.ts';
 import { unknownField, unknownIn } from '../lineage/unknown-slots.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item, ReplicaInspectOk, ReplicaReadOk } from '../replica-message.ts';
 import type { View } from '../views/view.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
-import type { QuorumAnswer, Quorums } from './quorum.ts';
+import type { QuorumAnswers, Quorums } from './quorum.ts';
 import { compareVersions, type Version } from './version.ts';
 
 /** One replica's report on a key. */
@@ -32,6 +31,10 @@ export type RegisterResult =
     };
 
 export type OnResult = (result: RegisterResult) => void;
+export type OnBase = (
+  base: { base: number; isAbsent: boolean } | null,
+  answerCount: number,
+) => void;
 
 /**
  * Values up to this size are sent with every answer: if the owner chosen to send the value answered too late, fetching
@@ -50,12 +53,10 @@ type Out = ReplicaOut;
  * before any peer was told of it, one of the replicas that answer has it: reads are linearizable without writing back.
  */
 export class RegisterClient {
-  readonly #self: () => PeerRef;
   readonly #parts: ReplicaParts;
   readonly #quorums: Quorums;
 
-  constructor(self: () => PeerRef, parts: ReplicaParts, quorums: Quorums) {
-    this.#self = self;
+  constructor(parts: ReplicaParts, quorums: Quorums) {
     this.#parts = parts;
     this.#quorums = quorums;
   }
@@ -63,9 +64,8 @@ export class RegisterClient {
   get(key: string, timeoutMs: number, onResult: OnResult, out: Out): void {
     this.#read(key, out.now + timeoutMs, out, (answers, highest) => {
       if (!highest) return onResult(this.#noMajority(answers.size));
+      onResult(resultOf(highest, answers));
       const { version, value } = highest;
-      const unknown = !version && unknownIn(answers.values());
-      onResult({ type: 'value', value, version, base: baseOf(highest, answers), ...unknown });
       // Replicas with older versions are repaired in the background.
       const isBehind = [...answers.values()].some(
         answer => compareVersions(answer.version, version) !== 0,
@@ -78,15 +78,7 @@ export class RegisterClient {
    * The counter that a majority has, without the value, to find out whether the key has changed since a read. Null if
    * fewer have answered.
    */
-  check(
-    key: string,
-    timeoutMs: number,
-    onBase: (
-      base: { readonly base: number; readonly isAbsent: boolean } | null,
-      answerCount: number,
-    ) => void,
-    out: Out,
-  ): void {
+  check(key: string, timeoutMs: number, onBase: OnBase, out: Out): void {
     const { placement } = this.#parts;
     this.#ask(key, placement.majority, 'none', out.now + timeoutMs, out, answers => {
       const highest = answers.size < placement.majority ? null : highestOf(answers);
@@ -112,10 +104,7 @@ export class RegisterClient {
     }
     this.#ask(key, 1, 'one', out.now + timeoutMs, out, answers => {
       const answer = highestOf(answers);
-      if (!answer) return onResult(this.#noMajority(0));
-      const { version, value } = answer;
-      const unknown = !version && unknownIn(answers.values());
-      onResult({ type: 'value', value, version, base: baseOf(answer, answers), ...unknown });
+      onResult(answer ? resultOf(answer, answers) : this.#noMajority(0));
     });
   }
 
@@ -210,7 +199,7 @@ export class RegisterClient {
     onDone: (answers: ReadonlyMap<number, ReplicaReadOk>) => void,
   ): void {
     const slot = this.#parts.placement.slotOf(key);
-    const self = this.#self().peer;
+    const self = this.#parts.ring.self.peer;
     const drawn = out.random();
     this.#quorums.ask(
       {
@@ -222,16 +211,13 @@ export class RegisterClient {
           const valued = owners.has(self) ? self : [...owners][Math.floor(drawn * owners.size)];
           const isValued = replicas.some(replica => view.owners[replica] === valued);
           const isWhole = values === 'all' || (values === 'one' && isValued);
-          const valueBytesMax = isWhole
-            ? VALUE_BYTES_MAX
-            : values === 'one'
-              ? SMALL_VALUE_BYTES
-              : 0;
+          const otherBytesMax = values === 'one' ? SMALL_VALUE_BYTES : 0;
+          const valueBytesMax = isWhole ? VALUE_BYTES_MAX : otherBytesMax;
           return { type: 'replica.read', key, view, replicas, valueBytesMax };
         },
       },
       out,
-      answers => onDone(only(answers, isRead)),
+      answers => onDone(readsOf(answers)),
     );
   }
 }
@@ -246,6 +232,12 @@ function baseOf(highest: ReplicaReadOk, answers: ReadonlyMap<number, ReplicaRead
   return Math.max(counter, ...[...answers.values()].map(({ floor }) => floor));
 }
 
+function resultOf(found: ReplicaReadOk, all: ReadonlyMap<number, ReplicaReadOk>): RegisterResult {
+  const { version, value } = found;
+  const unknown = !version && unknownIn(all.values());
+  return { type: 'value', value, version, base: baseOf(found, all), ...unknown };
+}
+
 /** The answer with the highest version; among equal versions, one that includes the value. */
 function highestOf(answers: ReadonlyMap<number, ReplicaReadOk>): ReplicaReadOk | null {
   let highest: ReplicaReadOk | null = null;
@@ -256,15 +248,10 @@ function highestOf(answers: ReadonlyMap<number, ReplicaReadOk>): ReplicaReadOk |
   return highest;
 }
 
-function isRead(answer: QuorumAnswer): answer is ReplicaReadOk {
-  return answer.type === 'replica.readOk';
-}
-
-function only<T extends QuorumAnswer>(
-  answers: ReadonlyMap<number, QuorumAnswer>,
-  isFit: (answer: QuorumAnswer) => answer is T,
-): ReadonlyMap<number, T> {
-  const fit = new Map<number, T>();
-  for (const [replica, answer] of answers) if (isFit(answer)) fit.set(replica, answer);
-  return fit;
+function readsOf(answers: QuorumAnswers): ReadonlyMap<number, ReplicaReadOk> {
+  const reads = new Map<number, ReplicaReadOk>();
+  for (const [replica, answer] of answers) {
+    if (answer.type === 'replica.readOk') reads.set(replica, answer);
+  }
+  return reads;
 }

@@ -48,10 +48,8 @@ export class StoredItems {
     this.#copier.onEmptied(slots);
     for (const slot of slots) this.#parts.slots.empty(slot);
     this.#parts.slots.flush(out); // Before any item is deleted.
-    this.drop(
-      slots.flatMap(slot => [...this.#parts.items.in(slot)].map(({ key }) => key)),
-      out,
-    );
+    const keys = slots.flatMap(slot => [...this.#parts.items.in(slot)].map(({ key }) => key));
+    this.drop(keys, out);
   }
 
   drop(keys: readonly string[], out: ReplicaOut): void {

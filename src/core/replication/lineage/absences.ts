@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { Alarm } from '../../kernel/alarm.ts';
 import { decode } from '../../kernel/codec.ts';
 import { remember, type PeerId } from '../../kernel/machine.ts';
 import type { Absence, ReplicaOut } from '../replica-contract.ts';
@@ -60,7 +61,7 @@ export class Absences {
   #wasRefused = false;
   #isMerging = false;
   #isChecking = false;
-  #dueMs = Infinity;
+  readonly #check = new Alarm('replica.absence');
   #pauseMs = CHECK_MS;
   /** The state as last reported to the page, and to the successors. */
   #told = { page: '', successors: '' };
@@ -104,14 +105,14 @@ export class Absences {
 
   /** Views, the range or the labels of peers have changed. */
   onChanged(out: ReplicaOut): void {
-    this.#checkIn(CHECK_MS, out);
+    this.#check.setIn(CHECK_MS, out);
   }
 
   /** The link to the peer has ended or is silent. */
   onLost(peer: PeerId, out: ReplicaOut): void {
     this.#reached.delete(peer);
     this.#lost = peer;
-    this.#checkIn(CHECK_MS, out);
+    this.#check.setIn(CHECK_MS, out);
   }
 
   /** A request for the slot has found no majority. */
@@ -119,13 +120,13 @@ export class Absences {
     this.#wasRefused = true;
     this.#watched.add(slot);
     for (const owner of this.#rollCall.ownersOf(slot)) this.#reached.delete(owner);
-    this.#checkIn(0, out);
+    this.#check.setIn(0, out);
   }
 
   /** A read has found its key unknown; `mark` is that of its slot. */
   onUnknown(mark: Uint8Array, out: ReplicaOut): void {
     this.#unknown = { mark, untilMs: out.now + UNKNOWN_MS };
-    this.#checkIn(CHECK_MS, out);
+    this.#check.setIn(CHECK_MS, out);
   }
 
   /** This network merges into that of `partner`. `isReady`: that network takes the data of closed slots now. */
@@ -133,7 +134,7 @@ export class Absences {
     if (partner !== null) this.#known.partner = partner;
     if (partner !== null && isReady) this.#known.onPresent(partner, this.#ports.labelOf(partner));
     this.#known.flush(out);
-    if (isReady !== this.#isMerging) this.#checkIn(CHECK_MS, out);
+    if (isReady !== this.#isMerging) this.#check.setIn(CHECK_MS, out);
     this.#isMerging = isReady;
   }
 
@@ -153,17 +154,17 @@ export class Absences {
     for (const peer of missing) if (post.isGone(peer.id)) this.#known.onMissing(peer);
     if (this.#watched.size === count) return;
     for (const { id } of missing) this.#reached.delete(id);
-    this.#checkIn(0, out);
+    this.#check.setIn(0, out);
   }
 
   onTimer(out: ReplicaOut): void {
-    this.#dueMs = Infinity;
-    if (this.#isChecking) return this.#checkIn(CHECK_MS, out);
+    this.#check.reset();
+    if (this.#isChecking) return this.#check.setIn(CHECK_MS, out);
     if (this.#unknown && this.#unknown.untilMs <= out.now) this.#unknown = null;
     const doubtful = this.#doubtful();
     this.#report(out);
     // If the senior's half does not succeed, no other event would follow.
-    if (this.#isPassing()) this.#checkIn(CHECK_MS, out);
+    if (this.#isPassing()) this.#check.setIn(CHECK_MS, out);
     if (doubtful.length === 0) return this.#rest(out);
     this.#isChecking = true;
     this.#rollCall.start(doubtful, out, found => {
@@ -172,17 +173,11 @@ export class Absences {
     });
   }
 
-  #checkIn(delayMs: number, out: ReplicaOut): void {
-    if (this.#dueMs <= out.now + delayMs) return;
-    this.#dueMs = out.now + delayMs;
-    out.setTimer('replica.absence', delayMs);
-  }
-
   #rest(out: ReplicaOut): void {
     this.#pauseMs = CHECK_MS;
     this.#wasRefused = false;
     this.#told.successors = '';
-    if (this.#unknown) this.#checkIn(this.#unknown.untilMs - out.now, out);
+    if (this.#unknown) this.#check.setIn(this.#unknown.untilMs - out.now, out);
   }
 
   #isPassing(): boolean {
@@ -224,7 +219,7 @@ export class Absences {
     this.#report(out);
     if (this.#watched.size === 0) return this.#rest(out);
     this.#tellSuccessors();
-    this.#checkIn(this.#pauseMs, out);
+    this.#check.setIn(this.#pauseMs, out);
     this.#pauseMs = Math.min(2 * this.#pauseMs, CHECK_MS_MAX);
   }
 

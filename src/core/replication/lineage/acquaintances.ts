@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { remember, type PeerId } from '../../kernel/machine.ts';
-import { peerId, quantity } from '../../kernel/schema.ts';
+import { parserOf, peerId, quantity } from '../../kernel/schema.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { MissingPeer } from './unknown-slots.ts';
 
@@ -20,11 +20,7 @@ export type AcquaintancesRecord = v.InferOutput<typeof record>;
 
 type Entry = AcquaintancesRecord['peers'][number];
 
-/** Parses the record from the store; null if it is not valid. */
-export function parseAcquaintances(value: unknown): AcquaintancesRecord | null {
-  const parsed = v.safeParse(record, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parseAcquaintances = parserOf(record);
 
 /** What a peer needs to tell its user about missing peers. It is stored, so that a tab can name them after a reload. */
 export class Acquaintances {

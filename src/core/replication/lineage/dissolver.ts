@@ -1,12 +1,11 @@
 import { pushTo, type PeerId } from '../../kernel/machine.ts';
-import type { Delivery } from '../../routing/router.ts';
+import type { From } from '../../routing/router.ts';
 import type { Copier } from '../content/copier.ts';
 import { PutBack, type Gate } from './put-back.ts';
 import type { OnLineageConflict, ReplicaOut } from '../replica-contract.ts';
 import type { LineageMark, LineageMarkOk, LineageSurvey } from './lineage-message.ts';
 import type { LineageNotes } from './lineage-notes.ts';
-import { answer, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
-import type { ReplicaRouted } from '../replica-message.ts';
+import { adoptViews, answer, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
 import { slotsOf, toRuns } from '../views/slot-runs.ts';
 import { holdingReplicas, isOfLineage, type Slot } from '../views/slot-table.ts';
 import type { ViewChanger } from '../views/view-changer.ts';
@@ -19,8 +18,6 @@ import {
   type Proposal,
   type View,
 } from '../views/view.ts';
-
-type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
 
 /** How long each owner that ranks before this one may take to close a slot, and to put it back. */
 const CLOSE_MS = 2_000;
@@ -302,13 +299,7 @@ export class Dissolver {
       post.ask(owner, near, message, config.requestTimeoutMs, reply => {
         if (reply?.type !== 'lineage.surveyOk') return;
         for (const slot of slotsOf(reply.settled)) this.#heard.add(slot);
-        for (const { slots: runs, view } of reply.views) {
-          if (view.owners.length !== placement.degree) continue;
-          for (const slot of slotsOf(runs)) {
-            if (slot < placement.slotCount) slots.adopt(slot, view, null);
-          }
-        }
-        slots.flush(out);
+        adoptViews(this.#parts, reply.views, out);
       });
     }
   }

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../kernel/machine.ts';
-import type { Copier } from '../content/copier.ts';
+import type { Copier, OnCopied } from '../content/copier.ts';
 import type { RegisterClient } from '../content/register-client.ts';
 import type { Pending } from '../locks/plan.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
@@ -139,7 +139,7 @@ export class Gatherer {
     const { copier, rollCall } = this.#tools;
     const { job, wanted } = work;
     const owned = wanted.filter(slot => rollCall.ownersOf(slot).includes(source));
-    const onCopied: Parameters<Copier['copy']>[3] = (copied, pending) => {
+    const onCopied: OnCopied = (copied, pending) => {
       for (const [slot, held] of copied) {
         if (held.some(({ replicas }) => replicas.length > 0)) this.#keep(job, slot);
       }

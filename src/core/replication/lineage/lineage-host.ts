@@ -1,9 +1,10 @@
+import { isSameBytes } from '../../kernel/bytes.ts';
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
 import { ALWAYS_ON_KEY, isTagOf, lineageOf, overKey, staysKey, tagOf } from './lineage-tag.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
 import { mergeNotes } from './reunions.ts';
 import { compareDescents, Origins, type Origin } from './origins.ts';
-import type { RegisterClient } from '../content/register-client.ts';
+import type { OnResult, RegisterClient, RegisterResult } from '../content/register-client.ts';
 import type { ItemWriter, ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { compareVersions, type Version } from '../content/version.ts';
@@ -18,6 +19,7 @@ const BATCH_COUNT_MAX = 4;
 /** Bytes of values in one answer; the rest has to be requested again. */
 const ANSWER_BYTES_MAX = 256 * 1024;
 
+type Found = Extract<RegisterResult, { type: 'value' }>;
 type OnOutcome = (outcome: SettleOutcome) => void;
 
 /**
@@ -58,24 +60,19 @@ export class LineageHost {
   ): void {
     const key = staysKey(own, other);
     const deadlineMs = out.now + TIMEOUT_MS;
-    this.#register.get(
-      key,
-      TIMEOUT_MS,
-      found => {
-        if (found.type !== 'value') return onAnswer(null);
-        if (found.value) return onAnswer(found.value[0] === 1);
-        const decide = (isStaying: boolean | null): void => {
-          if (isStaying === null) return onAnswer(null);
-          const value = Uint8Array.of(isStaying ? 1 : 0);
-          this.#write({ key, value, base: found.base, wasAbsent: true }, deadlineMs, result =>
-            onAnswer(result === 'written' ? isStaying : null),
-          );
-        };
-        if (isFit) decide(true);
-        else this.#has(ALWAYS_ON_KEY, decide, out);
-      },
-      out,
-    );
+    this.#read(key, out, found => {
+      if (!found) return onAnswer(null);
+      if (found.value) return onAnswer(found.value[0] === 1);
+      const decide = (isStaying: boolean | null): void => {
+        if (isStaying === null) return onAnswer(null);
+        const value = Uint8Array.of(isStaying ? 1 : 0);
+        this.#write({ key, value, base: found.base, wasAbsent: true }, deadlineMs, result =>
+          onAnswer(result === 'written' ? isStaying : null),
+        );
+      };
+      if (isFit) decide(true);
+      else this.#has(ALWAYS_ON_KEY, decide, out);
+    });
   }
 
   /** Records that this network has had an always-on peer. */
@@ -86,12 +83,13 @@ export class LineageHost {
 
   /** Whether the key has a value; null if that cannot be known now. */
   #has(key: string, onAnswer: (hasValue: boolean | null) => void, out: ReplicaOut): void {
-    this.#register.get(
-      key,
-      TIMEOUT_MS,
-      result => onAnswer(result.type === 'value' ? result.value !== null : null),
-      out,
-    );
+    this.#read(key, out, found => onAnswer(found && found.value !== null));
+  }
+
+  /** Calls back with null if the key cannot be read now. */
+  #read(key: string, out: ReplicaOut, onFound: (found: Found | null) => void): void {
+    const onResult: OnResult = result => onFound(result.type === 'value' ? result : null);
+    this.#register.get(key, TIMEOUT_MS, onResult, out);
   }
 
   settle(
@@ -139,46 +137,41 @@ export class LineageHost {
     // An item of a network that this one continues is its own origin.
     const own = this.#continues(of) ? [{ of, version: item.version }] : [];
     const origins = [...own, ...(item.origins ?? [])];
-    this.#register.get(
-      key,
-      TIMEOUT_MS,
-      found => {
-        if (found.type !== 'value') return onOutcome({ type: 'failed' });
-        const { value, version, base, unknown } = found;
-        // The item is here already, or was here and has been overwritten since.
-        const isHere = areSame(value, item.value) || (version && isTagOf(of, version));
-        // The deletion of an unknown key has to be recorded.
-        if (isHere && !unknown) return onOutcome({ type: 'settled' });
-        const write = (): void => {
-          const writer = tagOf(of, item.version);
-          const written = { key, value: item.value, base, wasAbsent: value === null, writer };
-          this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
-        };
-        const conflict = (): void => onOutcome({ type: 'conflict', theirs: value, version });
-        if (over !== null) {
-          const isOver = version === null || compareVersions(over, version) === 0;
-          return isOver ? write() : conflict();
-        }
-        // The network that the other one continues had put its value here before it lost touch.
-        const isOrigin = (one: Origin): boolean =>
-          one.version !== null && version?.writer === tagOf(one.of, one.version);
-        if (origins.some(isOrigin)) return write();
-        this.#origin(key, version, origins, out, common => {
-          if (common === 'unknown') return onOutcome({ type: 'failed' });
-          // A missing key may have been put back, deleted and forgotten: then it reappears. Taking it for deleted would
-          // lose all keys that were never put back.
-          if (common === null) return version ? conflict() : write();
-          const { mine, theirs } = common;
-          const later = compareDescents(
-            { version: item.version, origin: mine },
-            { version, origin: theirs },
-          );
-          if (later === 'both') return conflict();
-          return later === 'mine' ? write() : onOutcome({ type: 'settled' });
-        });
-      },
-      out,
-    );
+    this.#read(key, out, found => {
+      if (!found) return onOutcome({ type: 'failed' });
+      const { value, version, base, unknown } = found;
+      // The item is here already, or was here and has been overwritten since.
+      const isHere = areSame(value, item.value) || (version && isTagOf(of, version));
+      // The deletion of an unknown key has to be recorded.
+      if (isHere && !unknown) return onOutcome({ type: 'settled' });
+      const write = (): void => {
+        const writer = tagOf(of, item.version);
+        const written = { key, value: item.value, base, wasAbsent: value === null, writer };
+        this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
+      };
+      const conflict = (): void => onOutcome({ type: 'conflict', theirs: value, version });
+      if (over !== null) {
+        const isOver = version === null || compareVersions(over, version) === 0;
+        return isOver ? write() : conflict();
+      }
+      // The network that the other one continues had put its value here before it lost touch.
+      const isOrigin = (one: Origin): boolean =>
+        one.version !== null && version?.writer === tagOf(one.of, one.version);
+      if (origins.some(isOrigin)) return write();
+      this.#origin(key, version, origins, out, common => {
+        if (common === 'unknown') return onOutcome({ type: 'failed' });
+        // A missing key may have been put back, deleted and forgotten: then it reappears. Taking it for deleted would
+        // lose all keys that were never put back.
+        if (common === null) return version ? conflict() : write();
+        const { mine, theirs } = common;
+        const later = compareDescents(
+          { version: item.version, origin: mine },
+          { version, origin: theirs },
+        );
+        if (later === 'both') return conflict();
+        return later === 'mine' ? write() : onOutcome({ type: 'settled' });
+      });
+    });
   }
 
   /**
@@ -200,17 +193,12 @@ export class LineageHost {
 
   #overwrite(item: Pick<SettleItem, 'key' | 'value'>, out: ReplicaOut, onOutcome: OnOutcome): void {
     const deadlineMs = out.now + TIMEOUT_MS;
-    this.#register.get(
-      item.key,
-      TIMEOUT_MS,
-      found => {
-        if (found.type !== 'value') return onOutcome({ type: 'failed' });
-        if (areSame(found.value, item.value)) return onOutcome({ type: 'settled' });
-        const written = { ...item, base: found.base, wasAbsent: found.value === null };
-        this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
-      },
-      out,
-    );
+    this.#read(item.key, out, found => {
+      if (!found) return onOutcome({ type: 'failed' });
+      if (areSame(found.value, item.value)) return onOutcome({ type: 'settled' });
+      const written = { ...item, base: found.base, wasAbsent: found.value === null };
+      this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
+    });
   }
 
   #continues(other: Lineage): boolean {
@@ -258,17 +246,12 @@ export class LineageHost {
     onRead: (taken: Origins | null, free?: { readonly key: string; readonly base: number }) => void,
   ): void {
     const key = originsKey(slot, number);
-    this.#register.get(
-      key,
-      TIMEOUT_MS,
-      found => {
-        if (found.type !== 'value') return onRead(null);
-        if (found.value === null) return onRead(taken, { key, base: found.base });
-        taken.add(found.value);
-        this.#readOrigins(slot, number + 1, taken, out, onRead);
-      },
-      out,
-    );
+    this.#read(key, out, found => {
+      if (!found) return onRead(null);
+      if (found.value === null) return onRead(taken, { key, base: found.base });
+      taken.add(found.value);
+      this.#readOrigins(slot, number + 1, taken, out, onRead);
+    });
   }
 }
 
@@ -281,10 +264,5 @@ function theirBytes(outcome: SettleOutcome): number {
 }
 
 function areSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return a !== null && b !== null ? areEqual(a, b) : a === b;
-}
-
-/** Byte by byte. */
-export function areEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+  return a !== null && b !== null ? isSameBytes(a, b) : a === b;
 }

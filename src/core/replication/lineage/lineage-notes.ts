@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { parserOf } from '../../kernel/schema.ts';
 import { toRuns, slotRuns, slotsOf } from '../views/slot-runs.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { isSameLineage, lineage, type Lineage } from '../views/view.ts';
@@ -10,11 +11,7 @@ const record = v.object({ of: lineage, settled: slotRuns });
 
 export type NotesRecord = v.InferOutput<typeof record>;
 
-/** Parses the record from the store; null if it is not valid. */
-export function parseNotes(value: unknown): NotesRecord | null {
-  const parsed = v.safeParse(record, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parseNotes = parserOf(record);
 
 /** The slots of a merging lineage that have been put back, as far as this peer was told. */
 export class LineageNotes {

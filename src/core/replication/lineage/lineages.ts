@@ -7,6 +7,7 @@ import { AlwaysOnMark } from './always-on-mark.ts';
 import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
 import type {
+  Heir,
   LineageAsk,
   LineageAskOk,
   LineageAway,
@@ -14,7 +15,7 @@ import type {
   LineageMessage,
   LineageMet,
   LineageSettle,
-  Heir,
+  SettleOutcome,
 } from './lineage-message.ts';
 import { lineageOf } from './lineage-tag.ts';
 import type { Gate } from './put-back.ts';
@@ -537,14 +538,11 @@ export class Lineages {
     if (!keeper || !own) return out.count('lineage.notMember');
     if (isSameLineage(settle.of, own)) return out.count('lineage.sameNetwork');
     const { batch } = settle;
-    keeper.host.settle(
-      settle,
-      outcomes => {
-        out.send(from, { type: 'lineage.settleOk', batch, outcomes });
-        keeper.reports.onSettled(settle, outcomes, out);
-      },
-      out,
-    );
+    const onDone = (outcomes: SettleOutcome[]): void => {
+      out.send(from, { type: 'lineage.settleOk', batch, outcomes });
+      keeper.reports.onSettled(settle, outcomes, out);
+    };
+    keeper.host.settle(settle, onDone, out);
   }
 
   /** All data of our network is in `lineage`: empties the store, and tells the neighbours. */

@@ -1,4 +1,4 @@
-import { areEqual } from './lineage-host.ts';
+import { isSameBytes } from '../../kernel/bytes.ts';
 import { SETTLE_ITEMS_MAX, type SettleItem, type SettleOutcome } from './lineage-message.ts';
 import { lineageOf, overKey } from './lineage-tag.ts';
 import { itemBytes } from '../content/item-table.ts';
@@ -243,7 +243,8 @@ export class PutBack {
     const held = this.#parts.items.get(key)?.value ?? null;
     const mine = isOnDisk(held) ? (job.offered.get(key) ?? null) : held;
     const wanted = this.#resolve(key, { mine, theirs, isBlind }, job.out);
-    const isTheirs = wanted === theirs || (wanted && theirs && areEqual(wanted, theirs)) === true;
+    const isTheirs =
+      wanted === theirs || (wanted && theirs && isSameBytes(wanted, theirs)) === true;
     if (isTheirs) return this.#onSettled(job, { key });
     // If it has changed again by then, there is another conflict. Any `over` replaces a forgotten deletion.
     // A merged value must not pass for a copy of the original.

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import type { Change } from '../../kernel/machine.ts';
+import { addTo, removeFrom, type Change } from '../../kernel/machine.ts';
+import { parserOf } from '../../kernel/schema.ts';
 import { allVotes, castVote, votesOn, type CastVotes } from './cast-votes.ts';
 import type { Placement } from '../views/placement.ts';
 import {
@@ -233,10 +234,8 @@ export class LockTable {
     part.locked.add(number);
     const written = part.values.get(number);
     if (written?.batch) {
-      part.rowKeys.set(
-        number,
-        writesOf(item.key, written).map(({ key }) => key),
-      );
+      const rowKeys = writesOf(item.key, written).map(({ key }) => key);
+      part.rowKeys.set(number, rowKeys);
     }
     for (const key of keysOf(part, number)) {
       const holders = this.#holders.get(key) ?? new Map<Part, number>();
@@ -244,7 +243,7 @@ export class LockTable {
     }
     const slot = this.#placement.slotOf(item.key);
     const inSlot = this.#bySlot.get(slot) ?? new Map<Part, Set<number>>();
-    inSlot.set(part, (inSlot.get(part) ?? new Set()).add(number));
+    addTo(inSlot, part, number);
     this.#bySlot.set(slot, inSlot);
     this.touch(part);
   }
@@ -266,7 +265,7 @@ export class LockTable {
   decide(part: Part, end: Outcome): void {
     if (part.outcome) return;
     part.outcome = end;
-    for (const slot of this.#slotsOf(part)) add(this.#ended, slot, part);
+    for (const slot of this.#slotsOf(part)) addTo(this.#ended, slot, part);
     this.#follow(part);
     this.touch(part);
   }
@@ -275,7 +274,7 @@ export class LockTable {
   forget(part: Part): void {
     this.unlock(part, part.locked);
     this.#parts.delete(textOf(part.id));
-    for (const slot of this.#slotsOf(part)) remove(this.#ended, slot, part);
+    for (const slot of this.#slotsOf(part)) removeFrom(this.#ended, slot, part);
     this.#follow(part);
     this.touch(part);
   }
@@ -300,12 +299,12 @@ export class LockTable {
       part.accepted = accepted;
     }
     const home = this.#homeOf(part);
-    if (home !== null && (part.promised || part.accepted)) add(this.#led, home, part);
+    if (home !== null && (part.promised || part.accepted)) addTo(this.#led, home, part);
   }
 
   #follow(part: Part): void {
     const home = this.#homeOf(part);
-    if (home !== null) remove(this.#led, home, part);
+    if (home !== null) removeFrom(this.#led, home, part);
   }
 
   #homeOf({ plan }: Part): number | null {
@@ -475,9 +474,7 @@ export class LockTable {
     part.rowKeys.delete(number);
     const slot = this.#placement.slotOf(key);
     const inSlot = this.#bySlot.get(slot);
-    const numbers = inSlot?.get(part);
-    numbers?.delete(number);
-    if (numbers?.size === 0) inSlot?.delete(part);
+    if (inSlot) removeFrom(inSlot, part, number);
     if (inSlot?.size === 0) this.#bySlot.delete(slot);
   }
 }
@@ -501,16 +498,6 @@ function compareWaiting(a: Waiting, b: Waiting): number {
   return -comparePriorities(a.by, b.by);
 }
 
-function add(parts: Map<number, Set<Part>>, slot: number, part: Part): void {
-  parts.set(slot, (parts.get(slot) ?? new Set()).add(part));
-}
-
-function remove(parts: Map<number, Set<Part>>, slot: number, part: Part): void {
-  const inSlot = parts.get(slot);
-  inSlot?.delete(part);
-  if (inSlot?.size === 0) parts.delete(slot);
-}
-
 function toRecord(part: Part): PartRecord {
   const { id, plan, values, locked, promised, accepted, outcome: end, heard } = part;
   return {
@@ -525,8 +512,4 @@ function toRecord(part: Part): PartRecord {
   };
 }
 
-/** Parses a record from the store; null if it is not valid. */
-export function parsePart(value: unknown): PartRecord | null {
-  const parsed = v.safeParse(partRecord, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parsePart = parserOf(partRecord);

@@ -1,25 +1,33 @@
-import { unreachable, type PeerId } from '../../kernel/machine.ts';
-import type { Delivery } from '../../routing/router.ts';
+import { Alarm } from '../../kernel/alarm.ts';
+import { addTo, removeFrom, unreachable, type PeerId } from '../../kernel/machine.ts';
+import type { From } from '../../routing/router.ts';
 import type { PartitionReader } from '../content/partition-reader.ts';
 import type { ObserveConfig, ObservedAfter, ObserveOp } from './observe-contract.ts';
 import { ObservedKey } from './observe-key.ts';
 import type { ObserveChange, ObserveChanges } from './observe-message.ts';
 import { rangeOf, ROLES, type Observation, type Wish } from './observe-wish.ts';
 import { HoleSearch } from './observe-missing.ts';
-import { addTo, removeFrom, type ObserveServer, type Watches } from './observe-server.ts';
+import type { ObserveServer, Watches } from './observe-server.ts';
 import { ObservedRange } from './observe-range.ts';
 import { ObserveSource } from './observe-stream.ts';
 import type { ReadPost } from '../content/read-post.ts';
 import type { OnResult, RegisterClient } from '../content/register-client.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type { ReplicaRouted } from '../replica-message.ts';
 import { answer, type ReplicaParts } from '../replica-parts.ts';
 import { BLOCK_SLOTS, type ViewFinder } from '../views/view-finder.ts';
 import { distinctOwners, type View } from '../views/view.ts';
 
-type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
-
 type Read = { readonly key: string; readonly timeoutMs: number; readonly onResult: OnResult };
+
+type Tools = {
+  readonly register: RegisterClient;
+  readonly partitions: PartitionReader;
+  readonly post: ReadPost;
+  readonly finder: ViewFinder;
+  readonly server: ObserveServer;
+  /** Whether there is a link to any peer that seems alive. */
+  isConnected(): boolean;
+};
 
 const READ_MS = 5_000;
 
@@ -35,13 +43,8 @@ const HEAL_MS = 5_000;
 export class ObserveClient {
   readonly #parts: ReplicaParts;
   readonly #config: ObserveConfig;
-  readonly #register: RegisterClient;
-  readonly #partitions: PartitionReader;
-  readonly #post: ReadPost;
-  readonly #finder: ViewFinder;
-  readonly #server: ObserveServer;
+  readonly #tools: Tools;
   readonly #search: HoleSearch;
-  readonly #isConnected: () => boolean;
   readonly #observations = new Map<number, Observation>();
   readonly #bySlot = new Map<number, Set<Observation>>();
   readonly #wishes = new Map<number, Wish>();
@@ -57,31 +60,13 @@ export class ObserveClient {
   #reads: Read[] = [];
   /** Starts at a random number: an owner may still serve the requests of a former run of this peer. */
   #nextNumber = 0;
-  /** When the timer is due. */
-  #timerMs = Infinity;
+  readonly #tick = new Alarm('observe.tick');
 
-  constructor(
-    parts: ReplicaParts,
-    config: ObserveConfig,
-    by: {
-      readonly register: RegisterClient;
-      readonly partitions: PartitionReader;
-      readonly post: ReadPost;
-      readonly finder: ViewFinder;
-      readonly server: ObserveServer;
-      /** Whether there is a link to any peer that seems alive. */
-      isConnected(): boolean;
-    },
-  ) {
+  constructor(parts: ReplicaParts, config: ObserveConfig, tools: Tools) {
     this.#parts = parts;
     this.#config = config;
-    this.#register = by.register;
-    this.#partitions = by.partitions;
-    this.#post = by.post;
-    this.#finder = by.finder;
-    this.#server = by.server;
-    this.#isConnected = () => by.isConnected();
-    this.#search = new HoleSearch(parts, config, by.server);
+    this.#tools = tools;
+    this.#search = new HoleSearch(parts, config, tools.server);
   }
 
   get keyCount(): number {
@@ -107,7 +92,7 @@ export class ObserveClient {
   ): boolean {
     const versions = new ObservedKey(of.partition, null, () => undefined);
     versions.open({ version: null, value: null, base: 0 });
-    const range = new ObservedRange(of, this.#partitions, this.#config, (items, rows) =>
+    const range = new ObservedRange(of, this.#tools.partitions, this.#config, (items, rows) =>
       out.emit({ type: 'observe.rows', observation: id, items, rows }),
     );
     return this.#add(id, versions, range, out);
@@ -178,7 +163,7 @@ export class ObserveClient {
   }
 
   onTimer(out: ReplicaOut): void {
-    this.#timerMs = Infinity;
+    this.#tick.reset();
     for (const { owner } of [...this.#sources.values()]) {
       if (this.#parts.post.isSuspected(owner)) this.#lose(owner, true, out);
     }
@@ -193,7 +178,7 @@ export class ObserveClient {
       });
       if (source.isOver) this.#sources.delete(owner);
     }
-    for (const slot of this.#lost.values()) this.#finder.refresh(slot, out);
+    for (const slot of this.#lost.values()) this.#tools.finder.refresh(slot, out);
     this.#lost.clear();
     this.#compare(out);
     const { againMs, tickMs } = this.#config;
@@ -222,9 +207,7 @@ export class ObserveClient {
 
   /** Schedules the next step. Requests of one step share messages. */
   #soon(out: ReplicaOut, inMs = 0): void {
-    if (this.#timerMs <= out.now + inMs) return;
-    this.#timerMs = out.now + inMs;
-    out.setTimer('observe.tick', inMs);
+    this.#tick.setIn(inMs, out);
   }
 
   /**
@@ -232,7 +215,7 @@ export class ObserveClient {
    * views.
    */
   #doubt(out: ReplicaOut): void {
-    const isCutOff = !this.#isConnected();
+    const isCutOff = !this.#tools.isConnected();
     if (isCutOff) this.#cutOffMs = out.now;
     if (isCutOff || out.now - this.#cutOffMs > HEAL_MS) return;
     for (const slot of this.#bySlot.keys()) {
@@ -258,9 +241,9 @@ export class ObserveClient {
       reads.push({ key: versions.key, timeoutMs: READ_MS, onResult });
     }
     if (reads.length === 0) return;
-    this.#post.together(() => {
+    this.#tools.post.together(() => {
       for (const { key, timeoutMs, onResult } of reads) {
-        this.#register.get(key, timeoutMs, onResult, out);
+        this.#tools.register.get(key, timeoutMs, onResult, out);
       }
     });
   }
@@ -305,7 +288,7 @@ export class ObserveClient {
     observation.teller = wish;
     const tell = (change: ObserveChange, at: ReplicaOut): void => void this.#onChange(change, at);
     const watch = { id: wish.id, key: versions.key, view, after: versions.counter, tell };
-    this.#server.watch(this.#ownWatches, { ...watch, ...rangeOf(observation) }, out);
+    this.#tools.server.watch(this.#ownWatches, { ...watch, ...rangeOf(observation) }, out);
   }
 
   #wish(observation: Observation, owner: PeerId, view: View, role: 'teller' | 'deputy'): Wish {
@@ -330,7 +313,7 @@ export class ObserveClient {
       observation[role] = null;
       if (role === 'teller') observation.range?.onLost();
       this.#wishes.delete(wish.id);
-      if (wish.owner === this.#self) this.#server.unwatch(this.#ownWatches, wish.id);
+      if (wish.owner === this.#self) this.#tools.server.unwatch(this.#ownWatches, wish.id);
       else this.#sources.get(wish.owner)?.unwant(wish.id);
     }
   }
@@ -387,11 +370,9 @@ export class ObserveClient {
   }
 
   #isActive(slot: number): boolean {
-    const view = this.#parts.slots.view(slot);
-    return (
-      view?.owners.some((_, replica) => this.#parts.slots.state(slot, replica) === 'active') ===
-      true
-    );
+    const { slots } = this.#parts;
+    const owners = slots.view(slot)?.owners ?? [];
+    return owners.some((_, replica) => slots.state(slot, replica) === 'active');
   }
 
   #hasView(slot: number): boolean {

@@ -137,11 +137,7 @@ export type ObserveRecall = v.InferOutput<typeof observeRecall>;
 export type ObserveRecallOk = v.InferOutput<typeof observeRecallOk>;
 export type ObserveVersion = v.InferOutput<typeof change>;
 export type ObserveCommit = v.InferOutput<typeof commit>;
-export type ObserveChange =
-  | ObserveVersion
-  | v.InferOutput<typeof moved>
-  | v.InferOutput<typeof reached>
-  | ObserveCommit;
+export type ObserveChange = ObserveChanges['changes'][number];
 export type Hole = ObserveRecall['holes'][number];
 
 export type ObserveRequest = MessageOf<typeof observeRequests>;

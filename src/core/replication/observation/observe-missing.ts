@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import { itemBytes } from '../content/item-table.ts';
 import type { ObserveConfig } from './observe-contract.ts';
 import type { ObservedKey } from './observe-key.ts';
@@ -127,7 +127,7 @@ export class HoleSearch {
         againMs: 0,
       };
       this.#searches.set(versions, search);
-      for (const owner of owners) byOwner.set(owner, [...(byOwner.get(owner) ?? []), search]);
+      for (const owner of owners) pushTo(byOwner, owner, search);
     }
     for (const [owner, searches] of byOwner) {
       for (let from = 0; from < searches.length; from += KEYS_MAX) {
@@ -157,9 +157,7 @@ export class HoleSearch {
 
   #onAnswer(searches: readonly Search[], reply: ObserveRecallOk | null, out: ReplicaOut): void {
     const byKey = new Map<string, ObserveRecallOk['found']>();
-    for (const item of reply?.found ?? []) {
-      byKey.set(item.key, [...(byKey.get(item.key) ?? []), item]);
-    }
+    for (const item of reply?.found ?? []) pushTo(byKey, item.key, item);
     const open = new Set(reply?.open);
     for (const search of searches) {
       const { versions, hole, sinceMs } = search;

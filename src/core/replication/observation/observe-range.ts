@@ -128,19 +128,15 @@ export class ObservedRange {
   #read(turn: number, count: number, out: ReplicaOut): void {
     const { partition, range } = this;
     const query = { partition, range, isReverse: false, countMax: Number.MAX_SAFE_INTEGER };
-    this.#reader.readRange(
-      query,
-      READ_MS,
-      result => {
-        if (turn !== this.#turn) return;
-        const isDone = result.type === 'rows' && (result.isSnapshot || count >= READ_COUNT_MAX);
-        if (isDone) return this.#open(result, out);
-        const pauseMs = READ_PAUSE_MS * Math.min(count + 1, READ_COUNT_MAX);
-        const next = result.type === 'rows' ? count + 1 : count;
-        this.#reader.after(pauseMs, () => turn === this.#turn && this.#read(turn, next, out), out);
-      },
-      out,
-    );
+    const onResult = (result: RangeResult): void => {
+      if (turn !== this.#turn) return;
+      const isDone = result.type === 'rows' && (result.isSnapshot || count >= READ_COUNT_MAX);
+      if (isDone) return this.#open(result, out);
+      const pauseMs = READ_PAUSE_MS * Math.min(count + 1, READ_COUNT_MAX);
+      const next = result.type === 'rows' ? count + 1 : count;
+      this.#reader.after(pauseMs, () => turn === this.#turn && this.#read(turn, next, out), out);
+    };
+    this.#reader.readRange(query, READ_MS, onResult, out);
   }
 
   /** The range has been read: reports all new versions at once, then the commits that have arrived since. */

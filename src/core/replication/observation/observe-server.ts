@@ -1,5 +1,6 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { Delivery } from '../../routing/router.ts';
+import { Alarm } from '../../kernel/alarm.ts';
+import { addTo, pushTo, removeFrom, type PeerId } from '../../kernel/machine.ts';
+import type { From } from '../../routing/router.ts';
 import { itemBytes } from '../content/item-table.ts';
 import { partitionOf, type ElementRange } from '../content/partition-key.ts';
 import { isIn } from '../content/sort-key.ts';
@@ -15,12 +16,10 @@ import type {
 import { RecentItems } from './observe-missing.ts';
 import { OutgoingStream } from './observe-stream.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type { Item, ReplicaRouted } from '../replica-message.ts';
+import type { Item } from '../replica-message.ts';
 import { answer, type ReplicaParts } from '../replica-parts.ts';
 import { holdingReplicas } from '../views/slot-table.ts';
 import type { View } from '../views/view.ts';
-
-type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
 
 /** One observer's watch on a key: of another peer, by its stream, or of this one. */
 type Watch = {
@@ -59,8 +58,7 @@ export class ObserveServer {
   readonly #recent: RecentItems;
   /** Commits in observed partitions. */
   readonly #commits = new CommitGroups();
-  /** When the timer is due. */
-  #timerMs = Infinity;
+  readonly #alarm = new Alarm('observe.lease');
 
   constructor(parts: ReplicaParts, config: ObserveConfig) {
     this.#parts = parts;
@@ -98,7 +96,7 @@ export class ObserveServer {
     }
     const { token } = stream;
     answer(this.#parts.router, from, { type: 'observe.subscribeOk', token });
-    if (!this.#endIdle(known)) this.#setTimer(Math.min(stream.leaseMs, stream.nextMs), out);
+    if (!this.#endIdle(known)) this.#alarm.setAt(Math.min(stream.leaseMs, stream.nextMs), out);
   }
 
   /** Reports the present version of the key and all later ones; or that other owners must be asked. */
@@ -185,12 +183,10 @@ export class ObserveServer {
       if (compareVersions(this.#parts.items.version(key), version) >= 0) continue;
       // The units of a plan are separate commits.
       const name = `${version.commit.counter} ${partition}`;
-      const together = expected.get(name) ?? [];
-      expected.set(name, together);
-      together.push({ key, version });
+      pushTo(expected, name, { key, version });
     }
     for (const together of expected.values()) this.#commits.expect(together, out.now);
-    this.#setTimer(this.#commits.dueMs, out);
+    this.#alarm.setAt(this.#commits.dueMs, out);
   }
 
   /** These items are stored here now. */
@@ -217,11 +213,11 @@ export class ObserveServer {
   }
 
   onTimer(out: ReplicaOut): void {
-    this.#timerMs = Infinity;
+    this.#alarm.reset();
     this.#recent.expire(out.now);
     for (const commit of this.#commits.expire(out.now)) this.#tellCommit(commit, out);
-    this.#setTimer(this.#commits.dueMs, out);
-    if (this.#recent.bytes > 0) this.#setTimer(out.now + this.#config.recentMs, out);
+    this.#alarm.setAt(this.#commits.dueMs, out);
+    if (this.#recent.bytes > 0) this.#alarm.setAt(out.now + this.#config.recentMs, out);
     for (const known of [...this.#streams.values()]) {
       const { stream } = known;
       if (stream.leaseMs <= out.now) {
@@ -229,13 +225,13 @@ export class ObserveServer {
         continue;
       }
       if (stream.nextMs <= out.now) this.#send(known, out);
-      this.#setTimer(Math.min(stream.leaseMs, stream.nextMs), out);
+      this.#alarm.setAt(Math.min(stream.leaseMs, stream.nextMs), out);
     }
   }
 
   #tell(item: Item, out: ReplicaOut): void {
     const { key, version, value } = item;
-    if (this.#recent.bytes === 0) this.#setTimer(out.now + this.#config.recentMs, out);
+    if (this.#recent.bytes === 0) this.#alarm.setAt(out.now + this.#config.recentMs, out);
     this.#recent.put(item, out.now);
     for (const watch of [...(this.#byKey.get(key) ?? [])]) {
       const { collected = 0 } = this.#parts.slots.get(watch.slot) ?? {};
@@ -284,13 +280,13 @@ export class ObserveServer {
   #push(stream: OutgoingStream, change: ObserveChange, out: ReplicaOut): void {
     stream.push(change);
     // Sent in a separate step, so that simultaneous changes share a message.
-    this.#setTimer(stream.nextMs, out);
+    this.#alarm.setAt(stream.nextMs, out);
   }
 
   #note(stream: OutgoingStream, change: ObserveChange, out: ReplicaOut): void {
     if (change.type !== 'version') return this.#push(stream, change, out);
     if (change.version) stream.note(change.id, change.version.counter, out.now);
-    this.#setTimer(stream.nextMs, out);
+    this.#alarm.setAt(stream.nextMs, out);
   }
 
   #send(known: Known, out: ReplicaOut): void {
@@ -303,7 +299,7 @@ export class ObserveServer {
       const isThere = reply?.type === 'observe.changesOk';
       stream.settle(isThere, out.now);
       if (isThere) for (const id of reply.unknown) this.unwatch(known.watches, id);
-      if (!this.#endIdle(known)) this.#setTimer(stream.nextMs, out);
+      if (!this.#endIdle(known)) this.#alarm.setAt(stream.nextMs, out);
     });
   }
 
@@ -318,22 +314,4 @@ export class ObserveServer {
     for (const id of [...watches.keys()]) this.unwatch(watches, id);
     this.#streams.delete(stream.observer.peer);
   }
-
-  #setTimer(dueMs: number, out: ReplicaOut): void {
-    if (this.#timerMs <= dueMs) return;
-    this.#timerMs = dueMs;
-    out.setTimer('observe.lease', Math.max(0, dueMs - out.now));
-  }
-}
-
-export function addTo<K, V>(index: Map<K, Set<V>>, key: K, value: V): void {
-  const values = index.get(key);
-  if (values) values.add(value);
-  else index.set(key, new Set([value]));
-}
-
-export function removeFrom<K, V>(index: Map<K, Set<V>>, key: K, value: V): void {
-  const values = index.get(key);
-  values?.delete(value);
-  if (values?.size === 0) index.delete(key);
 }

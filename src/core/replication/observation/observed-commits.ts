@@ -1,3 +1,4 @@
+import { pushTo } from '../../kernel/machine.ts';
 import type { Value } from '../../kernel/value.ts';
 import { compareVersions, hashOf, type Version } from '../content/version.ts';
 
@@ -93,10 +94,7 @@ export class ObservedCommits {
       return { key, place, changes: [], last: null, reading: null, awaitedBy: new Set() };
     });
     this.#queues = new Map(queues.map(queue => [queue.key, queue]));
-    for (const queue of queues) {
-      const hash = hashOf(queue.key);
-      this.#byHash.set(hash, [...(this.#byHash.get(hash) ?? []), queue]);
-    }
+    for (const queue of queues) pushTo(this.#byHash, hashOf(queue.key), queue);
   }
 
   onChange(change: KeyChange): void {

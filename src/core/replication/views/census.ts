@@ -85,12 +85,8 @@ export class Census {
     // A goodbye that comes after other evidence still gives the peer the time for a reload.
     if (known && !known.isSilent && graceMs > known.graceMs) known.graceMs = graceMs;
     if (known) return;
-    remember(
-      this.#doubts,
-      peer,
-      { sinceMs: nowMs, graceMs, silenceCount: 0, isSilent: false },
-      PEER_COUNT_MAX,
-    );
+    const doubt = { sinceMs: nowMs, graceMs, silenceCount: 0, isSilent: false };
+    remember(this.#doubts, peer, doubt, PEER_COUNT_MAX);
     this.hurry(peer);
   }
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { count, peerId } from '../../kernel/schema.ts';
+import { count, parserOf, peerId } from '../../kernel/schema.ts';
 import { groups, slotRuns } from './slot-runs.ts';
 import { ballot, lineage } from './view.ts';
 
@@ -37,7 +37,4 @@ export type LastWordsMessage = v.InferOutput<typeof lastWords>;
 export type LastWordsRecord = v.InferOutput<typeof record>;
 
 /** Parses the record from the store; null if it is not valid: then no last words are known. */
-export function parseLastWords(value: unknown): LastWordsRecord | null {
-  const parsed = v.safeParse(record, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parseLastWords = parserOf(record);

@@ -109,10 +109,8 @@ export class Retainer {
     }
     if (released.length === 0) return;
     slots.flush(out);
-    this.#parts.empty(
-      released.filter(slot => !slots.get(slot)?.cells.size),
-      out,
-    );
+    const unowned = released.filter(slot => !slots.get(slot)?.cells.size);
+    this.#parts.empty(unowned, out);
     out.emit({ type: 'replica.changed' });
     this.#parts.wake(out);
   }

@@ -6,9 +6,9 @@ import type { Planner, Wish } from './planner.ts';
 import { patience } from './owner-post.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRouted } from '../replica-message.ts';
-import { ChosenGroups, type ReplicaParts } from '../replica-parts.ts';
+import { adoptViews, ChosenGroups, type ReplicaParts } from '../replica-parts.ts';
 import { SharedPauses } from './shared-pauses.ts';
-import { slotsOf, toRuns } from './slot-runs.ts';
+import { toRuns } from './slot-runs.ts';
 import type { Slot } from './slot-table.ts';
 import type { ViewChanger } from './view-changer.ts';
 import { BLOCK_SLOTS, type ViewFinder } from './view-finder.ts';
@@ -275,10 +275,8 @@ export class Steward {
     const groups = new ChosenGroups();
     const strayed = [...new Set(strays.map(({ known }) => known))];
     for (const { slot, view, before } of strayed) groups.add(slot, view, before);
-    this.#look(
-      strayed.map(({ slot }) => slot),
-      out,
-    );
+    const doubtful = strayed.map(({ slot }) => slot);
+    this.#look(doubtful, out);
     post.askAnchor(near.cell, groups.toMessage(), config.requestTimeoutMs, () => {
       // A lost message is repeated later.
     });
@@ -370,16 +368,11 @@ export class Steward {
     for (const peer of new Set([...this.#hints, ...owners])) {
       openCount += 1;
       const message = { type: 'view.ask', slots: wanted } as const;
-      post.ask(
-        peer,
-        cells[0] ?? 0,
-        message,
-        patience(config.requestTimeoutMs / 2, this.#findCount),
-        answer => {
-          this.#onViews(answer, out);
-          close();
-        },
-      );
+      const timeoutMs = patience(config.requestTimeoutMs / 2, this.#findCount);
+      post.ask(peer, cells[0] ?? 0, message, timeoutMs, answer => {
+        this.#onViews(answer, out);
+        close();
+      });
     }
     for (let replica = 1; replica < placement.degree; replica++) {
       const steps = replica * placement.slotCount;
@@ -407,16 +400,6 @@ export class Steward {
   }
 
   #onViews(answer: ReplicaRouted | null, out: ReplicaOut): number {
-    const { slots, placement } = this.#parts;
-    if (answer?.type !== 'view.askOk') return 0;
-    let foundCount = 0;
-    for (const { slots: runs, view } of answer.groups) {
-      if (view.owners.length !== placement.degree) continue;
-      for (const slot of slotsOf(runs)) {
-        if (slot < placement.slotCount && slots.adopt(slot, view, null)) foundCount += 1;
-      }
-    }
-    slots.flush(out);
-    return foundCount;
+    return answer?.type === 'view.askOk' ? adoptViews(this.#parts, answer.groups, out) : 0;
   }
 }

@@ -1,14 +1,8 @@
 import type { Card } from '../../ring/traits.ts';
-import type { Delivery } from '../../routing/router.ts';
+import type { From } from '../../routing/router.ts';
 import { answer, ViewGroups, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type {
-  ReplicaRouted,
-  ViewAccept,
-  ViewAsk,
-  ViewChosen,
-  ViewPrepare,
-} from '../replica-message.ts';
+import type { ViewAccept, ViewAsk, ViewChosen, ViewPrepare } from '../replica-message.ts';
 import { SlotGroups, slotsOf } from './slot-runs.ts';
 import { holdingReplicas, type Slot } from './slot-table.ts';
 import { Turns } from './turns.ts';
@@ -20,8 +14,6 @@ import {
   type Ballot,
   type View,
 } from './view.ts';
-
-type From = Pick<Delivery<ReplicaRouted>, 'trail' | 'request'>;
 
 /**
  * This peer's cells as acceptors of the change of their view: one instance of Paxos for each slot

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { anyOf, type Change, type PeerId } from '../../kernel/machine.ts';
+import { parserOf } from '../../kernel/schema.ts';
 import {
   managersOf,
   outcome as outcomeSchema,
@@ -62,11 +63,7 @@ const caseRecord = v.object({
 
 export type CaseRecord = v.InferOutput<typeof caseRecord>;
 
-/** Parses a record from the store; null if it is not valid. */
-export function parseCase(value: unknown): CaseRecord | null {
-  const parsed = v.safeParse(caseRecord, value);
-  return parsed.success ? parsed.output : null;
-}
+export const parseCase = parserOf(caseRecord);
 
 /**
  * Earlier releases had the votes of a transaction kept by replicated managers (rTM), peers that it named for its whole
@@ -234,16 +231,11 @@ export class ReplicatedManager {
     if (any) post.askByName(any.peer, message, config.requestTimeoutMs, onAnswer);
     // The current owners of the items are the most likely to have been told.
     const slot = replicas.placement.slotOf(outcome?.items[0]?.key ?? '');
-    for (const [replica, owner] of (outcome && replicas.slots.view(slot)?.owners)?.entries() ??
-      []) {
+    const view = outcome && replicas.slots.view(slot);
+    for (const [replica, owner] of view?.owners.entries() ?? []) {
       if (owner === this.#self) continue;
-      post.ask(
-        owner,
-        replicas.placement.cell(slot, replica),
-        message,
-        config.requestTimeoutMs,
-        onAnswer,
-      );
+      const near = replicas.placement.cell(slot, replica);
+      post.ask(owner, near, message, config.requestTimeoutMs, onAnswer);
     }
   }
 

@@ -1,34 +1,24 @@
 import type { PeerId } from '../../kernel/machine.ts';
+import { castVote, type CastVotes } from '../../replication/locks/cast-votes.ts';
 import {
   managersOf,
   versionOf,
   type Outcome,
   type Plan,
-  type PlannedItem,
   type TransactionId,
   type Vote,
 } from '../../replication/locks/plan.ts';
-import { aborted } from '../tally.ts';
+import { aborted, mostAgreed } from '../tally.ts';
 import { commitOf } from '../../replication/content/version.ts';
 
 /** The places that a peer has among the replicated managers. */
 export function placesOf(plan: Plan, peer: PeerId): number[] {
-  const places: number[] = [];
-  managersOf(plan).forEach((manager, place) => {
-    if (manager === peer) places.push(place);
-  });
-  return places;
+  return managersOf(plan).flatMap((manager, place) => (manager === peer ? [place] : []));
 }
 
 export function majorityOf(plan: Plan): number {
   return Math.floor(managersOf(plan).length / 2) + 1;
 }
-
-/** What a replica voted: the counter that was found there, or null for a *no*. */
-type Cast = { readonly counter: number | null };
-
-/** By item and replica. */
-type Votes = ReadonlyMap<number, ReadonlyMap<number, Cast>>;
 
 /**
  * The votes that the replicated managers report as accepted, all of one ballot.
@@ -41,7 +31,7 @@ type Votes = ReadonlyMap<number, ReadonlyMap<number, Cast>>;
 export class VoteTally {
   readonly #id: TransactionId;
   readonly #plan: Plan;
-  readonly #told = new Map<PeerId, Map<number, Map<number, Cast>>>();
+  readonly #told = new Map<PeerId, CastVotes>();
   /** The places of the managers that have reported votes. */
   #placeCount = 0;
 
@@ -57,11 +47,7 @@ export class VoteTally {
       this.#told.set(manager, told);
       this.#placeCount += placesOf(this.#plan, manager).length;
     }
-    for (const vote of votes) {
-      const ofItem = told.get(vote.item) ?? new Map<number, Cast>();
-      told.set(vote.item, ofItem);
-      for (const replica of vote.replicas) ofItem.set(replica, vote);
-    }
+    for (const vote of votes) castVote(told, vote);
   }
 
   get outcome(): Outcome | null {
@@ -88,14 +74,14 @@ export class VoteTally {
  * item has voted yes, of a blind write with the same counter, and aborted when some item can get no such majority any
  * more.
  */
-function outcomeOf(id: TransactionId, plan: Plan, cast: Votes): Outcome | null {
+function outcomeOf(id: TransactionId, plan: Plan, cast: CastVotes): Outcome | null {
   const counters: number[] = [];
   let isOpen = false;
   for (const [number, item] of plan.items.entries()) {
     const degree = plan.groups[item.group]?.owners.length ?? 0;
     const majority = Math.floor(degree / 2) + 1;
     const votes = cast.get(number);
-    const [counter, count] = agreedOn(item, votes);
+    const [counter, count] = mostAgreed(votes?.values() ?? [], item);
     if (count + degree - (votes?.size ?? 0) < majority) return aborted(plan);
     isOpen ||= count < majority;
     counters.push(counter);
@@ -112,21 +98,4 @@ function outcomeOf(id: TransactionId, plan: Plan, cast: Votes): Outcome | null {
       version: item.op === 'read' ? null : versionOf(id, item, (counters[number] ?? 0) + 1, commit),
     })),
   };
-}
-
-/** The most frequent counter among the yes votes, and its number of votes. */
-function agreedOn(
-  item: PlannedItem,
-  votes: ReadonlyMap<number, Cast> | undefined,
-): readonly [counter: number, count: number] {
-  const counts = new Map<number, number>();
-  for (const { counter } of votes?.values() ?? []) {
-    if (counter === null) continue;
-    // The plan names the counter that was read; replicas with older versions count as agreeing.
-    const agreed = item.op === 'blind' ? counter : item.base;
-    counts.set(agreed, (counts.get(agreed) ?? 0) + 1);
-  }
-  let most: readonly [number, number] = [item.base, 0];
-  for (const entry of counts) if (entry[1] > most[1]) most = entry;
-  return most;
 }

@@ -61,7 +61,8 @@ function read(rounds: readonly (readonly Told[])[], query: Partial<RangeQuery> =
   } as unknown as Quorums;
   const register = { repair: (item: Item) => repaired.push(item) } as unknown as RegisterClient;
   const self = { peer: SELF, incarnation: 1, position: 0 } as PeerRef;
-  const reader = new PartitionReader(() => self, { placement } as ReplicaParts, quorums, register);
+  const parts = { placement, ring: { self } } as ReplicaParts;
+  const reader = new PartitionReader(parts, quorums, register);
   const results: RangeResult[] = [];
   const all = { partition: PARTITION, range: WHOLE, isReverse: false, countMax: 100, ...query };
   const out = { now: 0, random: () => 0 } as ReplicaOut;
