@@ -150,7 +150,7 @@ export class Acceptor {
     out.send(join.peer, message);
     out.emit({ type: 'ring.predChanged', from, pred: joined, isGained: false, leaver: null });
     // If we go now, our successor must know that the joiner comes before us. Otherwise it would take over the
-    // joiner's range as well (case C10 of `test/core/ring/join-table.ts`).
+    // joiner's range as well (case C10 of `test/core/ring/join-table.sim.test.ts`).
     if (!state.isSelf(state.succ) && state.succ.peer !== joined.peer) {
       if (this.#parts.links.isOpen(state.succ.peer)) sendFix(this.#parts, state.succ, null, out);
     }

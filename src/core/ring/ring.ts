@@ -423,7 +423,7 @@ export class Ring {
     const { pred } = state;
     // In the predecessor list from this moment, not from its acknowledgement: another joiner may
     // come between before that, and messages must find their way back (case C13 of
-    // `test/core/ring/join-table.ts`).
+    // `test/core/ring/join-table.sim.test.ts`).
     state.follow(pred, out.now);
     if (this.#connector.want(pred, 'newSucc', [from], out)) this.#carryOut('newSucc', pred, out);
     this.#startStabilizing(out);

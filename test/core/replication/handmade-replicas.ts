@@ -60,6 +60,9 @@ export type Name = string;
 export type Asked = ReplicaRequest | TransactionRequest;
 export type Said = ReplicaAnswer | TransactionAnswer;
 
+/** The result is null while the call is open. */
+type Call<Result> = { result: Result | null };
+
 type Damage = {
   readonly table: 'meta' | 'items' | 'cells' | 'transactions';
   readonly key: string | null;
@@ -111,6 +114,8 @@ const routed = new Map(
 );
 
 export const LINEAGE: Lineage = { foundedAtMs: 0, id: 'founder' as PeerId };
+
+export const FIRST_SLOT: [number, number][] = [[0, 0]];
 
 /** A view with these owners; each has its cell since the epoch that `since` says, or since 1. */
 export function viewOf(epoch: number, owners: string, since?: readonly number[]): View {
@@ -224,6 +229,14 @@ export class HandmadeReplicas {
     };
     this.#actors.set(name, actor as unknown as Actor);
     this.#start(actor as unknown as Actor);
+    return this;
+  }
+
+  /** Adds the owners of slot 0, each with one cell and these items. */
+  addOwners(view: View, items: readonly Item[] = []): this {
+    for (const [replica, name] of view.owners.entries()) {
+      this.add(name, { slots: [slotRecord(0, view, { cells: { [replica]: 'holding' } })], items });
+    }
     return this;
   }
 
@@ -348,13 +361,25 @@ export class HandmadeReplicas {
     }
   }
 
-  /** Hands a request to a keeper, as if from anybody; null when it says nothing. */
-  ask<T extends Said['type']>(name: Name, payload: Asked, expected: T): Extract<Said, { type: T }> {
+  /** Hands a request to a keeper, as if from anybody. Throws unless it answers with this type: by default its `Ok`. */
+  ask<T extends Asked>(name: Name, payload: T): Extract<Said, { type: `${T['type']}Ok` }>;
+  ask<T extends Said['type']>(name: Name, payload: Asked, expected: T): Extract<Said, { type: T }>;
+  ask(name: Name, payload: Asked, expected = `${payload.type}Ok`): Said {
     let answer: Said | null = null;
     this.#deliver(name, payload, said => (answer = said));
     const said = answer as Said | null;
     if (said?.type !== expected) throw new Error(`${expected}, not ${JSON.stringify(said)}`);
-    return said as Extract<Said, { type: T }>;
+    return said;
+  }
+
+  /** Tells a keeper that this view of slot 0 is chosen. */
+  tellChosen(name: Name, view: View, before: View | null): void {
+    this.ask(name, { type: 'view.chosen', groups: [{ slots: FIRST_SLOT, view, before }] });
+  }
+
+  /** Whether a question of this type is open. */
+  isAsked(type: Asked['type']): boolean {
+    return this.questions.some(({ payload }) => payload.type === type);
   }
 
   /** Whether the keeper says anything to this request. */
@@ -391,37 +416,25 @@ export class HandmadeReplicas {
     return found as unknown as Question<T>[];
   }
 
-  get(name: Name, key: string, timeoutMs = 3_000): { result: RegisterResult | null } {
-    const call: { result: RegisterResult | null } = { result: null };
-    const { keeper } = this.#actor(name);
-    keeper.register.get(key, timeoutMs, result => (call.result = result), this.#out(name));
-    return call;
+  get(name: Name, key: string, timeoutMs = 3_000): Call<RegisterResult> {
+    return callOf(done => this.keeper(name).register.get(key, timeoutMs, done, this.#out(name)));
   }
 
   /** Writes several items together, each for itself. */
-  putTogether(name: Name, keys: readonly string[], text: string): { result: WriteResult | null }[] {
+  putTogether(name: Name, keys: readonly string[], text: string): Call<WriteResult>[] {
     const { client } = this.transactions(name);
-    const calls = keys.map(key => {
-      const call: { result: WriteResult | null } = { result: null };
-      const onResult = (result: WriteResult) => void (call.result = result);
-      client.gather(key, new TextEncoder().encode(text), 10_000, onResult, this.#out(name));
-      return call;
-    });
+    const value = (): Uint8Array => new TextEncoder().encode(text);
+    const calls = keys.map(key =>
+      callOf<WriteResult>(done => client.gather(key, value(), 10_000, done, this.#out(name))),
+    );
     client.startGathered(this.#out(name));
     return calls;
   }
 
-  put(
-    name: Name,
-    key: string,
-    text: string | null,
-    timeoutMs = 3_000,
-  ): { result: WriteResult | null } {
-    const call: { result: WriteResult | null } = { result: null };
+  put(name: Name, key: string, text: string | null, timeoutMs = 3_000): Call<WriteResult> {
     const value = text === null ? null : new TextEncoder().encode(text);
     const { client } = this.transactions(name);
-    client.put(key, value, timeoutMs, result => (call.result = result), this.#out(name));
-    return call;
+    return callOf(done => client.put(key, value, timeoutMs, done, this.#out(name)));
   }
 
   /** One run of each transaction; they start together. */
@@ -429,13 +442,11 @@ export class HandmadeReplicas {
     name: Name,
     transactions: readonly (readonly CommitItem[])[],
     { attempt = 0, timeoutMs = 10_000 } = {},
-  ): { result: CommitResult | null }[] {
+  ): Call<CommitResult>[] {
     const { client } = this.transactions(name);
-    const calls = transactions.map(items => {
-      const call: { result: CommitResult | null } = { result: null };
-      client.commit(items, attempt, timeoutMs, result => (call.result = result), this.#out(name));
-      return call;
-    });
+    const calls = transactions.map(items =>
+      callOf<CommitResult>(done => client.commit(items, attempt, timeoutMs, done, this.#out(name))),
+    );
     client.startGathered(this.#out(name));
     return calls;
   }
@@ -445,7 +456,7 @@ export class HandmadeReplicas {
     name: Name,
     items: readonly CommitItem[],
     { attempt = 0, timeoutMs = 3_000 } = {},
-  ): { result: CommitResult | null } {
+  ): Call<CommitResult> {
     return this.commitTogether(name, [items], { attempt, timeoutMs })[0]!;
   }
 
@@ -458,22 +469,14 @@ export class HandmadeReplicas {
     this.keeper(name).register.check(key, timeoutMs, onBase, this.#out(name));
   }
 
-  getLocal(name: Name, key: string, timeoutMs = 3_000): { result: RegisterResult | null } {
-    const call: { result: RegisterResult | null } = { result: null };
+  getLocal(name: Name, key: string, timeoutMs = 3_000): Call<RegisterResult> {
     const { register } = this.keeper(name);
-    register.getLocal(key, timeoutMs, result => (call.result = result), this.#out(name));
-    return call;
+    return callOf(done => register.getLocal(key, timeoutMs, done, this.#out(name)));
   }
 
-  inspect(name: Name, key: string, timeoutMs = 3_000): { result: RegisterResult | null } {
-    const call: { result: RegisterResult | null } = { result: null };
-    this.keeper(name).register.inspect(
-      key,
-      timeoutMs,
-      this.#out(name),
-      result => (call.result = result),
-    );
-    return call;
+  inspect(name: Name, key: string, timeoutMs = 3_000): Call<RegisterResult> {
+    const { register } = this.keeper(name);
+    return callOf(done => register.inspect(key, timeoutMs, this.#out(name), done));
   }
 
   /** Observes a key from now on; what it is told is among the `events`. */
@@ -765,6 +768,22 @@ export class HandmadeReplicas {
       count: counter => void this.counts.set(counter, this.count(counter) + 1),
     };
   }
+}
+
+/** A world in which X holds the first cell of slot 0. The other owners are the test's. */
+export function firstOwner(
+  view: View,
+  items: readonly Item[] = [],
+  parts: SlotParts = {},
+): HandmadeReplicas {
+  const slots = [slotRecord(0, view, { cells: { 0: 'holding' }, ...parts })];
+  return new HandmadeReplicas().add('X', { slots, items });
+}
+
+function callOf<Result>(begin: (done: (result: Result) => void) => void): Call<Result> {
+  const call: Call<Result> = { result: null };
+  begin(result => (call.result = result));
+  return call;
 }
 
 function isOfTransactions(

@@ -382,13 +382,12 @@ export class HandmadeWorld {
     const actor: Actor = {
       name,
       peer: this.#newPeer(name, 1),
-      incarnation: 0,
+      incarnation: 1,
       timers: new Map(),
       links: new Set(),
       isOver: false,
       place: null,
     };
-    actor.incarnation = 1;
     this.#actors.set(name, actor);
     this.#carryOut(actor, actor.peer.start());
   }
@@ -599,6 +598,20 @@ export class HandmadeWorld {
     if (isOwn && inOpenClosed(heard.key, pred.position, self.position)) return;
     throw new Error(`${actor.name} says that ${owner.peer} is responsible, and it is not`);
   }
+}
+
+export const PLACES = { o: 0.1, p: 0.2, r: 0.6, s: 0.8 };
+
+/** These peers on a perfect ring, with every link that they will make. */
+export function perfectRing(places: Readonly<Record<Name, number>> = PLACES): HandmadeWorld {
+  const world = new HandmadeWorld().grow(places);
+  world.run(3_000);
+  expect(world.faults()).to.deep.equal([]);
+  return world;
+}
+
+export function fixOf(src: PeerRef): PeerMessage {
+  return { type: 'ring.fix', src, dead: null, chain: [], branchHeight: 0 };
 }
 
 /** The place at this share of the circle, 0 to below 1. */

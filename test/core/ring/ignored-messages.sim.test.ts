@@ -3,6 +3,7 @@ import type { PeerId, PeerRef, SessionId } from '../../../src/core/kernel/machin
 import { encodeMessage, type PeerMessage } from '../../../src/core/peer/protocol.ts';
 import type { SimulatedPeer } from '../../../src/simulation/index.ts';
 import { grow } from '../scenario/helpers.ts';
+import { fixOf } from './handmade-world.ts';
 
 /** Who is who for the peer that is told something: its neighbours, and one that is far from it. */
 type Cast = {
@@ -47,13 +48,7 @@ const ROWS: readonly Row[] = [
     when: 'a fix that speaks for another',
     counter: 'ring.strangeSource',
     from: 'far',
-    message: ({ pred }) => ({
-      type: 'ring.fix',
-      src: pred,
-      dead: null,
-      chain: [],
-      branchHeight: 0,
-    }),
+    message: ({ pred }) => fixOf(pred),
   },
   {
     when: 'an answer to a fix that speaks for another',

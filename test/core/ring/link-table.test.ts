@@ -1,34 +1,24 @@
 import { expect } from 'chai';
-import type { Id } from '../../../src/core/kernel/identifier.ts';
-import type { PeerId, PeerRef, SessionId } from '../../../src/core/kernel/machine.ts';
+import type { PeerId, SessionId } from '../../../src/core/kernel/machine.ts';
 import type { LinkMessage, LinkSignal } from '../../../src/core/ring/link-message.ts';
-import { LINK_CONFIG, LinkTable, type LinkEvent } from '../../../src/core/ring/link-table.ts';
-import { Recorder } from './recorder.ts';
+import { LINK_CONFIG, type LinkEvent } from '../../../src/core/ring/link-table.ts';
+import { linksOf, Recorder, ref } from './recorder.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as PeerId[] as [PeerId, PeerId, PeerId, PeerId];
 const NO_WAY = { path: [], position: null, incarnation: null };
 const VIA_D = { path: [d], position: null, incarnation: 1 };
 const LINK = { incarnation: 1, kind: 'simulated' } as const;
 
-function refOf(peer: PeerId, incarnation = 1): PeerRef {
-  return { peer, incarnation, position: 0 as Id };
-}
-
 function tableOf(self: PeerId, config = LINK_CONFIG) {
   const out = new Recorder<LinkMessage, LinkEvent>();
   out.now = 1_000;
-  const table = new LinkTable(
-    () => refOf(self),
-    { nextHop: () => null, isSuspected: () => false, silenceMs: () => 0 },
-    config,
-  );
-  return { table, out };
+  return { table: linksOf(ref(self), config), out };
 }
 
 function offer(from: PeerId, to: PeerId, fields: Partial<LinkSignal> = {}): LinkSignal {
   return {
     type: 'link.signal',
-    from: refOf(from),
+    from: ref(from),
     to,
     position: null,
     session: 'theirs' as SessionId,
@@ -48,6 +38,19 @@ function makeOffer({ table, out }: ReturnType<typeof tableOf>, peer: PeerId): Se
   table.onSignal(peer, session, 'offer', out);
   out.take();
   return session;
+}
+
+function offering(self: PeerId, peer: PeerId) {
+  const own = tableOf(self);
+  return { ...own, session: makeOffer(own, peer) };
+}
+
+/** The table of b, which has got an offer of a by way of c. */
+function offered() {
+  const { table, out } = tableOf(b);
+  table.onUp(c, null, LINK, out);
+  table.onMessage(c, offer(a, b, { trail: [a, c] }), out);
+  return { table, out };
 }
 
 /** The session of the one negotiation that was dialed. */
@@ -76,9 +79,7 @@ describe('LinkTable', () => {
   });
 
   it('takes the greater peer’s offer when its own is so old that it must be lost', () => {
-    const peer = tableOf(a);
-    const { table, out } = peer;
-    const own = makeOffer(peer, b);
+    const { table, out, session: own } = offering(a, b);
     out.now += LINK_CONFIG.glareMs;
     table.onMessage(c, offer(b, a), out);
     expect(out.take().links).to.deep.equal([`cancel b ${own}`, 'signal b theirs offer']);
@@ -156,9 +157,7 @@ describe('LinkTable', () => {
   });
 
   it('answers again when the same offer comes again', () => {
-    const { table, out } = tableOf(b);
-    table.onUp(c, null, LINK, out);
-    table.onMessage(c, offer(a, b, { trail: [a, c] }), out);
+    const { table, out } = offered();
     table.onSignal(a, 'theirs' as SessionId, 'answer', out);
     const [answer] = out.take().sent;
     table.onMessage(c, offer(a, b, { trail: [a, c] }), out);
@@ -168,9 +167,7 @@ describe('LinkTable', () => {
   });
 
   it('answers again when it wants the link itself, and nothing has come of the answer', () => {
-    const { table, out } = tableOf(b);
-    table.onUp(c, null, LINK, out);
-    table.onMessage(c, offer(a, b, { trail: [a, c] }), out);
+    const { table, out } = offered();
     table.onSignal(a, 'theirs' as SessionId, 'answer', out);
     out.take();
     const way = { path: [c], position: null, incarnation: 1 };
@@ -187,9 +184,7 @@ describe('LinkTable', () => {
   });
 
   it('says its offer again when it is wanted again, unless it has only just left', () => {
-    const peer = tableOf(a);
-    const { table, out } = peer;
-    makeOffer(peer, b);
+    const { table, out } = offering(a, b);
     out.now += LINK_CONFIG.againMs - 1;
     table.connect(b, VIA_D, out);
     expect(out.take().sent, 'it is on its way').to.deep.equal([]);
@@ -203,9 +198,7 @@ describe('LinkTable', () => {
   });
 
   it('makes its offer to the next run of a peer as well, as long as nobody has answered', () => {
-    const peer = tableOf(a);
-    const { table, out } = peer;
-    const session = makeOffer(peer, b);
+    const { table, out, session } = offering(a, b);
     table.onNewRun(b, 1, [d], out);
     expect(out.take().sent, 'that is the run it dials').to.deep.equal([]);
     table.onNewRun(b, 2, [d], out);
@@ -215,14 +208,12 @@ describe('LinkTable', () => {
     const answer = { session, isOffer: false, data: 'answer' };
     table.onMessage(d, offer(b, a, answer), out);
     expect(out.take().links, 'the former run is late').to.deep.equal([]);
-    table.onMessage(d, offer(b, a, { ...answer, from: refOf(b, 2) }), out);
+    table.onMessage(d, offer(b, a, { ...answer, from: ref(b, 0, 2) }), out);
     expect(out.take().links).to.deep.equal([`signal b ${session} answer`]);
   });
 
   it('begins anew with the next run of a peer that had answered', () => {
-    const peer = tableOf(a);
-    const { table, out } = peer;
-    const former = makeOffer(peer, b);
+    const { table, out, session: former } = offering(a, b);
     table.onMessage(d, offer(b, a, { session: former, isOffer: false, data: 'answer' }), out);
     out.take();
     table.onNewRun(b, 2, [d], out);
@@ -234,9 +225,7 @@ describe('LinkTable', () => {
 
   it('drops its answer to a former run, and dials the next one only if it wants the link itself', () => {
     for (const isWanted of [false, true]) {
-      const { table, out } = tableOf(b);
-      table.onUp(c, null, LINK, out);
-      table.onMessage(c, offer(a, b, { trail: [a, c] }), out);
+      const { table, out } = offered();
       if (isWanted) table.connect(a, { path: [c], position: null, incarnation: 1 }, out);
       out.take();
       table.onNewRun(a, 2, [c], out);
@@ -247,10 +236,8 @@ describe('LinkTable', () => {
   });
 
   it('says an offer that a former run may have had again to the next one that dials at once', () => {
-    const peer = tableOf(a);
-    const { table, out } = peer;
-    const session = makeOffer(peer, b);
-    table.onMessage(c, offer(b, a, { from: refOf(b, 2), trail: [d] }), out);
+    const { table, out, session } = offering(a, b);
+    table.onMessage(c, offer(b, a, { from: ref(b, 0, 2), trail: [d] }), out);
     const { sent, links } = out.take();
     expect(links, 'its own stands').to.deep.equal([]);
     expect(sent.map(({ message }) => (message as LinkSignal).session)).to.deep.equal([session]);
@@ -282,7 +269,7 @@ describe('LinkTable', () => {
     const { table, out } = tableOf(a);
     table.onUp(b, null, { incarnation: 3, kind: 'simulated' }, out);
     out.take();
-    table.onMessage(c, offer(b, a, { from: refOf(b, 2) }), out);
+    table.onMessage(c, offer(b, a, { from: ref(b, 0, 2) }), out);
     table.onUp(b, null, { incarnation: 2, kind: 'simulated' }, out);
     expect(out.take()).to.deep.equal({ sent: [], events: [], links: [] });
     expect(table.incarnation(b)).to.equal(3);

@@ -1,10 +1,13 @@
+import { toId } from '../../../src/core/kernel/identifier.ts';
 import type {
   Change,
   Durability,
   LinkOutbox,
   PeerId,
+  PeerRef,
   SessionId,
 } from '../../../src/core/kernel/machine.ts';
+import { LinkTable, type LinkConfig } from '../../../src/core/ring/link-table.ts';
 
 /** An outbox that writes down what a module asks for; its clock and its chance are the test's. */
 export class Recorder<Message, Event> implements LinkOutbox<Message, Event> {
@@ -71,4 +74,14 @@ export class Recorder<Message, Event> implements LinkOutbox<Message, Event> {
     this.links = [];
     return taken;
   }
+}
+
+export function ref(name: string, position = 0, incarnation = 1): PeerRef {
+  return { peer: name as PeerId, incarnation, position: toId(position) };
+}
+
+/** The link table of a peer that knows no way to others, and suspects nobody. */
+export function linksOf(self: PeerRef, config?: LinkConfig): LinkTable {
+  const way = { nextHop: () => null, isSuspected: () => false, silenceMs: () => 0 };
+  return new LinkTable(() => self, way, config);
 }

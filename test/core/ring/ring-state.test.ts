@@ -1,13 +1,10 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { distance, SPACE, type Id } from '../../../src/core/kernel/identifier.ts';
-import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { BRANCH_HEIGHT_MAX } from '../../../src/core/ring/ring-message.ts';
 import { RingState, SUCCESSOR_COUNT } from '../../../src/core/ring/ring-state.ts';
-
-function ref(name: string, position: number, incarnation = 1): PeerRef {
-  return { peer: name as PeerId, incarnation, position: position as Id };
-}
+import { ref } from './recorder.ts';
 
 const self = ref('self', 1_000);
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { distance, SPACE, toId, type Id } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
 import type { LinkMessage } from '../../../src/core/ring/link-message.ts';
-import { LinkTable, type LinkEvent } from '../../../src/core/ring/link-table.ts';
+import type { LinkEvent } from '../../../src/core/ring/link-table.ts';
 import { RingState } from '../../../src/core/ring/ring-state.ts';
 import type { FingerMessage } from '../../../src/core/routing/finger-message.ts';
 import {
@@ -10,7 +10,7 @@ import {
   FingerTable,
   type FingerEvent,
 } from '../../../src/core/routing/finger-table.ts';
-import { Recorder } from '../ring/recorder.ts';
+import { linksOf, Recorder } from '../ring/recorder.ts';
 
 type OnAnswer = (found: { owner: PeerRef; from: Id } | null) => void;
 
@@ -27,11 +27,7 @@ function table(arity = 2) {
   ring.succ = at('succ', 1);
   ring.successors = [ring.succ];
   ring.pred = at('pred', 7);
-  const links = new LinkTable(() => self, {
-    nextHop: () => null,
-    isSuspected: () => false,
-    silenceMs: () => 0,
-  });
+  const links = linksOf(self);
   const lookups = new Map<number, OnAnswer>();
   const fingers = new FingerTable(
     {
@@ -49,12 +45,10 @@ function table(arity = 2) {
     out.now += 60_000;
     fingers.onTimer('fingers.refresh', out);
   };
+  const hear = (from: string, message: FingerMessage) =>
+    fingers.onMessage(from as PeerId, message, out);
   const owns = (ref: PeerRef, fromEighths: number) =>
-    fingers.onMessage(
-      ref.peer,
-      { type: 'route.fingerOk', owner: ref, from: at('', fromEighths).position },
-      out,
-    );
+    hear(ref.peer, { type: 'route.fingerOk', owner: ref, from: at('', fromEighths).position });
   /** Finds `ref` by a lookup of this ideal, links to it and hears its range. */
   const find = (ref: PeerRef, idealEighths: number, fromEighths: number) => {
     fingers.wake(out);
@@ -66,7 +60,7 @@ function table(arity = 2) {
   };
   const held = () =>
     Object.fromEntries(fingers.fingers.map(({ ideal, ref }) => [(ideal / SPACE) * 8, ref.peer]));
-  return { out, ring, links, lookups, fingers, up, round, owns, find, held };
+  return { out, ring, links, lookups, fingers, up, round, hear, owns, find, held };
 }
 
 describe('FingerTable', () => {
@@ -143,18 +137,14 @@ describe('FingerTable', () => {
   });
 
   it('takes no hint from others, nor one that leads away from the ideal', () => {
-    const { out, fingers, up, find } = table();
+    const { out, hear, up, find } = table();
     const far = at('far', 6);
     find(far, 4, 3);
     up(at('liar', 1.5));
     out.take();
     const ideal = at('', 4).position;
     const hint = (from: string, eighths: number) =>
-      fingers.onMessage(
-        from as PeerId,
-        { type: 'route.badFinger', ideal, better: at('better', eighths) },
-        out,
-      );
+      hear(from, { type: 'route.badFinger', ideal, better: at('better', eighths) });
     hint('liar', 5);
     hint('far', 7);
     hint('far', 3.5);
@@ -164,21 +154,13 @@ describe('FingerTable', () => {
   });
 
   it('takes no word about a range but its owner’s, and none that holds this peer’s place', () => {
-    const { out, fingers, up, owns, find, held } = table();
+    const { out, hear, up, owns, find, held } = table();
     find(at('far', 6), 4, 3);
     const from = at('', 1).position;
     up(at('other', 5));
     owns(at('other', 5), 3);
-    fingers.onMessage(
-      'other' as PeerId,
-      { type: 'route.fingerOk', owner: at('far', 6), from },
-      out,
-    );
-    fingers.onMessage(
-      'far' as PeerId,
-      { type: 'route.fingerOk', owner: at('far', 6, 2), from },
-      out,
-    );
+    hear('other', { type: 'route.fingerOk', owner: at('far', 6), from });
+    hear('far', { type: 'route.fingerOk', owner: at('far', 6, 2), from });
     owns(at('far', 6), 7);
     expect(held()).to.deep.equal({ 4: 'far' });
     expect(out.counts.get('fingers.strayOk'), 'never asked').to.equal(1);

@@ -1,36 +1,27 @@
 import { expect } from 'chai';
-import { toId } from '../../../src/core/kernel/identifier.ts';
-import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { LinkMessage } from '../../../src/core/ring/link-message.ts';
-import { LinkTable, type LinkEvent } from '../../../src/core/ring/link-table.ts';
+import type { LinkEvent } from '../../../src/core/ring/link-table.ts';
 import { RingState } from '../../../src/core/ring/ring-state.ts';
 import {
   LINK_KEEPER_CONFIG,
   LinkKeeper,
   type LinkKeeperMessage,
 } from '../../../src/core/routing/link-keeper.ts';
-import { Recorder } from '../ring/recorder.ts';
+import { linksOf, Recorder, ref } from '../ring/recorder.ts';
 
 const { idleMs } = LINK_KEEPER_CONFIG;
 
-function refOf(name: string, position: number): PeerRef {
-  return { peer: name as PeerId, incarnation: 1, position: toId(position) };
-}
-
 /** One end of a link to `other`, which is nobody's neighbour. */
 function end(name: string, other: string) {
-  const self = refOf(name, 0);
+  const self = ref(name, 0);
   const out = new Recorder<LinkKeeperMessage | LinkMessage, LinkEvent>();
   const ring = new RingState(self);
   ring.standing = 'member';
-  ring.succ = refOf('succ', 1);
+  ring.succ = ref('succ', 1);
   ring.successors = [ring.succ];
-  ring.pred = refOf('pred', -1);
-  const links = new LinkTable(() => self, {
-    nextHop: () => null,
-    isSuspected: () => false,
-    silenceMs: () => 0,
-  });
+  ring.pred = ref('pred', -1);
+  const links = linksOf(self);
   const needed = new Set<PeerId>();
   const config = { ...LINK_KEEPER_CONFIG, linkCountMin: 1 };
   const keeper = new LinkKeeper({ ring, links, isNeeded: peer => needed.has(peer) }, config);
@@ -108,7 +99,7 @@ describe('LinkKeeper', () => {
     const { a, b } = pair();
     a.keeper.onTimer(a.out);
     talk(a, b);
-    b.ring.follow(refOf('a', 5), b.out.now);
+    b.ring.follow(ref('a', 5), b.out.now);
     expect(b.keeper.isAgreed(a.name, b.out.now)).to.equal(false);
   });
 

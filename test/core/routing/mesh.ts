@@ -1,11 +1,11 @@
 import type { Id } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
 import { DETECTOR_CONFIG, FailureDetector } from '../../../src/core/ring/failure-detector.ts';
-import { LinkTable } from '../../../src/core/ring/link-table.ts';
+import type { LinkTable } from '../../../src/core/ring/link-table.ts';
 import { RingState } from '../../../src/core/ring/ring-state.ts';
 import { Router, type Delivery, type Shortcuts } from '../../../src/core/routing/router.ts';
 import type { RouteMessage } from '../../../src/core/routing/routing-message.ts';
-import { Recorder } from '../ring/recorder.ts';
+import { linksOf, Recorder } from '../ring/recorder.ts';
 
 /** What the tests send: a word. */
 export type Word = string;
@@ -110,8 +110,7 @@ export class Mesh {
     const out = new Recorder<RouteMessage<Word>, never>();
     const ring = new RingState(ref);
     const detector = new FailureDetector(DETECTOR_CONFIG);
-    const way = { nextHop: () => null, isSuspected: () => false, silenceMs: () => 0 };
-    const links = new LinkTable(() => ref, way);
+    const links = linksOf(ref);
     const fingers: PeerRef[] = [];
     const ideals = new Map<PeerId, Id>();
     const used: { from: PeerId; ideal: Id }[] = [];

@@ -3,9 +3,10 @@ import type { AcceptedEnd } from '../../../src/core/replication/locks/plan.ts';
 import type { Ballot, View } from '../../../src/core/replication/views/view.ts';
 import {
   ballotOf,
+  firstOwner,
   HandmadeReplicas,
   itemOf,
-  slotRecord,
+  type slotRecord,
   viewOf,
 } from '../replication/handmade-replicas.ts';
 import { idOf, outcomeOf, planOf, prepareOf, voteOf } from './handmade-plans.ts';
@@ -17,18 +18,15 @@ const PLAN = planOf([VIEW], [{ key: KEY, base: 4 }]);
 
 /** X owns the first cell of the transaction’s home. */
 function world(view: View = VIEW, parts: Parameters<typeof slotRecord>[2] = {}): HandmadeReplicas {
-  const slots = [slotRecord(0, view, { cells: { 0: 'holding' }, ...parts })];
-  return new HandmadeReplicas().add('X', { slots, items: [itemOf(KEY, 4)] });
+  return firstOwner(view, [itemOf(KEY, 4)], parts);
 }
 
 function claim(own: HandmadeReplicas, ballot: Ballot) {
-  const message = { type: 'transaction.claim', id: ID, plan: PLAN, ballot } as const;
-  return own.ask('X', message, 'transaction.claimOk');
+  return own.ask('X', { type: 'transaction.claim', id: ID, plan: PLAN, ballot });
 }
 
 function accept(own: HandmadeReplicas, end: AcceptedEnd) {
-  const message = { type: 'transaction.accept', id: ID, plan: PLAN, end } as const;
-  return own.ask('X', message, 'transaction.acceptOk');
+  return own.ask('X', { type: 'transaction.accept', id: ID, plan: PLAN, end });
 }
 
 const committed = outcomeOf(PLAN, ID, [5]);
@@ -52,7 +50,7 @@ describe('Acceptor', () => {
     expect(own.takeAll('M', 'transaction.vote')).to.have.length(1);
     expect(claim(own, ballotOf(1, 'B')).cells[0]?.votes).to.deep.equal([voteOf([0], null)]);
     const { outcome } = { outcome: outcomeOf(PLAN, idOf(2), null) };
-    own.ask('X', { type: 'transaction.decide', id: idOf(2), outcome }, 'transaction.decideOk');
+    own.ask('X', { type: 'transaction.decide', id: idOf(2), outcome });
     own.restart('X');
     own.throwAt('X', prepareOf(ID, plan), 'M');
     for (const { payload } of own.takeAll('M', 'transaction.vote')) {
@@ -137,17 +135,9 @@ describe('Acceptor', () => {
   it('says how it ended where that is known, and nothing where its record is damaged', () => {
     const own = world();
     own.throwAt('X', prepareOf(ID, PLAN), 'M');
-    const message = {
-      type: 'transaction.claim',
-      id: ID,
-      plan: PLAN,
-      ballot: ballotOf(1, 'B'),
-    } as const;
-    own.ask(
-      'X',
-      { type: 'transaction.decide', id: ID, outcome: committed },
-      'transaction.decideOk',
-    );
+    const ballot = ballotOf(1, 'B');
+    const message = { type: 'transaction.claim', id: ID, plan: PLAN, ballot } as const;
+    own.ask('X', { type: 'transaction.decide', id: ID, outcome: committed });
     expect(own.ask('X', message, 'transaction.ended').outcome).to.deep.equal(committed);
     own.restart('X', [{ table: 'transactions', key: 'part 1 1 M' }]);
     expect(own.answers('X', message)).to.equal(false);

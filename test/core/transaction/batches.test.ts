@@ -5,6 +5,7 @@ import type { Item } from '../../../src/core/replication/replica-message.ts';
 import type { CommitItem } from '../../../src/core/transaction/transaction-contract.ts';
 import {
   ballotOf,
+  FIRST_SLOT,
   HandmadeReplicas,
   itemOf,
   slotRecord,
@@ -18,14 +19,11 @@ const { placement } = new HandmadeReplicas();
 const PARTITION = Array.from({ length: 100 }, (_, i) => partitionKey(`rows ${i}`)).find(
   key => placement.slotOf(key) === 0,
 )!;
-const SLOT_0 = [{ slots: [[0, 0]] as [number, number][], view: VIEW }];
+const SLOT_0 = [{ slots: FIRST_SLOT, view: VIEW }];
 
 /** A, B and C own the partition, and have these items. D and E own nothing. */
 function group(items: readonly Item[] = []): HandmadeReplicas {
-  const world = new HandmadeReplicas();
-  for (const [replica, name] of OWNERS.entries()) {
-    world.add(name, { slots: [slotRecord(0, VIEW, { cells: { [replica]: 'holding' } })], items });
-  }
+  const world = new HandmadeReplicas().addOwners(VIEW, items);
   for (const name of ['D', 'E']) world.add(name, { slots: [slotRecord(0, VIEW)] });
   world.run(100);
   return world;
@@ -54,7 +52,7 @@ function rowsAt(world: HandmadeReplicas, name: string): string {
 /** All owners have locked the rows a, b and c, and the manager has not got their votes. */
 function locked(): HandmadeReplicas {
   const world = group();
-  world.isLost = (from, to, { type }) => type === 'transaction.vote' && to === 'D';
+  world.isLost = (_, to, { type }) => type === 'transaction.vote' && to === 'D';
   world.commit('D', [batchOf('abc')], { timeoutMs: 60_000 });
   world.run(10);
   return world;

@@ -2,8 +2,7 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { Plan, TransactionId } from '../../../src/core/replication/locks/plan.ts';
 import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../replication/handmade-replicas.ts';
-
-const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+import { bytes } from '../scenario/helpers.ts';
 
 /** A, B and C own the slot of x, P, Q and R that of y; M owns nothing, and knows them. */
 function twoGroups() {
@@ -60,7 +59,7 @@ describe('transactions whose participants hand over', () => {
     ] as const) {
       for (const owner of owners) {
         const value = world.keeper(owner).items.get(key)?.value;
-        expect(value && new TextDecoder().decode(value), `${key} at ${owner}`).to.equal('new');
+        expect(value, `${key} at ${owner}`).to.deep.equal(bytes('new'));
       }
     }
   });
@@ -204,7 +203,7 @@ describe('transactions whose participants hand over', () => {
     // Learned in this order, though a source is always asked for them in their own.
     for (const run of [[1, 3] as const, [0, 0] as const]) {
       const groups = [{ slots: [[...run] as [number, number]], view: VIEW, before: null }];
-      world.ask('D', { type: 'view.chosen', groups }, 'view.chosenOk');
+      world.ask('D', { type: 'view.chosen', groups });
     }
     for (let i = 0; i < 20; i++) {
       world.run(1_000);
@@ -219,10 +218,7 @@ describe('transactions whose participants hand over', () => {
     const world = new HandmadeReplicas();
     const key = world.keyIn(0);
     const VIEW = viewOf(1, 'A B D');
-    ['A', 'B', 'D'].forEach((name, i) => {
-      const slots = [slotRecord(0, VIEW, { cells: { [i]: 'holding' } })];
-      world.add(name, { items: [itemOf(key, 1)], slots });
-    });
+    world.addOwners(VIEW, [itemOf(key, 1)]);
     for (const name of ['M', 'N']) world.add(name, { slots: [slotRecord(0, VIEW)] });
     const beganMs = world.nowMs;
     // A and B hear of the first one late, and A of the second.

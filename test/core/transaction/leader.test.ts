@@ -3,8 +3,9 @@ import type { AcceptedEnd } from '../../../src/core/replication/locks/plan.ts';
 import type { TransactionClaimOk } from '../../../src/core/transaction/transaction-message.ts';
 import {
   ballotOf,
+  FIRST_SLOT,
+  firstOwner,
   HandmadeReplicas,
-  slotRecord,
   viewOf,
   type Question,
 } from '../replication/handmade-replicas.ts';
@@ -15,12 +16,17 @@ const ID = idOf(1);
 const KEY = new HandmadeReplicas().keyIn(0);
 const PLAN = planOf([VIEW], [{ key: KEY, base: 4 }]);
 
-/** X leads, because the manager is gone; it has agreed itself. */
-function begin(): HandmadeReplicas {
-  const slots = [slotRecord(0, VIEW, { cells: { 0: 'holding' } })];
-  const world = new HandmadeReplicas().add('X', { slots }).add('M');
+/** X has agreed, and its manager is gone: soon it leads. */
+function orphaned(): HandmadeReplicas {
+  const world = firstOwner(VIEW).add('M');
   world.crash('M');
   world.throwAt('X', prepareOf(ID, PLAN), 'M');
+  return world;
+}
+
+/** X leads. */
+function begin(): HandmadeReplicas {
+  const world = orphaned();
   world.run(500);
   return world;
 }
@@ -88,7 +94,7 @@ describe('Leader', () => {
     const world = begin();
     const ask = world.take('B', 'transaction.claim');
     const view = viewOf(4, 'D B E', [4, 1, 4]);
-    const newer = [{ slots: [[0, 0]] as [number, number][], view }];
+    const newer = [{ slots: FIRST_SLOT, view }];
     ask.answer({ ...promise(ask, 1, 2), cells: [], newer });
     world.run(1);
     for (const [replica, peer] of [
@@ -129,5 +135,28 @@ describe('Leader', () => {
     world.run(1);
     expect(world.takeAll('C', 'transaction.decide')).to.deep.equal([]);
     expect(world.transactions('X').leftovers()).to.deep.equal([]);
+  });
+});
+
+describe('what a leader hears', () => {
+  it('was accepted last by the highest ballot, whoever tells it first', () => {
+    const world = orphaned();
+    const end = { ballot: ballotOf(1, 'Q'), outcome: aborted };
+    const accept = { type: 'transaction.accept', id: ID, plan: PLAN, end } as const;
+    world.ask('X', accept, 'transaction.acceptOk');
+    const ask = world.waitFor('B', 'transaction.claim');
+    ask.answer(promise(ask, 1, 4, { ballot: ballotOf(1, 'R'), outcome: committed }));
+    world.run(1);
+    expect(world.take('B', 'transaction.accept').payload.end.outcome).to.deep.equal(committed);
+  });
+
+  it('is no majority when cells of two epochs say it together', () => {
+    const world = orphaned();
+    const ask = world.waitFor('B', 'transaction.claim');
+    const newer = [{ slots: FIRST_SLOT, view: viewOf(4, 'D B E', [4, 1, 4]) }];
+    ask.answer({ ...promise(ask, 1, 4, null, 4), newer });
+    world.run(1);
+    expect(world.takeAll('B', 'transaction.accept')).to.deep.equal([]);
+    expect(world.takeAll('D', 'transaction.claim')).to.have.length(1);
   });
 });

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import {
+  FIRST_SLOT,
   HandmadeReplicas,
   slotRecord,
   versionOf,
@@ -169,7 +170,7 @@ describe('TransactionManager', () => {
     world.commit('X', [over4]);
     const { id } = prepared(world);
     const view = viewOf(4, 'A B D', [1, 1, 4]);
-    const newer = [{ slots: [[0, 0]] as [number, number][], view }];
+    const newer = [{ slots: FIRST_SLOT, view }];
     world.throwAt('X', { type: 'transaction.moved', id, newer }, 'A');
     world.run(1);
     expect(world.takeAll('D', 'transaction.claim'), 'who owns it now').to.have.length(1);

@@ -41,7 +41,7 @@ describe('whoever becomes an owner', () => {
     const { manager, incarnation, counter } = ID;
     const of = { manager, incarnation, floor: 1, settled: [counter] };
     const world = afterChange((among, owner) =>
-      among.ask(owner, { type: 'transaction.forget', of }, 'transaction.forgetOk'),
+      among.ask(owner, { type: 'transaction.forget', of }),
     );
     const plan = planOf([VIEW], [{ key: KEY, base: 4 }]);
     world.throwAt('X', prepareOf(ID, plan), MANAGER);

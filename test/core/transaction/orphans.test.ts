@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import type { Plan } from '../../../src/core/replication/locks/plan.ts';
-import { HandmadeReplicas, slotRecord, viewOf } from '../replication/handmade-replicas.ts';
+import type { Plan, TransactionId } from '../../../src/core/replication/locks/plan.ts';
+import { firstOwner, HandmadeReplicas, viewOf } from '../replication/handmade-replicas.ts';
 import { formerPlanOf, partOf } from './former/handmade-former.ts';
 import { idOf, outcomeOf, planOf, prepareOf } from './handmade-plans.ts';
 
@@ -12,15 +12,15 @@ function plan(index = 0): Plan {
   return { ...planOf([VIEW], [{ key: empty.keyIn(0, index) }]), home: 0 };
 }
 
-function owner(): HandmadeReplicas {
-  return new HandmadeReplicas().add('X', {
-    slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' } })],
-  });
+function abortAndForget(world: HandmadeReplicas, id: TransactionId): void {
+  world.ask('X', { type: 'transaction.decide', id, outcome: outcomeOf(plan(), id, null) });
+  const of = { manager: id.manager, incarnation: 1, floor: 2, settled: [] };
+  world.ask('X', { type: 'transaction.forget', of });
 }
 
 describe('Orphans', () => {
   it('has a manager that has come back end what it began, though it has forgotten it', () => {
-    const world = owner().add('M');
+    const world = firstOwner(VIEW).add('M');
     world.throwAt('X', prepareOf(idOf(1), plan()), 'M');
     world.restart('M');
     const { from, payload } = world.waitFor('B', 'transaction.claim');
@@ -28,27 +28,20 @@ describe('Orphans', () => {
   });
 
   it('does not take the time that a lock lay in the store for that of a commit', () => {
-    const world = owner();
+    const world = firstOwner(VIEW);
     const id = idOf(1);
     world.restart('X', [], partOf(id, plan()));
-    const outcome = outcomeOf(plan(), id, null);
-    world.ask('X', { type: 'transaction.decide', id, outcome }, 'transaction.decideOk');
-    const of = { manager: id.manager, incarnation: 1, floor: 2, settled: [] };
-    world.ask('X', { type: 'transaction.forget', of }, 'transaction.forgetOk');
+    abortAndForget(world, id);
     world.throwAt('X', prepareOf(idOf(2), plan(1)), 'M');
     expect(world.waitFor('M', 'transaction.resolve').payload.id).to.deep.equal(idOf(2));
   });
 
   it('tells others soon how one ended whose manager is gone, however slow commits have been', () => {
-    const world = owner();
+    const world = firstOwner(VIEW);
     const decide = (counter: number): void => {
       const id = idOf(counter);
       const outcome = outcomeOf(plan(), id, null);
-      world.ask(
-        'X',
-        { type: 'transaction.decide', id, outcome, plan: plan() },
-        'transaction.decideOk',
-      );
+      world.ask('X', { type: 'transaction.decide', id, outcome, plan: plan() });
     };
     for (const counter of [1, 2]) {
       world.throwAt('X', prepareOf(idOf(counter), plan()), 'M');
@@ -61,14 +54,11 @@ describe('Orphans', () => {
   });
 
   it('takes over soon from a silent manager without a link, however slow commits have been', () => {
-    const world = owner();
+    const world = firstOwner(VIEW);
     const id = idOf(1);
     world.throwAt('X', prepareOf(id, plan()), 'M');
     world.run(2_000);
-    const outcome = outcomeOf(plan(), id, null);
-    world.ask('X', { type: 'transaction.decide', id, outcome }, 'transaction.decideOk');
-    const of = { manager: id.manager, incarnation: 1, floor: 2, settled: [] };
-    world.ask('X', { type: 'transaction.forget', of }, 'transaction.forgetOk');
+    abortAndForget(world, id);
     world.throwAt('X', prepareOf(idOf(2), plan(1)), 'M');
     world.gone.add(id.manager);
     world.run(9_000);
@@ -78,7 +68,7 @@ describe('Orphans', () => {
   it('asks those who decide one of an earlier release, and leads by its rules when none is there', () => {
     const items = [{ key: empty.keyIn(0), group: 1 }, { key: empty.keyIn(1) }];
     const former = formerPlanOf([viewOf(3, 'D E F'), VIEW], items);
-    const world = owner();
+    const world = firstOwner(VIEW);
     world.restart('X', [], partOf(idOf(1), former));
     for (const manager of ['D', 'E', 'F']) {
       const asked = world.waitFor(manager, 'transaction.resolve');

@@ -4,6 +4,7 @@ import type { Plan, TransactionId, Vote } from '../../../src/core/replication/lo
 import type { TransactionDecide } from '../../../src/core/transaction/transaction-message.ts';
 import {
   ballotOf,
+  FIRST_SLOT,
   HandmadeReplicas,
   itemOf,
   slotRecord,
@@ -16,6 +17,7 @@ import { idOf, outcomeOf, planOf, prepareOf, valueOf, voteOf } from './handmade-
 const VIEW = viewOf(3, 'X B C');
 const NEXT = viewOf(4, 'X B D', [1, 1, 4]);
 const KEY = new HandmadeReplicas().keyIn(0);
+const [YES, NO] = [[voteOf([0], 4)], [voteOf([0], null)]];
 const FROZEN = {
   promised: ballotOf(5, 'B'),
   accepted: {
@@ -68,29 +70,27 @@ describe('Participant', () => {
       if (keys.some(key => key.startsWith('part '))) writtenCount += 1;
       return false;
     };
-    expect(ask(own, idOf(1), planFor())).to.deep.equal([voteOf([0], 4)]);
+    expect(ask(own, idOf(1), planFor())).to.deep.equal(YES);
     expect(writtenCount).to.equal(1);
   });
 
   it('agrees to a write when nothing was written since it was read, also while it is behind', () => {
-    expect(ask(world(), idOf(1), planFor({ base: 9 }))).to.deep.equal([voteOf([0], 4)]);
-    expect(ask(world(), idOf(1), planFor({ base: 3 }))).to.deep.equal([voteOf([0], null)]);
-    expect(ask(world(), idOf(1), planFor({ base: 3, op: 'read' }))).to.deep.equal([
-      voteOf([0], null),
-    ]);
+    expect(ask(world(), idOf(1), planFor({ base: 9 }))).to.deep.equal(YES);
+    expect(ask(world(), idOf(1), planFor({ base: 3 }))).to.deep.equal(NO);
+    expect(ask(world(), idOf(1), planFor({ base: 3, op: 'read' }))).to.deep.equal(NO);
     const blind = planFor({ base: 0, op: 'blind' });
-    expect(ask(world(), idOf(1), blind)).to.deep.equal([voteOf([0], 4)]);
+    expect(ask(world(), idOf(1), blind)).to.deep.equal(YES);
   });
 
   it('does not take a value for what was absent, whatever the counters say', () => {
     const plan = planFor({ base: 9, wasAbsent: true });
-    expect(ask(world(), idOf(1), plan)).to.deep.equal([voteOf([0], null)]);
+    expect(ask(world(), idOf(1), plan)).to.deep.equal(NO);
   });
 
   it('counts a key that is not here from the floor of forgotten deletions', () => {
     for (const floors of [{ collected: 7 }, { raised: 7 }]) {
       const low = world(floors, { items: [] });
-      expect(ask(low, idOf(1), planFor({ base: 6 }))).to.deep.equal([voteOf([0], null)]);
+      expect(ask(low, idOf(1), planFor({ base: 6 }))).to.deep.equal(NO);
       expect(ask(low, idOf(2), planFor({ base: 7 }))).to.deep.equal([voteOf([0], 7)]);
     }
   });
@@ -98,20 +98,18 @@ describe('Participant', () => {
   it('votes once: asked again it says the same, whatever has become of the item', () => {
     const own = world();
     const [first, second] = [planFor({}, 1), planFor()];
-    expect(ask(own, idOf(1), first)).to.deep.equal([voteOf([0], 4)]);
-    expect(ask(own, idOf(2), second)).to.deep.equal([voteOf([0], null)]);
+    expect(ask(own, idOf(1), first)).to.deep.equal(YES);
+    expect(ask(own, idOf(2), second)).to.deep.equal(NO);
     own.ask('X', decide(idOf(1), first, null), 'transaction.decideOk');
-    expect(ask(own, idOf(2), second), 'nobody is in its way now').to.deep.equal([
-      voteOf([0], null),
-    ]);
+    expect(ask(own, idOf(2), second), 'nobody is in its way now').to.deep.equal(NO);
   });
 
   it('says the same after a crash, and what it had locked is locked', () => {
     const own = world();
     ask(own, idOf(1), planFor({}, 1));
     own.restart('X');
-    expect(ask(own, idOf(2), planFor())).to.deep.equal([voteOf([0], null)]);
-    expect(ask(own, idOf(1), planFor({}, 1))).to.deep.equal([voteOf([0], 4)]);
+    expect(ask(own, idOf(2), planFor())).to.deep.equal(NO);
+    expect(ask(own, idOf(1), planFor({}, 1))).to.deep.equal(YES);
     own.ask('X', decide(idOf(1), planFor({}, 1), 5), 'transaction.decideOk');
     expect(own.keeper('X').items.get(KEY)?.value).to.deep.equal(valueOf(idOf(1)));
   });
@@ -131,7 +129,7 @@ describe('Participant', () => {
     own.restart('X', [{ table: 'transactions', key: null }]);
     expect(own.stored('X', 0)?.cells).to.deep.equal([{ replica: 0, state: 'lost' }]);
     expect(ask(own, idOf(2), planFor())).to.equal(null);
-    expect(ask(own, idOf(1), planFor()), 'that one it knows').to.deep.equal([voteOf([0], 4)]);
+    expect(ask(own, idOf(1), planFor()), 'that one it knows').to.deep.equal(YES);
   });
 
   it('does not vote in an epoch that is over, and tells the manager which there is', () => {
@@ -156,10 +154,10 @@ describe('Participant', () => {
     const own = world();
     const plans = [planFor({}, 1), planFor({}, 0), planFor({}, 2)];
     ask(own, idOf(1), plans[0]!);
-    expect(ask(own, idOf(2), plans[1]!)).to.deep.equal([voteOf([0], null)]);
+    expect(ask(own, idOf(2), plans[1]!)).to.deep.equal(NO);
     expect(ask(own, idOf(3), plans[2]!)).to.equal(null);
     own.ask('X', decide(idOf(1), plans[0]!, null), 'transaction.decideOk');
-    expect(said(own, idOf(3))).to.deep.equal([voteOf([0], 4)]);
+    expect(said(own, idOf(3))).to.deep.equal(YES);
   });
 
   it('refuses what half of the cells have refused, and frees it for others', () => {
@@ -174,14 +172,13 @@ describe('Participant', () => {
       [3, [voteOf([0], 4)]],
     ]);
     own.restart('X');
-    expect(ask(own, idOf(1), plans[0]!), 'for good').to.deep.equal([voteOf([0], null)]);
+    expect(ask(own, idOf(1), plans[0]!), 'for good').to.deep.equal(NO);
   });
 
   it('keeps its word in a later epoch: new cells may have been made of it', () => {
     const own = world();
     ask(own, idOf(1), planFor());
-    const chosen = { slots: [[0, 0]] as [number, number][], view: NEXT, before: VIEW };
-    own.ask('X', { type: 'view.chosen', groups: [chosen] }, 'view.chosenOk');
+    own.tellChosen('X', NEXT, VIEW);
     own.throwAt('X', { type: 'transaction.withdraw', id: idOf(1), item: 0 }, 'M');
     expect(own.keeper('X').parts.locks.isWriteLocked(KEY)).to.equal(true);
   });
@@ -191,7 +188,7 @@ describe('Participant', () => {
     ask(own, idOf(1), planFor({}, 1));
     expect(ask(own, idOf(3), planFor({}, 2))).to.equal(null);
     own.ask('X', decide(idOf(1), planFor({}, 1), 5), 'transaction.decideOk');
-    expect(said(own, idOf(3))).to.deep.equal([voteOf([0], null)]);
+    expect(said(own, idOf(3))).to.deep.equal(NO);
   });
 
   it('forgets who waits for a lock when that one is decided elsewhere', () => {
@@ -201,7 +198,7 @@ describe('Participant', () => {
     own.ask('X', decide(idOf(3), planFor({}, 2), null), 'transaction.decideOk');
     own.ask('X', decide(idOf(1), planFor({}, 1), null), 'transaction.decideOk');
     expect(said(own, idOf(3))).to.equal(null);
-    expect(ask(own, idOf(4), planFor()), 'nothing is locked').to.deep.equal([voteOf([0], 4)]);
+    expect(ask(own, idOf(4), planFor()), 'nothing is locked').to.deep.equal(YES);
   });
 
   it('has what was committed before anybody reads again, and the lock is gone with that', () => {
@@ -219,16 +216,13 @@ describe('Participant', () => {
   it('does what was decided as a frozen cell, and says so only when it is active again', () => {
     const own = world();
     ask(own, idOf(1), planFor());
-    const groups = [
-      { slots: [[0, 0]] as [number, number][], view: VIEW, proposal: FROZEN.accepted.proposal },
-    ];
+    const groups = [{ slots: FIRST_SLOT, view: VIEW, proposal: FROZEN.accepted.proposal }];
     const ballot = ballotOf(1, 'B');
-    own.ask('X', { type: 'view.accept', ballot, groups }, 'view.acceptOk');
+    own.ask('X', { type: 'view.accept', ballot, groups });
     const decision = decide(idOf(1), planFor(), 5);
     expect(own.ask('X', decision, 'transaction.decideOk').done).to.deep.equal([]);
     expect(own.storedItem('X', KEY)?.version).to.deep.equal(versionOf(5, 'M'));
-    const chosen = { slots: [[0, 0]] as [number, number][], view: NEXT, before: VIEW };
-    own.ask('X', { type: 'view.chosen', groups: [chosen] }, 'view.chosenOk');
+    own.tellChosen('X', NEXT, VIEW);
     expect(own.ask('X', decision, 'transaction.decideOk').done).to.deep.equal([
       { item: 0, epoch: 4, replicas: [0] },
     ]);
@@ -237,7 +231,7 @@ describe('Participant', () => {
   it('fetches a committed value that it had voted against, and says so when it has it', () => {
     const own = world();
     const plan = planFor({ base: 3 });
-    expect(ask(own, idOf(1), plan)).to.deep.equal([voteOf([0], null)]);
+    expect(ask(own, idOf(1), plan)).to.deep.equal(NO);
     const decision = decide(idOf(1), plan, 5);
     expect(own.ask('X', decision, 'transaction.decideOk').done).to.deep.equal([]);
     const item = { key: KEY, version: versionOf(5, 'M'), value: valueOf(idOf(1)) };
@@ -267,12 +261,8 @@ describe('Participant', () => {
     own.ask('X', decide(idOf(9), planFor(), null), 'transaction.decideOk');
     own.takeAll('M', 'transaction.vote');
     expect(ask(own, idOf(4), planFor()), 'below the floor').to.equal(null);
-    expect(ask(own, idOf(6), planFor())).to.deep.equal([voteOf([0], 4)]);
-    const { isKnown } = own.ask(
-      'X',
-      { type: 'transaction.known', id: idOf(6), item: 0, key: KEY },
-      'transaction.knownOk',
-    );
+    expect(ask(own, idOf(6), planFor())).to.deep.equal(YES);
+    const { isKnown } = own.ask('X', { type: 'transaction.known', id: idOf(6), item: 0, key: KEY });
     expect(isKnown).to.equal(true);
   });
 
@@ -280,7 +270,7 @@ describe('Participant', () => {
     const own = world();
     const [plan, id] = [planFor(), idOf(1)];
     const of = { manager: id.manager, incarnation: id.incarnation, floor: 2, settled: [] };
-    own.ask('X', { type: 'transaction.forget', of }, 'transaction.forgetOk');
+    own.ask('X', { type: 'transaction.forget', of });
     const { locks } = own.keeper('X').parts;
     const values = [{ item: 0, value: valueOf(id) }];
     locks.adopt(0, { id, plan, locked: [0], values }, own.nowMs);

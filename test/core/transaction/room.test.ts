@@ -49,43 +49,25 @@ function roomFor(
 
 describe('the room in a partition', () => {
   const full = { count: PARTITION_ITEMS_MAX, bytes: 1 };
+  const last = { ...full, count: PARTITION_ITEMS_MAX - 1 };
+  const x: Write = [`${ROOM}x`, 1];
+  const y: Write = [`${ROOM}y`, 1];
 
   it('is for so many items, whatever else is written with them', () => {
-    const last = { ...full, count: PARTITION_ITEMS_MAX - 1 };
-    expect(roomFor(last, [[`${ROOM}x`, 1]])).to.deep.equal([true]);
-    expect(
-      roomFor(last, [
-        [`${ROOM}x`, 1],
-        [`${ROOM}y`, 1],
-      ]),
-    ).to.deep.equal([false, false]);
-    expect(
-      roomFor(full, [
-        [`${ROOM}x`, 1],
-        ['x', 1],
-      ]),
-    ).to.deep.equal([false, true]);
-    expect(
-      roomFor(full, [
-        [`${ROOM}x`, 1],
-        [`${ROOM}00007`, null],
-      ]),
-    ).to.deep.equal([true, true]);
+    expect(roomFor(last, [x])).to.deep.equal([true]);
+    expect(roomFor(last, [x, y])).to.deep.equal([false, false]);
+    expect(roomFor(full, [x, ['x', 1]])).to.deep.equal([false, true]);
+    expect(roomFor(full, [x, [`${ROOM}00007`, null]])).to.deep.equal([true, true]);
     expect(roomFor(full, [[`${ROOM}00007`, 1]]), 'one that is there').to.deep.equal([true]);
   });
 
   it('goes to separate writes in their order', () => {
-    const writes: Write[] = [
-      [`${ROOM}x`, 1],
-      [`${ROOM}y`, 1],
-    ];
-    const last = { ...full, count: PARTITION_ITEMS_MAX - 1 };
-    expect(roomFor(last, writes, { isSeparate: true })).to.deep.equal([true, false]);
+    expect(roomFor(last, [x, y], { isSeparate: true })).to.deep.equal([true, false]);
   });
 
   it('is for so many bytes; what is too large already may become smaller', () => {
     const held = { count: 16, bytes: PARTITION_BYTES_MAX / 16 };
-    expect(roomFor(held, [[`${ROOM}x`, 1]])).to.deep.equal([false]);
+    expect(roomFor(held, [x])).to.deep.equal([false]);
     expect(roomFor(held, [[`${ROOM}00007`, 1]])).to.deep.equal([true]);
     expect(roomFor(held, [[`${ROOM}00007`, null]])).to.deep.equal([true]);
   });
@@ -95,6 +77,6 @@ describe('the room in a partition', () => {
     const element = elementKey(set, Uint8Array.of(1));
     expect(roomFor({ ...full, partition: set }, [[element, 1]])).to.deep.equal([true]);
     const writer = '!put back' as PeerId;
-    expect(roomFor(full, [[`${ROOM}x`, 1]], { writer })).to.deep.equal([true]);
+    expect(roomFor(full, [x], { writer })).to.deep.equal([true]);
   });
 });

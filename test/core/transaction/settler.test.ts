@@ -1,5 +1,10 @@
 import { expect } from 'chai';
-import { HandmadeReplicas, slotRecord, viewOf } from '../replication/handmade-replicas.ts';
+import {
+  FIRST_SLOT,
+  HandmadeReplicas,
+  slotRecord,
+  viewOf,
+} from '../replication/handmade-replicas.ts';
 import { voteOf } from './handmade-plans.ts';
 import {
   acknowledge,
@@ -138,7 +143,7 @@ describe('Settler', () => {
     const { world } = committed();
     for (const peer of OWNERS) world.take(peer, 'transaction.decide').answer(null);
     const view = viewOf(4, 'A B D', [1, 1, 4]);
-    const groups = [{ slots: [[0, 0]] as [number, number][], view, before: VIEW }];
+    const groups = [{ slots: FIRST_SLOT, view, before: VIEW }];
     world.throwAt('X', { type: 'view.chosen', groups }, 'A');
     for (const [replica, peer] of ['A', 'B', 'D'].entries()) {
       expect(isSettled(world)).to.equal(false);

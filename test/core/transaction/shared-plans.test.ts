@@ -18,11 +18,8 @@ type Call = { result: CommitResult | null };
 
 /** A, B and C have all keys at counter 4. D owns nothing. `sent` counts messages by type. */
 function group(): { world: HandmadeReplicas; sent: (type: string) => number } {
-  const world = new HandmadeReplicas();
-  for (const [replica, name] of OWNERS.entries()) {
-    const slots = [slotRecord(0, VIEW, { cells: { [replica]: 'holding' } })];
-    world.add(name, { slots, items: KEYS.map(key => itemOf(key, 4)) });
-  }
+  const items = KEYS.map(key => itemOf(key, 4));
+  const world = new HandmadeReplicas().addOwners(VIEW, items);
   world.add('D', { slots: [slotRecord(0, VIEW)] });
   world.run(100);
   const types: string[] = [];

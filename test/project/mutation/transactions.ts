@@ -234,7 +234,6 @@ export const transactionsArea: Area = {
     'test/core/transaction/acceptor.test.ts',
     'test/core/transaction/participant.test.ts',
     'test/core/transaction/leader.test.ts',
-    'test/core/transaction/leader-hears.test.ts',
     'test/core/transaction/manager.test.ts',
     'test/core/transaction/settler.test.ts',
     'test/core/transaction/orphans.test.ts',

@@ -1,44 +1,41 @@
 import { expect } from 'chai';
 import type { CollectRaiseOk } from '../../../../src/core/replication/replica-message.ts';
-import { HandmadeReplicas, itemOf, slotRecord, versionOf, viewOf } from '../handmade-replicas.ts';
+import {
+  FIRST_SLOT,
+  firstOwner,
+  HandmadeReplicas,
+  itemOf,
+  slotRecord,
+  versionOf,
+  viewOf,
+} from '../handmade-replicas.ts';
 
 const VIEW = viewOf(3, 'X B C');
 const empty = new HandmadeReplicas();
 const [GONE, KEPT] = [0, 1].map(i => empty.keyIn(0, i)) as [string, string];
 const DELETED = itemOf(GONE, 5, 'w', true);
-const SLOTS: [number, number][] = [[0, 0]];
 
 /** X has the first cell of slot 0, and with it the collection of what is deleted there. */
 function collecting(ageMs = 61_000): HandmadeReplicas {
-  const world = new HandmadeReplicas().add('X', {
-    slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' } })],
-    items: [itemOf(KEPT, 2)],
-  });
-  world.ask(
-    'X',
-    { type: 'replica.write', view: VIEW, replicas: [0], item: DELETED },
-    'replica.writeOk',
-  );
+  const world = firstOwner(VIEW, [itemOf(KEPT, 2)]);
+  world.ask('X', { type: 'replica.write', view: VIEW, replicas: [0], item: DELETED });
   world.run(ageMs);
   return world;
 }
 
 /** All three own a cell of slot 0 and have the same in it. */
 function group(): HandmadeReplicas {
-  const world = new HandmadeReplicas();
-  for (const [replica, name] of ['X', 'B', 'C'].entries()) {
-    world.add(name, {
-      slots: [slotRecord(0, VIEW, { cells: { [replica]: 'holding' } })],
-      items: [DELETED, itemOf(KEPT, 2)],
-    });
-  }
+  const world = new HandmadeReplicas().addOwners(VIEW, [DELETED, itemOf(KEPT, 2)]);
   world.run(61_000);
   return world;
 }
 
 function raised(world: HandmadeReplicas, replicas: number[], digest?: string): CollectRaiseOk {
   const own = `${world.keeper('X').items.digest(0)} 0 5`;
-  return { type: 'collect.raiseOk', groups: [{ slots: SLOTS, digest: digest ?? own, replicas }] };
+  return {
+    type: 'collect.raiseOk',
+    groups: [{ slots: FIRST_SLOT, digest: digest ?? own, replicas }],
+  };
 }
 
 describe('Collector', () => {
@@ -61,7 +58,7 @@ describe('Collector', () => {
     const young = itemOf(KEPT, 3, 'w', true);
     ['X', 'B', 'C'].forEach((name, replica) => {
       const write = { view: VIEW, replicas: [replica], item: young };
-      world.ask(name, { type: 'replica.write', ...write }, 'replica.writeOk');
+      world.ask(name, { type: 'replica.write', ...write });
     });
     world.run(61_000);
     world.repair('X');
@@ -119,7 +116,7 @@ describe('Collector', () => {
   it('leaves young deletions alone', () => {
     const world = collecting(10_000);
     world.repair('X');
-    expect(world.questions.some(({ payload }) => payload.type === 'collect.raise')).to.equal(false);
+    expect(world.isAsked('collect.raise')).to.equal(false);
   });
 
   it('is begun by the owner of the first cell only', () => {
@@ -132,14 +129,14 @@ describe('Collector', () => {
   it('does not say for a cell what it has that is frozen, learning, or in another epoch', () => {
     const raise = {
       type: 'collect.raise' as const,
-      groups: [{ slots: SLOTS, view: VIEW, floor: 5 }],
+      groups: [{ slots: FIRST_SLOT, view: VIEW, floor: 5 }],
     };
     const learning = new HandmadeReplicas().add('X', {
       slots: [slotRecord(0, VIEW, { cells: { 0: 'learning' } })],
     });
     expect(learning.ask('X', raise, 'collect.raiseOk').groups).to.deep.equal([]);
     const world = group();
-    const old = [{ slots: SLOTS, view: viewOf(2, 'X B C'), floor: 5 }];
+    const old = [{ slots: FIRST_SLOT, view: viewOf(2, 'X B C'), floor: 5 }];
     expect(world.ask('X', { ...raise, groups: old }, 'collect.raiseOk').groups).to.deep.equal([]);
     expect(world.stored('X', 0)?.raised).to.equal(0);
   });
@@ -149,18 +146,16 @@ describe('Collector', () => {
       const view = viewOf(epoch, 'X B C');
       const { collected = 0, raised = 0 } = world.stored('X', 0) ?? {};
       const digest = `${world.keeper('X').items.digest(0)} ${collected} ${raised}`;
-      world.ask(
-        'X',
-        { type: 'collect.drop', groups: [{ slots: SLOTS, view, floor, digest }] },
-        'collect.dropOk',
-      );
+      world.ask('X', {
+        type: 'collect.drop',
+        groups: [{ slots: FIRST_SLOT, view, floor, digest }],
+      });
     };
     const raise = (world: HandmadeReplicas): void => {
-      world.ask(
-        'X',
-        { type: 'collect.raise', groups: [{ slots: SLOTS, view: VIEW, floor: 5 }] },
-        'collect.raiseOk',
-      );
+      world.ask('X', {
+        type: 'collect.raise',
+        groups: [{ slots: FIRST_SLOT, view: VIEW, floor: 5 }],
+      });
     };
 
     it('does not without having been raised to that floor', () => {
@@ -210,9 +205,9 @@ describe('Collector', () => {
       const agreed = `${world.keeper('X').items.digest(0)} 0 5`;
       // Others may have missed it: KEPT is alive there, with a lower version.
       const item = itemOf(KEPT, 3, 'w', true);
-      world.ask('X', { type: 'replica.write', view: VIEW, replicas: [0], item }, 'replica.writeOk');
-      const groups = [{ slots: SLOTS, view: VIEW, floor: 5, digest: agreed }];
-      world.ask('X', { type: 'collect.drop', groups }, 'collect.dropOk');
+      world.ask('X', { type: 'replica.write', view: VIEW, replicas: [0], item });
+      const groups = [{ slots: FIRST_SLOT, view: VIEW, floor: 5, digest: agreed }];
+      world.ask('X', { type: 'collect.drop', groups });
       expect(world.keeper('X').items.version(KEPT)).to.deep.equal(versionOf(3));
     });
   });

@@ -10,6 +10,7 @@ import type { View } from '../../../../src/core/replication/views/view.ts';
 import { idOf, planOf } from '../../transaction/handmade-plans.ts';
 import {
   ballotOf,
+  FIRST_SLOT,
   HandmadeReplicas,
   itemOf,
   slotRecord,
@@ -57,7 +58,7 @@ function pull(view: View, digest: string | null = '', slots: [number, number][] 
 describe('ContentServer', () => {
   it('answers a read with version and value, in its epoch, as its own replicas', () => {
     const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
-    const said = own.ask('X', read(VIEW, [0, 1, 2]), 'replica.readOk');
+    const said = own.ask('X', read(VIEW, [0, 1, 2]));
     expect(said).to.deep.include({
       slot: 0,
       epoch: 3,
@@ -66,16 +67,12 @@ describe('ContentServer', () => {
       hasValue: true,
     });
     expect(said.value).to.deep.equal(itemOf(KEY, 4).value);
-    const bare = own.ask('X', read(VIEW, [0], 0), 'replica.readOk');
+    const bare = own.ask('X', read(VIEW, [0], 0));
     expect(bare).to.deep.include({ version: versionOf(4), value: null, hasValue: true });
   });
 
   it('tells the counter that an absent key has all the same', () => {
-    const said = world({ cells: { 0: 'holding' }, collected: 5, raised: 9 }).ask(
-      'X',
-      read(),
-      'replica.readOk',
-    );
+    const said = world({ cells: { 0: 'holding' }, collected: 5, raised: 9 }).ask('X', read());
     expect(said).to.deep.include({ version: null, floor: 9, value: null, hasValue: false });
   });
 
@@ -85,11 +82,7 @@ describe('ContentServer', () => {
       expect(own.ask('X', read(), 'replica.no').reason).to.equal('busy');
       expect(own.ask('X', write(itemOf(OTHER, 4)), 'replica.no').reason).to.equal('busy');
       expect(own.keeper('X').items.get(OTHER)).to.equal(null);
-      const seen = own.ask(
-        'X',
-        { type: 'replica.inspect', cell: 0, key: KEY },
-        'replica.inspectOk',
-      );
+      const seen = own.ask('X', { type: 'replica.inspect', cell: 0, key: KEY });
       expect(seen).to.deep.include({ state: 'learning', version: null, hasValue: false });
     });
   }
@@ -99,7 +92,7 @@ describe('ContentServer', () => {
     expect(own.ask('X', read(), 'replica.no').reason).to.equal('busy');
     expect(own.ask('X', write(itemOf(KEY, 5)), 'replica.no').reason).to.equal('busy');
     expect(own.keeper('X').items.version(KEY)).to.deep.equal(versionOf(4));
-    expect(own.ask('X', pull(VIEW), 'replica.pullOk').holders).to.have.length(1);
+    expect(own.ask('X', pull(VIEW)).holders).to.have.length(1);
   });
 
   it('answers for no cell that is another’s', () => {
@@ -119,7 +112,7 @@ describe('ContentServer', () => {
 
   it('catches up with a newer epoch before it answers in it', () => {
     const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
-    const said = own.ask('X', read(NEXT), 'replica.readOk');
+    const said = own.ask('X', read(NEXT));
     expect(said.epoch).to.equal(4);
     expect(own.stored('X', 0)?.view.epoch).to.equal(4);
     const replaced = viewOf(5, 'E B D', [5, 1, 4]);
@@ -131,29 +124,29 @@ describe('ContentServer', () => {
     const own = world();
     const elsewhere = { ...viewOf(9, 'X B C'), lineage: { foundedAtMs: 7, id: 'Z' as PeerId } };
     expect(own.ask('X', read(elsewhere), 'replica.no').reason).to.equal('otherLineage');
-    expect(own.ask('X', pull(elsewhere), 'replica.pullOk').holders).to.deep.equal([]);
+    expect(own.ask('X', pull(elsewhere)).holders).to.deep.equal([]);
   });
 
   it('has a write durable, strictly, when it says so', () => {
     const own = world();
     const item = itemOf(KEY, 1);
-    own.ask('X', write(item), 'replica.writeOk');
+    own.ask('X', write(item));
     expect(own.storedItem('X', KEY)).to.deep.equal(item);
     expect(own.kept.at(-1)?.durability).to.equal('strict');
-    own.ask('X', write(itemOf(KEY, 2)), 'replica.writeOk');
+    own.ask('X', write(itemOf(KEY, 2)));
     expect(own.kept.at(-1)?.durability).to.equal('strict');
     own.restart('X');
-    expect(own.ask('X', read(), 'replica.readOk').version).to.deep.equal(versionOf(2));
+    expect(own.ask('X', read()).version).to.deep.equal(versionOf(2));
   });
 
   it('never lets an older item replace a newer one, and confirms it all the same', () => {
     const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
-    own.ask('X', write(itemOf(KEY, 3)), 'replica.writeOk');
+    own.ask('X', write(itemOf(KEY, 3)));
     expect(own.keeper('X').items.version(KEY)).to.deep.equal(versionOf(4));
     expect(own.storedItem('X', KEY)?.version).to.deep.equal(versionOf(4));
-    own.ask('X', write(itemOf(KEY, 4, 'v')), 'replica.writeOk');
+    own.ask('X', write(itemOf(KEY, 4, 'v')));
     expect(own.keeper('X').items.version(KEY), 'of two that tie').to.deep.equal(versionOf(4));
-    own.ask('X', write(itemOf(KEY, 4, 'x')), 'replica.writeOk');
+    own.ask('X', write(itemOf(KEY, 4, 'x')));
     expect(own.keeper('X').items.version(KEY)).to.deep.equal(versionOf(4, 'x'));
   });
 
@@ -163,27 +156,27 @@ describe('ContentServer', () => {
       const low = own.ask('X', write(itemOf(KEY, 5)), 'replica.no');
       expect(low).to.deep.include({ reason: 'tooLow', floor: 5 });
       expect(own.keeper('X').items.get(KEY)).to.equal(null);
-      own.ask('X', write(itemOf(KEY, 6)), 'replica.writeOk');
+      own.ask('X', write(itemOf(KEY, 6)));
     }
   });
 
   describe('asked for copies', () => {
     it('has left the asker’s former epoch before it gives any', () => {
       const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
-      const said = own.ask('X', pull(NEXT), 'replica.pullOk');
+      const said = own.ask('X', pull(NEXT));
       expect(said.holders).to.deep.equal([{ slots: [[0, 0]], epoch: 4, replicas: [0] }]);
       expect(own.epoch('X', 0)).to.equal(4);
       expect(own.stored('X', 0)?.view.epoch, 'durable').to.equal(4);
       const late = own.ask('X', write(itemOf(KEY, 9)), 'replica.no');
       expect(late.reason, 'a write of the epoch that the copy is of').to.equal('moved');
       const vote = { type: 'view.prepare' as const, ballot: ballotOf(9, 'C') };
-      const groups = [{ slots: [[0, 0]] as [number, number][], view: VIEW }];
+      const groups = [{ slots: FIRST_SLOT, view: VIEW }];
       expect(own.ask('X', { ...vote, groups }, 'view.prepareOk').groups).to.deep.equal([]);
     });
 
     it('gives none as a cell that is learning', () => {
       const own = world({ cells: { 0: 'learning' } }, { items: [itemOf(KEY, 4)] });
-      const said = own.ask('X', pull(VIEW), 'replica.pullOk');
+      const said = own.ask('X', pull(VIEW));
       expect(said).to.deep.include({ holders: [], same: [], different: [] });
     });
 
@@ -193,7 +186,7 @@ describe('ContentServer', () => {
         retained: { epoch: 2, replicas: [1] },
       } as const;
       const own = world({ ...parts, retained: { epoch: 2, replicas: [1] } });
-      const said = own.ask('X', pull(VIEW), 'replica.pullOk');
+      const said = own.ask('X', pull(VIEW));
       expect(said.holders).to.deep.equal([
         { slots: [[0, 0]], epoch: 3, replicas: [0] },
         { slots: [[0, 0]], epoch: 2, replicas: [1] },
@@ -202,28 +195,28 @@ describe('ContentServer', () => {
 
     it('says what is the same in a word, and lists the versions of what is not', () => {
       const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4), itemOf(OTHER, 1)] });
-      const whole = own.ask('X', pull(VIEW), 'replica.pullOk');
+      const whole = own.ask('X', pull(VIEW));
       expect(whole.different[0]?.items.map(({ key }) => key)).to.have.members([KEY, OTHER]);
-      const listed = own.ask('X', pull(VIEW, 'something else'), 'replica.pullOk');
+      const listed = own.ask('X', pull(VIEW, 'something else'));
       expect(listed.different[0]?.items).to.deep.equal([]);
       expect(listed.different[0]?.versions.map(({ key }) => key)).to.have.members([KEY, OTHER]);
       const digest = `${own.keeper('X').items.digest(0)} 0 0`;
-      const same = own.ask('X', pull(VIEW, digest), 'replica.pullOk');
+      const same = own.ask('X', pull(VIEW, digest));
       expect(same).to.deep.include({ same: [[0, 0]], different: [] });
     });
 
     it('names the newer view to an asker that has not heard of it', () => {
-      const said = world().ask('X', pull(viewOf(2, 'X B C')), 'replica.pullOk');
+      const said = world().ask('X', pull(viewOf(2, 'X B C')));
       expect(said.newer).to.deep.equal([{ slots: [[0, 0]], view: VIEW }]);
       expect(said).to.deep.include({ holders: [], different: [] });
     });
 
     it('takes no notice of slots and groups that there are not', () => {
       const own = world();
-      const far = own.ask('X', pull(VIEW, '', [[4, 6]]), 'replica.pullOk');
+      const far = own.ask('X', pull(VIEW, '', [[4, 6]]));
       expect(far).to.deep.include({ newer: [], holders: [], same: [], different: [] });
       const wide = viewOf(9, 'X B C D');
-      expect(own.ask('X', pull(wide), 'replica.pullOk').holders).to.deep.equal([]);
+      expect(own.ask('X', pull(wide)).holders).to.deep.equal([]);
       expect(own.epoch('X', 0)).to.equal(3);
       expect(own.count('view.strangeSlot')).to.equal(4);
     });
@@ -255,7 +248,7 @@ describe('ContentServer', () => {
           own.throwAt('X', { type: 'transaction.prepare', id, floor: 1, plan, values }, 'M');
         }
         // Each takes about 180 kB, of the 256 that an answer has for them.
-        const said = own.ask('X', pull(VIEW), 'replica.pullOk');
+        const said = own.ask('X', pull(VIEW));
         expect(said.pending.map(({ of }) => of.id)).to.deep.equal(ids.slice(0, 1));
         expect(said.toldTo).to.deep.equal(ids[0]);
       }
@@ -266,18 +259,10 @@ describe('ContentServer', () => {
         slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' } })],
         items: [itemOf(KEY, 4), itemOf(OTHER, 1)],
       });
-      const said = own.ask(
-        'X',
-        { type: 'replica.fetch', keys: ['nobody', KEY, OTHER] },
-        'replica.fetchOk',
-      );
+      const said = own.ask('X', { type: 'replica.fetch', keys: ['nobody', KEY, OTHER] });
       expect(said.items.map(({ key }) => key)).to.deep.equal([KEY, OTHER]);
       expect(said.asked).to.equal(3);
-      const part = own.ask(
-        'X',
-        { type: 'replica.fetch', keys: [KEY, OTHER, 'nobody'] },
-        'replica.fetchOk',
-      );
+      const part = own.ask('X', { type: 'replica.fetch', keys: [KEY, OTHER, 'nobody'] });
       expect(part.asked).to.equal(2);
     });
   });

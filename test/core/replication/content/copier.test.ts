@@ -1,6 +1,14 @@
 import { expect } from 'chai';
 import type { ReplicaPullOk } from '../../../../src/core/replication/replica-message.ts';
-import { HandmadeReplicas, itemOf, slotRecord, versionOf, viewOf } from '../handmade-replicas.ts';
+import {
+  FIRST_SLOT,
+  firstOwner,
+  HandmadeReplicas,
+  itemOf,
+  slotRecord,
+  versionOf,
+  viewOf,
+} from '../handmade-replicas.ts';
 
 const VIEW = viewOf(3, 'X B B');
 const empty = new HandmadeReplicas();
@@ -81,24 +89,21 @@ describe('Copier', () => {
     const versions = [{ key: K1, version: versionOf(5) }];
     world.take('B', 'replica.pull').answer(pulled({ versions }));
     const fetch = world.take('B', 'replica.fetch');
-    const of = { slots: [[0, 0]] as [number, number][], view: VIEW, floor: 9 };
-    const [raised] = world.ask(
-      'X',
-      { type: 'collect.raise', groups: [of] },
-      'collect.raiseOk',
-    ).groups;
+    const of = { slots: FIRST_SLOT, view: VIEW, floor: 9 };
+    const [raised] = world.ask('X', { type: 'collect.raise', groups: [of] }).groups;
     const groups = [{ ...of, digest: raised!.digest }];
-    world.ask('X', { type: 'collect.drop', groups }, 'collect.dropOk');
+    world.ask('X', { type: 'collect.drop', groups });
     expect(world.keeper('X').slot(0)?.collected).to.equal(9);
     fetch.answer({ type: 'replica.fetchOk', items: [itemOf(K1, 5)], asked: 1 });
     expect(world.keeper('X').items.get(K1)).to.equal(null);
   });
 
   it('forgets deletions that the source has forgotten, and nothing else', () => {
-    const world = new HandmadeReplicas().add('X', {
-      slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' }, raised: 5 })],
-      items: [itemOf(K0, 5, 'w', true), itemOf(K1, 3), itemOf(K2, 6, 'w', true)],
-    });
+    const world = firstOwner(
+      VIEW,
+      [itemOf(K0, 5, 'w', true), itemOf(K1, 3), itemOf(K2, 6, 'w', true)],
+      { raised: 5 },
+    );
     world.repair('X');
     const versions = [{ key: K1, version: versionOf(3) }];
     world.take('B', 'replica.pull').answer(pulled({ versions, collected: 5, raised: 5 }));
@@ -111,10 +116,7 @@ describe('Copier', () => {
   });
 
   it('compares with all portions of the source before it forgets anything', () => {
-    const world = new HandmadeReplicas().add('X', {
-      slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' }, raised: 5 })],
-      items: [itemOf(K1, 3), itemOf(K2, 3)],
-    });
+    const world = firstOwner(VIEW, [itemOf(K1, 3), itemOf(K2, 3)], { raised: 5 });
     world.repair('X');
     const of = (key: string) => ({ versions: [{ key, version: versionOf(3) }], collected: 5 });
     world.take('B', 'replica.pull').answer(pulled({ ...of(K1), next: K1 }));
@@ -186,10 +188,10 @@ describe('Copier', () => {
   it('hears of a newer view from its source, and goes over to it', () => {
     const world = asking();
     const view = viewOf(4, 'X B D', [1, 1, 4]);
-    const newer = [{ slots: [[0, 0]] as [number, number][], view }];
+    const newer = [{ slots: FIRST_SLOT, view }];
     world.take('B', 'replica.pull').answer({ ...pulled({}), newer, holders: [], different: [] });
     expect(world.epoch('X', 0)).to.equal(4);
-    const wide = [{ slots: [[0, 0]] as [number, number][], view: viewOf(5, 'X B D E') }];
+    const wide = [{ slots: FIRST_SLOT, view: viewOf(5, 'X B D E') }];
     world.repair('X');
     const [question] = world.takeAll('B', 'replica.pull');
     question?.answer({ ...pulled({}), newer: wide, holders: [], different: [] });

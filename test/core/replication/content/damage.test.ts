@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { StoreTable } from '../../../../src/core/kernel/machine.ts';
 import { readRecords } from '../../../../src/core/peer/records.ts';
 import { FORGOTTEN_KEY, recordsOf } from '../../../../src/core/replication/views/slot-records.ts';
-import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
+import { FIRST_SLOT, HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
 
 type Row = { readonly table: string; readonly key: string; readonly value: unknown };
 type Lost = { readonly table: StoreTable; readonly key: string | null };
@@ -73,7 +73,7 @@ describe('what is damaged in a store', () => {
   it('is known at the start after next, though all records have been replaced by then', () => {
     const world = new HandmadeReplicas().add('X', { damaged: [{ table: 'cells', key: '0' }] });
     const view = viewOf(3, 'X B C');
-    const groups = [{ slots: [[0, 0]] as [number, number][], view, before: view }];
+    const groups = [{ slots: FIRST_SLOT, view, before: view }];
     world.throwAt('X', { type: 'view.chosen', groups });
     expect(world.stored('X', 0)?.cells).to.deep.equal([{ replica: 0, state: 'lost' }]);
     world.restart('X');

@@ -88,8 +88,7 @@ describe('keys beside forgotten deletions', function () {
     world.isLost = (from, to, payload) => {
       if (from !== 'D' || to !== 'A' || payload.type !== 'replica.fetch' || hasLetGo) return false;
       hasLetGo = true;
-      const groups = [{ slots: [[0, 0]] as [number, number][], view: v8, before: v7 }];
-      world.ask('A', { type: 'view.chosen', groups }, 'view.chosenOk');
+      world.tellChosen('A', v8, v7);
       world.repair('A');
       return false;
     };

@@ -11,6 +11,7 @@ import { SimulatedStore } from '../../../../src/simulation/world/simulated-store
 import type { WriteResult } from '../../../../src/core/transaction/client.ts';
 import {
   ballotOf,
+  FIRST_SLOT,
   HandmadeReplicas,
   itemOf,
   slotRecord,
@@ -121,9 +122,9 @@ describe('holes of earlier systems', () => {
     const view = viewOf(4, 'A B D', [1, 1, 4]);
     const read = { type: 'replica.read' as const, key: KEY, view, replicas: [2] };
     expect(world.ask('D', { ...read, valueBytesMax: 1_000 }, 'replica.no').reason).to.equal('busy');
-    const groups = [{ slots: [[0, 0]] as [number, number][], view }];
+    const groups = [{ slots: FIRST_SLOT, view }];
     const ballot = ballotOf(9, 'B');
-    const vote = world.ask('D', { type: 'view.prepare', ballot, groups }, 'view.prepareOk');
+    const vote = world.ask('D', { type: 'view.prepare', ballot, groups });
     expect(vote.groups).to.deep.equal([]);
     expect(get(world, 'D')).to.equal('old'); // By A and B.
     heal(world);
@@ -177,23 +178,15 @@ describe('holes of earlier systems', () => {
   it('H6: what a cell has promised or confirmed outlives it: in its store, or in the recovery quorum', () => {
     const world = group();
     const ballot = ballotOf(9, 'D');
-    const groups = [{ slots: [[0, 0]] as [number, number][], view: VIEW }];
-    world.ask('A', { type: 'view.prepare', ballot, groups }, 'view.prepareOk');
+    const groups = [{ slots: FIRST_SLOT, view: VIEW }];
+    world.ask('A', { type: 'view.prepare', ballot, groups });
     world.crash('A');
     world.restart('A');
-    const low = world.ask(
-      'A',
-      { type: 'view.prepare', ballot: ballotOf(8, 'C'), groups },
-      'view.prepareOk',
-    );
+    const low = world.ask('A', { type: 'view.prepare', ballot: ballotOf(8, 'C'), groups });
     expect(low.refused).to.deep.equal([{ slots: [[0, 0]], promised: ballot }]);
     // Without its record it has no vote in that epoch any more.
     world.restart('A', [{ table: 'cells', key: '0' }]);
-    const lost = world.ask(
-      'A',
-      { type: 'view.prepare', ballot: ballotOf(1, 'C'), groups },
-      'view.prepareOk',
-    );
+    const lost = world.ask('A', { type: 'view.prepare', ballot: ballotOf(1, 'C'), groups });
     expect(lost.groups).to.deep.equal([]);
     world.run(10_000);
     expect(world.cells('A', 0), 'after a change of its own').to.equal('a--');
@@ -315,7 +308,7 @@ describe('holes of earlier systems', () => {
   it('H21: a peer that was asleep in the middle of a change has no say in what came after', () => {
     const world = group();
     const proposal = { owners: ['A', 'B', 'E'] as PeerId[], since: [1, 1, 4] };
-    const groups = [{ slots: [[0, 0]] as [number, number][], view: VIEW, proposal }];
+    const groups = [{ slots: FIRST_SLOT, view: VIEW, proposal }];
     const accept = { type: 'view.accept' as const, ballot: ballotOf(1, 'E'), groups };
     world.ask('C', accept, 'view.acceptOk');
     cut(world, 'C');
@@ -358,7 +351,7 @@ describe('holes of earlier systems', () => {
       const observer = { peer: `stranger ${i}` as PeerId, incarnation: 1, position: 0 as Id };
       const groups = [{ view: VIEW, watches: [{ id: 1, key, after: 0 }] }];
       const subscribe = { observer, stream: 1, token: null, groups, dropped: [] };
-      world.ask('A', { type: 'observe.subscribe', ...subscribe }, 'observe.subscribeOk');
+      world.ask('A', { type: 'observe.subscribe', ...subscribe });
     }
     world.add('E');
     for (const name of ['D', 'E']) world.observe(name, key);

@@ -128,8 +128,7 @@ describe('Learner', () => {
     give(world, 'C', same({ epoch: 3, replicas: [2] }));
     const late = world.take('A', 'replica.pull');
     const view = viewOf(5, 'A D X', [1, 5, 4]);
-    const groups = [{ slots: [[0, 0]] as [number, number][], view, before: VIEW }];
-    world.ask('X', { type: 'view.chosen', groups }, 'view.chosenOk');
+    world.tellChosen('X', view, VIEW);
     world.run(10);
     // What A has written as these since is not in it.
     late.answer(same({ epoch: 4, replicas: [0, 1] }));
@@ -184,9 +183,7 @@ describe('Learner', () => {
   it('never fills a cell whose promises are lost', () => {
     const world = learning({ cells: { 2: 'lost' } });
     world.run(5_000);
-    expect(world.questions.filter(({ payload }) => payload.type === 'replica.pull')).to.deep.equal(
-      [],
-    );
+    expect(world.isAsked('replica.pull')).to.equal(false);
     expect(world.cells('X', 0)).to.equal('--l');
   });
 

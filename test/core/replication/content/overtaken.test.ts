@@ -1,5 +1,12 @@
 import { expect } from 'chai';
-import { HandmadeReplicas, itemOf, slotRecord, viewOf, type Name } from '../handmade-replicas.ts';
+import {
+  FIRST_SLOT,
+  HandmadeReplicas,
+  itemOf,
+  slotRecord,
+  viewOf,
+  type Name,
+} from '../handmade-replicas.ts';
 
 const SLOTS = [0, 1, 2, 3];
 
@@ -48,7 +55,7 @@ describe('replicas, overtaken by what happens meanwhile', () => {
     });
     world.add('L', { range: [0, 3] });
     const groups = [{ slots: [[0, 3]] as [number, number][], view, before: null }];
-    world.ask('L', { type: 'view.chosen', groups }, 'view.chosenOk');
+    world.ask('L', { type: 'view.chosen', groups });
     until(world, () => world.keeper('L').items.size >= 16);
     const writes = [world.put('X', fresh, 'new'), world.put('X', doomed, null)];
     until(world, () => writes.every(({ result }) => result?.type === 'written'));
@@ -121,8 +128,8 @@ describe('replicas, overtaken by what happens meanwhile', () => {
     world.run(50);
     world.repair('S');
     world.run(4);
-    const groups = [{ slots: [[0, 0]] as [number, number][], view, before }];
-    world.ask('L', { type: 'view.chosen', groups }, 'view.chosenOk');
+    const groups = [{ slots: FIRST_SLOT, view, before }];
+    world.ask('L', { type: 'view.chosen', groups });
     until(world, () => world.cells('L', 0).startsWith('a'));
     expect(valueAt(world, 'T', x)).to.equal(null);
     expect(world.keeper('L').items.get(x)?.value ?? null).to.equal(null);
@@ -138,7 +145,7 @@ describe('replicas, overtaken by what happens meanwhile', () => {
       const view = viewOf(1, 'A K C');
       const groups = [{ slots: [[0, 3]] as [number, number][], view, before: null }];
       for (const name of ['O', 'M', 'N']) {
-        world.ask(name, { type: 'view.chosen', groups }, 'view.chosenOk');
+        world.ask(name, { type: 'view.chosen', groups });
       }
       world.observe('O', x);
       world.run(2_000);

@@ -1,7 +1,14 @@
 import { expect } from 'chai';
 import type { ReplicaNo, ReplicaReadOk } from '../../../../src/core/replication/replica-message.ts';
 import type { View } from '../../../../src/core/replication/views/view.ts';
-import { HandmadeReplicas, itemOf, slotRecord, versionOf, viewOf } from '../handmade-replicas.ts';
+import {
+  FIRST_SLOT,
+  HandmadeReplicas,
+  itemOf,
+  slotRecord,
+  versionOf,
+  viewOf,
+} from '../handmade-replicas.ts';
 
 const VIEW = viewOf(3, 'A B C');
 const KEY = new HandmadeReplicas().keyIn(0);
@@ -78,7 +85,7 @@ describe('Quorums', () => {
     expect(call.result).to.equal(null);
     world.waitFor('A', 'replica.read').answer(has(4, [0, 1, 2]));
     world.run(1);
-    expect(world.questions.some(({ payload }) => payload.type === 'replica.write')).to.equal(true);
+    expect(world.isAsked('replica.write')).to.equal(true);
   });
 
   it('begin to count anew in a newer epoch', () => {
@@ -114,16 +121,14 @@ describe('Quorums', () => {
     world.waitFor('B', 'replica.read').answer(no('otherLineage'));
     world.run(1_100);
     expect(call.result).to.deep.equal({ type: 'noMajority', answerCount: 1, neededCount: 2 });
-    expect(world.questions.filter(({ payload }) => payload.type === 'replica.read')).to.deep.equal(
-      [],
-    );
+    expect(world.isAsked('replica.read')).to.equal(false);
   });
 
   it('go on looking for a newer view while owners are silent: those who name others may come late', () => {
     const world = client();
     const call = world.get('X', KEY, 20_000);
     const tell = (view: View): void => {
-      const groups = [{ slots: [[0, 0]] as [number, number][], view, holding: [] }];
+      const groups = [{ slots: FIRST_SLOT, view, holding: [] }];
       world.waitFor(null, 'view.ask').answer({ type: 'view.askOk', groups });
     };
     world.take('A', 'replica.read').answer(has(4, [0]));
@@ -183,9 +188,7 @@ describe('RegisterClient', () => {
       world.take('A', 'replica.read').answer(has(4, [0]));
       world.take('C', 'replica.read').answer(has(4, [2]));
       world.run(100);
-      expect(
-        world.questions.filter(({ payload }) => payload.type === 'replica.write'),
-      ).to.deep.equal([]);
+      expect(world.isAsked('replica.write')).to.equal(false);
     });
 
     it('gives who reads a key without a value the highest floor below which deletions are forgotten', () => {

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/core/replication/observation/observe-message.ts';
 import { setKey } from '../../../../src/core/replication/content/set-key.ts';
 import { idOf } from '../../transaction/handmade-plans.ts';
-import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
+import { FIRST_SLOT, HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
 
 const VIEW = viewOf(3, 'X B C');
 const KEY = new HandmadeReplicas().keyIn(0);
@@ -53,7 +53,7 @@ describe('ObserveServer', () => {
     const own = world();
     own.ask('X', subscribe([1, 2]), 'observe.subscribeOk');
     expect(hear(own)).to.deep.equal(['1:4', '2:4']);
-    for (const counter of [5, 6]) own.ask('X', write(counter), 'replica.writeOk');
+    for (const counter of [5, 6]) own.ask('X', write(counter));
     expect(hear(own)).to.deep.equal(['1:5', '2:5', '1:6', '2:6']);
   });
 
@@ -65,9 +65,9 @@ describe('ObserveServer', () => {
     own.ask('X', { ...rest, groups: groupsOfDeputy }, 'observe.subscribeOk');
     own.run(OBSERVE_CONFIG.lateMs);
     expect(hear(own)).to.deep.equal(['1 reached 4']);
-    own.ask('X', write(5), 'replica.writeOk');
+    own.ask('X', write(5));
     own.run(OBSERVE_CONFIG.lateMs / 2);
-    own.ask('X', write(6), 'replica.writeOk');
+    own.ask('X', write(6));
     expect(() => own.take('T', 'observe.changes')).to.throw('0 of observe.changes');
     own.run(OBSERVE_CONFIG.lateMs / 2);
     expect(hear(own), 'whoever tells of the latest may still do so').to.deep.equal(['1 reached 5']);
@@ -97,9 +97,9 @@ describe('ObserveServer', () => {
     const own = world();
     own.ask('X', subscribe([1]), 'observe.subscribeOk');
     hear(own);
-    const groups = [{ slots: [[0, 0]] as [number, number][], view: viewOf(4, 'Y B C', [4, 1, 1]) }];
+    const groups = [{ slots: FIRST_SLOT, view: viewOf(4, 'Y B C', [4, 1, 1]) }];
     const chosen = groups.map(group => ({ ...group, before: VIEW }));
-    own.ask('X', { type: 'view.chosen', groups: chosen }, 'view.chosenOk');
+    own.ask('X', { type: 'view.chosen', groups: chosen });
     own.tellSlots('X', [0]);
     expect(hear(own, [1])).to.deep.equal(['1 moved']);
     expect(own.keeper('X').observed.watchCount).to.equal(0);
@@ -137,7 +137,7 @@ describe('ObserveServer', () => {
       items: items.map(item => ({ key: item.key, version: item.version })),
     };
     for (let i = 0; i < 2; i++) {
-      own.ask('X', { type: 'transaction.decide', id: idOf(1), outcome }, 'transaction.decideOk');
+      own.ask('X', { type: 'transaction.decide', id: idOf(1), outcome });
     }
     for (const { payload, answer } of own.takeAll('B', 'replica.fetch')) {
       const found = items.filter(item => payload.keys.includes(item.key));
@@ -148,7 +148,7 @@ describe('ObserveServer', () => {
 
   it('says what a key had between two versions, and whether there may be more', () => {
     const own = world();
-    for (const counter of [5, 6, 7]) own.ask('X', write(counter), 'replica.writeOk');
+    for (const counter of [5, 6, 7]) own.ask('X', write(counter));
     const recall = { type: 'observe.recall', holes: [{ key: KEY, after: 4, before: 7 }] } as const;
     const ask = () => own.ask('X', { ...recall, holes: [...recall.holes] }, 'observe.recallOk');
     expect(ask().found.map(({ version }) => version.counter)).to.deep.equal([5, 6]);

@@ -1,11 +1,9 @@
 import { expect } from 'chai';
 import type { ViewAskOk } from '../../../../src/core/replication/replica-message.ts';
 import type { View } from '../../../../src/core/replication/views/view.ts';
-import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
+import { FIRST_SLOT, HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
 
-const SLOTS: [number, number][] = [[0, 0]];
-
-function knows(view: View, slots: [number, number][] = SLOTS): ViewAskOk {
+function knows(view: View, slots: [number, number][] = FIRST_SLOT): ViewAskOk {
   return { type: 'view.askOk', groups: [{ slots, view, holding: [] }] };
 }
 
@@ -38,11 +36,11 @@ describe('Steward', () => {
     const world = new HandmadeReplicas().add('X', { range: [8, 8], slots: [slotRecord(0, view)] });
     world.run(10);
     const pull = world.take('C', 'replica.pull');
-    expect(world.questions.some(({ payload }) => payload.type === 'view.prepare')).to.equal(false);
+    expect(world.isAsked('view.prepare')).to.equal(false);
     pull.answer({
       type: 'replica.pullOk',
       newer: [],
-      holders: [{ slots: SLOTS, epoch: 3, replicas: [2] }],
+      holders: [{ slots: FIRST_SLOT, epoch: 3, replicas: [2] }],
       same: [],
       different: [
         {
@@ -139,7 +137,7 @@ describe('Steward', () => {
       );
     expect(waiting()).to.deep.equal([1]);
     const view = viewOf(4, 'X B X', [4, 1, 4]);
-    const groups = [{ slots: SLOTS, view, before: viewOf(3, 'A B C') }];
+    const groups = [{ slots: FIRST_SLOT, view, before: viewOf(3, 'A B C') }];
     world.throwAt('X', { type: 'view.chosen', groups });
     for (let i = 0; i < 10; i++) {
       world.run(300);
@@ -150,8 +148,8 @@ describe('Steward', () => {
         answer({
           type: 'replica.pullOk',
           newer: [],
-          holders: [{ slots: SLOTS, epoch, replicas }],
-          same: SLOTS,
+          holders: [{ slots: FIRST_SLOT, epoch, replicas }],
+          same: FIRST_SLOT,
           different: [],
           pending: [],
         });
@@ -170,7 +168,7 @@ describe('Steward', () => {
     });
     world.handOver('X');
     expect(world.waitFor(null, 'view.chosen').payload.groups).to.deep.equal([
-      { slots: SLOTS, view, before: null },
+      { slots: FIRST_SLOT, view, before: null },
     ]);
   });
 
@@ -182,7 +180,7 @@ describe('Steward', () => {
     world.run(10);
     world.repair('X');
     expect(world.take(null, 'view.chosen').payload.groups).to.deep.equal([
-      { slots: SLOTS, view, before: null },
+      { slots: FIRST_SLOT, view, before: null },
     ]);
   });
 });

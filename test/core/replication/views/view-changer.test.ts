@@ -5,7 +5,13 @@ import type {
   ViewPrepareOk,
 } from '../../../../src/core/replication/replica-message.ts';
 import type { Accepted, Ballot, View } from '../../../../src/core/replication/views/view.ts';
-import { ballotOf, HandmadeReplicas, slotRecord, viewOf } from '../handmade-replicas.ts';
+import {
+  ballotOf,
+  FIRST_SLOT,
+  HandmadeReplicas,
+  slotRecord,
+  viewOf,
+} from '../handmade-replicas.ts';
 
 const VIEW = viewOf(3, 'A B C');
 /** What X wants: replica 2, which the ring gives it. */
@@ -13,23 +19,31 @@ const WANTED = { owners: ['A', 'B', 'X'], since: [1, 1, 4] };
 const TO_D = { owners: ['A', 'B', 'D'] as PeerId[], since: [1, 1, 4] };
 const TO_E = { owners: ['A', 'E', 'C'] as PeerId[], since: [1, 4, 1] };
 
-const SLOTS: [number, number][] = [[0, 0]];
-
 function promises(replicas: number[], accepted: Accepted | null = null): ViewPrepareOk {
   return {
     type: 'view.prepareOk',
-    groups: [{ slots: SLOTS, replicas, accepted }],
+    groups: [{ slots: FIRST_SLOT, replicas, accepted }],
     refused: [],
     newer: [],
   };
 }
 
 function accepts(replicas: number[]): ViewAcceptOk {
-  return { type: 'view.acceptOk', groups: [{ slots: SLOTS, replicas }], refused: [], newer: [] };
+  return {
+    type: 'view.acceptOk',
+    groups: [{ slots: FIRST_SLOT, replicas }],
+    refused: [],
+    newer: [],
+  };
 }
 
 function refuses(promised: Ballot): ViewPrepareOk {
-  return { type: 'view.prepareOk', groups: [], refused: [{ slots: SLOTS, promised }], newer: [] };
+  return {
+    type: 'view.prepareOk',
+    groups: [],
+    refused: [{ slots: FIRST_SLOT, promised }],
+    newer: [],
+  };
 }
 
 /** X is responsible for replica 2 of slot 0, which is C's; C gives no copies ahead. */
@@ -51,7 +65,7 @@ function prepared(world: HandmadeReplicas) {
   const { A, B, C } = asked;
   if (!A || !B || !C) throw new Error('never');
   expect(B.payload).to.deep.equal(A.payload);
-  expect(A.payload.groups).to.deep.equal([{ slots: SLOTS, view: VIEW }]);
+  expect(A.payload.groups).to.deep.equal([{ slots: FIRST_SLOT, view: VIEW }]);
   return { A, B, C, ballot: A.payload.ballot };
 }
 
@@ -82,7 +96,7 @@ describe('ViewChanger', () => {
       const next = { ...view, epoch: 4, owners: ['A', 'X', 'X'] as PeerId[], since: [1, 1, 4] };
       world.throwAt('X', {
         type: 'view.chosen',
-        groups: [{ slots: SLOTS, view: next, before: view }],
+        groups: [{ slots: FIRST_SLOT, view: next, before: view }],
       });
       expect(world.stored('X', 0)?.cells).to.deep.equal([
         { replica: 1, state: became },
@@ -137,7 +151,7 @@ describe('ViewChanger', () => {
     const world = proposing();
     const { A, B } = prepared(world);
     A.answer(promises([0, 1, 2]));
-    expect(world.questions.some(({ payload }) => payload.type === 'view.accept')).to.equal(false);
+    expect(world.isAsked('view.accept')).to.equal(false);
     B.answer(promises([1]));
     const second = accepting(world);
     second.A.answer(accepts([0, 1, 2]));
@@ -157,7 +171,7 @@ describe('ViewChanger', () => {
     const world = proposing(viewOf(3, 'A A A B C'), 5);
     world.take('B', 'view.prepare').answer(promises([3]));
     world.take('C', 'view.prepare').answer(promises([4]));
-    expect(world.questions.some(({ payload }) => payload.type === 'view.accept')).to.equal(false);
+    expect(world.isAsked('view.accept')).to.equal(false);
   });
 
   it('gives up when it is refused, and comes again with a higher ballot', () => {
@@ -166,7 +180,7 @@ describe('ViewChanger', () => {
     first.A.answer(refuses(ballotOf(7, 'E')));
     first.B.answer(promises([1]));
     first.C.answer(promises([2]));
-    expect(world.questions.some(({ payload }) => payload.type === 'view.accept')).to.equal(false);
+    expect(world.isAsked('view.accept')).to.equal(false);
     const second = prepared(world);
     expect(second.ballot).to.deep.equal(ballotOf(8, 'X'));
   });
@@ -193,7 +207,7 @@ describe('ViewChanger', () => {
       const asked = prepared(world);
       answer(asked);
       world.run(1_000); // The pause after a failed attempt, and less than patience with one that goes on.
-      return world.questions.some(({ payload }) => payload.type === 'view.prepare');
+      return world.isAsked('view.prepare');
     };
     expect(
       hasBegunAnew(({ A, B }) => {
@@ -232,18 +246,18 @@ describe('ViewChanger', () => {
     expect(second.ballot.counter).to.equal(8);
     second.A.answer(promises([0]));
     first.C.answer(promises([2])); // To the first ballot.
-    expect(world.questions.some(({ payload }) => payload.type === 'view.accept')).to.equal(false);
+    expect(world.isAsked('view.accept')).to.equal(false);
   });
 
   it('gives up when the view is another by now, and goes on from that', () => {
     const world = proposing();
     const { A, B, C } = prepared(world);
     const view = viewOf(4, 'A E C', [1, 4, 1]);
-    A.answer({ ...promises([]), groups: [], newer: [{ slots: SLOTS, view }] });
+    A.answer({ ...promises([]), groups: [], newer: [{ slots: FIRST_SLOT, view }] });
     expect(world.epoch('X', 0)).to.equal(4);
     B.answer(promises([1]));
     C.answer(promises([2]));
-    expect(world.questions.some(({ payload }) => payload.type === 'view.accept')).to.equal(false);
+    expect(world.isAsked('view.accept')).to.equal(false);
     world.run(10);
     world.take('C', 'replica.pull').answer(null);
     world.run(10);
@@ -252,7 +266,7 @@ describe('ViewChanger', () => {
 
   it('takes no newer view of another degree', () => {
     const world = proposing();
-    const newer = [{ slots: SLOTS, view: viewOf(9, 'A B C D') }];
+    const newer = [{ slots: FIRST_SLOT, view: viewOf(9, 'A B C D') }];
     prepared(world).A.answer({ ...promises([]), groups: [], newer });
     expect(world.epoch('X', 0)).to.equal(3);
   });
@@ -262,7 +276,7 @@ describe('ViewChanger', () => {
     const { A, B } = prepared(world);
     A.answer({ type: 'view.chosenOk' });
     B.answer({ ...promises([1]), groups: [{ slots: [[0, 3]], replicas: [1], accepted: null }] });
-    expect(world.questions.some(({ payload }) => payload.type === 'view.accept')).to.equal(false);
+    expect(world.isAsked('view.accept')).to.equal(false);
   });
 
   it('has an owner that froze and hears nothing end the change itself', () => {
@@ -286,16 +300,17 @@ describe('ViewChanger', () => {
     const world = new HandmadeReplicas();
     world.add('X', { range: [0, 0], damaged: [{ table: 'cells', key: '0' }] });
     const view = viewOf(3, 'X B C');
-    world.throwAt('X', { type: 'view.chosen', groups: [{ slots: SLOTS, view, before: view }] });
+    world.throwAt('X', {
+      type: 'view.chosen',
+      groups: [{ slots: FIRST_SLOT, view, before: view }],
+    });
     world.run(10);
     expect(world.stored('X', 0)?.cells).to.deep.equal([{ replica: 0, state: 'lost' }]);
     // That no view came after this one is written down first, or the next crash would undo it all.
     for (const isNoted of [false, true]) {
       world.waitFor('B', 'view.prepare').answer(promises([1]));
       world.waitFor('C', 'view.prepare').answer(promises([2]));
-      expect(world.questions.some(({ payload }) => payload.type === 'view.accept')).to.equal(
-        isNoted,
-      );
+      expect(world.isAsked('view.accept')).to.equal(isNoted);
     }
     world.take('B', 'view.accept').answer(accepts([1]));
     world.take('C', 'view.accept').answer(accepts([2]));

@@ -2,7 +2,13 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
 import type { ViewAccept, ViewPrepare } from '../../../../src/core/replication/replica-message.ts';
 import type { Ballot, Proposal, View } from '../../../../src/core/replication/views/view.ts';
-import { ballotOf, HandmadeReplicas, slotRecord, viewOf } from '../handmade-replicas.ts';
+import {
+  ballotOf,
+  firstOwner,
+  HandmadeReplicas,
+  slotRecord,
+  viewOf,
+} from '../handmade-replicas.ts';
 
 const VIEW = viewOf(3, 'X B C');
 const TO_D: Proposal = { owners: ['X', 'B', 'D'] as PeerId[], since: [1, 1, 4] };
@@ -20,62 +26,57 @@ function accept(ballot: Ballot, proposal: Proposal, view: View = VIEW): ViewAcce
   return { type: 'view.accept', ballot, groups: [{ slots: [[0, 0]], view, proposal }] };
 }
 
-function active(): HandmadeReplicas {
-  const slots = [slotRecord(0, VIEW, { cells: { 0: 'holding' } })];
-  return new HandmadeReplicas().add('X', { slots });
-}
-
 describe('ViewServer', () => {
   it('promises each ballot but lower ones, and says what it has promised', () => {
-    const world = active();
-    const said = world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
+    const world = firstOwner(VIEW);
+    const said = world.ask('X', prepare(ballotOf(5, 'B')));
     expect(said.groups).to.deep.equal([{ slots: [[0, 0]], replicas: [0], accepted: null }]);
-    const lower = world.ask('X', prepare(ballotOf(4, 'C')), 'view.prepareOk');
+    const lower = world.ask('X', prepare(ballotOf(4, 'C')));
     expect(lower.groups).to.deep.equal([]);
     expect(lower.refused).to.deep.equal([{ slots: [[0, 0]], promised: ballotOf(5, 'B') }]);
-    const again = world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
+    const again = world.ask('X', prepare(ballotOf(5, 'B')));
     expect(again.groups).to.have.length(1); // A repeated question has the same answer.
   });
 
   it('orders ballots of the same counter by peer, and of the same peer by its run', () => {
-    const world = active();
-    world.ask('X', prepare(ballotOf(5, 'B', 2)), 'view.prepareOk');
-    const former = world.ask('X', accept(ballotOf(5, 'B', 1), TO_D), 'view.acceptOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', prepare(ballotOf(5, 'B', 2)));
+    const former = world.ask('X', accept(ballotOf(5, 'B', 1), TO_D));
     expect(former.refused, 'a former run of the same peer').to.have.length(1);
-    expect(world.ask('X', prepare(ballotOf(5, 'A')), 'view.prepareOk').refused).to.have.length(1);
-    expect(world.ask('X', prepare(ballotOf(5, 'C')), 'view.prepareOk').groups).to.have.length(1);
+    expect(world.ask('X', prepare(ballotOf(5, 'A'))).refused).to.have.length(1);
+    expect(world.ask('X', prepare(ballotOf(5, 'C'))).groups).to.have.length(1);
   });
 
   it('accepts nothing lower than what it has promised', () => {
-    const world = active();
-    world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
-    const said = world.ask('X', accept(ballotOf(4, 'C'), TO_E), 'view.acceptOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', prepare(ballotOf(5, 'B')));
+    const said = world.ask('X', accept(ballotOf(4, 'C'), TO_E));
     expect(said.groups).to.deep.equal([]);
     expect(said.refused).to.deep.equal([{ slots: [[0, 0]], promised: ballotOf(5, 'B') }]);
     expect(world.cells('X', 0)).to.equal('a--');
   });
 
   it('freezes when it accepts, and tells the next proposer what it has accepted', () => {
-    const world = active();
-    world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
-    const said = world.ask('X', accept(ballotOf(5, 'B'), TO_D), 'view.acceptOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', prepare(ballotOf(5, 'B')));
+    const said = world.ask('X', accept(ballotOf(5, 'B'), TO_D));
     expect(said.groups).to.deep.equal([{ slots: [[0, 0]], replicas: [0] }]);
     expect(world.cells('X', 0)).to.equal('f--');
-    const next = world.ask('X', prepare(ballotOf(6, 'C')), 'view.prepareOk');
+    const next = world.ask('X', prepare(ballotOf(6, 'C')));
     expect(next.groups[0]?.accepted).to.deep.equal({ ballot: ballotOf(5, 'B'), proposal: TO_D });
-    const lower = world.ask('X', accept(ballotOf(5, 'B'), TO_D), 'view.acceptOk');
+    const lower = world.ask('X', accept(ballotOf(5, 'B'), TO_D));
     expect(lower.groups, 'the promise to the next one counts').to.deep.equal([]);
   });
 
   it('counts an acceptance without a promise before it as one', () => {
-    const world = active();
-    world.ask('X', accept(ballotOf(7, 'B'), TO_D), 'view.acceptOk');
-    const said = world.ask('X', prepare(ballotOf(6, 'C')), 'view.prepareOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', accept(ballotOf(7, 'B'), TO_D));
+    const said = world.ask('X', prepare(ballotOf(6, 'C')));
     expect(said.refused).to.deep.equal([{ slots: [[0, 0]], promised: ballotOf(7, 'B') }]);
   });
 
   it('gives the turn to one proposer at a time, until it has expired', () => {
-    const world = active();
+    const world = firstOwner(VIEW);
     const inTurn = (ballot: Ballot): boolean =>
       world.ask('X', { ...prepare(ballot), turnMs: 1_000 }, 'view.prepareOk').groups.length > 0;
     expect(inTurn(ballotOf(5, 'B'))).to.equal(true);
@@ -86,37 +87,37 @@ describe('ViewServer', () => {
   });
 
   it('lets only an urgent proposer preempt a change that has frozen the slot', () => {
-    const world = active();
-    world.ask('X', accept(ballotOf(5, 'B'), TO_D), 'view.acceptOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', accept(ballotOf(5, 'B'), TO_D));
     const patient = { ...prepare(ballotOf(6, 'C')), turnMs: 1_000 };
     expect(world.ask('X', patient, 'view.prepareOk').groups).to.deep.equal([]);
     expect(world.stored('X', 0)?.promised).to.deep.equal(ballotOf(5, 'B'));
-    expect(world.ask('X', prepare(ballotOf(6, 'C')), 'view.prepareOk').groups).to.have.length(1);
+    expect(world.ask('X', prepare(ballotOf(6, 'C'))).groups).to.have.length(1);
   });
 
   it('knows its promise after a crash', () => {
-    const world = active();
-    world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', prepare(ballotOf(5, 'B')));
     world.restart('X');
-    const said = world.ask('X', accept(ballotOf(4, 'C'), TO_E), 'view.acceptOk');
+    const said = world.ask('X', accept(ballotOf(4, 'C'), TO_E));
     expect(said.refused).to.deep.equal([{ slots: [[0, 0]], promised: ballotOf(5, 'B') }]);
     expect(said.groups).to.deep.equal([]);
   });
 
   it('knows what it has accepted after a crash, and is frozen still', () => {
-    const world = active();
-    world.ask('X', accept(ballotOf(5, 'B'), TO_D), 'view.acceptOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', accept(ballotOf(5, 'B'), TO_D));
     world.restart('X');
     expect(world.cells('X', 0)).to.equal('f--');
-    const said = world.ask('X', prepare(ballotOf(6, 'C')), 'view.prepareOk');
+    const said = world.ask('X', prepare(ballotOf(6, 'C')));
     expect(said.groups[0]?.accepted).to.deep.equal({ ballot: ballotOf(5, 'B'), proposal: TO_D });
   });
 
   it('has written what it says before it says it, strictly', () => {
-    const world = active();
-    world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
+    const world = firstOwner(VIEW);
+    world.ask('X', prepare(ballotOf(5, 'B')));
     expect(world.stored('X', 0)?.promised).to.deep.equal(ballotOf(5, 'B'));
-    world.ask('X', accept(ballotOf(5, 'B'), TO_D), 'view.acceptOk');
+    world.ask('X', accept(ballotOf(5, 'B'), TO_D));
     expect(world.stored('X', 0)?.accepted?.proposal).to.deep.equal(TO_D);
     expect(world.kept.every(({ durability }) => durability === 'strict')).to.equal(true);
   });
@@ -125,9 +126,9 @@ describe('ViewServer', () => {
     it(`has no vote with a cell that is ${state}`, () => {
       const slots = [slotRecord(0, VIEW, { cells: { 0: state } })];
       const world = new HandmadeReplicas().add('X', { slots });
-      const promised = world.ask('X', prepare(ballotOf(5, 'B')), 'view.prepareOk');
+      const promised = world.ask('X', prepare(ballotOf(5, 'B')));
       expect(promised).to.deep.include({ groups: [], refused: [], newer: [] });
-      const accepted = world.ask('X', accept(ballotOf(5, 'B'), TO_D), 'view.acceptOk');
+      const accepted = world.ask('X', accept(ballotOf(5, 'B'), TO_D));
       expect(accepted).to.deep.include({ groups: [], refused: [], newer: [] });
       expect(world.stored('X', 0)?.promised).to.equal(null);
       expect(world.stored('X', 0)?.accepted).to.equal(null);
@@ -140,17 +141,17 @@ describe('ViewServer', () => {
     ];
     const world = new HandmadeReplicas().add('X', { slots });
     const view = viewOf(3, 'X X B', [1, 3, 1]);
-    const said = world.ask('X', prepare(ballotOf(5, 'B'), view), 'view.prepareOk');
+    const said = world.ask('X', prepare(ballotOf(5, 'B'), view));
     expect(said.groups).to.deep.equal([{ slots: [[0, 0]], replicas: [0], accepted: null }]);
   });
 
   it('has no vote in an epoch that is over, and says which there is', () => {
-    const world = active();
+    const world = firstOwner(VIEW);
     const old = viewOf(2, 'X B C');
-    const promised = world.ask('X', prepare(ballotOf(9, 'B'), old), 'view.prepareOk');
+    const promised = world.ask('X', prepare(ballotOf(9, 'B'), old));
     expect(promised.groups).to.deep.equal([]);
     expect(promised.newer).to.deep.equal([{ slots: [[0, 0]], view: VIEW }]);
-    const accepted = world.ask('X', accept(ballotOf(9, 'B'), TO_D, old), 'view.acceptOk');
+    const accepted = world.ask('X', accept(ballotOf(9, 'B'), TO_D, old));
     expect(accepted.groups).to.deep.equal([]);
     expect(accepted.newer).to.deep.equal([{ slots: [[0, 0]], view: VIEW }]);
     expect(world.cells('X', 0)).to.equal('a--');
@@ -158,31 +159,27 @@ describe('ViewServer', () => {
   });
 
   it('catches up with the epoch it is asked in, and votes in that', () => {
-    const world = active();
+    const world = firstOwner(VIEW);
     const next = viewOf(4, 'X B D', [1, 1, 4]);
-    const said = world.ask('X', prepare(ballotOf(1, 'D'), next), 'view.prepareOk');
+    const said = world.ask('X', prepare(ballotOf(1, 'D'), next));
     expect(said.groups).to.deep.equal([{ slots: [[0, 0]], replicas: [0], accepted: null }]);
     expect(world.epoch('X', 0)).to.equal(4);
   });
 
   it('does not go back by a view that was chosen before, nor votes in another network’s', () => {
-    const world = active();
+    const world = firstOwner(VIEW);
     const elsewhere = { ...VIEW, lineage: { foundedAtMs: 7, id: 'Z' as PeerId } };
-    const said = world.ask('X', prepare(ballotOf(5, 'B'), elsewhere), 'view.prepareOk');
+    const said = world.ask('X', prepare(ballotOf(5, 'B'), elsewhere));
     expect(said.groups).to.deep.equal([]);
-    const groups = [
-      { slots: [[0, 0]] as [number, number][], view: viewOf(2, 'A B C'), before: VIEW },
-    ];
-    world.ask('X', { type: 'view.chosen', groups }, 'view.chosenOk');
+    world.tellChosen('X', viewOf(2, 'A B C'), VIEW);
     expect(world.epoch('X', 0)).to.equal(3);
   });
 
   it('takes a view that was chosen, and says what it knows and holds', () => {
-    const world = active();
+    const world = firstOwner(VIEW);
     const view = viewOf(4, 'X B D', [1, 1, 4]);
-    const groups = [{ slots: [[0, 0]] as [number, number][], view, before: VIEW }];
-    world.ask('X', { type: 'view.chosen', groups }, 'view.chosenOk');
-    const said = world.ask('X', { type: 'view.ask', slots: [[0, 3]] }, 'view.askOk');
+    world.tellChosen('X', view, VIEW);
+    const said = world.ask('X', { type: 'view.ask', slots: [[0, 3]] });
     expect(said.groups).to.deep.equal([{ slots: [[0, 0]], view, holding: [0] }]);
     world.restart('X');
     expect(world.epoch('X', 0)).to.equal(4);
@@ -196,7 +193,7 @@ describe('ViewServer', () => {
       }),
     );
     const world = new HandmadeReplicas().add('X', { slots });
-    const said = world.ask('X', prepare(ballotOf(5, 'B'), VIEW, [[0, 2]]), 'view.prepareOk');
+    const said = world.ask('X', prepare(ballotOf(5, 'B'), VIEW, [[0, 2]]));
     expect(said.groups.flatMap(group => group.slots)).to.deep.equal([
       [0, 0],
       [2, 2],
@@ -205,17 +202,15 @@ describe('ViewServer', () => {
   });
 
   it('takes no notice of slots and groups that there are not, and counts them', () => {
-    const world = active();
-    const far = world.ask('X', prepare(ballotOf(5, 'B'), VIEW, [[4, 9]]), 'view.prepareOk');
+    const world = firstOwner(VIEW);
+    const far = world.ask('X', prepare(ballotOf(5, 'B'), VIEW, [[4, 9]]));
     expect(far).to.deep.include({ groups: [], refused: [], newer: [] });
     const wide = viewOf(9, 'X B C D');
-    expect(world.ask('X', prepare(ballotOf(5, 'B'), wide), 'view.prepareOk').groups).to.have.length(
-      0,
-    );
+    expect(world.ask('X', prepare(ballotOf(5, 'B'), wide)).groups).to.have.length(0);
     expect(world.epoch('X', 0), 'a view of another degree').to.equal(3);
     expect(world.count('view.strangeSlot')).to.equal(7);
     const odd = { owners: ['X', 'B'] as PeerId[], since: [1, 1] };
-    world.ask('X', accept(ballotOf(5, 'B'), odd), 'view.acceptOk');
+    world.ask('X', accept(ballotOf(5, 'B'), odd));
     expect(world.count('view.strangeProposal')).to.equal(1);
     expect(world.cells('X', 0)).to.equal('a--');
   });

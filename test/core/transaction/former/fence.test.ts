@@ -8,8 +8,7 @@ describe('the proof that a transaction cannot have been committed', () => {
 
   /** B and C are gone for good, and D and E have their cells. */
   function alone(world = leading()): HandmadeReplicas {
-    const groups = [{ slots: [[0, 0]] as [number, number][], view: NEXT, before: VIEW }];
-    world.ask('X', { type: 'view.chosen', groups }, 'view.chosenOk');
+    world.tellChosen('X', NEXT, VIEW);
     for (const peer of ['B', 'C']) world.add(peer).crash(peer);
     return world;
   }
@@ -60,8 +59,7 @@ describe('the proof that a transaction cannot have been committed', () => {
   it('is more than presumed when one of them was an owner then, and would know it to be settled', () => {
     const world = leading();
     const view = viewOf(4, 'X B E', [1, 1, 4]);
-    const groups = [{ slots: [[0, 0]] as [number, number][], view, before: VIEW }];
-    world.ask('X', { type: 'view.chosen', groups }, 'view.chosenOk');
+    world.tellChosen('X', view, VIEW);
     for (const peer of ['B', 'C']) world.take(peer, 'transaction.lead').answer(null);
     world.waitFor('B', 'transaction.known').answer(knows([1], false));
     world.take('E', 'transaction.known').answer(knows([2], false));

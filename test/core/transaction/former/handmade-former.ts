@@ -5,7 +5,7 @@ import {
 } from '../../../../src/core/replication/locks/plan.ts';
 import type { View } from '../../../../src/core/replication/views/view.ts';
 import type { CaseRecord } from '../../../../src/core/transaction/former/replicated-manager.ts';
-import { HandmadeReplicas, slotRecord, viewOf } from '../../replication/handmade-replicas.ts';
+import { firstOwner, HandmadeReplicas, viewOf } from '../../replication/handmade-replicas.ts';
 import { idOf, planOf, valueOf, voteOf } from '../handmade-plans.ts';
 
 /** A transaction as an earlier release planned it: it has no home. */
@@ -42,9 +42,7 @@ export const PLAN = formerPlanOf([VIEW], [{ key: KEY, base: 4 }]);
  * unless that is not in its store.
  */
 export function leading({ hasVoted = true } = {}): HandmadeReplicas {
-  const world = new HandmadeReplicas().add('X', {
-    slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' } })],
-  });
+  const world = firstOwner(VIEW);
   const accepted = [{ ballot: null, votes: [voteOf([0])] }];
   const known = hasVoted ? { accepted } : {};
   world.restart('X', [], { ...(hasVoted && partOf(ID, PLAN)), ...caseOf(ID, PLAN, known) });

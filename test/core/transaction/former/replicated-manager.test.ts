@@ -132,7 +132,7 @@ describe('ReplicatedManager', () => {
   it('tells whoever asks how it ended, and accepts nothing against that', () => {
     const world = returned();
     const outcome = outcomeOf(PLAN, ID, [1, 5]);
-    world.ask('X', { type: 'transaction.decide', id: ID, outcome }, 'transaction.decideOk');
+    world.ask('X', { type: 'transaction.decide', id: ID, outcome });
     expect(lead(world, ballotOf(1, 'B')).outcome).to.deep.equal(outcome);
     const said = world.ask('X', propose(ballotOf(1, 'B'), []), 'transaction.proposeOk');
     expect(said.outcome).to.deep.equal(outcome);
@@ -153,7 +153,7 @@ describe('ReplicatedManager', () => {
   it('forgets what is settled, and creates nothing of it again', () => {
     const world = returned();
     const of = { manager: ID.manager, incarnation: 1, floor: 2, settled: [] };
-    world.ask('X', { type: 'transaction.forget', of }, 'transaction.forgetOk');
+    world.ask('X', { type: 'transaction.forget', of });
     const ballot = ballotOf(1, 'B');
     for (const asked of [
       { type: 'transaction.lead', id: ID, plan: PLAN, ballot } as const,
@@ -200,7 +200,7 @@ describe('ReplicatedManager', () => {
 
   it('ends it soon for who has old locks', () => {
     const world = returned({});
-    world.ask('X', { type: 'transaction.resolve', id: ID, plan: PLAN }, 'transaction.resolveOk');
+    world.ask('X', { type: 'transaction.resolve', id: ID, plan: PLAN });
     world.run(600);
     expect(world.takeAll('B', 'transaction.lead')).to.have.length(1);
   });
@@ -208,7 +208,7 @@ describe('ReplicatedManager', () => {
   it('leaves that to those before it for a while', () => {
     const plan = formerPlanOf([viewOf(3, 'B C X')], [{ key: empty.keyIn(0) }]);
     const world = returned({});
-    world.ask('X', { type: 'transaction.resolve', id: ID, plan }, 'transaction.resolveOk');
+    world.ask('X', { type: 'transaction.resolve', id: ID, plan });
     world.run(1_000);
     expect(world.takeAll('B', 'transaction.lead')).to.deep.equal([]);
     world.run(300);
