@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import type { Id } from '../../../src/core/kernel/identifier.ts';
 import { ROOT } from '../../support/runner/files.ts';
+import { read } from '../documentation/pages.ts';
 import { ChordWorld } from '../../../bench/chord-world.ts';
 import { ClaimMeter } from '../../../bench/claims.ts';
 import { UsageError } from '../../../scripts/arguments.ts';
@@ -27,11 +27,7 @@ import { compareClaims } from '../../../bench/two-claimants.ts';
 /** Runs the command; its output, and its exit code. */
 function bench(...args: readonly string[]) {
   const command = ['--import', 'tsx', 'bench/run.ts', ...args];
-  const { status, stdout, stderr } = spawnSync(process.execPath, command, {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
-  return { status, stdout, stderr };
+  return spawnSync(process.execPath, command, { cwd: ROOT, encoding: 'utf8' });
 }
 
 const id = (value: number): Id => value as Id;
@@ -101,9 +97,8 @@ describe('npm run bench', () => {
   });
 
   it('has written the tables of BENCHMARKS.md', () => {
-    const read = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8');
-    const figures = JSON.parse(read('../../../bench/figures.json')) as Figures;
-    const text = read('../../../BENCHMARKS.md');
+    const figures = JSON.parse(read('bench/figures.json')) as Figures;
+    const text = read('BENCHMARKS.md');
     const between = (name: string) =>
       text.split(`<!-- ${name} -->`)[1]?.split(`<!-- /${name} -->`)[0]?.trim();
     assert.equal(between('overlay'), overlayTables(figures.overlay));

@@ -7,7 +7,8 @@ import { before, describe, it } from 'node:test';
 import { expect } from 'chai';
 import { ROOT } from '../../support/runner/files.ts';
 import { Page } from '../../system/signaling/clients.ts';
-import { withLab } from '../../system/tabs/harness.ts';
+import { withBrowser } from '../../system/tabs/harness.ts';
+import { read } from '../documentation/pages.ts';
 import { COLLECTIONS, REACT, RELEASED, TYPED } from './consumers.ts';
 import { overBudget, type EntryName, type Size } from '../../../scripts/build/sizes.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
@@ -83,11 +84,8 @@ describe('the build', () => {
   });
 
   it('leaves nothing but the declared dependencies to the application', () => {
-    const manifest = readFileSync(join(ROOT, 'package.json'), 'utf8');
-    const { dependencies, peerDependencies } = JSON.parse(manifest) as Record<
-      'dependencies' | 'peerDependencies',
-      Record<string, string>
-    >;
+    const manifest = JSON.parse(read('package.json')) as Record<string, object>;
+    const { dependencies, peerDependencies } = manifest;
     const files = readdirSync(DIST, { recursive: true, encoding: 'utf8' });
     const code = files.filter(name => /^(?!tabring-)([\w-]+|chunks.*)\.js$/.test(name));
     expect(code).to.have.length.above(3);
@@ -115,7 +113,6 @@ describe('the build', () => {
 
   describe('the package', () => {
     let files: string[];
-    const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
     before(() => {
       const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
@@ -220,8 +217,7 @@ describe('the build', () => {
   });
 
   it('has a demo that needs no address of its own', () =>
-    withLab({ folder: ROOT }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ folder: ROOT }, async browser => {
       const tab = await browser.openTab('/dist/demo/');
       await tab.waitFor(() => customElements.get('tab-ring') !== undefined);
       await tab.waitFor(() => [...document.styleSheets].some(sheet => sheet.cssRules.length > 0));

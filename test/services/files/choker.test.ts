@@ -7,7 +7,7 @@ const KEYS = [0, 1, 2, 3, 4, 5, 6, 7];
 function served(
   roundCount: number,
   describe: (key: number) => Partial<Applicant<number>>,
-  { rateOf = (_count: number) => 1_000, wasBacklogged = true } = {},
+  { rateOf = (_count: number): number => 1_000, wasBacklogged = true } = {},
 ): number[][] {
   let draw = 0;
   const choker = new Choker<number>(() => (draw += 0.37) % 1);

@@ -118,23 +118,20 @@ describe('files', () => {
       expect(isSame(await bytesOf(again.read(id)), content)).to.equal(true);
     }));
 
-  long(it)(
-    'are fetched only a little ahead of a slow reader, and no further after a cancel',
-    async () => {
-      await simulateAlone(2, async ({ simulation, files: [alice, bob] }) => {
-        const { id } = await alice!.add(sample(32 * PIECE_BYTES));
-        const reader = bob!.read(id, { from: 8 * PIECE_BYTES }).getReader();
-        (await reader.read()).value!.fill(0);
-        await simulation.sleep(15_000);
-        expect(bob!.metrics()).to.include({ bytesIn: 4 * PIECE_BYTES, pipes: 0 });
-        for (let i = 0; i < 4; i++) await reader.read();
-        await reader.cancel();
-        await simulation.sleep(5_000);
-        expect(bob!.metrics().bytesIn).to.be.below(12 * PIECE_BYTES);
-        const again = await bytesOf(bob!.read(id, { from: 8 * PIECE_BYTES, to: 9 * PIECE_BYTES }));
-        expect(isSame(again, sample(9 * PIECE_BYTES).subarray(8 * PIECE_BYTES))).to.equal(true);
-      });
-    },
+  long(it)('are fetched only a little ahead of a slow reader, and no further after a cancel', () =>
+    simulateAlone(2, async ({ simulation, files: [alice, bob] }) => {
+      const { id } = await alice!.add(sample(32 * PIECE_BYTES));
+      const reader = bob!.read(id, { from: 8 * PIECE_BYTES }).getReader();
+      (await reader.read()).value!.fill(0);
+      await simulation.sleep(15_000);
+      expect(bob!.metrics()).to.include({ bytesIn: 4 * PIECE_BYTES, pipes: 0 });
+      for (let i = 0; i < 4; i++) await reader.read();
+      await reader.cancel();
+      await simulation.sleep(5_000);
+      expect(bob!.metrics().bytesIn).to.be.below(12 * PIECE_BYTES);
+      const again = await bytesOf(bob!.read(id, { from: 8 * PIECE_BYTES, to: 9 * PIECE_BYTES }));
+      expect(isSame(again, sample(9 * PIECE_BYTES).subarray(8 * PIECE_BYTES))).to.equal(true);
+    }),
   );
 
   long(it)('share one pipe, also in their hundreds', () =>

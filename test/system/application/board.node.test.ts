@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
+import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { long } from '../../support/scale.ts';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
-import { withLab, type TabBrowser } from '../tabs/harness.ts';
+import { withBrowser, withLab, type TabBrowser } from '../tabs/harness.ts';
 import { createProject } from './install-package.ts';
 import { serveProject, type ServedProject } from './served-project.ts';
 
@@ -60,15 +61,9 @@ class BoardTab {
         });
         return Object.fromEntries(shown) as Record<string, string[]>;
       }, Object.keys(lists));
-    const untilMs = performance.now() + PATIENCE.timeout;
-    for (;;) {
-      const shown = await read();
-      if (JSON.stringify(shown) === JSON.stringify(lists)) return;
-      if (performance.now() > untilMs) {
-        assert.deepEqual(shown, lists, await this.page.locator('main').innerText());
-      }
-      await this.page.waitForTimeout(100);
-    }
+    const isRight = (shown: object): boolean => JSON.stringify(shown) === JSON.stringify(lists);
+    const shown = await untilTrue(read, isRight, PATIENCE.timeout);
+    assert.deepEqual(shown, lists, await this.page.locator('main').innerText());
   }
 }
 
@@ -88,10 +83,8 @@ describe('a task board with React, StrictMode and Vite', () => {
   it('is the same in two browsers while cards are written, moved and deleted', () =>
     withLab({}, async lab => {
       const browsers = [await lab.launch({ profile: true }), await lab.launch({ profile: true })];
-      const [here, there] = (await Promise.all(browsers.map(each => open(each, 'two')))) as [
-        BoardTab,
-        BoardTab,
-      ];
+      const opened = await Promise.all(browsers.map(each => open(each, 'two')));
+      const [here, there] = opened as [BoardTab, BoardTab];
       await here.add('To do', 'Water the plants');
       await there.untilShown({ 'To do': ['Water the plants'], Doing: [] });
       await there.add('To do', 'Feed the cat');
@@ -115,8 +108,7 @@ describe('a task board with React, StrictMode and Vite', () => {
   long(it)(
     'has its cards after tabs are loaded again, duplicated and closed, the last one too',
     () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch({ profile: true });
+      withBrowser({ profile: true }, async browser => {
         const first = await open(browser, 'one&local');
         await first.add('To do', 'Call the dentist');
         await first.untilSaved();
@@ -145,8 +137,7 @@ describe('a task board with React, StrictMode and Vite', () => {
   );
 
   it('has its cards when its only tab was closed and is opened again', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async browser => {
       const first = await open(browser, 'again&local');
       await first.add('To do', 'Pay the rent');
       await first.untilSaved();

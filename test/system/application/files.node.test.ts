@@ -6,8 +6,9 @@ import { build } from 'vite';
 import { blocksOf } from '../../project/documentation/pages.ts';
 import { DIST } from '../../support/runner/package.ts';
 import { long } from '../../support/scale.ts';
+import { WITH_FIREFOX } from '../tabs/firefox-browser.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
-import { inChromium, WITH_FIREFOX, withFirefox, type InTab } from '../tabs/served/world.ts';
+import { inChromium, withFirefox, type InTab } from '../tabs/served/world.ts';
 import { createProject } from './install-package.ts';
 
 /*

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { createServer } from 'vite';
 import { ROOT } from '../../../scripts/root.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { withLab } from '../tabs/harness.ts';
 import { createProject } from './install-package.ts';
+import { startVite } from './served-project.ts';
 
 declare const rings: Tabring[];
 
@@ -22,12 +22,10 @@ import.meta.hot.accept();`;
 it('a hot reload in Vite warns of the old peer, unless the page leaves it as the tutorial says', async t => {
   const page = '<script type="module" src="/main.js"></script>';
   const root = createProject({ 'index.html': page, 'main.js': MAIN, 'ring.js': REMEDY });
-  const address = { host: '127.0.0.1', port: 0, watch: null };
-  const server = await createServer({ root, configFile: false, logLevel: 'warn', server: address });
-  t.after(() => server.close());
-  await server.listen();
+  const { vite, url } = await startVite({ root, configFile: false, logLevel: 'warn' });
+  t.after(() => vite.close());
   await withLab({}, async lab => {
-    const tab = await (await lab.launch()).openTab(server.resolvedUrls!.local[0]!);
+    const tab = await (await lab.launch()).openTab(url);
     const warnings: string[] = [];
     tab.page.on('console', line => line.type() === 'warning' && warnings.push(line.text()));
     const openRings = async (count: number): Promise<boolean[]> => {
@@ -36,7 +34,7 @@ it('a hot reload in Vite warns of the old peer, unless the page leaves it as the
     };
     const edit = (text: string): void => {
       writeFileSync(join(root, 'ring.js'), text);
-      server.watcher.emit('change', join(root, 'ring.js'));
+      vite.watcher.emit('change', join(root, 'ring.js'));
     };
     await openRings(1);
     edit(REMEDY);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { build } from 'vite';
-import { withLab, type Tab } from '../tabs/harness.ts';
+import { NO_GRACE, withLab, type Tab } from '../tabs/harness.ts';
 import { createProject } from './install-package.ts';
 
 const PAGE = '<!doctype html><title>Tickets</title><script type="module" src="/main.js"></script>';
@@ -43,7 +43,7 @@ describe('objects from the packed package, in a production build', () => {
   before(() => build({ root: folder, configFile: false, logLevel: 'error' }));
 
   it('count each call of one browser once, while the host in another is killed', () =>
-    withLab({ folder: join(folder, 'dist'), signaling: ['--grace-ms', '0'] }, async lab => {
+    withLab({ folder: join(folder, 'dist'), ...NO_GRACE }, async lab => {
       const open = async (role: string): Promise<Tab> => {
         const query = new URLSearchParams({ signaling: lab.signaling.url, role });
         const tab = await (await lab.launch()).openTab(`/?${query}`);

@@ -1,11 +1,18 @@
 import { join } from 'node:path';
-import { createServer } from 'vite';
+import { createServer, type InlineConfig } from 'vite';
 import { SignalingProcess } from '../../../scripts/signaling-process.ts';
 
 export interface ServedProject {
   /** `http://127.0.0.1:PORT/` */
   readonly url: string;
   close(): Promise<void>;
+}
+
+/** Starts Vite's server for development, without a watcher. */
+export async function startVite(config: InlineConfig) {
+  const server = { host: '127.0.0.1', port: 0, watch: null };
+  const vite = await (await createServer({ ...config, server })).listen();
+  return { vite, url: vite.resolvedUrls!.local[0]! };
 }
 
 /**
@@ -16,10 +23,8 @@ export async function serveProject(root: string): Promise<ServedProject> {
   const script = join(root, 'node_modules/tabring/dist/tabring-signaling.js');
   const signaling = await SignalingProcess.start({ port: 0, host: '127.0.0.1', script });
   process.env['VITE_SIGNALING'] = signaling.url;
-  const server = { host: '127.0.0.1', port: 0, watch: null };
-  const vite = await createServer({ root, configFile: false, logLevel: 'warn', server });
-  await vite.listen();
+  const { vite, url } = await startVite({ root, configFile: false, logLevel: 'warn' });
   const close = async (): Promise<void> =>
     void (await Promise.all([signaling.stop(), vite.close()]));
-  return { url: vite.resolvedUrls!.local[0]!, close };
+  return { url, close };
 }

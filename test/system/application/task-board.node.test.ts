@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
+import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
 import { createProject } from './install-package.ts';
@@ -91,15 +92,8 @@ class BoardTab {
         ]);
         return JSON.stringify(Object.fromEntries(sections.filter(([, cards]) => cards?.length)));
       });
-    const untilMs = performance.now() + PATIENCE.timeout;
-    while ((await read()) !== expected) {
-      if (performance.now() > untilMs) assert.equal(await read(), expected, await this.text());
-      await this.page.waitForTimeout(50);
-    }
-  }
-
-  text(): Promise<string> {
-    return this.page.locator('main').innerText();
+    const shown = await untilTrue(read, now => now === expected, PATIENCE.timeout);
+    assert.equal(shown, expected, await this.page.locator('main').innerText());
   }
 }
 

@@ -46,7 +46,7 @@ export class Bookings {
     const roomOf = new Map(rows.map(({ id, room }) => [id, room]));
     for (const { id, room, outcome } of this.#attempts) {
       const allowed = { confirmed: [room], refused: [undefined], unknown: [room, undefined] };
-      if (allowed[outcome].includes(roomOf.get(id))) continue;
+      if (allowed[outcome].some(one => one === roomOf.get(id))) continue;
       history.report(`${id} of room ${room} was ${outcome}, but has the room ${roomOf.get(id)}`);
     }
     if (new Set(roomOf.values()).size < rows.length) history.report('two rows have one room');

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
+import { withBrowser, type BrowserOptions, type BrowserTest } from '../tabs/harness.ts';
 
 /** The earlier releases that are kept; `README.md` says how they were built. */
 export type Released = 'protocol-1' | 'protocol-2' | '9cdab27' | '849a641';
@@ -18,4 +19,11 @@ export function releasedPage(name: Released): string {
     error => (window.joinError = error.code),
   );
 </script>`;
+}
+
+/** Where `withRelease` serves the page of the release. */
+export const OLD = '/released.html';
+
+export function withRelease(name: Released, options: BrowserOptions, test: BrowserTest) {
+  return withBrowser({ ...options, pages: { [OLD]: releasedPage(name) } }, test);
 }

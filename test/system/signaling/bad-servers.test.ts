@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { RequestListener } from 'node:http';
 import { describe, it } from 'node:test';
+import { sleep } from '../../support/promises.ts';
 import {
   afterHello,
   endless,
   serveHttp,
   serveTcp,
   unusedUrl,
+  whileServing,
   type BadServer,
 } from './bad-servers.ts';
 import { newNetwork, withScene, type BootstrapTab } from './bootstrap-tabs.ts';
-
-const TEST = { timeout: 90_000 };
 
 /** What is promised, on a machine that is busy with tests. */
 const REJECTED_MS_MAX = 6_000;
@@ -49,40 +49,31 @@ const UNREACHABLE: readonly [string, () => Promise<BadServer>][] = [
 ];
 
 describe('ServerBootstrap', () => {
-  it('rejects with signaling-invalid when something else answers', TEST, () =>
+  it('rejects with signaling-invalid when something else answers', () =>
     withScene({ hasServer: false }, async scene => {
       const tab = await scene.open({ network: 'x', signaling: null });
       for (const [name, listener] of INVALID) {
         for (const isReadable of [true, false]) {
           if (!isReadable && /bytes|stops|without end|itself/.test(name)) continue;
-          const server = await serveHttp(listener, isReadable);
-          try {
-            await expectRejection(tab, server.url, 'signaling-invalid', name);
-          } finally {
-            await server.close();
-          }
+          const server = serveHttp(listener, isReadable);
+          await whileServing(server, url => expectRejection(tab, url, 'signaling-invalid', name));
         }
       }
-    }),
-  );
+    }));
 
-  it('rejects with signaling-unreachable when there is nothing that works', TEST, () =>
+  it('rejects with signaling-unreachable when there is nothing that works', () =>
     withScene({ hasServer: false }, async scene => {
       // All at once: most of them take as long as this page is patient.
       const attempts = UNREACHABLE.map(async ([name, serve]) => {
         const tab = await scene.open({ network: 'x', signaling: null });
-        const server = await serve();
-        try {
-          await expectRejection(tab, server.url, 'signaling-unreachable', name);
-        } finally {
-          await server.close();
-        }
+        await whileServing(serve(), url =>
+          expectRejection(tab, url, 'signaling-unreachable', name),
+        );
       });
       await Promise.all(attempts);
-    }),
-  );
+    }));
 
-  it('rejects with signaling-unreachable when nobody listens, and tries on as a member', TEST, () =>
+  it('rejects with signaling-unreachable when nobody listens, and tries on as a member', () =>
     withScene({}, async scene => {
       const tab = await scene.open({ network: 'x', signaling: null });
       await expectRejection(tab, await unusedUrl(), 'signaling-unreachable', 'nobody');
@@ -96,22 +87,16 @@ describe('ServerBootstrap', () => {
       const { log } = tab.tab;
       const linesAt = log.length;
       const isQuiet = (): boolean => log.slice(linesAt).every(line => /ERR_CONNECTION/.test(line));
-      while (log.length < linesAt + 8) await new Promise(resolve => setTimeout(resolve, 50));
+      while (log.length < linesAt + 8) await sleep(50);
       assert.ok(isQuiet(), log.slice(linesAt).join());
       assert.ok(performance.now() - startedAt > 4_000, 'it asks too often');
       assert.deepEqual(await tab.tab.evaluate(() => pageLab.traces), []);
       await scene.startServer();
       await tab.tab.waitFor(() => pageLab.traces.length === 1, { timeoutMs: 5_000 });
-    }),
-  );
+    }));
 });
 
-async function expectRejection(
-  tab: BootstrapTab,
-  signaling: string,
-  code: string,
-  name: string,
-): Promise<void> {
+async function expectRejection(tab: BootstrapTab, signaling: string, code: string, name: string) {
   await tab.open({ network: newNetwork(), signaling, isServerOnly: true });
   const startedAt = performance.now();
   await assert.rejects(tab.introduce(), new RegExp(`code ${code}`), name);

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import {
   connect,
@@ -49,6 +50,19 @@ export async function serveProxy(port: number): Promise<BadServer & { hang(): vo
   };
 }
 
+/** Runs a step with the address of a server, and then closes the server. */
+export async function whileServing<T>(
+  starting: Promise<BadServer>,
+  step: (url: string) => Promise<T>,
+): Promise<T> {
+  const server = await starting;
+  try {
+    return await step(server.url);
+  } finally {
+    await server.close();
+  }
+}
+
 /** An address at which nobody listens. */
 export async function unusedUrl(): Promise<string> {
   const server = await serveTcp(() => {});
@@ -56,25 +70,21 @@ export async function unusedUrl(): Promise<string> {
   return server.url;
 }
 
-function listen(server: Server): Promise<BadServer> {
+async function listen(server: Server): Promise<BadServer> {
   const sockets = new Set<Socket>();
   server.on('connection', (socket: Socket) => {
     sockets.add(socket);
     socket.on('error', () => {}); // Pages hang up.
     socket.once('close', () => sockets.delete(socket));
   });
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as AddressInfo;
-      const close = (): Promise<void> =>
-        new Promise(done => {
-          server.close(() => done());
-          for (const socket of sockets) socket.destroy();
-        });
-      resolve({ url: `http://127.0.0.1:${port}/signaling`, close });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const close = (): Promise<void> =>
+    new Promise(done => {
+      server.close(() => done());
+      for (const socket of sockets) socket.destroy();
     });
-  });
+  return { url: `http://127.0.0.1:${port}/signaling`, close };
 }
 
 const HELLO = JSON.stringify({ protocol: 1, iceServers: [] });

@@ -1,5 +1,6 @@
 import { after } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
+import { within } from '../../../scripts/lab/processes.ts';
 import {
   startSignaling,
   type SignalingOptions,
@@ -33,18 +34,25 @@ after(async () => (await stage)?.lab.close());
 type SceneOptions = Omit<Partial<SignalingOptions>, 'port'> & {
   /** No server of its own. */
   readonly hasServer?: boolean;
+  readonly isServerOnly?: boolean;
 };
 
-/** Runs a test with a signaling server that has no grace, unless the options say otherwise. */
+/**
+ * Runs a test with a signaling server that has no grace, unless the options say otherwise. The test also gets the
+ * options of a page in a new network, with that server.
+ */
 export async function withScene(
   options: SceneOptions,
-  test: (scene: Scene) => Promise<void>,
+  test: (scene: Scene, options: OpenOptions) => Promise<void>,
 ): Promise<void> {
   stage ??= openStage();
   const scene = new Scene(await stage, options);
   try {
-    if (options.hasServer !== false) await scene.startServer();
-    await test(scene);
+    const { hasServer = true, isServerOnly = false } = options;
+    if (hasServer) await scene.startServer();
+    const signaling = hasServer ? scene.server.url : null;
+    const running = test(scene, { network: newNetwork(), signaling, isServerOnly });
+    await within('the test', 90_000, running);
   } catch (error) {
     if (error instanceof Error && !error.message.includes(' said:')) {
       error.message += `\n${scene.said()}`;
@@ -106,7 +114,10 @@ export class Scene {
   /** A page in a context of its own, unless one is given. */
   async open(options: OpenOptions, context?: BrowserContext): Promise<BootstrapTab> {
     const where = context ?? (await this.newContext());
-    const tab = await BootstrapTab.open(this.#browser, options, where);
+    const page = await this.#browser.openTab(PAGE, where);
+    await page.waitFor(() => typeof pageLab === 'object', { timeoutMs: 30_000 });
+    const tab = new BootstrapTab(page);
+    await tab.open(options);
     this.#tabs.push(tab);
     return tab;
   }
@@ -129,20 +140,8 @@ export class Scene {
 export class BootstrapTab {
   readonly tab: Tab;
 
-  private constructor(tab: Tab) {
+  constructor(tab: Tab) {
     this.tab = tab;
-  }
-
-  static async open(
-    browser: TabBrowser,
-    options: OpenOptions,
-    context: BrowserContext,
-  ): Promise<BootstrapTab> {
-    const tab = await browser.openTab(PAGE, context);
-    await tab.waitFor(() => typeof pageLab === 'object', { timeoutMs: 30_000 });
-    const opened = new BootstrapTab(tab);
-    await opened.open(options);
-    return opened;
   }
 
   /** Opens a bootstrap in place of the one before. */

@@ -7,85 +7,67 @@ import { Page, request, until, withServer } from './clients.ts';
 const COMMAND = await builtSignaling();
 const TEST = { timeout: 30_000 };
 
-type End = { readonly code: number | null; readonly out: string; readonly err: string };
+type RunOptions<T> = {
+  readonly env?: NodeJS.ProcessEnv;
+  /** Runs when the command has printed its address. Then the command gets the signal. */
+  readonly visit?: (url: string) => Promise<T>;
+  readonly signal?: NodeJS.Signals;
+};
 
-/** Runs the command; `onLine` gets its first line while it runs. */
-function run(
-  args: readonly string[],
-  options: { env?: NodeJS.ProcessEnv; onLine?: (line: string, kill: Kill) => void } = {},
-): Promise<End> {
-  const command = [COMMAND, ...args];
-  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, ...options.env };
-  const child = spawn(process.execPath, command, { env });
+/** Runs the command to its end. */
+async function run<T>(args: readonly string[], { env, visit, signal }: RunOptions<T> = {}) {
+  const child = spawn(process.execPath, [COMMAND, ...args], {
+    env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...env },
+  });
   let [out, err] = ['', ''];
+  let visiting: Promise<T> | undefined;
   child.stderr.on('data', (data: Buffer) => (err += data.toString()));
   child.stdout.on('data', (data: Buffer) => {
-    const isFirst = !out.includes('\n');
     out += data.toString();
-    if (isFirst && out.includes('\n')) {
-      options.onLine?.(out.split('\n')[0]!, signal => void child.kill(signal));
-    }
+    if (!out.includes('\n')) return;
+    visiting ??= visit?.(/http:\S+/.exec(out)?.[0] ?? '').finally(() => child.kill(signal));
   });
-  return new Promise(resolve => child.once('close', code => resolve({ code, out, err })));
+  const code = await new Promise<number | null>(resolve => child.once('close', resolve));
+  return { code, out, err, seen: await visiting };
 }
-type Kill = (signal: NodeJS.Signals) => void;
 
 describe('npm run signaling', () => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     it(`prints one line when it listens, and stops at once on ${signal}`, TEST, async () => {
-      let status = 0;
-      const { code, out, err } = await run(['--port', '0', '--grace-ms', '0'], {
+      const { code, out, err, seen } = await run(['--port', '0', '--grace-ms', '0'], {
         env: { STUN_URLS: 'stun:127.0.0.1' },
-        onLine: (line, kill) => {
-          const url = /http:\S+/.exec(line)?.[0] ?? '';
-          void request(`${url}/rendezvous`).then(answer => {
-            if (JSON.stringify(answer.json).includes('stun:127.0.0.1')) status = answer.status;
-            kill(signal);
-          });
-        },
+        visit: url => request(`${url}/rendezvous`),
+        signal,
       });
-      assert.deepEqual({ code, err, status }, { code: 0, err: '', status: 200 });
+      assert.deepEqual({ code, err, status: seen?.status }, { code: 0, err: '', status: 200 });
+      assert.match(JSON.stringify(seen?.json), /stun:127\.0\.0\.1/);
       assert.match(out, /^tabring signaling server: http:\/\/127\.0\.0\.1:\d+\/signaling\n$/);
     });
   }
 
   it('issues TURN credentials, is healthy, and never shows the secret', TEST, async () => {
-    const answers: Awaited<ReturnType<typeof request>>[] = [];
-    const { code, out, err } = await run(['--port', '0'], {
+    const { code, out, err, seen } = await run(['--port', '0'], {
       env: { TURN_URLS: 'turn:127.0.0.1', TURN_SECRET: 'north-wind' },
-      onLine: (line, kill) => {
-        const url = /http:\S+/.exec(line)?.[0] ?? '';
-        void Promise.all(['/rendezvous', '/health', ''].map(path => request(url + path)))
-          .then(all => answers.push(...all))
-          .finally(() => kill('SIGTERM'));
-      },
+      visit: url => Promise.all(['/rendezvous', '/health', ''].map(path => request(url + path))),
     });
     assert.equal(code, 0);
-    const [hello, health] = answers;
+    const [hello, health] = seen ?? [];
     assert.equal(hello?.json['ttlSeconds'], 86_400);
     assert.match(JSON.stringify(hello.json['iceServers']), /"username":"\d{10}:/);
     assert.deepEqual(health, { status: 200, json: { status: 'ok' } });
-    assert.doesNotMatch(JSON.stringify([answers, out, err]), /north-wind/);
+    assert.doesNotMatch(JSON.stringify([seen, out, err]), /north-wind/);
   });
 
   it('marks each network of --always-on', TEST, async () => {
     const args = ['--port', '0', '--grace-ms', '0', '--always-on', 'net', '--always-on', 'other'];
-    let asked: Promise<unknown> = Promise.resolve();
-    await run(args, {
-      onLine: (line, kill) => {
-        const server = { url: /http:\S+/.exec(line)?.[0] ?? '', port: 0, close: async () => {} };
-        asked = Page.open(server, 'a')
-          .then(page =>
-            until(
-              () => page.introduce(),
-              ({ waitMs = 1_000 }) => waitMs === 1_000,
-            ),
-          )
-          .then(answer => answer['isAlwaysOnAway'])
-          .finally(() => kill('SIGTERM'));
-      },
-    });
-    assert.equal(await asked, true);
+    const visit = async (url: string) => {
+      const page = await Page.open({ url, port: 0, close: async () => {} }, 'a');
+      return until(
+        () => page.introduce(),
+        ({ waitMs = 1_000 }) => waitMs === 1_000,
+      );
+    };
+    assert.equal((await run(args, { visit })).seen?.['isAlwaysOnAway'], true);
   });
 
   it('refuses a token without a file for its marks', TEST, async () => {

@@ -1,10 +1,12 @@
 import { createRequire } from 'node:module';
 import { connect, type Socket } from 'node:net';
+import { within } from '../../../scripts/lab/processes.ts';
 import {
   startSignaling,
   type SignalingOptions,
   type SignalingServer,
 } from '../../../signaling/server.ts';
+import { sleep } from '../../support/promises.ts';
 
 const require = createRequire(import.meta.url);
 const requireOfPeer = createRequire(require.resolve('peer'));
@@ -36,7 +38,7 @@ export async function withServer(
   const onError = (error: unknown): void => void errors.push(error);
   const server = await startSignaling({ port: 0, onError, ...options, rendezvous });
   try {
-    await test(server);
+    await within('the test', 20_000, test(server));
   } finally {
     await server.close();
   }
@@ -86,6 +88,13 @@ export class Page {
     const page = Page.connect(server, { id, token });
     await page.received('OPEN');
     return page;
+  }
+
+  /** Opens pages one after the other. */
+  static async openAll<Ids extends string[]>(server: SignalingServer, ...ids: Ids) {
+    const pages: Page[] = [];
+    for (const id of ids) pages.push(await Page.open(server, id));
+    return pages as { [Index in keyof Ids]: Page };
   }
 
   /** Without waiting for an answer. */
@@ -147,6 +156,6 @@ export async function until<T>(
   for (;;) {
     const value = await ask();
     if (isGood(value)) return value;
-    await new Promise(resolve => setTimeout(resolve, 10));
+    await sleep(10);
   }
 }

@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { serveHttp, unusedUrl } from './bad-servers.ts';
+import { serveHttp, unusedUrl, whileServing } from './bad-servers.ts';
 import { isSettled, newNetwork, told, untilTold, withScene } from './bootstrap-tabs.ts';
 
-const TEST = { timeout: 90_000 };
-
 describe('The bootstrap of a page', () => {
-  it('names one founder of all the tabs of two browsers opened at once', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url };
+  it('names one founder of all the tabs of two browsers opened at once', () =>
+    withScene({}, async (scene, options) => {
       const contexts = [await scene.newContext(), await scene.newContext()];
       const tabs = await Promise.all(
         contexts.flatMap(context => [0, 1, 2].map(() => scene.open(options, context))),
@@ -27,12 +24,10 @@ describe('The bootstrap of a page', () => {
         assert.equal(new Set(pages).size, pages.length, labels.join('; '));
         assert.equal(labels.filter(label => label.includes('tab of this')).length, 2);
       }
-    }),
-  );
+    }));
 
-  it('lets tabs that joined through a sibling receive newcomers from elsewhere', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url };
+  it('lets tabs that joined through a sibling receive newcomers from elsewhere', () =>
+    withScene({}, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options, await scene.newContext());
       assert.equal((await a!.join()).role, 'founder');
       const { labels } = await b!.join();
@@ -42,12 +37,10 @@ describe('The bootstrap of a page', () => {
       const stranger = await scene.open(options);
       assert.equal((await stranger.join()).role, 'joiner');
       assert.equal(await b!.tab.evaluate(() => pageLab.newcomerCount), 1);
-    }),
-  );
+    }));
 
-  it('waits with founding for a sibling that is asking the server', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url };
+  it('waits with founding for a sibling that is asking the server', () =>
+    withScene({}, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options, await scene.newContext());
       const stranger = await scene.open(options);
       assert.equal((await stranger.introduce()).role, 'founder');
@@ -56,12 +49,10 @@ describe('The bootstrap of a page', () => {
       await stranger.setMember(true);
       for (const { role } of await Promise.all(introductions)) assert.equal(role, 'joiner');
       assert.equal(await stranger.tab.evaluate(() => pageLab.newcomerCount), 1);
-    }),
-  );
+    }));
 
-  it('replaces a founder of either browser that is killed', TEST, () =>
-    withScene({ rendezvous: { graceMs: 500 } }, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url };
+  it('replaces a founder of either browser that is killed', () =>
+    withScene({ rendezvous: { graceMs: 500 } }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options, await scene.newContext());
       const stranger = await scene.open(options);
       assert.equal((await a!.introduce(true)).role, 'founder');
@@ -73,30 +64,24 @@ describe('The bootstrap of a page', () => {
       ]);
       await first[0].tab.kill();
       assert.equal((await first[1]).role, 'founder');
-    }),
-  );
+    }));
 
-  it(
-    'joins through a sibling while the server is away, and registers when it is back',
-    TEST,
-    () => {
-      const iceServers = [{ urls: ['stun:127.0.0.1:9'] }];
-      return withScene({ iceServers }, async scene => {
-        const options = { network: newNetwork(), signaling: scene.server.url };
-        const [a, b] = await scene.openAll(2, options, await scene.newContext());
-        assert.equal((await a!.join()).role, 'founder');
-        await scene.stopServer();
-        assert.equal((await b!.join()).role, 'joiner');
-        assert.equal((await b!.findMembers()).length, 1);
-        assert.deepEqual(await b!.tab.evaluate(() => pageLab.iceServers()), []);
-        await scene.startServer();
-        await untilTold(scene, ({ members }) => members === 2);
-        assert.deepEqual(await b!.tab.evaluate(() => pageLab.iceServers()), iceServers);
-      });
-    },
-  );
+  it('joins through a sibling while the server is away, and registers when it is back', () => {
+    const iceServers = [{ urls: ['stun:127.0.0.1:9'] }];
+    return withScene({ iceServers }, async (scene, options) => {
+      const [a, b] = await scene.openAll(2, options, await scene.newContext());
+      assert.equal((await a!.join()).role, 'founder');
+      await scene.stopServer();
+      assert.equal((await b!.join()).role, 'joiner');
+      assert.equal((await b!.findMembers()).length, 1);
+      assert.deepEqual(await b!.tab.evaluate(() => pageLab.iceServers()), []);
+      await scene.startServer();
+      await untilTold(scene, ({ members }) => members === 2);
+      assert.deepEqual(await b!.tab.evaluate(() => pageLab.iceServers()), iceServers);
+    });
+  });
 
-  it('founds nothing without the server, and says why', TEST, () =>
+  it('founds nothing without the server, and says why', () =>
     withScene({ hasServer: false }, async scene => {
       const network = newNetwork();
       const unreachable = { network, signaling: await unusedUrl() };
@@ -107,47 +92,36 @@ describe('The bootstrap of a page', () => {
         assert.rejects(b!.introduce(true), rejected),
       ]);
       await assert.rejects(a!.findMembers(), rejected);
-      const other = await serveHttp((_, response) => response.end('<html>'));
-      try {
-        await a!.open({ network, signaling: other.url });
+      const other = serveHttp((_, response) => response.end('<html>'));
+      await whileServing(other, async signaling => {
+        await a!.open({ network, signaling });
         await assert.rejects(a!.introduce(), /code signaling-invalid/);
-      } finally {
-        await other.close();
-      }
-    }),
-  );
+      });
+    }));
 
-  it('needs no server at all for tabs of one browser', TEST, () =>
-    withScene({ hasServer: false }, async scene => {
-      const options = { network: newNetwork(), signaling: null };
+  it('needs no server at all for tabs of one browser', () =>
+    withScene({ hasServer: false }, async (scene, options) => {
       const tabs = await scene.openAll(4, options, await scene.newContext());
       const roles = await Promise.all(tabs.map(tab => tab.join()));
       assert.equal(roles.filter(({ role }) => role === 'founder').length, 1);
       const stranger = await scene.open(options);
       assert.equal((await stranger.join()).role, 'founder', 'another browser, another ring');
-    }),
-  );
+    }));
 
-  it('replaces a tab that is killed while it founds, without a server', TEST, () =>
-    withScene({ hasServer: false }, async scene => {
-      const options = { network: newNetwork(), signaling: null };
+  it('replaces a tab that is killed while it founds, without a server', () =>
+    withScene({ hasServer: false }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options, await scene.newContext());
       assert.equal((await a!.introduce(true)).role, 'founder');
       const second = b!.introduce();
       await a!.tab.kill();
       assert.equal((await second).role, 'founder');
-    }),
-  );
+    }));
 
-  it('goes to the server when the tabs of this browser are frozen', TEST, () =>
-    withScene({}, async scene => {
+  it('goes to the server when the tabs of this browser are frozen', () =>
+    withScene({}, async (scene, usual) => {
       const context = await scene.launchForLifecycle();
       // A page that stands still may take a local link all the same, and be of no use.
-      const options = {
-        network: newNetwork(),
-        signaling: scene.server.url,
-        localLinks: 'never',
-      } as const;
+      const options = { ...usual, localLinks: 'never' } as const;
       const frozen = await scene.open(options, context);
       assert.equal((await frozen.join()).role, 'founder');
       const stranger = await scene.open(options);
@@ -162,13 +136,11 @@ describe('The bootstrap of a page', () => {
       await Promise.any(attempts.map(async attempt => assert.equal(await attempt, 'peerjs')));
       await frozen.tab.resume();
       await Promise.allSettled(attempts);
-    }),
-  );
+    }));
 
-  it('sends a hidden tab’s answers at once', TEST, () =>
-    withScene({ hasServer: false }, async scene => {
+  it('sends a hidden tab’s answers at once', () =>
+    withScene({ hasServer: false }, async (scene, options) => {
       const context = await scene.launchForLifecycle();
-      const options = { network: newNetwork(), signaling: null };
       const hidden = await scene.open(options, context);
       assert.equal((await hidden.join()).role, 'founder');
       const newcomer = await scene.open(options, context);
@@ -180,12 +152,10 @@ describe('The bootstrap of a page', () => {
       });
       assert.ok(took < 250, `${took} ms`);
       assert.equal((await newcomer.join()).role, 'joiner');
-    }),
-  );
+    }));
 
-  it('leaves nothing behind on the server', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url };
+  it('leaves nothing behind on the server', () =>
+    withScene({}, async (scene, options) => {
       const tabs = await scene.openAll(3, options);
       for (const tab of tabs) await tab.join();
       await tabs[0]!.tab.close();
@@ -193,6 +163,5 @@ describe('The bootstrap of a page', () => {
       await tabs[2]!.close();
       await untilTold(scene, ({ pages, members }) => pages === 0 && members === 0);
       assert.equal((await told(scene)).networks, 0);
-    }),
-  );
+    }));
 });

@@ -28,7 +28,7 @@ async function assertUnmarked(server: SignalingServer, network = 'net'): Promise
 describe('the mark of a network with an always-on peer', () => {
   const folder = temporaryFolder();
 
-  it('makes new devices wait together until the always-on peer has founded', TEST, () =>
+  it('makes new devices wait together until the always-on peer has founded', () =>
     withServer({ alwaysOn: ['net'] }, async server => {
       const [a, b] = [await Page.open(server, 'a'), await Page.open(server, 'b')];
       for (const page of [a, b, a]) assert.deepEqual(await page.introduce(), AWAY);
@@ -39,21 +39,18 @@ describe('the mark of a network with an always-on peer', () => {
       await peer.ask('register');
       assert.deepEqual((await b.introduce())['members'], ['peer']);
       await assertUnmarked(server, 'another');
-    }),
-  );
+    }));
 
-  it('lets a page with a store found', TEST, () =>
+  it('lets a page with a store found', () =>
     withServer({ alwaysOn: ['net'] }, async server => {
       assert.deepEqual(await (await Page.open(server, 'a')).introduce(), AWAY);
       assert.equal((await (await Page.open(server, 'b')).introduce(true))['type'], 'found');
-    }),
-  );
+    }));
 
-  it('does not call the peer away while members may still reconnect', TEST, () =>
+  it('does not call the peer away while members may still reconnect', () =>
     withServer({ alwaysOn: ['net'], rendezvous: { graceMs: 60_000 } }, async server => {
       assert.deepEqual(await askAsNewDevice(server), { protocol: 1, type: 'wait', waitMs: 1_000 });
-    }),
-  );
+    }));
 
   it('is set by the token, and outlasts the peer and a restart of the server', TEST, async () => {
     const options = { operatorToken: TOKEN, marksFile: join(folder, 'kept.json') };
@@ -68,21 +65,17 @@ describe('the mark of a network with an always-on peer', () => {
   });
 
   for (const operatorToken of [TOKEN, undefined]) {
-    it(
-      `cannot be set by a page, on a server ${operatorToken ? 'with' : 'without'} a token`,
-      TEST,
-      () =>
-        withServer({ operatorToken }, async server => {
-          const page = await Page.open(server, 'page');
-          for (const claim of [{}, { operatorToken: '' }, { operatorToken: `${TOKEN}!` }]) {
-            await page.ask('introduce', { holdsStore: false, isAlwaysOn: true, ...claim });
-            const answer = await page.ask('register', claim);
-            assert.deepEqual(answer, { protocol: 1, type: 'registered', isListed: true });
-          }
-          await page.ask('withdraw');
-          await assertUnmarked(server);
-        }),
-    );
+    it(`cannot be set by a page, on a server ${operatorToken ? 'with' : 'without'} a token`, () =>
+      withServer({ operatorToken }, async server => {
+        const page = await Page.open(server, 'page');
+        for (const claim of [{}, { operatorToken: '' }, { operatorToken: `${TOKEN}!` }]) {
+          await page.ask('introduce', { holdsStore: false, isAlwaysOn: true, ...claim });
+          const answer = await page.ask('register', claim);
+          assert.deepEqual(answer, { protocol: 1, type: 'registered', isListed: true });
+        }
+        await page.ask('withdraw');
+        await assertUnmarked(server);
+      }));
   }
 
   it('refuses to start with a bad name, token or file', TEST, async () => {

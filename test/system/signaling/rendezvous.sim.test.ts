@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Rendezvous, RENDEZVOUS_CONFIG, type Introduction } from '../../../signaling/rendezvous.ts';
+import { seeded } from '../../elements/fixtures.ts';
 
 /**
  * Goal: never two founders alive at once, never one named while a member is alive; and once nothing
@@ -35,22 +36,14 @@ type Page = {
 class Visitors {
   readonly counts = { founded: 0, joined: 0, restarts: 0, blips: 0, crashes: 0, frozen: 0 };
   readonly pages = new Map<string, Page>();
+  readonly random: () => number;
   #now = 0;
   #rendezvous: Rendezvous;
-  #state: number;
   #nextId = 0;
 
   constructor(seed: number) {
-    this.#state = seed * 2_654_435_761;
+    this.random = seeded(seed * 2_654_435_761);
     this.#rendezvous = new Rendezvous({ random: () => this.random(), now: 0 });
-  }
-
-  /** Mulberry32: small, and the same everywhere. */
-  random(): number {
-    this.#state = (this.#state + 0x6d2b79f5) | 0;
-    let t = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32;
   }
 
   run(untilMs: number, isStorm: boolean): void {

@@ -6,12 +6,10 @@ import { serveProxy } from './bad-servers.ts';
 import { Page } from './clients.ts';
 
 const { graceMs } = RENDEZVOUS_CONFIG;
-const TEST = { timeout: 90_000 };
 
 describe('ServerBootstrap', () => {
-  it('names one founder of pages opened at once, and opens links to it', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+  it('names one founder of pages opened at once, and opens links to it', () =>
+    withScene({ isServerOnly: true }, async (scene, options) => {
       const tabs = await scene.openAll(4, options);
       const roles = await Promise.all(tabs.map(tab => tab.join()));
       assert.equal(roles.filter(({ role }) => role === 'founder').length, 1);
@@ -23,43 +21,35 @@ describe('ServerBootstrap', () => {
       assert.equal(members.length, 3);
       const { pages, members: memberCount } = await told(scene);
       assert.deepEqual([pages, memberCount], [4, 4]);
-    }),
-  );
+    }));
 
-  it(
-    'lets a page with a store go first, and replaces a founder that gives up or is closed',
-    TEST,
-    () =>
-      withScene({}, async scene => {
-        const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
-        const [a, b, c] = await scene.openAll(3, options);
-        const introductions = [a!.introduce(), b!.introduce(true)] as const;
-        assert.equal((await introductions[1]).role, 'founder');
-        const third = c!.introduce(true);
-        assert.equal(await isSettled(third, 500), false, 'it has to wait for the founder');
-        await b!.setMember(false);
-        assert.equal((await third).role, 'founder');
-        await c!.tab.close();
-        assert.equal((await introductions[0]).role, 'founder');
-      }),
-  );
+  it('lets a page with a store go first, and replaces a founder that gives up or is closed', () =>
+    withScene({ isServerOnly: true }, async (scene, options) => {
+      const [a, b, c] = await scene.openAll(3, options);
+      const introductions = [a!.introduce(), b!.introduce(true)] as const;
+      assert.equal((await introductions[1]).role, 'founder');
+      const third = c!.introduce(true);
+      assert.equal(await isSettled(third, 500), false, 'it has to wait for the founder');
+      await b!.setMember(false);
+      assert.equal((await third).role, 'founder');
+      await c!.tab.close();
+      assert.equal((await introductions[0]).role, 'founder');
+    }));
 
-  it('replaces a founder that is killed while it founds', TEST, () =>
-    withScene({ rendezvous: { graceMs: 500 } }, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+  it('replaces a founder that is killed while it founds', () =>
+    withScene({ isServerOnly: true, rendezvous: { graceMs: 500 } }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options);
       assert.equal((await a!.introduce(true)).role, 'founder');
       const second = b!.introduce();
       await a!.tab.kill();
       assert.equal((await second).role, 'founder');
-    }),
-  );
+    }));
 
-  it('stays founder for as long as founding takes, and over a restart of the server', TEST, () => {
+  it('stays founder for as long as founding takes, and over a restart of the server', () => {
     // Longer than a busy machine keeps a tab waiting: a founder that is late for that is replaced.
     const leaseMs = 2_000;
-    return withScene({ rendezvous: { leaseMs, renewMs: 200 } }, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+    const rendezvous = { leaseMs, renewMs: 200 };
+    return withScene({ isServerOnly: true, rendezvous }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options);
       assert.equal((await a!.introduce()).role, 'founder');
       await scene.stopServer();
@@ -74,10 +64,9 @@ describe('ServerBootstrap', () => {
     });
   });
 
-  it('comes back to a server that was away, and keeps its links meanwhile', TEST, () =>
+  it('comes back to a server that was away, and keeps its links meanwhile', () =>
     // Nobody may be named founder by the new server before the members are back.
-    withScene({ rendezvous: { graceMs } }, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+    withScene({ isServerOnly: true, rendezvous: { graceMs } }, async (scene, options) => {
       const [a, b, c] = await scene.openAll(3, options);
       assert.equal((await a!.join()).role, 'founder');
       assert.equal((await b!.join()).role, 'joiner');
@@ -94,10 +83,9 @@ describe('ServerBootstrap', () => {
         const traces = await tab.tab.evaluate(() => pageLab.traces);
         assert.equal(traces.filter(text => text.startsWith('connected')).length, 2);
       }
-    }),
-  );
+    }));
 
-  it('notices that its network is gone without a word, and comes back', TEST, () =>
+  it('notices that its network is gone without a word, and comes back', () =>
     withScene({}, async scene => {
       const proxy = await serveProxy(scene.server.port);
       try {
@@ -107,24 +95,19 @@ describe('ServerBootstrap', () => {
         const tab = await scene.open(options);
         await tab.join();
         proxy.hang();
-        const expected = [
-          'connected to the signaling server',
-          'lost the connection to the signaling server',
-        ];
+        const connected = 'connected to the signaling server';
         await tab.tab.waitFor((traces: string) => pageLab.traces.slice(0, 3).join() === traces, {
-          arg: [...expected, expected[0]].join(),
+          arg: [connected, 'lost the connection to the signaling server', connected].join(),
           state: () => pageLab.traces,
         });
         await untilTold(scene, ({ pages, members }) => pages === 1 && members === 1);
       } finally {
         await proxy.close();
       }
-    }),
-  );
+    }));
 
-  it('withdraws what it asked for', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+  it('withdraws what it asked for', () =>
+    withScene({ isServerOnly: true }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options);
       await a!.introduce(true);
       const rejected = assert.rejects(b!.introduce(true), /code aborted/);
@@ -138,12 +121,10 @@ describe('ServerBootstrap', () => {
       assert.equal((await third).role, 'founder', 'closing is a goodbye');
       await assert.rejects(b!.introduce(), /code aborted/);
       await untilTold(scene, ({ pages }) => pages === 1);
-    }),
-  );
+    }));
 
-  it('says at once that a contact is gone, and tells the server', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+  it('says at once that a contact is gone, and tells the server', () =>
+    withScene({ isServerOnly: true }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options);
       await a!.join();
       assert.equal((await b!.introduce()).role, 'joiner');
@@ -153,12 +134,10 @@ describe('ServerBootstrap', () => {
       await assert.rejects(b!.connect(), /code unreachable/);
       assert.ok(performance.now() - startedAt < 3_000, 'it waited for a time-out');
       assert.equal((await b!.introduce()).role, 'founder');
-    }),
-  );
+    }));
 
-  it('is unharmed by garbage from other pages', TEST, () =>
-    withScene({}, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+  it('is unharmed by garbage from other pages', () =>
+    withScene({ isServerOnly: true }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options);
       await a!.join();
       const rogue = await Page.open(scene.server, 'rogue');
@@ -195,21 +174,18 @@ describe('ServerBootstrap', () => {
       // Well-formed, but no session description: it costs a connection, which ends by itself.
       rogue.send({ type: 'OFFER', dst, payload: { ...offer, serialization: 'raw' } });
       assert.equal((await b!.join()).role, 'joiner');
-    }),
-  );
+    }));
 
-  it('hands out the ICE servers that the server has', TEST, () => {
+  it('hands out the ICE servers that the server has', () => {
     const iceServers = [{ urls: ['stun:127.0.0.1:9'] }];
-    return withScene({ iceServers }, async scene => {
-      const options = { network: newNetwork(), signaling: scene.server.url, isServerOnly: true };
+    return withScene({ isServerOnly: true, iceServers }, async (scene, options) => {
       const tab = await scene.open(options);
       assert.deepEqual(await tab.tab.evaluate(() => pageLab.iceServers()), iceServers);
     });
   });
 
-  it('takes a relative address, and refuses what is none', TEST, () =>
-    withScene({ hasServer: false }, async scene => {
-      const options = { network: newNetwork(), signaling: null };
+  it('takes a relative address, and refuses what is none', () =>
+    withScene({ hasServer: false }, async (scene, options) => {
       const tab = await scene.open(options);
       for (const signaling of ['ftp://127.0.0.1/', 'http://', 'http://a:b@127.0.0.1/', 'ws://x']) {
         const opening = tab.open({ ...options, signaling });
@@ -217,6 +193,5 @@ describe('ServerBootstrap', () => {
       }
       await tab.open({ ...options, signaling: './nothing/here', isServerOnly: true });
       await assert.rejects(tab.introduce(), /code signaling-invalid/);
-    }),
-  );
+    }));
 });

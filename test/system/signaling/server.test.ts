@@ -1,13 +1,25 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { startSignaling } from '../../../signaling/server.ts';
-import { openSocket, Page, post, request, until, withServer } from './clients.ts';
+import { startSignaling, type SignalingServer } from '../../../signaling/server.ts';
+import { openSocket, Page, post, request, until, withServer, type Answer } from './clients.ts';
 
-const TEST = { timeout: 20_000 };
+/** Waits until the server reports these numbers of itself. */
+function untilCounts(server: SignalingServer, counts: Record<string, number>): Promise<unknown> {
+  const hasCounts = ({ json }: Answer): boolean =>
+    Object.entries(counts).every(([name, count]) => json[name] === count);
+  return until(() => request(server.url), hasCounts);
+}
+
+function untilFounder(page: Page, holdsStore: boolean): Promise<Answer['json']> {
+  return until(
+    () => page.introduce(holdsStore),
+    ({ type }) => type === 'found',
+  );
+}
 
 describe('the signaling server', () => {
-  it('describes itself to people, and says hello to pages', TEST, () =>
+  it('describes itself to people, and says hello to pages', () =>
     withServer({ iceServers: [{ urls: ['stun:127.0.0.1:3478'] }] }, async server => {
       const page = await Page.open(server, 'a');
       await page.ask('register');
@@ -19,10 +31,9 @@ describe('the signaling server', () => {
       const hello = await request(`${server.url}/rendezvous`);
       const iceServers = [{ urls: ['stun:127.0.0.1:3478'] }];
       assert.deepEqual(hello, { status: 200, json: { protocol: 1, iceServers } });
-    }),
-  );
+    }));
 
-  it('is open to pages of every origin', TEST, () =>
+  it('is open to pages of every origin', () =>
     withServer({}, async server => {
       const url = `${server.url}/rendezvous`;
       const headers = { origin: 'https://example.org', 'access-control-request-method': 'POST' };
@@ -33,18 +44,14 @@ describe('the signaling server', () => {
         assert.equal(response.headers.get('access-control-allow-origin'), '*');
         await response.text();
       }
-    }),
-  );
+    }));
 
-  it('introduces pages to each other', TEST, () =>
+  it('introduces pages to each other', () =>
     withServer({ rendezvous: { collectMs: 50 } }, async server => {
-      const [a, b] = [await Page.open(server, 'a'), await Page.open(server, 'b')];
+      const [a, b] = await Page.openAll(server, 'a', 'b');
       assert.equal((await a.introduce())['type'], 'wait');
       assert.equal((await b.introduce())['type'], 'wait');
-      const found = await until(
-        () => a.introduce(),
-        answer => answer['type'] === 'found',
-      );
+      const found = await untilFounder(a, false);
       assert.equal(found['protocol'], 1);
       assert.equal((await b.introduce())['type'], 'wait');
       assert.equal((await a.ask('renew'))['type'], 'found');
@@ -58,56 +65,38 @@ describe('the signaling server', () => {
       assert.deepEqual(await b.ask('find'), { protocol: 1, type: 'members', members: ['a'] });
       assert.deepEqual(await a.ask('withdraw'), { protocol: 1, type: 'withdrawn' });
       assert.deepEqual((await b.ask('find'))['members'], []);
-    }),
-  );
+    }));
 
-  it('forgets a member at once when its websocket is gone', TEST, () =>
+  it('forgets a member at once when its websocket is gone', () =>
     withServer({}, async server => {
-      const pages: Page[] = [];
-      for (const id of ['a', 'b', 'c']) pages.push(await Page.open(server, id));
+      const pages = await Page.openAll(server, 'a', 'b', 'c');
       for (const page of pages) await page.ask('register');
-      pages[0]!.socket.terminate();
-      pages[1]!.socket.close();
+      pages[0].socket.terminate();
+      pages[1].socket.close();
       await until(
-        () => pages[2]!.ask('find'),
+        () => pages[2].ask('find'),
         ({ members }) => Array.isArray(members) && members.length === 0,
       );
-    }),
-  );
+    }));
 
-  it('waits for a member whose websocket broke, not for one that closed it', TEST, () =>
+  it('waits for a member whose websocket broke, not for one that closed it', () =>
     withServer({ rendezvous: { graceMs: 2_000 } }, async server => {
-      const [a, b, c] = [
-        await Page.open(server, 'a'),
-        await Page.open(server, 'b'),
-        await Page.open(server, 'c'),
-      ];
-      const isAlone = () =>
-        until(
-          () => request(server.url),
-          ({ json }) => json['members'] === 0,
-        );
-      const isFounder = () =>
-        until(
-          () => a.introduce(true),
-          ({ type }) => type === 'found',
-        );
-      await isFounder(); // The grace after the start is over.
+      const [a, b, c] = await Page.openAll(server, 'a', 'b', 'c');
+      await untilFounder(a, true); // The grace after the start is over.
       await a.ask('withdraw');
       await b.ask('register');
       b.socket.terminate();
-      await isAlone();
+      await untilCounts(server, { members: 0 });
       assert.equal((await a.introduce(true))['type'], 'wait');
-      await isFounder();
+      await untilFounder(a, true);
       await a.ask('withdraw');
       await c.ask('register');
       c.socket.close();
-      await isAlone();
+      await untilCounts(server, { members: 0 });
       assert.equal((await a.introduce(true))['type'], 'found');
-    }),
-  );
+    }));
 
-  it('greets a page that returns under its id, and drops its old websocket', TEST, () =>
+  it('greets a page that returns under its id, and drops its old websocket', () =>
     withServer({}, async server => {
       const before = await Page.open(server, 'a');
       await before.ask('register');
@@ -117,21 +106,19 @@ describe('the signaling server', () => {
       assert.deepEqual((await other.ask('find'))['members'], ['a'], 'it is still a member');
       other.send({ type: 'OFFER', dst: 'a', payload: { sdp: 'x' } });
       assert.equal((await after.received('OFFER'))['src'], 'b');
-    }),
-  );
+    }));
 
-  it('tells at once that the page an offer is for is not there', TEST, () =>
+  it('tells at once that the page an offer is for is not there', () =>
     withServer({}, async server => {
       const page = await Page.open(server, 'a');
       page.send({ type: 'OFFER', dst: 'nobody', payload: {} });
       const expire = await page.received('EXPIRE');
       assert.equal(expire['src'], 'nobody');
-    }),
-  );
+    }));
 
-  it('closes a websocket that no longer answers, soon if somebody could not reach it', TEST, () =>
+  it('closes a websocket that no longer answers, soon if somebody could not reach it', () =>
     withServer({ pingMs: 60_000, probeMs: 200 }, async server => {
-      const [dead, a] = [await Page.open(server, 'dead'), await Page.open(server, 'a')];
+      const [dead, a] = await Page.openAll(server, 'dead', 'a');
       await dead.ask('register');
       dead.socket.pong = () => {}; // What its library would do by itself.
       (dead.socket as unknown as { _receiver: { removeAllListeners(e: string): void } })[
@@ -142,10 +129,9 @@ describe('the signaling server', () => {
       await a.ask('find', { failed: ['dead', 'a', 'nobody'] });
       assert.deepEqual((await a.ask('find'))['members'], []);
       assert.equal(a.socket.readyState, 1);
-    }),
-  );
+    }));
 
-  it('does not know pages without a websocket, nor with the wrong token', TEST, () =>
+  it('does not know pages without a websocket, nor with the wrong token', () =>
     withServer({}, async server => {
       const body = { network: 'net', id: 'a', token: 't', action: 'register' };
       assert.equal((await post(server, body)).status, 409);
@@ -153,19 +139,17 @@ describe('the signaling server', () => {
       const { status, json } = await post(server, body);
       assert.equal(status, 403);
       assert.equal((json['error'] as { code: string }).code, 'wrong-token');
-    }),
-  );
+    }));
 
-  it('refuses an id that somebody has', TEST, () =>
+  it('refuses an id that somebody has', () =>
     withServer({}, async server => {
       await Page.open(server, 'a');
       const thief = Page.connect(server, { id: 'a', token: 'wrong' });
       assert.equal((await thief.received('ID-TAKEN'))['type'], 'ID-TAKEN');
       await thief.closed;
-    }),
-  );
+    }));
 
-  it('starts again at the same port at once, and knows nobody', TEST, () =>
+  it('starts again at the same port at once, and knows nobody', () =>
     withServer({}, async server => {
       const page = await Page.open(server, 'a');
       await page.ask('register');
@@ -179,28 +163,25 @@ describe('the signaling server', () => {
       } finally {
         await again.close();
       }
-    }),
-  );
+    }));
 
-  it('rejects wrong options and an occupied port', TEST, () =>
+  it('rejects wrong options and an occupied port', () =>
     withServer({}, async server => {
       await assert.rejects(startSignaling({ port: server.port }), { code: 'EADDRINUSE' });
       await assert.rejects(startSignaling({ port: 0, path: 'signaling' }), /path/);
       await assert.rejects(startSignaling({ port: 0, path: '/a b' }), /path/);
-    }),
-  );
+    }));
 
-  it('can be anywhere', TEST, () =>
+  it('can be anywhere', () =>
     withServer({ path: '/' }, async server => {
       assert.equal((await request(server.url)).status, 200);
       const page = await Page.open(server, 'a');
       assert.equal((await page.introduce())['type'], 'found');
-    }),
-  );
+    }));
 });
 
 describe('the signaling server, mistreated,', () => {
-  it('answers malformed requests with an error', TEST, () =>
+  it('answers malformed requests with an error', () =>
     withServer({}, async server => {
       const page = await Page.open(server, 'a');
       const good = { network: 'net', id: 'a', token: page.token, action: 'find' };
@@ -235,10 +216,9 @@ describe('the signaling server, mistreated,', () => {
       assert.equal((await page.ask('find'))['type'], 'members');
       const proto = `{"__proto__":{"action":"find"},"network":"net","id":"a","token":"t"}`;
       assert.equal((await post(server, proto)).status, 400);
-    }),
-  );
+    }));
 
-  it('answers bytes that are not text, and too many of them, with an error', TEST, () =>
+  it('answers bytes that are not text, and too many of them, with an error', () =>
     withServer({}, async server => {
       const url = `${server.url}/rendezvous`;
       const bytes = new Uint8Array([0xff, 0xfe, 0x00]);
@@ -248,10 +228,9 @@ describe('the signaling server, mistreated,', () => {
         assert.equal(status, 413);
         assert.equal((json['error'] as { code: string }).code, 'too-large');
       }
-    }),
-  );
+    }));
 
-  it('knows its methods and paths', TEST, () =>
+  it('knows its methods and paths', () =>
     withServer({}, async server => {
       const { origin } = new URL(server.url);
       for (const method of ['PUT', 'DELETE', 'PATCH']) {
@@ -265,10 +244,9 @@ describe('the signaling server, mistreated,', () => {
       for (const path of paths) assert.equal((await request(origin + path)).status, 404, path);
       const id = await fetch(`${server.url}/peerjs/id`);
       assert.match(await id.text(), /^[0-9a-f-]{36}$/);
-    }),
-  );
+    }));
 
-  it('survives what is not HTTP', TEST, () =>
+  it('survives what is not HTTP', () =>
     withServer({}, async server => {
       const texts = [
         'hello\r\n\r\n',
@@ -289,10 +267,9 @@ describe('the signaling server, mistreated,', () => {
       socket.write(randomBytes(10_000));
       socket.destroy();
       assert.equal((await request(server.url)).status, 200);
-    }),
-  );
+    }));
 
-  it('refuses malformed websocket clients', TEST, () =>
+  it('refuses malformed websocket clients', () =>
     withServer({}, async server => {
       const queries = [
         { id: '', token: 't' },
@@ -309,12 +286,11 @@ describe('the signaling server, mistreated,', () => {
         await page.closed;
       }
       assert.equal((await request(server.url)).json['pages'], 0);
-    }),
-  );
+    }));
 
-  it('drops malformed messages, and never keeps one', TEST, () =>
+  it('drops malformed messages, and never keeps one', () =>
     withServer({}, async server => {
-      const [a, b] = [await Page.open(server, 'a'), await Page.open(server, 'b')];
+      const [a, b] = await Page.openAll(server, 'a', 'b');
       const garbage = [
         '',
         '{',
@@ -342,23 +318,15 @@ describe('the signaling server, mistreated,', () => {
       assert.deepEqual(b.messages, []);
       // A page that leaves PeerServer by message would be listed, and not to be reached.
       assert.equal((await a.ask('register'))['type'], 'registered');
-    }),
-  );
+    }));
 
-  it('harms nobody by what it cannot pass on, and keeps little for who does not read', TEST, () =>
+  it('harms nobody by what it cannot pass on, and keeps little for who does not read', () =>
     withServer({}, async server => {
-      const [page, rogue, deaf] = [
-        await Page.open(server, 'page'),
-        await Page.open(server, 'rogue'),
-        await Page.open(server, 'deaf'),
-      ];
+      const [page, rogue, deaf] = await Page.openAll(server, 'page', 'rogue', 'deaf');
       const deep = `${'['.repeat(60_000)}${']'.repeat(60_000)}`;
       rogue.socket.send(`{"type":"OFFER","dst":"page","payload":${deep}}`);
       rogue.send({ type: 'OFFER', dst: 'page', payload: 'in order' });
-      await until(
-        () => Promise.resolve(page.messages),
-        messages => messages.length === 1,
-      );
+      await until(() => page.messages.length === 1, Boolean);
       assert.equal((page.messages[0] as { payload: unknown }).payload, 'in order');
       deaf.socket._socket.pause();
       const payload = 'x'.repeat(100_000);
@@ -369,54 +337,41 @@ describe('the signaling server, mistreated,', () => {
       for (const sender of senders) {
         for (let i = 0; i < 18; i++) sender.send({ type: 'OFFER', dst: 'deaf', payload });
       }
-      await until(
-        () => request(server.url),
-        ({ json }) => json['pages'] === 14,
-      );
+      await untilCounts(server, { pages: 14 });
       deaf.socket._socket.resume();
       await deaf.closed;
-    }),
-  );
+    }));
 
-  it('closes websockets that send too much', TEST, () =>
+  it('closes websockets that send too much', () =>
     withServer({}, async server => {
-      const [large, many, quiet] = [
-        await Page.open(server, 'large'),
-        await Page.open(server, 'many'),
-        await Page.open(server, 'quiet'),
-      ];
+      const [large, many, quiet] = await Page.openAll(server, 'large', 'many', 'quiet');
       large.send({ type: 'OFFER', dst: 'quiet', payload: 'x'.repeat(200_000) });
       assert.equal(await large.closed, 1009);
       for (let i = 0; i < 5_000; i++) many.send({ type: 'CANDIDATE', dst: 'nobody' });
       await many.closed;
       assert.equal(quiet.socket.readyState, 1);
       assert.deepEqual(quiet.messages, []);
-    }),
-  );
+    }));
 
-  it('bounds pages, networks and members', TEST, () => {
+  it('bounds pages, networks and members', () => {
     const rendezvous = { networkCountMax: 2, memberCountMax: 2 };
     return withServer({ clientCountMax: 4, rendezvous }, async server => {
-      const pages: Page[] = [];
-      for (const id of ['a', 'b', 'c', 'd']) pages.push(await Page.open(server, id));
+      const pages = await Page.openAll(server, 'a', 'b', 'c', 'd');
       await Page.connect(server, { id: 'e', token: 't' }).closed;
       const listed = [];
       for (const page of pages) listed.push((await page.ask('register'))['isListed']);
       assert.deepEqual(listed, [true, true, false, false]);
-      await pages[2]!.ask('register', { network: 'two' });
-      const full = await pages[3]!.ask('introduce', { network: 'three', holdsStore: true });
+      await pages[2].ask('register', { network: 'two' });
+      const full = await pages[3].ask('introduce', { network: 'three', holdsStore: true });
       assert.equal((full['error'] as { code: string }).code, 'full');
-      pages[0]!.socket.close();
-      await pages[0]!.closed;
-      await until(
-        () => request(server.url),
-        ({ json }) => json['pages'] === 3,
-      );
+      pages[0].socket.close();
+      await pages[0].closed;
+      await untilCounts(server, { pages: 3 });
       await Page.open(server, 'e');
     });
   });
 
-  it('stays up and fair in a flood', TEST, () =>
+  it('stays up and fair in a flood', () =>
     withServer({}, async server => {
       const member = await Page.open(server, 'member');
       await member.ask('register');
@@ -432,12 +387,8 @@ describe('the signaling server, mistreated,', () => {
         page.socket.terminate();
       });
       await Promise.all(flood);
-      await until(
-        () => request(server.url),
-        ({ json }) => json['pages'] === 1 && json['networks'] === 1,
-      );
+      await untilCounts(server, { pages: 1, networks: 1 });
       const newcomer = await Page.open(server, 'newcomer');
       assert.deepEqual((await newcomer.introduce())['members'], ['member']);
-    }),
-  );
+    }));
 });

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { sleep } from '../../support/promises.ts';
 import { KEY_COUNT } from '../../support/scale.ts';
 import { seeded } from '../../elements/fixtures.ts';
-import { withLab, type Tab } from './harness.ts';
+import { withBrowser, type Tab } from './harness.ts';
 import { putAll, readAll } from './many-keys.ts';
-import { openRing, untilPerfect } from './rings.ts';
+import { idOf, idsOf, openPeer, openRing, untilPerfect } from './rings.ts';
 
 /** Waits until a tab runs no peers but its own any more. */
 function untilAloneInTab(tab: Tab): Promise<unknown> {
@@ -17,8 +18,7 @@ function untilAloneInTab(tab: Tab): Promise<unknown> {
 
 describe('tabs of one profile', () => {
   it('lose nothing when eight of nine are closed or killed at random moments', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async browser => {
       const tabs = await openRing(browser, 9);
       await untilPerfect(tabs, 60_000);
       await putAll(tabs[0]!);
@@ -30,7 +30,7 @@ describe('tabs of one profile', () => {
           const isKilled = random() < 0.5;
           killedCount += Number(isKilled);
           // The moments are the point of it: together or apart, in the middle of an adoption or not.
-          await new Promise(resolve => setTimeout(resolve, random() * 3_000));
+          await sleep(random() * 3_000);
           await (isKilled ? tab.kill() : tab.close());
         }),
       );
@@ -43,22 +43,21 @@ describe('tabs of one profile', () => {
     }));
 
   it('bring everything back when all of them were closed, and one is opened', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async browser => {
       const tabs = await openRing(browser, 6);
       await untilPerfect(tabs, 60_000);
       await putAll(tabs[0]!);
-      const ids = await Promise.all(tabs.map(tab => tab.evaluate(() => window.ring?.id)));
+      const ids = await idsOf(tabs);
       // At once: tabs that are closed one after the other end up in the last one.
       await Promise.all(tabs.map(tab => tab.kill()));
-      const [tab] = await openRing(browser, 1);
-      assert.ok(ids.includes(await tab!.evaluate(() => window.ring?.id)), 'one of the old peers');
-      const { wrong, ms } = await readAll(tab!);
+      const tab = await openPeer(browser);
+      assert.ok(ids.includes(await idOf(tab)), 'one of the old peers');
+      const { wrong, ms } = await readAll(tab);
       console.log(
         `${KEY_COUNT} keys were read within ${ms} ms by the first tab of a closed network`,
       );
       assert.deepEqual(wrong, []);
-      await untilAloneInTab(tab!);
-      assert.deepEqual((await readAll(tab!)).wrong, []);
+      await untilAloneInTab(tab);
+      assert.deepEqual((await readAll(tab)).wrong, []);
     }));
 });

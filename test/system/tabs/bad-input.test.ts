@@ -2,16 +2,29 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { RequestListener } from 'node:http';
 import { describe, it } from 'node:test';
+import { untilTrue } from '../../../scripts/lab/processes.ts';
 import {
   afterHello,
   endless,
   serveHttp,
   serveTcp,
   unusedUrl,
+  whileServing,
   type BadServer,
 } from '../signaling/bad-servers.ts';
-import { withLab, type Tab } from './harness.ts';
-import { get, openRing, put, putCode, quotaOf, ringPath, untilPerfect, withRing } from './rings.ts';
+import { withBrowser, withLab, type Tab } from './harness.ts';
+import {
+  get,
+  idsOf,
+  openPeer,
+  openRing,
+  put,
+  putCode,
+  quotaOf,
+  ringPath,
+  untilPerfect,
+  withRing,
+} from './rings.ts';
 import type {} from './pages/stranger.ts';
 import { long } from '../../support/scale.ts';
 
@@ -85,31 +98,23 @@ describe('joining through a signaling address', () => {
     withLab({}, async lab => {
       const tab = await (await lab.launch()).openTab(ringPath({ wait: '' }));
       const tryToJoin = async ([name, expected, serve]: NoServer): Promise<void> => {
-        const server = await serve();
-        try {
-          const { code, ms } = await joinThrough(tab, server.url);
-          assert.equal(code, expected, name);
-          assert.ok(ms < JOIN_MS_MAX, `${name}: after ${ms} ms`);
-        } finally {
-          await server.close();
-        }
+        const { code, ms } = await whileServing(serve(), url => joinThrough(tab, url));
+        assert.equal(code, expected, name);
+        assert.ok(ms < JOIN_MS_MAX, `${name}: after ${ms} ms`);
       };
       await Promise.all(NO_SERVERS.map(tryToJoin));
     }));
 
   long(it)('that is none does no harm to tabs of one browser that find each other', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const tabs = await openRing(browser, 2);
-      const server = await serveHttp((_, response) => void response.end('<h1>Welcome</h1>'));
-      try {
-        tabs.push(...(await openRing(browser, 1, { signaling: server.url })));
+      const server = serveHttp((_, response) => void response.end('<h1>Welcome</h1>'));
+      await whileServing(server, async signaling => {
+        tabs.push(await openPeer(browser, { signaling }));
         await untilPerfect(tabs);
         await put(tabs[2]!, 'greeting', 'hello');
         assert.equal(await get(tabs[0]!, 'greeting'), 'hello');
-      } finally {
-        await server.close();
-      }
+      });
     }),
   );
 });
@@ -153,8 +158,7 @@ describe('a full disk', () => {
     (tabCount === 1 ? it : long(it))(
       `refuses a write with store-full, keeps all before it, and takes more once there is room (${tabCount} tabs)`,
       () =>
-        withLab({}, async lab => {
-          const browser = await lab.launch({ profile: true });
+        withBrowser({ profile: true }, async (browser, lab) => {
           const setQuota = await quotaOf(lab, browser);
           await setQuota(QUOTA_BYTES);
           const tabs = await openRing(browser, tabCount);
@@ -191,16 +195,15 @@ describe('a full disk', () => {
 
           // On disk, not only in memory.
           await Promise.all(tabs.map(tab => tab.kill()));
-          const [again] = await openRing(browser, 1);
-          const found = await lengths(again!, keys);
+          const again = await openPeer(browser);
+          const found = await lengths(again, keys);
           assert.deepEqual(found, Array(keys.length).fill(VALUE_BYTES));
         }),
     );
   }
 
   it('that belongs to a new tab makes its joining end with store-full', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async (browser, lab) => {
       const setQuota = await quotaOf(lab, browser);
       const tab = await browser.openTab(ringPath({ wait: '' }));
       await setQuota(1);
@@ -218,8 +221,7 @@ describe('a full disk', () => {
 
 describe('IndexedDB that is refused', () => {
   it('makes joining end with store-failed, and a ring in memory works all the same', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       await browser.context.addInitScript(() => {
         IDBFactory.prototype.open = () => {
           throw new DOMException('The user has denied it.', 'SecurityError');
@@ -246,18 +248,10 @@ async function counted(tabs: readonly Tab[], names: readonly string[]): Promise<
   );
 }
 
-async function untilCounted(
-  tabs: readonly Tab[],
-  names: readonly string[],
-  atLeast: number,
-): Promise<void> {
-  const deadline = performance.now() + 20_000;
-  while ((await counted(tabs, names)) < atLeast) {
-    if (performance.now() > deadline) {
-      throw new Error(`${names.join()}: ${await counted(tabs, names)}, not ${atLeast}`);
-    }
-    await new Promise(resolve => setTimeout(resolve, 50));
-  }
+async function untilCounted(tabs: readonly Tab[], names: readonly string[], atLeast: number) {
+  const read = (): Promise<number> => counted(tabs, names);
+  const count = await untilTrue(read, now => now >= atLeast, 20_000);
+  assert.ok(count >= atLeast, `${names.join()}: ${count}, not ${atLeast}`);
 }
 
 describe('a stranger that opens a link to a tab of the ring', () => {
@@ -326,7 +320,7 @@ describe('a stranger that opens a link to a tab of the ring', () => {
   it('and says hello as a tab of the ring is no danger to it', () =>
     withRing(3, {}, async (tabs, browser) => {
       const stranger = await browser.openTab(STRANGER);
-      const ids = await Promise.all(tabs.map(tab => tab.evaluate(() => window.ring!.id)));
+      const ids = await idsOf(tabs);
       for (const peer of ids) {
         const link = await stranger.evaluate(() => window.stranger.connect('test'));
         // A run that is over: the link to the present one must stay.

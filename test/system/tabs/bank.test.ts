@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { TabRing } from '../../../src/elements/index.ts';
+import { sleep } from '../../support/promises.ts';
 import { BANK, long } from '../../support/scale.ts';
 import { BUSY_LINKS } from './demo-links.ts';
-import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
+import { withBrowser, type Tab, type TabBrowser } from './harness.ts';
 
 /** Replicas of tabs that were killed last may have to come back first; a lock that is left lasts for ever. */
 const WRITE_MS = 30_000;
@@ -99,25 +100,21 @@ async function killAndReopen(browser: TabBrowser, tabs: Tab[], network: string):
   const sinceMs = performance.now();
   for (let kill = 1; kill <= BANK.killCount; kill++) {
     const leftMs = sinceMs + (kill * BANK.busyMs) / (BANK.killCount + 1) - performance.now();
-    await new Promise(resolve => setTimeout(resolve, leftMs));
+    await sleep(leftMs);
     const victim = tabs.shift()!;
     await assertRight(victim);
     await victim.kill();
     // The next one is killed in its time, however long this one takes to be back.
     opened.push(openBank(browser, network).then(tab => tabs.push(tab)));
   }
-  await new Promise(resolve => setTimeout(resolve, sinceMs + BANK.busyMs - performance.now()));
+  await sleep(sinceMs + BANK.busyMs - performance.now());
   await Promise.all(opened);
-}
-
-async function withBank(run: (browser: TabBrowser, lab: Lab) => Promise<void>): Promise<void> {
-  await withLab({}, async lab => run(await lab.launch(), lab));
 }
 
 /** The bank's page in real tabs that transfer all the time, while some are killed in the middle of it. */
 describe('the bank', () => {
   it('has the same total in every tab at every read, while tabs transfer and are killed', () =>
-    withBank(async browser => {
+    withBrowser({}, async browser => {
       const network = 'bank-test';
       const tabs = [await openBank(browser, network)];
       // One after the other: pages that load at once keep a small machine from all else.
@@ -134,7 +131,7 @@ describe('the bank', () => {
     }));
 
   it('takes no transfers while it has no ring', () =>
-    withBank(async browser => {
+    withBrowser({}, async browser => {
       const tab = await browser.openTab('/demo/bank/?network=none&signaling=http://127.0.0.1:9/');
       const address = tab.page.url();
       assert.equal(await tab.page.locator('#transfer button').isDisabled(), true);
@@ -146,7 +143,7 @@ describe('the bank', () => {
     }));
 
   long(it)('survives the button that ends a tab in the middle of a commit', () =>
-    withBank(async browser => {
+    withBrowser({}, async browser => {
       const network = 'bank-button-test';
       const tabs: Tab[] = [];
       for (let i = 0; i < 4; i++) tabs.push(await openBank(browser, network));

@@ -7,14 +7,13 @@ import {
   setPolicy,
 } from '../../../bench/management/real-tabs.ts';
 import { long } from '../../support/scale.ts';
-import { withLab } from './harness.ts';
+import { withBrowser, withLab } from './harness.ts';
 
 const PAGE = '/test/system/tabs/pages/built-in-loops.html';
 
 describe('the built-in loops in real tabs', () => {
   it('slow the heartbeat at rest, and refuse optional requests under load', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async browser => {
       const tabs = await openManaged(browser, PAGE, 2);
       const [client, server] = [tabs[0]!, tabs[1]!];
 

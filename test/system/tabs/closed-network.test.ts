@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
+import { withBrowser, withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/ring.ts';
 import { get, put, ringPath, untilPerfect } from './rings.ts';
 
@@ -62,8 +62,7 @@ describe('a closed network', () => {
     }));
 
   it('is there again for who comes back with its secret, and not by its name alone', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
       const first = await browser.openTab(ringPath({ wait: '' }));
       await join(first, lab, { secret: SECRET });
       await put(first, 'greeting', 'hello');

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { RingInspector } from '../../../src/services/management/elements/index.ts';
 import { assertAccessible } from './accessible.ts';
+import { button } from './controls.ts';
 import { BUSY_LINKS } from './demo-links.ts';
-import { withLab, type Tab } from './harness.ts';
+import { withBrowser, type Tab } from './harness.ts';
 
 const PATH = `/demo/control/?network=room-7&tabs=3&${BUSY_LINKS}`;
 
@@ -11,18 +12,13 @@ function shows(tab: Tab, selector: string, text: string | RegExp): Promise<void>
   return tab.page.locator(selector).filter({ hasText: text }).first().waitFor({ timeout: 45_000 });
 }
 
-function press(tab: Tab, name: string): Promise<void> {
-  return tab.page.getByRole('button', { name, exact: true }).click();
-}
-
 describe('the control room', () => {
   it('shows loops that protect a tab and repair the shop, under a policy that all tabs share', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const [first, second] = [await browser.openTab(PATH), await browser.openTab(PATH)];
       await shows(second, '#tabs', '2 tabs');
 
-      await press(second, "Break the shop's payment");
+      await button(second.page, "Break the shop's payment").click();
       await shows(second, '#shop', 'out of order');
 
       const balance = second.page.locator('[data-loop=balance]');
@@ -45,7 +41,7 @@ describe('the control room', () => {
       await second.page
         .getByLabel('Query over all tabs')
         .fill(`SELECT '<b>' AS tag, count(*) FROM tabs`);
-      await press(second, 'Run');
+      await button(second.page, 'Run').click();
       await shows(second, '[part=coverage]', '2 of 2 tabs answered');
       assert.deepEqual(await second.page.locator('ring-loops td').allTextContents(), ['<b>', '2']);
 
@@ -67,14 +63,14 @@ describe('the control room', () => {
       await shows(second, '[data-loop=repair] [part=decision]', /payment.*replace/i);
       await shows(second, '#shop', /failed\. $/);
 
-      await press(second, 'Flood this tab');
+      await button(second.page, 'Flood this tab').click();
       await shows(second, '[data-loop=protection] [part=decision]', /slow it down|cut it off/);
-      await press(second, 'Close half of the tabs');
+      await button(second.page, 'Close half of the tabs').click();
       await first.page.locator('#ended').waitFor();
 
       await second.page.getByLabel('3 simulated tabs').check();
       await shows(second, '#tabs', '3 tabs');
-      await press(second, 'Overload this tab');
+      await button(second.page, 'Overload this tab').click();
       await shows(second, '[data-loop=overload] [part=decision]', 'the lag is');
     }));
 });

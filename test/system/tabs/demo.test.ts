@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import type { Locator } from 'playwright-core';
-import { withLab, type Tab, type TabBrowser } from './harness.ts';
+import { button } from './controls.ts';
+import { withBrowser, type Tab, type TabBrowser } from './harness.ts';
 import { untilShown } from './rings.ts';
 
 /** The demo as a user meets it: through its form, its picture and the keyboard. */
@@ -20,7 +21,7 @@ function form(tab: Tab): { key: Locator; value: Locator; button(name: string): L
   return {
     key: store.getByLabel('Key', { exact: true }),
     value: store.getByLabel('Value', { exact: true }),
-    button: name => store.getByRole('button', { name, exact: true }),
+    button: name => button(store, name),
   };
 }
 
@@ -39,6 +40,14 @@ async function untilSaid(tab: Tab, text: string): Promise<void> {
       state: () => document.querySelector('ring-store')?.shadowRoot?.textContent,
     },
   );
+}
+
+async function storeGreeting(tab: Tab): Promise<void> {
+  const { key, value } = form(tab);
+  await key.fill('greeting');
+  await value.fill('good morning');
+  await value.press('Enter');
+  await untilSaid(tab, 'Stored “greeting”.');
 }
 
 /** Waits until the picture has four pins, all of replicas that are active, by peers it shows. */
@@ -83,8 +92,7 @@ async function tabToRing(tab: Tab): Promise<string> {
 
 describe('the demo, without a server', () => {
   it('carries a value from the form of one tab to that of another, and shows its replicas', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const first = await openDemo(browser, 1);
       const second = await openDemo(browser, 2);
       await untilShown(first, 2);
@@ -115,15 +123,10 @@ describe('the demo, without a server', () => {
   long(it)(
     'tells what all tabs hold together, which is which, and notices their end as soon as it is told to',
     () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch();
+      withBrowser({}, async browser => {
         const first = await openDemo(browser, 1);
         const second = await openDemo(browser, 2);
-        const { key, value } = form(first);
-        await key.fill('greeting');
-        await value.fill('good morning');
-        await value.press('Enter');
-        await untilSaid(first, 'Stored “greeting”.');
+        await storeGreeting(first);
         const says = (tab: Tab, id: string, text: string): Promise<unknown> =>
           tab.waitFor(
             ([where, wanted]) => document.getElementById(where!)?.textContent?.includes(wanted!),
@@ -163,17 +166,12 @@ describe('the demo, without a server', () => {
   );
 
   it('shows the transport of its links, and keeps the list of keys fresh in every tab', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       // On a busy machine the default, `fallback`, may choose a local link.
       const first = await openDemo(browser, 1, '&links=never');
       const second = await openDemo(browser, 2, '&links=never');
       await second.page.locator('ring-view .legend', { hasText: 'WebRTC link' }).waitFor();
-      const { key, value } = form(first);
-      await key.fill('greeting');
-      await value.fill('good morning');
-      await value.press('Enter');
-      await untilSaid(first, 'Stored “greeting”.');
+      await storeGreeting(first);
       await second.waitFor(
         () =>
           document
@@ -185,8 +183,7 @@ describe('the demo, without a server', () => {
     }));
 
   it('is used with the keyboard: Tab leads to the ring, arrows go round it, Enter chooses', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const tab = await openDemo(browser, 1);
       await openDemo(browser, 2);
       await openDemo(browser, 3);

@@ -5,15 +5,13 @@ import { after, before, describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { ODD_NAMES } from '../../apps/drive/world.ts';
-import { findFirefox } from '../../support/firefox.ts';
 import { isLong } from '../../support/scale.ts';
-import { Firefox } from './firefox-browser.ts';
-import { Lab, type Tab, type TabBrowser } from './harness.ts';
+import { Firefox, WITH_FIREFOX } from './firefox-browser.ts';
+import { Lab, NO_GRACE, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/drive.ts';
 
 const PAGE = '/test/system/tabs/pages/drive.html';
 const FILE_COUNT = isLong ? 1_000 : 30;
-const executable = findFirefox();
 
 /** Whether a file of a browser's profile contains the text, in one of the encodings that Chromium stores. */
 function isOnDisk(profile: string, text: string): boolean {
@@ -50,7 +48,7 @@ describe('in real browsers', () => {
   }
 
   before(async () => {
-    lab = await Lab.start({ signaling: ['--grace-ms', '0'] });
+    lab = await Lab.start(NO_GRACE);
     browser = await lab.launch({ profile: true });
     keeper = await open('member', 1e9);
   });
@@ -146,9 +144,8 @@ describe('in real browsers', () => {
     await reader.close();
   });
 
-  const skip = executable ? false : 'Firefox is not installed (see FIREFOX_PATH)';
-  it('Firefox and Chromium share a drive', { skip }, async t => {
-    const firefox = await Firefox.launch(executable!);
+  it('Firefox and Chromium share a drive', WITH_FIREFOX, async t => {
+    const firefox = await Firefox.launch();
     t.after(() => firefox.close());
     const fox = await firefox.openTab(new URL(PAGE, lab.url).href);
     await fox.evaluate(`openDrive(${JSON.stringify(optionsOf('guest', 1e8))})`);

@@ -8,7 +8,8 @@ import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { unzip } from '../../apps/drive/world.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { assertAccessible } from './accessible.ts';
-import { Lab, type TabBrowser } from './harness.ts';
+import { button } from './controls.ts';
+import { Lab, NO_GRACE, type TabBrowser } from './harness.ts';
 
 const HTML_NAME = '<img src=x onerror=alert(1)>.html';
 const TRIP: Readonly<Record<string, Buffer>> = {
@@ -18,8 +19,6 @@ const TRIP: Readonly<Record<string, Buffer>> = {
   'day 1/empty.txt': Buffer.alloc(0),
 };
 
-const button = (within: Page | Locator, name: string): Locator =>
-  within.getByRole('button', { name, exact: true });
 const dialogOf = (page: Page): Locator => page.getByRole('dialog');
 
 async function downloaded(page: Page, control: Locator): Promise<Buffer> {
@@ -62,7 +61,7 @@ describe('the demo', () => {
       mkdirSync(dirname(join(folder, 'Trip', path)), { recursive: true });
       writeFileSync(join(folder, 'Trip', path), bytes);
     }
-    lab = await Lab.start({ signaling: ['--grace-ms', '0'] });
+    lab = await Lab.start(NO_GRACE);
     browser = await lab.launch();
     ann = await visitDrive();
     bob = await visitDrive();

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import type * as Elements from '../../../src/elements/index.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
-import { withLab, type Tab } from './harness.ts';
+import { withBrowser, withLab, type Tab } from './harness.ts';
 import { untilShown } from './rings.ts';
 
 /** The page of the README, to the letter: nothing but the one file and two elements. */
@@ -50,8 +50,7 @@ describe('the built elements', () => {
   before(buildPackage);
 
   it('make a ring out of one script and two elements, on a static host', () =>
-    withLab({ folder: DIST, pages: { '/page.html': PAGE } }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ folder: DIST, pages: { '/page.html': PAGE } }, async browser => {
       const first = await browser.openTab('/page.html');
       await untilShown(first, 1);
       const second = await browser.openTab('/page.html');
@@ -66,13 +65,7 @@ describe('the built elements', () => {
       // The element hands out the peer: the page's own scripts need nothing else.
       const value = await second.evaluate(async () => {
         await customElements.whenDefined('tab-ring');
-        const element = document.querySelector('tab-ring') as Element & {
-          ready: Promise<{
-            put(key: string, value: string): Promise<void>;
-            get(key: string): Promise<unknown>;
-          }>;
-        };
-        const ring = await element.ready;
+        const ring = await document.querySelector('tab-ring')!.ready;
         await ring.put('greeting', 'hello');
         return ring.get('greeting');
       });
@@ -107,8 +100,7 @@ describe('the built elements', () => {
     }));
 
   it('work on a page opened from disk that has them inside itself', () =>
-    withLab({ folder: DIST }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ folder: DIST }, async browser => {
       const folder = temporaryFolder();
       writeFileSync(join(folder, 'page.html'), '<tab-ring network="disk"></tab-ring>');
       const tabs = await browser.openTabs(2, pathToFileURL(join(folder, 'page.html')).href);

@@ -5,9 +5,15 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
 import { newProfile, removeProfile } from '../../../scripts/lab/browser.ts';
+import { findFirefox } from '../../support/firefox.ts';
 import { within } from '../../../scripts/lab/processes.ts';
 
 const TIMEOUT_MS = 60_000;
+
+/** The options of a test that needs Firefox. On each test, so that the runner names and counts what it skips. */
+export const WITH_FIREFOX = {
+  skip: findFirefox() ? false : 'Firefox is not installed (see FIREFOX_PATH)',
+};
 
 const OFF = [
   'remote.prefs.recommended', // With these, tabs would not behave as a user's do.
@@ -76,7 +82,7 @@ export class Firefox {
     process.once('exit', () => this.#child.kill('SIGKILL'));
   }
 
-  static async launch(executable: string): Promise<Firefox> {
+  static async launch(executable = findFirefox()!): Promise<Firefox> {
     const firefox = new Firefox(executable);
     try {
       await within('the start of Firefox', TIMEOUT_MS, firefox.#connect());
@@ -84,6 +90,16 @@ export class Firefox {
     } catch (error) {
       await firefox.close();
       throw error;
+    }
+  }
+
+  /** Runs a test with a Firefox of its own. */
+  static async run(test: (firefox: Firefox) => Promise<void>): Promise<void> {
+    const firefox = await Firefox.launch();
+    try {
+      await test(firefox);
+    } finally {
+      await firefox.close();
     }
   }
 

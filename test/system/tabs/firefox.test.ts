@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { findFirefox } from '../../support/firefox.ts';
-import { Firefox, type AnyTab } from './firefox-browser.ts';
-import { Lab } from './harness.ts';
+import { Firefox, WITH_FIREFOX, type AnyTab } from './firefox-browser.ts';
+import { Lab, NO_GRACE } from './harness.ts';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { ringPath } from './rings.ts';
 
@@ -11,10 +10,6 @@ const WAIT_MS = 30_000;
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 const FILL = `Promise.all(${JSON.stringify(KEYS)}.map(key => ring.put(key, key)))`;
 const READ = `Promise.all(${JSON.stringify(KEYS)}.map(key => ring.get(key)))`;
-
-const executable = findFirefox();
-/** On each test, so that the runner names and counts what it skips. */
-const NEEDS_FIREFOX = { skip: executable ? false : 'Firefox is not installed (see FIREFOX_PATH)' };
 
 async function until(tab: AnyTab, expression: string, expected: unknown): Promise<void> {
   const isRight = (value: unknown): boolean => isDeepStrictEqual(value, expected);
@@ -41,15 +36,15 @@ describe('Firefox', () => {
   };
 
   before(async () => {
-    if (executable === undefined) return;
-    lab = await Lab.start({ signaling: ['--grace-ms', '0'] });
-    firefox = await Firefox.launch(executable);
+    if (WITH_FIREFOX.skip) return;
+    lab = await Lab.start(NO_GRACE);
+    firefox = await Firefox.launch();
   });
   after(() => Promise.all([firefox?.close(), lab?.close()]));
 
   it(
     'shares data among its tabs, and has it after all of them were closed',
-    NEEDS_FIREFOX,
+    WITH_FIREFOX,
     async () => {
       const options = { network: 'alone' };
       const first = await join(await inFirefox(), options);
@@ -68,7 +63,7 @@ describe('Firefox', () => {
 
   it(
     'shares transactions and large values with Chromium, and outlasts its tab',
-    NEEDS_FIREFOX,
+    WITH_FIREFOX,
     async () => {
       const options = {
         network: 'mixed',
@@ -96,7 +91,7 @@ describe('Firefox', () => {
 
   it(
     'says goodbye when its tab closes, even after a slow handler of the page',
-    NEEDS_FIREFOX,
+    WITH_FIREFOX,
     async () => {
       const options = { network: 'goodbye', signaling: lab.signaling.url, role: 'member' };
       const staying = await join(await inChromium(), options);

@@ -1,10 +1,19 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { releasedPage } from '../releases/page.ts';
 import { long } from '../../support/scale.ts';
-import { withLab, type Tab } from './harness.ts';
+import { OLD, withRelease } from '../releases/page.ts';
+import { withBrowser, withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
-import { get, openRing, put, ringPath, untilJoined, untilPerfect, withServer } from './rings.ts';
+import {
+  get,
+  openJoined,
+  openPeer,
+  openRing,
+  put,
+  ringPath,
+  untilPerfect,
+  withServer,
+} from './rings.ts';
 
 /** The names of all databases, and all keys in local and session storage. */
 function kept(tab: Tab): Promise<string[]> {
@@ -18,14 +27,9 @@ function forget(tab: Tab, options: { network: string; secret?: string }): Promis
   return tab.evaluate(given => window.Tabring.forget(given), options);
 }
 
-function statusOf(tab: Tab): Promise<unknown> {
-  return tab.evaluate(() => window.ring?.status);
-}
-
 describe('Tabring.forget', () => {
   it('removes one network, and leaves other names and other secrets alone', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const tab = await browser.openTab(ringPath({ wait: '' }));
       const write = (options: { network: string; secret?: string }): Promise<unknown> =>
         tab.evaluate(async given => {
@@ -69,29 +73,28 @@ describe('Tabring.forget', () => {
     }));
 
   it('ends all tabs of this browser, and another browser goes on with all data', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
-      const [other] = await openRing(browser, 1, withServer(lab), await browser.newContext());
+    withBrowser({ signaling: true }, async (browser, lab) => {
+      const other = await openPeer(browser, withServer(lab), await browser.newContext());
       const [one, two, closed] = await openRing(browser, 3, withServer(lab));
-      await untilPerfect([other!, one!, two!, closed!]);
+      await untilPerfect([other, one!, two!, closed!]);
       const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
       for (const key of keys) await put(one!, key, key);
       await closed!.close(); // A sibling adopts its store.
       await forget(one!, { network: 'test' });
       for (const tab of [one!, two!]) {
-        assert.equal(await statusOf(tab), 'left');
+        assert.equal(await tab.evaluate(() => window.ring?.status), 'left');
         await tab.waitFor(() => sessionStorage.length === 0);
         assert.deepEqual(await kept(tab), []);
       }
-      for (const key of keys) assert.equal(await get(other!, key), key);
-      await put(other!, 'afterwards', 'written');
+      for (const key of keys) assert.equal(await get(other, key), key);
+      await put(other, 'afterwards', 'written');
     }));
 
   it('ends a join under way, and a join that starts meanwhile begins without the data', () =>
     withLab({}, async lab => {
-      const [tab] = await openRing(await lab.launch(), 1);
-      await put(tab!, 'note', 'private');
-      const outcome = await tab!.evaluate(async () => {
+      const tab = await openPeer(await lab.launch());
+      await put(tab, 'note', 'private');
+      const outcome = await tab.evaluate(async () => {
         const network = { network: 'test' };
         const early = window.Tabring.join(network).then(
           ring => () => ring.status,
@@ -108,23 +111,20 @@ describe('Tabring.forget', () => {
     }));
 
   it('keeps a frozen tab from joining again when it resumes', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
-      const [frozen] = await openRing(browser, 1);
-      await put(frozen!, 'note', 'private');
+    withBrowser({ lifecycle: true }, async browser => {
+      const frozen = await openPeer(browser);
+      await put(frozen, 'note', 'private');
       const tab = await browser.openTab(ringPath({ wait: '' }));
-      await frozen!.freeze();
+      await frozen.freeze();
       await forget(tab, { network: 'test' });
       assert.deepEqual(await kept(tab), []);
-      await frozen!.resume();
-      await frozen!.waitFor(() => window.ring?.status === 'left');
+      await frozen.resume();
+      await frozen.waitFor(() => window.ring?.status === 'left');
     }));
 
   long(it)('takes the store from a tab of a release without forget', () =>
-    withLab({ pages: { '/old.html': releasedPage('9cdab27') } }, async lab => {
-      const browser = await lab.launch();
-      const old = await browser.openTab('/old.html');
-      await untilJoined(old);
+    withRelease('9cdab27', {}, async browser => {
+      const old = await openJoined(browser, OLD);
       const tab = await browser.openTab(ringPath({ wait: '' }));
       await forget(tab, { network: 'test' });
       await old.waitFor(() => window.ring?.status === 'left');

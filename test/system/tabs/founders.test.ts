@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import type { BrowserContext } from 'playwright-core';
-import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
-import { put, untilJoined, untilPerfect, withServer } from './rings.ts';
+import { withBrowser, type Lab, type Tab, type TabBrowser } from './harness.ts';
+import { idsOf, put, untilJoined, untilPerfect, withServer } from './rings.ts';
 import type {} from './pages/founders.ts';
 
 /**
@@ -29,13 +29,9 @@ async function openFounders(
   context: BrowserContext,
 ): Promise<Tab[]> {
   const tabs = await browser.openTabs(2, foundersPath(options), context);
-  await Promise.all(tabs.map(tab => untilJoined(tab)));
+  await Promise.all(tabs.map(untilJoined));
   await untilPerfect(tabs);
   return tabs;
-}
-
-function idsOf(tabs: readonly Tab[]): Promise<string[]> {
-  return Promise.all(tabs.map(tab => tab.evaluate(() => String(window.ring?.id))));
 }
 
 /** Values in each of the two networks: of a key that only it has, and of one that both have. */
@@ -152,8 +148,7 @@ async function serverSwitch(lab: Lab, context: BrowserContext): Promise<{ isCut:
 
 describe('two networks of one name', () => {
   it('that two browsers founded without a server become one when both are opened with one', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       const [here, there] = [await browser.newContext(), await browser.newContext()];
       const older = await openFounders(browser, {}, here);
       const younger = await openFounders(browser, {}, there);
@@ -162,7 +157,7 @@ describe('two networks of one name', () => {
       const ids = await idsOf(tabs);
       const path = new URL(foundersPath(withServer(lab)), lab.url).href;
       await Promise.all(tabs.map(tab => tab.page.goto(path)));
-      await Promise.all(tabs.map(tab => untilJoined(tab)));
+      await Promise.all(tabs.map(untilJoined));
       await untilOne(tabs);
       assert.deepEqual((await idsOf(tabs)).sort(), ids.sort(), 'they are the peers that they were');
       await checkBoth(older, younger);
@@ -170,8 +165,7 @@ describe('two networks of one name', () => {
     }));
 
   long(it)('become one when the server that forgot the first of them hears of it again', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       const [here, there] = [await browser.newContext(), await browser.newContext()];
       const line = await serverSwitch(lab, here);
       const older = await openFounders(browser, withServer(lab), here);

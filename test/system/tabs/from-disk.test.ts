@@ -3,12 +3,11 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { builtPages } from '../../support/runner/built.ts';
-import { withLab } from './harness.ts';
+import { withBrowser } from './harness.ts';
 
 describe('a page of the demo that is opened from disk', () => {
   it('says that it cannot work, and why', () =>
-    withLab({ ignorePageErrors: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ ignorePageErrors: true }, async browser => {
       const folder = await builtPages();
       for (const page of ['index.html', 'demo/bank/index.html', 'demo/simulation/index.html']) {
         const tab = await browser.openTab(pathToFileURL(join(folder, page)).href);

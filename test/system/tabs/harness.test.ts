@@ -1,7 +1,8 @@
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
 import { isAlive } from '../../../scripts/lab/processes.ts';
-import { withLab } from './harness.ts';
+import { errorOf } from '../../support/errors.ts';
+import { withBrowser, withLab } from './harness.ts';
 import { newProfile } from '../../../scripts/lab/browser.ts';
 import { long } from '../../support/scale.ts';
 
@@ -51,20 +52,9 @@ function load(): Promise<unknown> {
   });
 }
 
-/** The error a promise is rejected with. */
-async function failure(promise: Promise<unknown>): Promise<Error> {
-  try {
-    await promise;
-  } catch (error) {
-    if (error instanceof Error) return error;
-  }
-  throw new Error('it did not fail');
-}
-
 describe('tabs', () => {
   long(it)('each have a process, whose end releases their locks and tells the page nothing', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const [first, ...others] = await browser.openTabs(4, PAGE);
       await first!.evaluate(holdLock, 'mine');
       const before = await browser.rendererPids();
@@ -88,8 +78,7 @@ describe('tabs', () => {
   );
 
   it('hear pagehide when they are closed as a user closes them', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const [first, second] = await browser.openTabs(2, PAGE);
       await first!.evaluate(holdLock, 'mine');
       await first!.close();
@@ -97,8 +86,7 @@ describe('tabs', () => {
     }));
 
   long(it)('share locks and storage with tabs of their context only', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const [first, second] = await browser.openTabs(2, PAGE);
       const stranger = await browser.openTab(PAGE, await browser.newContext());
       await first!.evaluate(holdLock, 'mine');
@@ -111,8 +99,7 @@ describe('tabs', () => {
   );
 
   it('stand still while they are frozen', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
+    withBrowser({ lifecycle: true }, async browser => {
       const tab = await browser.openTab(PAGE);
       const witness = await browser.openTab(PAGE); // Comes to the front, so the first is hidden.
       await tab.waitFor(() => document.visibilityState === 'hidden');
@@ -131,8 +118,7 @@ describe('tabs', () => {
     }));
 
   it('come back from the back/forward cache as they were', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
+    withBrowser({ lifecycle: true }, async (browser, lab) => {
       const tab = await browser.openTab(PAGE);
       await tab.evaluate(() => {
         addEventListener('pageshow', event => (document.title = `restored ${event.persisted}`));
@@ -175,7 +161,7 @@ describe('a lab', () => {
   );
 
   it('says what it waited for, the last state, and what the page printed', async () => {
-    const error = await failure(
+    const error = await errorOf(
       withLab({}, async lab => {
         const tab = await (await lab.launch()).openTab(PAGE);
         await tab.evaluate(() => console.warn('a hint'));
@@ -203,7 +189,7 @@ describe('a lab', () => {
     }));
 
   it('fails a test whose pages had errors that nobody looked at', async () => {
-    const error = await failure(
+    const error = await errorOf(
       withLab({}, async lab => {
         const tab = await (await lab.launch()).openTab(PAGE);
         await tab.evaluate(() => void Promise.reject(new Error('nobody cares')));
@@ -215,9 +201,8 @@ describe('a lab', () => {
 
   long(it)('leaves no process behind when the test fails', async () => {
     const pids: number[] = [];
-    await failure(
-      withLab({ signaling: true }, async lab => {
-        const browser = await lab.launch();
+    await errorOf(
+      withBrowser({ signaling: true }, async (browser, lab) => {
         pids.push(lab.signaling.pid, browser.pid);
         await browser.openTab(PAGE);
         throw new Error('a failure');

@@ -1,13 +1,7 @@
 import * as lab from '../../../scripts/lab/lab.ts';
 import { builtPages, builtSignaling } from '../../support/runner/built.ts';
 
-export {
-  Tab,
-  TabBrowser,
-  waitFor,
-  type BrowserOptions,
-  type WaitOptions,
-} from '../../../scripts/lab/lab.ts';
+export { Tab, TabBrowser, type BrowserOptions } from '../../../scripts/lab/lab.ts';
 
 /**
  * Without `folder`, tabs are served the project's built pages: `/index.html` is the demo, and
@@ -27,14 +21,20 @@ export const Lab = {
   start: async (options: LabOptions = {}): Promise<Lab> => lab.Lab.start(await withPages(options)),
 };
 
-/**
- * Runs a test in a lab of its own:
- *
- *     it('…', () => withLab({ signaling: true }, async lab => {
- *       const browser = await lab.launch();
- *       const [a, b] = await browser.openTabs(2, '/test/system/tabs/pages/ring.html');
- *     }));
- */
+/** Runs a test in a lab of its own. */
 export async function withLab<T>(options: LabOptions, test: (lab: Lab) => Promise<T>): Promise<T> {
   return lab.withLab(await withPages(options), test);
 }
+
+export type BrowserTest<T = void> = (browser: lab.TabBrowser, lab: Lab) => Promise<T>;
+
+/** Runs a test in a lab of its own, with one new browser. */
+export function withBrowser<T>(
+  options: LabOptions & lab.BrowserOptions,
+  test: BrowserTest<T>,
+): Promise<T> {
+  return withLab(options, async started => test(await started.launch(options), started));
+}
+
+/** A signaling server that names a founder at once, and does not wait for former members. */
+export const NO_GRACE = { signaling: ['--grace-ms', '0'] };

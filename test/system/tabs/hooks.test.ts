@@ -1,21 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { releasedPage } from '../releases/page.ts';
-import { withLab } from './harness.ts';
+import { OLD, withRelease } from '../releases/page.ts';
 import type {} from './pages/ring.ts';
-import { ringPath, untilJoined, untilPerfect } from './rings.ts';
-
-const OLD = '/released.html';
+import { openJoined, openPeer, untilPerfect } from './rings.ts';
 
 describe('the hooks in a ring with a tab of release 0.2.0', () => {
   it('get sizes, versions and members from the old tab, and notice when it closes', () =>
-    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
-      const browser = await lab.launch({ profile: true });
-      const old = await browser.openTab(OLD);
-      await untilJoined(old);
+    withRelease('9cdab27', { profile: true }, async browser => {
+      const old = await openJoined(browser, OLD);
       // As a guest it holds no replicas, so all answers about data come from the old tab.
-      const tab = await browser.openTab(ringPath({ role: 'guest' }));
-      await untilJoined(tab);
+      const tab = await openPeer(browser, { role: 'guest' });
       await untilPerfect([old, tab]);
       const oldId = await old.evaluate(async () => {
         const ring = window.ring!;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withLab } from './harness.ts';
+import { withBrowser } from './harness.ts';
 import { ringPath, untilJoined } from './rings.ts';
 import type {} from './pages/ring.ts';
 
@@ -20,8 +20,7 @@ const URLS = 'stun:127.0.0.1:9';
  */
 describe('ICE servers that a program gives', () => {
   it('are those of every link, the first one included', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       for (const name of ['first', 'second']) {
         const context = await browser.newContext();
         const tab = await browser.openTab(ringPath({ wait: name }), context);

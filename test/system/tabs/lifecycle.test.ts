@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
-import { withLab, type Tab, type TabBrowser } from './harness.ts';
+import { withBrowser, type Tab, type TabBrowser } from './harness.ts';
 import {
   get,
+  openPeer,
   openRing,
   put,
   ringPath,
@@ -21,22 +22,8 @@ import {
  */
 const PLAIN = '/test/system/tabs/pages/plain.html';
 
-/** Waits until the tab is on a ring again, in a later run of the same peer. */
-function untilBack(tab: Tab, before: Run): Promise<void> {
-  return untilOtherRun(tab, before, `${tab.name} is back as the same peer`, true);
-}
-
-/** Waits until the tab is on a ring again: as whoever is free, since siblings adopt its peer. */
-function untilAnew(tab: Tab, before: Run): Promise<void> {
-  return untilOtherRun(tab, before, `${tab.name} is on a ring again`, false);
-}
-
-async function untilOtherRun(
-  tab: Tab,
-  before: Run,
-  what: string,
-  isSamePeer: boolean,
-): Promise<void> {
+/** Waits until the tab is on a ring again, in a later run. It may be another peer if siblings have adopted its own. */
+async function untilBack(tab: Tab, before: Run, as: 'the same peer' | 'any peer'): Promise<void> {
   await tab.waitFor(
     ([run, isSame]) => {
       const { self, status } = window.ring?.snapshot() ?? {};
@@ -44,9 +31,9 @@ async function untilOtherRun(
       return self.peer === run.id ? self.incarnation > run.incarnation : !isSame;
     },
     {
-      arg: [before, isSamePeer] as const,
+      arg: [before, as === 'the same peer'] as const,
       timeoutMs: 30_000,
-      what,
+      what: `${tab.name} is back as ${as}`,
       state: () => ({ status: window.ring?.status, self: window.ring?.snapshot().self }),
     },
   );
@@ -75,7 +62,10 @@ function assertSaidGoodbye({ id }: Run, logs: readonly (readonly string[])[]): v
   }
 }
 
-type Disk = { openCount: number; lastMs: number };
+// What the tests note in pages.
+declare const disk: { openCount: number; lastMs: number };
+declare const outcomes: string[];
+declare const ended: AbortController;
 
 /**
  * Waits until the tab has left its store alone for a second. The browser gives up a page in its cache
@@ -83,8 +73,7 @@ type Disk = { openCount: number; lastMs: number };
  */
 async function untilQuiet(tab: Tab): Promise<void> {
   await tab.evaluate(() => {
-    const disk: Disk = { openCount: 0, lastMs: performance.now() };
-    Object.assign(window, { disk });
+    Object.assign(window, { disk: { openCount: 0, lastMs: performance.now() } });
     const { transaction } = IDBDatabase.prototype;
     IDBDatabase.prototype.transaction = function (...options) {
       const begun = transaction.apply(this, options);
@@ -98,13 +87,10 @@ async function untilQuiet(tab: Tab): Promise<void> {
       return begun;
     };
   });
-  await tab.waitFor(
-    () => {
-      const { disk } = window as unknown as { disk: Disk };
-      return disk.openCount === 0 && performance.now() - disk.lastMs > 1_000;
-    },
-    { timeoutMs: 30_000, state: () => (window as unknown as { disk: Disk }).disk },
-  );
+  await tab.waitFor(() => disk.openCount === 0 && performance.now() - disk.lastMs > 1_000, {
+    timeoutMs: 30_000,
+    state: () => disk,
+  });
 }
 
 /** Opens another tab, which comes to the front: all others are hidden then. */
@@ -116,8 +102,7 @@ async function hideAll(browser: TabBrowser, tabs: readonly Tab[]): Promise<Tab> 
 
 /** Runs a test with a perfect ring of hidden tabs. */
 function withHiddenRing(count: number, test: (tabs: Tab[], browser: TabBrowser) => Promise<void>) {
-  return withLab({}, async lab => {
-    const browser = await lab.launch({ lifecycle: true });
+  return withBrowser({ lifecycle: true }, async browser => {
     const tabs = await openRing(browser, count);
     await hideAll(browser, tabs);
     await untilPerfect(tabs);
@@ -148,7 +133,7 @@ describe('a tab that is frozen', () => {
       await put(others[0]!, 'greeting', 'new');
 
       await frozen!.resume();
-      await untilAnew(frozen!, before);
+      await untilBack(frozen!, before, 'any peer');
       assert.deepEqual((await linesOf(frozen!)).slice(0, 2), ['paused', 'joining']);
       await untilPerfect(tabs);
       assert.equal(await get(frozen!, 'greeting'), 'new');
@@ -165,14 +150,14 @@ describe('a tab that is frozen', () => {
 
       // The other tab takes it up, and gives it to the next one, unless that is slow to come: then its
       // data has been handed over, and it is no more.
-      const [heir] = await openRing(browser, 1);
-      const isTaken = (await runOf(heir!)).id === before.id;
-      if (!isTaken) await untilPerfect([other!, heir!]);
-      await hideAll(browser, [heir!]);
+      const heir = await openPeer(browser);
+      const isTaken = (await runOf(heir)).id === before.id;
+      if (!isTaken) await untilPerfect([other!, heir]);
+      await hideAll(browser, [heir]);
       await frozen!.resume();
       await untilJoined(frozen!);
       assert.notEqual((await runOf(frozen!)).id, before.id);
-      await untilPerfect([frozen!, other!, heir!]);
+      await untilPerfect([frozen!, other!, heir]);
       assert.equal(await get(frozen!, 'greeting'), 'hello');
     }),
   );
@@ -194,7 +179,7 @@ describe('a tab that is frozen', () => {
       await freeze(tabs[0]!);
       await untilPerfect([tabs[1]!]);
       await tabs[0]!.resume();
-      await untilAnew(tabs[0]!, before);
+      await untilBack(tabs[0]!, before, 'any peer');
       await tabs[0]!.waitFor(() => document.title === 'hello', {
         timeoutMs: 30_000,
         state: () => document.title,
@@ -206,9 +191,7 @@ describe('a tab that is frozen', () => {
     withHiddenRing(3, async tabs => {
       const before = await runOf(tabs[0]!);
       await tabs[0]!.evaluate(() => {
-        const outcomes: string[] = [];
-        const ended = new AbortController();
-        Object.assign(window, { outcomes, ended });
+        Object.assign(window, { outcomes: [], ended: new AbortController() });
         const write = async (lane: number): Promise<void> => {
           for (let i = 0; !ended.signal.aborted; i++) {
             const key = `lane ${lane}, ${i}`;
@@ -222,21 +205,16 @@ describe('a tab that is frozen', () => {
         };
         for (let lane = 0; lane < 8; lane++) void write(lane);
       });
-      const outcomesOf = (): Promise<string[]> =>
-        tabs[0]!.evaluate(() => (window as unknown as { outcomes: string[] }).outcomes);
-      await tabs[0]!.waitFor(
-        () => (window as unknown as { outcomes: string[] }).outcomes.length > 40,
-      );
+      await tabs[0]!.waitFor(() => outcomes.length > 40);
       await freeze(tabs[0]!);
       await untilPerfect(tabs.slice(1));
       await tabs[0]!.resume();
-      await untilAnew(tabs[0]!, before);
+      await untilBack(tabs[0]!, before, 'any peer');
       await untilPerfect(tabs);
       // Of those that were under way nobody can know what became of them; those that waited go on. No lane hangs.
-      const known = await outcomesOf();
+      const known = await tabs[0]!.evaluate(() => outcomes);
       await tabs[0]!.waitFor(
         earlier => {
-          const { outcomes } = window as unknown as { outcomes: string[] };
           return Array.from({ length: 8 }, (_, lane) => `lane ${lane},`).every(lane => {
             const own = outcomes.filter(outcome => outcome.startsWith(lane));
             const isOver = own.some(outcome => !outcome.endsWith(': done'));
@@ -245,20 +223,17 @@ describe('a tab that is frozen', () => {
         },
         { arg: known, timeoutMs: 15_000 },
       );
-      await tabs[0]!.evaluate(() =>
-        (window as unknown as { ended: AbortController }).ended.abort(),
-      );
-      const outcomes = await outcomesOf();
-      for (const outcome of outcomes) assert.match(outcome, /: (done|outcome-unknown)$/);
-      const done = outcomes.filter(outcome => outcome.endsWith(': done'));
+      await tabs[0]!.evaluate(() => ended.abort());
+      const all = await tabs[0]!.evaluate(() => outcomes);
+      for (const outcome of all) assert.match(outcome, /: (done|outcome-unknown)$/);
+      const done = all.filter(outcome => outcome.endsWith(': done'));
       for (const key of done.map(outcome => outcome.slice(0, -': done'.length))) {
         assert.equal(await get(tabs[1]!, key), key);
       }
     }));
 
   it('while it joins goes on with that when it is back', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ lifecycle: true });
+    withBrowser({ lifecycle: true }, async browser => {
       const tab = await browser.openTab(ringPath({ wait: '' }));
       const others = await openRing(browser, 2);
       await hideAll(browser, [tab, ...others]);
@@ -293,7 +268,7 @@ describe('a tab that goes to another page', () => {
 
       // From the cache the page is not loaded again, so there is no `load` to wait for.
       await gone!.page.goBack({ waitUntil: 'commit' });
-      await untilAnew(gone!, before);
+      await untilBack(gone!, before, 'any peer');
       assert.equal(await gone!.evaluate(() => document.title), 'the same document');
       await untilPerfect(tabs);
       assert.equal(await get(gone!, 'greeting'), 'new');
@@ -302,19 +277,18 @@ describe('a tab that goes to another page', () => {
   long(it)(
     'and back serves what it holds without its signaling server, and is found when that is back',
     () =>
-      withLab({ signaling: true }, async lab => {
-        const browser = await lab.launch({ lifecycle: true });
-        const [tab] = (await openRing(browser, 1, withServer(lab))) as [Tab];
+      withBrowser({ signaling: true, lifecycle: true }, async (browser, lab) => {
+        const tab = await openPeer(browser, withServer(lab));
         await put(tab, 'greeting', 'hello');
         await lab.stopSignaling();
         const before = await runOf(tab);
         await tab.page.goto(new URL(PLAIN, lab.url).href);
         await tab.page.goBack({ waitUntil: 'commit' });
-        await untilBack(tab, before);
+        await untilBack(tab, before, 'the same peer');
         assert.equal(await get(tab, 'greeting'), 'hello');
         await lab.startSignaling();
         const stranger = await lab.launch();
-        const [other] = (await openRing(stranger, 1, withServer(lab))) as [Tab];
+        const other = await openPeer(stranger, withServer(lab));
         await untilPerfect([tab, other]);
         assert.equal(await get(other, 'greeting'), 'hello');
       }),
@@ -326,7 +300,7 @@ describe('a tab that goes to another page', () => {
       for (const tab of tabs) {
         const before = await runOf(tab);
         await tab.page.reload();
-        await untilBack(tab, before);
+        await untilBack(tab, before, 'the same peer');
         await untilPerfect(tabs);
         assert.equal(await get(tab, 'greeting'), 'hello');
       }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withLab, type Tab } from './harness.ts';
+import { withBrowser, type Tab } from './harness.ts';
 import { namespaceProblem, runIn } from './offline/namespace.ts';
 import { get, put, ringPath, untilJoined, untilPerfect } from './rings.ts';
 
@@ -16,8 +16,7 @@ describe('tabs of one browser', () => {
   );
 
   it('form a ring with tabs that have no WebRTC', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const tabs: Tab[] = [];
       for (const hasWebRtc of [false, true, false]) {
         const tab = await browser.openTab(ringPath({ wait: '' }));

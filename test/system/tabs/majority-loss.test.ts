@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import { withLab, type Tab } from './harness.ts';
-import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
+import { get, openPeer, put, untilPerfect, withServer } from './rings.ts';
 
 /** Going on, and becoming one again, takes seconds; two cores run all of it. */
 const PATIENCE_MS = 60_000;
@@ -41,8 +41,8 @@ describe('who is left when the others vanish without a word', () => {
             await lab.launch({ profile: true }),
           ];
           // The founder vanishes: it could have continued by itself.
-          const [other] = (await openRing(there, 1, { ...withServer(lab), label: 'Ann' })) as [Tab];
-          const [one] = (await openRing(here, 1, options)) as [Tab];
+          const other = await openPeer(there, { ...withServer(lab), label: 'Ann' });
+          const one = await openPeer(here, options);
           await untilPerfect([one, other]);
           // Each has its half of the replicas.
           for (const tab of [one, other]) {
@@ -63,7 +63,7 @@ describe('who is left when the others vanish without a word', () => {
           await put(one, 'shared', 'alone');
           await put(one, 'new', 'alone');
           const again = await lab.launch({ profile: there.profile! });
-          const [back] = (await openRing(again, 1, withServer(lab))) as [Tab];
+          const back = await openPeer(again, withServer(lab));
           await reads(back, 'new', 'alone');
           for (const tab of [one, back]) {
             await reads(tab, 'shared', 'alone');

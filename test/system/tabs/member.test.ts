@@ -5,15 +5,17 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { before, describe, it } from 'node:test';
+import type { BrowserContext } from 'playwright-core';
 import { DataFolder } from '../../../member/data-folder.ts';
 import { Member } from '../../../member/member.ts';
 import { Site } from '../../../member/site.ts';
 import { findChromium, ONLY_THIS_MACHINE } from '../../../scripts/chromium.ts';
 import { startSignaling } from '../../../signaling/server.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
 import { long } from '../../support/scale.ts';
-import { withLab, type Lab, type Tab } from './harness.ts';
+import { NO_GRACE, withLab, type Lab, type Tab } from './harness.ts';
 import { untilTrue, within } from '../../../scripts/lab/processes.ts';
 import type {} from './pages/keeping.ts';
 import { get, put, ringPath, withServer } from './rings.ts';
@@ -28,13 +30,11 @@ const START_MS = 90_000;
 const END_MS = 45_000;
 const SECRET = 'for members';
 const TOKEN = 'a token of the operator';
-const SIGNALING = { signaling: ['--grace-ms', '0'] };
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
 /** An application's module: it uses the entries that the command provides, and a file of its own. */
 const MODULE = `import { Tabring } from 'tabring';
 import * as collections from 'tabring/collections';
-import { temporaryFolder } from '../../support/runner/built.ts';
 import 'tabring/objects';
 import 'tabring/queues';
 import 'tabring/streams';
@@ -54,14 +54,12 @@ type Run = {
   readonly said: (pattern: RegExp, count?: number) => Promise<string[]>;
 };
 
+type How = { cwd: string; signal: NodeJS.Signals; env?: NodeJS.ProcessEnv };
+
 /** Runs the command, then sends the signal to its whole process group, as a terminal does. Returns its output. */
 async function withMember(
   command: readonly string[],
-  {
-    cwd,
-    signal,
-    env,
-  }: { readonly cwd: string; readonly signal: NodeJS.Signals; readonly env?: NodeJS.ProcessEnv },
+  { cwd, signal, env }: How,
   test: (run: Run) => Promise<unknown>,
 ): Promise<string> {
   const child = spawn(process.execPath, [...command, `--browser-flag=${ONLY_THIS_MACHINE}`], {
@@ -92,17 +90,17 @@ async function untilSaid(lines: readonly string[], pattern: RegExp, count = 1): 
   return found;
 }
 
+/** Opens a page in a new context, which shares nothing with the other tabs. */
+async function openApart(lab: Lab, path = ringPath({ wait: '1' })): Promise<Tab> {
+  const browser = lab.browsers[0] ?? (await lab.launch());
+  return browser.openTab(path, await browser.newContext());
+}
+
 /** A person in another browser. */
 async function visit(lab: Lab, signaling: string, role: 'member' | 'guest'): Promise<Tab> {
-  const browser = lab.browsers[0] ?? (await lab.launch());
-  const tab = await browser.openTab(ringPath({ wait: '1' }), await browser.newContext());
-  await tab.evaluate(async options => void (window.ring = await window.Tabring.join(options)), {
-    network: 'test',
-    signaling,
-    secret: SECRET,
-    role,
-    mayFound: false,
-  });
+  const tab = await openApart(lab);
+  const options = { network: 'test', signaling, secret: SECRET, role, mayFound: false };
+  await tab.evaluate(async given => void (window.ring = await window.Tabring.join(given)), options);
   return tab;
 }
 
@@ -111,7 +109,7 @@ async function arrive(
   lab: Lab,
   signaling: string,
   role: 'auto' | 'guest',
-  context: string,
+  context: BrowserContext,
 ): Promise<Tab> {
   const tab = await lab.browsers[0]!.openTab(ringPath({ wait: '1' }), context);
   const options = { network: 'test', signaling, secret: SECRET, role, timeoutMs: START_MS };
@@ -136,11 +134,7 @@ function seenBy(tab: Tab, count: number): Promise<string[]> {
 
 /** A person in another browser who has opened the files, and offers no space. */
 async function visitFiles(lab: Lab, signaling: string): Promise<Tab> {
-  const browser = lab.browsers[0] ?? (await lab.launch());
-  const tab = await browser.openTab(
-    '/test/system/tabs/pages/keeping.html',
-    await browser.newContext(),
-  );
+  const tab = await openApart(lab, '/test/system/tabs/pages/keeping.html');
   const options = { network: 'test', signaling, secret: SECRET, role: 'guest' } as const;
   await tab.evaluate(given => keeping.join(given).then(() => keeping.open({ space: 0 })), options);
   return tab;
@@ -161,8 +155,12 @@ async function assertKeys(tab: Tab): Promise<void> {
 
 describe('tabring-member', () => {
   const folder = temporaryFolder();
+  const plain: How = { cwd: folder, signal: 'SIGTERM' };
+  const withToken: How = { ...plain, env: { TABRING_SIGNALING_TOKEN: TOKEN } };
   let bin = '';
   const command = (...args: string[]): string[] => [bin, '--network', 'test', ...args];
+  const runToEnd = (args: string[]) =>
+    spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8', timeout: START_MS });
 
   // The packed package alone, with no dependency and no clone within reach.
   before(() => {
@@ -179,7 +177,7 @@ describe('tabring-member', () => {
   });
 
   long(it)('with --leave-ms, hands its data to a member only, and then founds no network', () =>
-    withLab(SIGNALING, async lab => {
+    withLab(NO_GRACE, async lab => {
       const { url } = lab.signaling;
       const args = command('--signaling', url, '--tabs', '2', '--leave-ms', '30000');
       const first = await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
@@ -192,23 +190,19 @@ describe('tabring-member', () => {
       await lab.browsers[0]!.tabs[0]!.close();
 
       let person!: Tab;
-      const second = await withMember(
-        args,
-        { cwd: folder, signal: 'SIGTERM' },
-        async ({ said }) => {
-          await said(/^tab 1: is on the ring/);
-          await said(/^tab 2: is on the ring/);
-          person = await visit(lab, url, 'member');
-          await assertKeys(person);
-          await person.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
-        },
-      );
+      const second = await withMember(args, plain, async ({ said }) => {
+        await said(/^tab 1: is on the ring/);
+        await said(/^tab 2: is on the ring/);
+        person = await visit(lab, url, 'member');
+        await assertKeys(person);
+        await person.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
+      });
       assert.match(second, /the tabs have left/);
       await assertKeys(person);
       await put(person, 'afterwards', 'written alone');
 
       await person.close();
-      const third = await withMember(args, { cwd: folder, signal: 'SIGTERM' }, ({ said }) =>
+      const third = await withMember(args, plain, ({ said }) =>
         said(/^tab \d: waits for a member/, 2),
       );
       assert.doesNotMatch(third, /is on the ring/);
@@ -225,14 +219,9 @@ describe('tabring-member', () => {
       let server = await startSignaling({ ...options, port: 0 });
       const { url, port } = server;
       const args = command('--signaling', url, '--data', 'restarted');
-      const how = {
-        cwd: folder,
-        signal: 'SIGTERM',
-        env: { TABRING_SIGNALING_TOKEN: TOKEN },
-      } as const;
       try {
         let ann!: Tab;
-        await withMember(args, how, async ({ said }) => {
+        await withMember(args, withToken, async ({ said }) => {
           await said(/^tab 1: is on the ring/);
           ann = await visit(lab, url, 'member');
           await Promise.all(KEYS.map(key => put(ann, key, key)));
@@ -247,7 +236,7 @@ describe('tabring-member', () => {
         // The waiting tab does not block another tab of its browser.
         const guest = await arrive(lab, url, 'guest', device);
         assert.deepEqual(await seenBy(guest, 1), ['nobody-there']);
-        const log = await withMember(args, how, async () => {
+        const log = await withMember(args, withToken, async () => {
           assert.deepEqual(await seenBy(bob, 2), ['always-on-away', 'joined']);
           await assertKeys(bob);
         });
@@ -256,7 +245,7 @@ describe('tabring-member', () => {
 
         // The folder founds no other network, and the peer outwaits a server that starts after it.
         await server.close();
-        await withMember([...args, '--network', 'another'], how, async ({ said }) => {
+        await withMember([...args, '--network', 'another'], withToken, async ({ said }) => {
           await said(/^tab 1: could not join, retrying: The signaling server/);
           server = await startSignaling({ ...options, port });
           await said(/^tab 1: waits for a member: .* has belonged to a network/);
@@ -267,19 +256,14 @@ describe('tabring-member', () => {
     }));
 
   it('logs a refused token, and the conflicts and the end of a merge', () =>
-    withLab(SIGNALING, async lab => {
+    withLab(NO_GRACE, async lab => {
       const { url } = lab.signaling;
-      const how = {
-        cwd: folder,
-        signal: 'SIGTERM',
-        env: { TABRING_SIGNALING_TOKEN: TOKEN },
-      } as const;
-      await withMember(command('--signaling', url, '--data', 'merging'), how, async ({ said }) => {
+      const args = command('--signaling', url, '--data', 'merging');
+      await withMember(args, withToken, async ({ said }) => {
         await said(/^tab 1: The signaling server has not accepted the token/);
         await put(await visit(lab, url, 'guest'), 'hall', 'Ann');
         // Without a signaling server, Bob founds a network of his own.
-        const browser = lab.browsers[0]!;
-        const bob = await browser.openTab(ringPath({ wait: '1' }), await browser.newContext());
+        const bob = await openApart(lab);
         await bob.evaluate(
           async ({ signaling, ...options }) => {
             const apart = await window.Tabring.join(options);
@@ -297,38 +281,33 @@ describe('tabring-member', () => {
   it('runs the signaling server and a module of the application, and keeps a file', () =>
     withLab({}, async lab => {
       const args = command('--serve-signaling', '0', '--module', 'app/my module.js', '--data', 'b');
-      await withMember(
-        [...args, '--space', '1.5G'],
-        { cwd: folder, signal: 'SIGTERM' },
-        async ({ said }) => {
-          const [line] = await said(/^tabring signaling server: /);
-          await said(/^tab 1: is on the ring/);
-          await said(/^tab 1: keeps up to 1.5 GB of files/);
-          const guest = await visitFiles(lab, /http:\S+/.exec(line!)![0]);
-          await addElsewhere(guest);
-          const answer = await guest.evaluate(async () => {
-            const other = (await keeping.ring.survey()).find(({ version }) => version === '7');
-            const pipe = await keeping.ring.connect(other!.ref.peer, 'bye');
-            return [await keeping.ring.request(other!.ref.peer, null), await pipe.closed];
-          });
-          assert.deepEqual(answer, [['hello', 'always-on', true, true, 1.5e9], 'closed-by-peer']);
-        },
-      );
+      await withMember([...args, '--space', '1.5G'], plain, async ({ said }) => {
+        const [line] = await said(/^tabring signaling server: /);
+        await said(/^tab 1: is on the ring/);
+        await said(/^tab 1: keeps up to 1.5 GB of files/);
+        const guest = await visitFiles(lab, /http:\S+/.exec(line!)![0]);
+        await addElsewhere(guest);
+        const answer = await guest.evaluate(async () => {
+          const other = (await keeping.ring.survey()).find(({ version }) => version === '7');
+          const pipe = await keeping.ring.connect(other!.ref.peer, 'bye');
+          return [await keeping.ring.request(other!.ref.peer, null), await pipe.closed];
+        });
+        assert.deepEqual(answer, [['hello', 'always-on', true, true, 1.5e9], 'closed-by-peer']);
+      });
     }));
 
   long(it)('keeps a file with --space, after its adder has gone and after a restart', () =>
-    withLab(SIGNALING, async lab => {
+    withLab(NO_GRACE, async lab => {
       const { url } = lab.signaling;
       const args = command('--signaling', url, '--space', '50G', '--data', 'files');
-      const stop = { cwd: folder, signal: 'SIGTERM' } as const;
       let id = '';
-      await withMember(args, stop, async ({ said }) => {
+      await withMember(args, plain, async ({ said }) => {
         await said(/^tab 1: keeps up to 50 GB of files/);
         const adder = await visitFiles(lab, url);
         id = await addElsewhere(adder);
         await adder.close();
       });
-      await withMember(args, stop, async ({ said }) => {
+      await withMember(args, plain, async ({ said }) => {
         await said(/^tab 1: keeps up to 50 GB of files/);
         const reader = await visitFiles(lab, url);
         assert.ok(await reader.evaluate(file => keeping.isSample(file, 700_000), id));
@@ -343,29 +322,19 @@ describe('tabring-member', () => {
       const ring = await Tabring.join({ network: 'test', role: 'guest', store: 'memory' });
       ring.setRole('guest');
       console.log(ring.role, ring.snapshot().store.kind);</script>`;
-    return withLab({ ...SIGNALING, folder: DIST, pages: { '/app': page } }, async lab => {
-      const args = command(
-        '--signaling',
-        lab.signaling.url,
-        '--page',
-        `${lab.url}app`,
-        '--data',
-        'c',
-      );
+    return withLab({ ...NO_GRACE, folder: DIST, pages: { '/app': page } }, async lab => {
+      const { url } = lab.signaling;
+      const args = command('--signaling', url, '--page', `${lab.url}app`, '--data', 'c');
       await withMember(args, { cwd: folder, signal: 'SIGINT' }, async ({ said }) => {
         assert.deepEqual(await said(/console/), ['tab 1: console.log: always-on indexeddb']);
-        const again = spawnSync(process.execPath, args, {
-          cwd: folder,
-          encoding: 'utf8',
-          timeout: START_MS,
-        });
+        const again = runToEnd(args);
         assert.match(again.stderr, /is in use by another member/);
       });
     });
   });
 
   it('opens a crashed tab again, and starts an ended browser again', () =>
-    withLab(SIGNALING, async lab => {
+    withLab(NO_GRACE, async lab => {
       const lines: string[] = [];
       const settings = { network: 'test', ...withServer(lab), defaultSignaling: '' };
       const member = await Member.start({
@@ -415,9 +384,8 @@ describe('tabring-member', () => {
   ];
   for (const { args, reason, code } of mistakes) {
     it(`refuses ${args || 'to begin without a network'}`, () => {
-      const options = { cwd: folder, encoding: 'utf8', timeout: START_MS } as const;
       const words = args.split(' ').filter(word => word !== '');
-      const { status, stderr } = spawnSync(process.execPath, [bin, ...words], options);
+      const { status, stderr } = runToEnd([bin, ...words]);
       assert.ok(stderr.includes(reason), stderr);
       assert.equal(status, code);
     });

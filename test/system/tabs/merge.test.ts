@@ -1,9 +1,21 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withLab, type Tab } from './harness.ts';
-import { get, put, untilCells, untilJoined, untilPerfect, untilRing } from './rings.ts';
+import { sleep } from '../../support/promises.ts';
+import { withBrowser, type Tab } from './harness.ts';
+import {
+  get,
+  idsOf,
+  openJoined,
+  put,
+  untilCells,
+  untilJoined,
+  untilPerfect,
+  untilRing,
+} from './rings.ts';
 import type {} from './pages/cut.ts';
 import { long } from '../../support/scale.ts';
+
+const PAGE = '/test/system/tabs/pages/cut.html?localLinks=never';
 
 declare global {
   interface Window {
@@ -11,13 +23,9 @@ declare global {
   }
 }
 
-async function peerIds(tabs: readonly Tab[]): Promise<string[]> {
-  return Promise.all(tabs.map(tab => tab.evaluate(() => String(window.ring?.id))));
-}
-
 /** Ends every link between the two groups, and lets none of them be made again. */
 async function cut(here: readonly Tab[], there: readonly Tab[]): Promise<void> {
-  const [hereIds, thereIds] = await Promise.all([peerIds(here), peerIds(there)]);
+  const [hereIds, thereIds] = await Promise.all([idsOf(here), idsOf(there)]);
   await Promise.all([
     ...here.map(tab => tab.evaluate(ids => void (window.cutOff = ids), thereIds)),
     ...there.map(tab => tab.evaluate(ids => void (window.cutOff = ids), hereIds)),
@@ -26,7 +34,7 @@ async function cut(here: readonly Tab[], there: readonly Tab[]): Promise<void> {
 
 /** A pair that has no link yet when it is cut off is no group: each of them is alone. */
 async function untilLinked(pair: readonly Tab[]): Promise<void> {
-  const ids = await peerIds(pair);
+  const ids = await idsOf(pair);
   const isLinked = (all: readonly string[]): boolean => {
     const { self, links = [] } = window.ring?.snapshot() ?? {};
     const open = links.filter(({ state }) => state === 'open').map(({ peer }) => peer);
@@ -44,7 +52,7 @@ const KEYS = Array.from({ length: 24 }, (_, i) => `key ${i}`);
 
 /** Two groups of equal size, each of which owns a majority of the replicas of as many keys as possible. */
 async function withMajorities(tabs: readonly Tab[]): Promise<[Tab[], Tab[]]> {
-  const ids = await peerIds(tabs);
+  const ids = await idsOf(tabs);
   // The ring is perfect before the cells have reached their places.
   await Promise.all(tabs.map(tab => untilCells(tab, 4_096 / tabs.length)));
   const owners = await tabs[0]!.evaluate(async keys => {
@@ -77,12 +85,15 @@ async function putAll(tab: Tab, value: string): Promise<string[]> {
   );
 }
 
+function memberCount(tab: Tab): Promise<number> {
+  return tab.evaluate(async () => (await window.ring!.survey()).length);
+}
+
 /** Everybody hears what one of the group says, and the survey goes round the group only. */
 async function worksAsRing(group: readonly Tab[]): Promise<void> {
   const [first] = group;
-  const memberCount = await first!.evaluate(async () => (await window.ring!.survey()).length);
-  assert.equal(memberCount, group.length);
-  const ids = await peerIds(group);
+  assert.equal(await memberCount(first!), group.length);
+  const ids = await idsOf(group);
   for (const [i, tab] of group.entries()) {
     await tab.evaluate(() => {
       window.heard = new Promise(resolve => window.ring!.on('message', () => resolve()));
@@ -94,13 +105,11 @@ async function worksAsRing(group: readonly Tab[]): Promise<void> {
 
 describe('two groups of real tabs that are cut off from each other', () => {
   it('work on as a ring each, and find each other and merge when the cut is over', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       // One after the other, so that each halves the widest range.
       const tabs: Tab[] = [];
       while (tabs.length < 8) {
-        tabs.push(await browser.openTab('/test/system/tabs/pages/cut.html?localLinks=never'));
-        await untilJoined(tabs.at(-1)!);
+        tabs.push(await openJoined(browser, PAGE));
         await untilPerfect(tabs);
       }
       await untilPerfect(tabs);
@@ -125,11 +134,7 @@ describe('two groups of real tabs that are cut off from each other', () => {
 
       await heal(tabs);
       await untilPerfect(tabs);
-      const isOneRing = await tabs[0]!.evaluate(async () => {
-        const members = await window.ring?.survey();
-        return members?.length;
-      });
-      assert.equal(isOneRing, 8);
+      assert.equal(await memberCount(tabs[0]!), 8);
       for (const [i, key] of KEYS.entries()) {
         const [one, other] = [byHere[i], byThere[i]];
         const value = await get(tabs[i % 8]!, key);
@@ -144,20 +149,16 @@ describe('two groups of real tabs that are cut off from each other', () => {
     }));
 
   long(it)('stay apart if they are to, until one of them is asked to merge', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tabs = await browser.openTabs(
-        4,
-        '/test/system/tabs/pages/cut.html?localLinks=never&merge=by-hand',
-      );
-      await Promise.all(tabs.map(tab => untilJoined(tab)));
+    withBrowser({}, async browser => {
+      const tabs = await browser.openTabs(4, `${PAGE}&merge=by-hand`);
+      await Promise.all(tabs.map(untilJoined));
       await untilPerfect(tabs);
       const [here, there] = [tabs.slice(0, 2), tabs.slice(2)];
       await Promise.all([untilLinked(here), untilLinked(there)]);
       await cut(here, there);
       await Promise.all([untilRing(here, false), untilRing(there, false)]);
       await heal(tabs);
-      await new Promise(resolve => setTimeout(resolve, 5_000)); // Others have met by then.
+      await sleep(5_000); // Others have met by then.
       await Promise.all([untilRing(here, false, 0), untilRing(there, false, 0)]);
 
       const ref = await there[0]!.evaluate(() => window.ring!.snapshot().self!);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { assertAccessible } from './accessible.ts';
-import { withLab, type Tab, type TabBrowser } from './harness.ts';
+import { withBrowser, type Tab, type TabBrowser } from './harness.ts';
 
 const WAIT = { timeoutMs: 60_000 } as const;
 
@@ -27,8 +27,7 @@ async function numbersIn(tab: Tab, selector: string): Promise<number[]> {
 
 describe('the meters page', () => {
   it('bills every stored reading once through a flood, a crash, a bad reading and a kill', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async browser => {
       const [watcher, crashing] = [await openMeters(browser), await openMeters(browser)];
       await untilShown(crashing, '#readings', /this tab/);
 

@@ -1,14 +1,23 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { setTimeout as wait } from 'node:timers/promises';
-import { releasedPage } from '../releases/page.ts';
+import { sleep } from '../../support/promises.ts';
+import { OLD, releasedPage, withRelease } from '../releases/page.ts';
 import { long, MIXED } from '../../support/scale.ts';
-import { withLab, type Tab, type TabBrowser } from './harness.ts';
+import { withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
-import { get, put, ringPath, untilCells, untilJoined, untilPerfect, withServer } from './rings.ts';
+import {
+  get,
+  openJoined,
+  openPeer,
+  put,
+  ringPath,
+  untilCells,
+  untilJoined,
+  untilPerfect,
+  withServer,
+} from './rings.ts';
 
-const FIRST = '/released.html';
-const KINDS = [FIRST, ringPath()] as const;
+const KINDS = [OLD, ringPath()] as const;
 
 /** 1,024 slots with four replicas each. */
 const CELL_COUNT = 4_096;
@@ -84,12 +93,10 @@ describe('tabs of an earlier release and of today’s', () => {
     (release === '9cdab27' ? it : long(it))(
       `are one ring while both come and go, and nothing is lost with the old ones (${release})`,
       () =>
-        withLab({ pages: { [FIRST]: releasedPage(release) } }, async lab => {
-          const browser: TabBrowser = await lab.launch({ profile: true });
+        withRelease(release, { profile: true }, async browser => {
           let openedCount = 0;
           const open = async (kind: string): Promise<Tab> => {
-            const tab = await browser.openTab(kind);
-            await untilJoined(tab);
+            const tab = await openJoined(browser, kind);
             await work(tab, `tab ${openedCount++}`);
             return tab;
           };
@@ -100,17 +107,17 @@ describe('tabs of an earlier release and of today’s', () => {
           await untilPerfect(tabs.map(({ tab }) => tab));
           const endMs = performance.now() + MIXED.busyMs;
           for (let i = 0; performance.now() < endMs; i++) {
-            await wait(CHANGE_MS);
+            await sleep(CHANGE_MS);
             const { kind, tab } = tabs.shift()!; // The kinds take turns, and so do the ends.
             await (i % 4 < 2 ? tab.close() : tab.kill());
             tabs.push({ kind, tab: await open(kind) });
           }
-          const left = tabs.filter(({ kind }) => kind !== FIRST).map(({ tab }) => tab);
+          const left = tabs.filter(({ kind }) => kind !== OLD).map(({ tab }) => tab);
           await stopWork(
             left[0]!,
             tabs.map((_, i) => `tab ${openedCount - 1 - i}`),
           );
-          for (const { kind, tab } of tabs) if (kind === FIRST) await tab.close();
+          for (const { kind, tab } of tabs) if (kind === OLD) await tab.close();
           await untilPerfect(left);
           await assertNothingLost(left[0]!, left[1]!);
         }),
@@ -118,15 +125,14 @@ describe('tabs of an earlier release and of today’s', () => {
   }
 
   it('move replicas from tabs of 849a641 to new ones and back, while all of them write', () =>
-    withLab({ pages: { [FIRST]: releasedPage('849a641') } }, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withRelease('849a641', { profile: true }, async browser => {
       const tabs = new Map<string, Tab>();
       const untilBalanced = async (): Promise<void> => {
         const all = [...tabs.values()];
         await Promise.all(all.map(tab => untilCells(tab, CELL_COUNT / all.length)));
       };
       const arrive = async (name: string): Promise<void> => {
-        const tab = await browser.openTab(name.startsWith('old') ? FIRST : ringPath());
+        const tab = await browser.openTab(name.startsWith('old') ? OLD : ringPath());
         tabs.set(name, tab);
         await untilJoined(tab);
         await work(tab, name);
@@ -160,10 +166,8 @@ describe('tabs of an earlier release and of today’s', () => {
     }));
 
   it('keep batches and shared plans whole while old tabs join in the middle of them', () =>
-    withLab({ pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
-      const browser = await lab.launch({ profile: true });
-      const writer = await browser.openTab(ringPath());
-      await untilJoined(writer);
+    withRelease('9cdab27', { profile: true }, async browser => {
+      const writer = await openPeer(browser);
       const writing = writer.evaluate(async () => {
         const ring = window.ring!;
         const rows = Array.from({ length: 50 }, (_, row) => [`row ${row}`, row] as const);
@@ -189,7 +193,7 @@ describe('tabs of an earlier release and of today’s', () => {
         return written;
       });
       const olds: Tab[] = [];
-      for (let i = 0; i < 2; i++) await untilJoined((olds[i] = await browser.openTab(FIRST)));
+      for (let i = 0; i < 2; i++) olds.push(await openJoined(browser, OLD));
       for (const old of olds) {
         await old.waitFor(() => window.ring!.snapshot().replicas.activeCells > 0);
       }
@@ -210,17 +214,15 @@ describe('tabs of an earlier release and of today’s', () => {
     }));
 
   long(it)('do not fight for cells across browsers, and go on when the old browser is killed', () =>
-    withLab({ signaling: true, pages: { [FIRST]: releasedPage('9cdab27') } }, async lab => {
+    withLab({ signaling: true, pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
       const query = new URLSearchParams(withServer(lab));
       const tabs: Tab[] = [];
       for (const path of [
         ringPath(withServer(lab)),
-        `${FIRST}?${query}`,
+        `${OLD}?${query}`,
         ...Array<string>(2).fill(ringPath({ ...withServer(lab), role: 'member' })),
       ]) {
-        const browser = await lab.launch();
-        tabs.push(await browser.openTab(path));
-        await untilJoined(tabs.at(-1)!);
+        tabs.push(await openJoined(await lab.launch(), path));
       }
       await untilPerfect(tabs);
       const [founder, old] = tabs as [Tab, Tab];

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import type { Locator, Page } from 'playwright-core';
+import type { Locator } from 'playwright-core';
 import { assertAccessible } from './accessible.ts';
+import { button } from './controls.ts';
 import { Lab, type Tab, type TabBrowser } from './harness.ts';
-
-const button = (within: Page | Locator, name: string): Locator =>
-  within.getByRole('button', { name, exact: true });
 
 /* The tabs link by WebRTC: only then does the button kill a tab between two messages of a commit. */
 describe('the demos of objects', () => {

@@ -3,11 +3,10 @@ import { describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import { long } from '../../support/scale.ts';
 import { assertAccessible } from './accessible.ts';
-import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
+import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/offline.ts';
 
 const PATIENCE = { timeout: 30_000 };
-const SIGNALING = { signaling: ['--grace-ms', '0'] };
 
 async function openHousehold(
   browser: TabBrowser,
@@ -146,17 +145,16 @@ async function week(lab: Lab, { hasAlwaysOn }: { readonly hasAlwaysOn: boolean }
 
 describe('a household that is seldom online together', () => {
   long(it)('gets through a week with an always-on peer', () =>
-    withLab(SIGNALING, lab => week(lab, { hasAlwaysOn: true })),
+    withLab(NO_GRACE, lab => week(lab, { hasAlwaysOn: true })),
   );
   long(it)('gets through a week without one', () =>
-    withLab(SIGNALING, lab => week(lab, { hasAlwaysOn: false })),
+    withLab(NO_GRACE, lab => week(lab, { hasAlwaysOn: false })),
   );
 });
 
 describe('a browser without a server or a peer', () => {
   it('opens as a guest, shares its outbox among its tabs, and is forgotten only by force', () =>
-    withLab(SIGNALING, async lab => {
-      const browser = await lab.launch();
+    withBrowser(NO_GRACE, async (browser, lab) => {
       const query = { signaling: lab.signaling.url, role: 'guest' };
       const host = await openHousehold(
         browser,
@@ -203,8 +201,7 @@ describe('a browser without a server or a peer', () => {
 
 describe('the demos without a server or a peer', () => {
   long(it)('open, take edits, show them as waiting, and tell what was rejected', () =>
-    withLab(SIGNALING, async lab => {
-      const browser = await lab.launch();
+    withBrowser(NO_GRACE, async (browser, lab) => {
       const query = new URLSearchParams({ network: 'demos', signaling: lab.signaling.url });
       const elsewhere = await browser.newContext();
       await openHousehold(browser, { ...Object.fromEntries(query), role: 'always-on' }, elsewhere);

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withLab } from './harness.ts';
+import { withBrowser } from './harness.ts';
 import type {} from './pages/versions.ts';
 
 describe('two versions of a page', () => {
   it("edit the same rows, and neither loses the other's fields", () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const open = async (version: number) => {
         const tab = await browser.openTab(
           `/test/system/tabs/pages/versions.html?version=${version}`,

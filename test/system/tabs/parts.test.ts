@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { sleep } from '../../support/promises.ts';
 import { long } from '../../support/scale.ts';
 import type { BrowserContext, Route } from 'playwright-core';
-import { withLab } from './harness.ts';
-import { get, openRing, put, ringPath, untilPerfect, withServer } from './rings.ts';
+import { withBrowser } from './harness.ts';
+import { get, openPeer, put, ringPath, untilPerfect, withServer } from './rings.ts';
 
 /** Files that a page loads only when it joins, by how their names begin. */
 const PARTS = ['simple-peer-link', 'keeping', 'server-bootstrap'];
@@ -24,8 +25,7 @@ async function onPart(context: BrowserContext, part: string, handle: (route: Rou
 describe('parts of the library that are loaded while a page joins', () => {
   for (const part of PARTS) {
     it(`are missed with a clear error: ${part}`, () =>
-      withLab({ signaling: true }, async lab => {
-        const browser = await lab.launch();
+      withBrowser({ signaling: true }, async (browser, lab) => {
         const asked = await onPart(browser.context, part, route => route.fulfill({ status: 404 }));
         const tab = await browser.openTab(ringPath({ ...withServer(lab), wait: '' }));
         assert.equal(asked(), 0, 'nothing is loaded before the page joins');
@@ -41,22 +41,21 @@ describe('parts of the library that are loaded while a page joins', () => {
   }
 
   long(it)('may come late, one after the other', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       const counts = await Promise.all(
         PARTS.map((part, i) =>
           onPart(browser.context, part, async route => {
-            await new Promise(resolve => setTimeout(resolve, LATE_MS + i * 500));
+            await sleep(LATE_MS + i * 500);
             await route.continue();
           }),
         ),
       );
-      const [first] = await openRing(browser, 1, withServer(lab));
-      const [second] = await openRing(browser, 1, withServer(lab));
+      const first = await openPeer(browser, withServer(lab));
+      const second = await openPeer(browser, withServer(lab));
       for (const asked of counts) assert.ok(asked() >= 2, 'each tab has waited for it');
-      await untilPerfect([first!, second!]);
-      await put(first!, 'greeting', 'hello');
-      assert.equal(await get(second!, 'greeting'), 'hello');
+      await untilPerfect([first, second]);
+      await put(first, 'greeting', 'hello');
+      assert.equal(await get(second, 'greeting'), 'hello');
     }),
   );
 });

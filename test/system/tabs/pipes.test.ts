@@ -2,13 +2,20 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import type { PeerId, Pipe } from '../../../src/index.ts';
-import { findFirefox } from '../../support/firefox.ts';
-import { releasedPage } from '../releases/page.ts';
 import { long } from '../../support/scale.ts';
-import { Firefox } from './firefox-browser.ts';
-import { withLab, type Tab } from './harness.ts';
+import { OLD, withRelease } from '../releases/page.ts';
+import { Firefox, WITH_FIREFOX } from './firefox-browser.ts';
+import { withBrowser, withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
-import { openRing, ringPath, untilJoined, untilPerfect, withServer } from './rings.ts';
+import {
+  idOf,
+  openJoined,
+  openPeer,
+  openRing,
+  ringPath,
+  untilPerfect,
+  withServer,
+} from './rings.ts';
 
 declare global {
   interface Window {
@@ -16,8 +23,6 @@ declare global {
     pipeConnection: RTCPeerConnection;
   }
 }
-
-const OLD = '/released.html';
 
 /** Notes the connection of the last data channel of a pipe, and the ids of those that carry data. */
 const WATCH_CHANNELS = `{
@@ -71,10 +76,6 @@ function refusal(peer: PeerId): Promise<string> {
   );
 }
 
-function idOf(tab: Tab): Promise<PeerId> {
-  return tab.evaluate(() => window.ring!.id);
-}
-
 function linkKindOf(tab: Tab, peer: PeerId): Promise<string | undefined> {
   return tab.evaluate(id => window.ring!.snapshot().links.find(l => l.peer === id)?.kind, peer);
 }
@@ -91,12 +92,11 @@ async function endByKill(tab: Tab, victim: Tab): Promise<string> {
 
 describe('pipes between real tabs', () => {
   it('have data channels on a first-contact link and on a new one, and end with a killed tab', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       const open = async (): Promise<Tab> => {
         const context = await browser.newContext();
         await context.addInitScript(WATCH_CHANNELS);
-        return (await openRing(browser, 1, withServer(lab), context))[0]!;
+        return openPeer(browser, withServer(lab), context);
       };
       const [a, b] = [await open(), await open()];
       const peer = await b.evaluate(acceptEcho);
@@ -125,11 +125,9 @@ describe('pipes between real tabs', () => {
     }));
 
   it('work within a browser, are loaded on demand, and are refused by release 0.2.0', () =>
-    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
-      const browser = await lab.launch();
+    withRelease('9cdab27', {}, async browser => {
       const [a, b] = (await openRing(browser, 2, { localLinks: 'always' })) as [Tab, Tab];
-      const old = await browser.openTab(OLD);
-      await untilJoined(old);
+      const old = await openJoined(browser, OLD);
       await untilPerfect([a, b, old]);
       const hasCode = (): boolean =>
         performance.getEntriesByType('resource').some(({ name }) => name.includes('/hub-'));
@@ -144,8 +142,7 @@ describe('pipes between real tabs', () => {
     }));
 
   it('stay on their link when the ring replaces it', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       // No local link opens before the tab goes offline, however slow WebRTC is.
       await browser.context.addInitScript(`{
         const { postMessage } = BroadcastChannel.prototype;
@@ -154,8 +151,8 @@ describe('pipes between real tabs', () => {
         };
         addEventListener('offline', () => (BroadcastChannel.prototype.postMessage = postMessage));
       }`);
-      const [a] = (await openRing(browser, 1, { localLinks: 'fallback' })) as [Tab];
-      const [b] = (await openRing(browser, 1, { localLinks: 'fallback' })) as [Tab];
+      const a = await openPeer(browser, { localLinks: 'fallback' });
+      const b = await openPeer(browser, { localLinks: 'fallback' });
       await untilPerfect([a, b]);
       const peer = await b.evaluate(acceptEcho);
       const found = await a.evaluate(async id => {
@@ -172,13 +169,10 @@ describe('pipes between real tabs', () => {
       assert.deepEqual(found, ['simple-peer', 'local', false, [7]]);
     }));
 
-  const executable = findFirefox();
-  const skip = !executable && 'Firefox is not installed (see FIREFOX_PATH)';
-  long(it)('connect Firefox and Chromium, and two tabs of Firefox', { skip }, () =>
+  long(it)('connect Firefox and Chromium, and two tabs of Firefox', WITH_FIREFOX, () =>
     withLab({ signaling: true }, async lab => {
-      const [chromium] = (await openRing(await lab.launch(), 1, withServer(lab))) as [Tab];
-      const firefox = await Firefox.launch(executable!);
-      try {
+      const chromium = await openPeer(await lab.launch(), withServer(lab));
+      await Firefox.run(async firefox => {
         const inFirefox = async () => {
           const tab = await firefox.openTab(new URL(ringPath(withServer(lab)), lab.url).href);
           await untilTrue(() => tab.evaluate(`window.ring?.status === 'joined'`), Boolean, 30_000);
@@ -193,9 +187,7 @@ describe('pipes between real tabs', () => {
           assert.deepEqual(await chromium.evaluate(echo, tab.id), ['remote closed']);
         }
         assert.match(String(await first.echo(second.id)), /^(local|remote) closed$/);
-      } finally {
-        await firefox.close();
-      }
+      });
     }),
   );
 });

@@ -5,7 +5,9 @@ import { before, describe, it } from 'node:test';
 import { ROOT } from '../../support/runner/files.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
 import { long } from '../../support/scale.ts';
-import { withLab, type Tab } from './harness.ts';
+import { NO_GRACE, withBrowser, type Tab } from './harness.ts';
+
+declare const violated: string[];
 
 const PAGE = `<!doctype html><title>policy</title>
 <script type="module" src="/tabring-elements.js"></script>
@@ -31,13 +33,11 @@ function documentedPolicy(): string {
 function violationsUnder(policy: string): Promise<string[]> {
   const headers = { 'content-security-policy': policy };
   const pages = { '/page.html': PAGE };
-  return withLab({ folder: DIST, pages, headers, signaling: ['--grace-ms', '0'] }, async lab => {
-    const browser = await lab.launch();
+  return withBrowser({ folder: DIST, pages, headers, ...NO_GRACE }, async (browser, lab) => {
     const tabs: Tab[] = [];
     for (const context of [browser.context, await browser.newContext()]) {
       await context.addInitScript(() => {
-        const violated: string[] = [];
-        Object.assign(window, { violated });
+        Object.assign(window, { violated: [] });
         addEventListener('securitypolicyviolation', event =>
           violated.push(event.effectiveDirective),
         );
@@ -56,9 +56,7 @@ function violationsUnder(policy: string): Promise<string[]> {
     await first.evaluate(() => document.querySelector('tab-ring')!.ring!.put('from', 'the first'));
     const read = await second.evaluate(() => document.querySelector('tab-ring')!.ring!.get('from'));
     assert.equal(read, 'the first');
-    const lists = tabs.map(tab =>
-      tab.evaluate(() => (window as unknown as { violated: string[] }).violated),
-    );
+    const lists = tabs.map(tab => tab.evaluate(() => violated));
     return [...new Set((await Promise.all(lists)).flat())];
   });
 }

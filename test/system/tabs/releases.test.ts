@@ -1,25 +1,34 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { releasedPage } from '../releases/page.ts';
+import { OLD, withRelease } from '../releases/page.ts';
 import { program } from '../releases/program.ts';
-import { withLab, type Tab } from './harness.ts';
+import { withBrowser, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import type {} from './pages/stranger.ts';
-import { get, openRing, put, ringPath, untilJoined, untilPerfect, withRing } from './rings.ts';
+import {
+  exportOf,
+  get,
+  openJoined,
+  openPeer,
+  openRing,
+  put,
+  ringPath,
+  untilPerfect,
+  withRing,
+} from './rings.ts';
 import { long } from '../../support/scale.ts';
 
-const OLD = '/protocol-1.html';
-const FIRST = '/protocol-2.html';
-const PAGES = { [OLD]: releasedPage('protocol-1') };
+const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
 type Joining = { obstacle: string | null; afterMs: number | null; end: string | null };
+
+declare const joining: Joining;
 
 /** Joins, and notes in the page what it hears meanwhile. */
 async function join(tab: Tab, timeoutMs: number): Promise<() => Promise<Joining>> {
   await tab.evaluate(time => {
-    const joining: Joining = { obstacle: null, afterMs: null, end: null };
+    Object.assign(window, { joining: { obstacle: null, afterMs: null, end: null } });
     const beganMs = performance.now();
-    Object.assign(window, { joining });
     const onObstacle = ({ code }: { code: string }): void => {
       joining.obstacle = code;
       joining.afterMs = performance.now() - beganMs;
@@ -32,35 +41,31 @@ async function join(tab: Tab, timeoutMs: number): Promise<() => Promise<Joining>
       (error: { code: string }) => (joining.end = error.code),
     );
   }, timeoutMs);
-  return () => tab.evaluate(() => (window as unknown as { joining: Joining }).joining);
+  return () => tab.evaluate(() => joining);
 }
 
-const hasEnded = (): boolean => (window as unknown as { joining: Joining }).joining.end !== null;
+const hasEnded = (): boolean => joining.end !== null;
 
 describe('a tab that is opened while one of release d4d89f7 is open', () => {
   it('says what it waits for, joins when that is closed, and has all that was stored', () =>
-    withLab({ pages: PAGES }, async lab => {
-      const browser = await lab.launch({ profile: true });
-      const old = await browser.openTab(OLD);
-      await untilJoined(old);
-      const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
-      for (const key of keys) await put(old, key, `of ${key}`);
+    withRelease('protocol-1', { profile: true }, async browser => {
+      const old = await openJoined(browser, OLD);
+      for (const key of KEYS) await put(old, key, `of ${key}`);
       const tab = await browser.openTab(ringPath({ wait: '' }));
       const look = await join(tab, 60_000);
-      await tab.waitFor(() => (window as unknown as { joining: Joining }).joining.obstacle);
+      await tab.waitFor(() => joining.obstacle);
       const { obstacle, afterMs, end } = await look();
       assert.deepEqual([obstacle, end], ['other-release', null]);
       console.log(`after ${Math.round(afterMs ?? NaN)} ms it said what it waits for`);
       await old.close();
       await tab.waitFor(hasEnded, { timeoutMs: 30_000 });
       assert.equal((await look()).end, 'joined');
-      for (const key of keys) assert.equal(await get(tab, key), `of ${key}`);
+      for (const key of KEYS) assert.equal(await get(tab, key), `of ${key}`);
     }));
 
   long(it)('gives up in time, with a code of its own', () =>
-    withLab({ pages: PAGES }, async lab => {
-      const browser = await lab.launch({ profile: true });
-      await untilJoined(await browser.openTab(OLD));
+    withRelease('protocol-1', { profile: true }, async browser => {
+      await openJoined(browser, OLD);
       const tab = await browser.openTab(ringPath({ wait: '' }));
       const look = await join(tab, 5_000);
       await tab.waitFor(hasEnded, { timeoutMs: 20_000 });
@@ -71,8 +76,7 @@ describe('a tab that is opened while one of release d4d89f7 is open', () => {
 
 describe('what was written for release d4d89f7', () => {
   it('does the same in today’s', () =>
-    withLab({ pages: PAGES }, async lab => {
-      const browser = await lab.launch();
+    withRelease('protocol-1', {}, async browser => {
       const tabs = [
         await browser.openTab(`${OLD}?wait`),
         await browser.openTab(ringPath({ wait: '' })),
@@ -83,29 +87,23 @@ describe('what was written for release d4d89f7', () => {
     }));
 
   it('opens, if it is a peer as a file', () =>
-    withLab({ pages: PAGES }, async lab => {
-      const old = await (await lab.launch()).openTab(OLD);
-      await untilJoined(old);
-      const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
-      for (const key of keys) await put(old, key, `of ${key}`);
-      const file = await old.evaluate(async () => [
-        ...new Uint8Array(await (await window.ring!.export()).arrayBuffer()),
-      ]);
+    withRelease('protocol-1', {}, async (browser, lab) => {
+      const old = await openJoined(browser, OLD);
+      for (const key of KEYS) await put(old, key, `of ${key}`);
+      const file = await exportOf(old);
       const tab = await (await lab.launch()).openTab(ringPath({ wait: '' }));
       await tab.evaluate(async bytes => {
         await window.Tabring.import(Uint8Array.from(bytes), { network: 'test' });
         window.ring = await window.Tabring.join({ network: 'test' });
       }, file);
-      for (const key of keys) assert.equal(await get(tab, key), `of ${key}`);
+      for (const key of KEYS) assert.equal(await get(tab, key), `of ${key}`);
     }));
 });
 
 describe('a question to all, in a ring with a tab of the first release that speaks this protocol', () => {
   it('is answered by those of this one, and says nothing to the application of the other', () =>
-    withLab({ pages: { [FIRST]: releasedPage('protocol-2') } }, async lab => {
-      const browser = await lab.launch();
-      const old = await browser.openTab(FIRST);
-      await untilJoined(old);
+    withRelease('protocol-2', {}, async browser => {
+      const old = await openJoined(browser, OLD);
       const tabs = await openRing(browser, 2);
       await untilPerfect([old, ...tabs]);
       await old.evaluate(() => {
@@ -186,12 +184,11 @@ describe('a tab of a release to come', () => {
 
 describe('the version of a page', () => {
   it('is seen by all, and one that most have left behind hears of it', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const [old] = await openRing(browser, 1, { version: '2026-12-21' });
-      const tabs = [old!, ...(await openRing(browser, 2, { version: '2026-12-22' }))];
+    withBrowser({}, async browser => {
+      const old = await openPeer(browser, { version: '2026-12-21' });
+      const tabs = [old, ...(await openRing(browser, 2, { version: '2026-12-22' }))];
       await untilPerfect(tabs);
-      await old!.waitFor(() => window.problems.includes('outdated: 2026-12-22'));
+      await old.waitFor(() => window.problems.includes('outdated: 2026-12-22'));
       const versions = await tabs[1]!.evaluate(async () =>
         (await window.ring!.survey()).map(({ version }) => version),
       );

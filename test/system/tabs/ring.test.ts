@@ -1,8 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long, TAB_COUNT } from '../../support/scale.ts';
-import { withLab } from './harness.ts';
-import { get, openRing, put, untilPerfect, withRing, withServer } from './rings.ts';
+import { withBrowser } from './harness.ts';
+import {
+  get,
+  idsOf,
+  openPeer,
+  openRing,
+  put,
+  untilPerfect,
+  withRing,
+  withServer,
+} from './rings.ts';
 
 describe('a ring of real tabs', () => {
   it('forms among tabs of one browser without a server, and values cross, one of a MiB among them', () =>
@@ -26,8 +35,7 @@ describe('a ring of real tabs', () => {
     }));
 
   it('forms among two browsers that share nothing but a signaling server, all tabs opened at once', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       const other = await browser.newContext();
       const [here, there] = await Promise.all([
         openRing(browser, TAB_COUNT / 2, withServer(lab)),
@@ -41,8 +49,7 @@ describe('a ring of real tabs', () => {
   long(it)(
     'has nine tabs, heals when some are killed without a goodbye, and keeps every value',
     () =>
-      withLab({ signaling: true }, async lab => {
-        const browser = await lab.launch();
+      withBrowser({ signaling: true }, async (browser, lab) => {
         const other = await browser.newContext();
         const tabs = await openRing(browser, 5, withServer(lab));
         tabs.push(...(await openRing(browser, 4, withServer(lab), other)));
@@ -79,8 +86,7 @@ describe('a ring of real tabs', () => {
   );
 
   it('has everything again when all tabs were closed and two are opened', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       // A page that is on no ring keeps the context, and with it the disk, alive.
       await browser.openTab('/test/system/tabs/pages/plain.html');
       const tabs = await openRing(browser, TAB_COUNT);
@@ -93,8 +99,7 @@ describe('a ring of real tabs', () => {
     }));
 
   it('goes on without its signaling server, and takes in new tabs once it is back', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       const [first, second] = [await browser.newContext(), await browser.newContext()];
       const tabs = [
         ...(await openRing(browser, 2, withServer(lab), first)),
@@ -108,23 +113,21 @@ describe('a ring of real tabs', () => {
       for (const tab of tabs) assert.equal(await get(tab, 'without'), 'a server');
       // A tab of the first browser joins through its siblings; its links to the tabs of the second
       // one can only have been signalled over the ring.
-      const [late] = await openRing(browser, 1, options, first);
-      tabs.push(late!);
+      const late = await openPeer(browser, options, first);
+      tabs.push(late);
       await untilPerfect(tabs);
-      const others = await Promise.all(
-        tabs.slice(2, 4).map(tab => tab.evaluate(() => window.ring?.id)),
-      );
-      const linked = await late!.evaluate(() =>
+      const others = await idsOf(tabs.slice(2, 4));
+      const linked = await late.evaluate(() =>
         window.ring?.snapshot().links.map(link => link.peer),
       );
       assert.ok(
-        others.some(id => id && linked?.includes(id)),
+        linked?.some(id => others.includes(id)),
         'a link over the ring',
       );
-      assert.equal(await get(late!, 'before'), 'here');
+      assert.equal(await get(late, 'before'), 'here');
       await lab.startSignaling();
       const third = await browser.newContext();
-      tabs.push(...(await openRing(browser, 1, options, third)));
+      tabs.push(await openPeer(browser, options, third));
       await untilPerfect(tabs);
       assert.equal(await get(tabs.at(-1)!, 'without'), 'a server');
     }));

@@ -1,9 +1,18 @@
 import type { BrowserContext } from 'playwright-core';
-import { withLab, type BrowserOptions, type Lab, type Tab, type TabBrowser } from './harness.ts';
+import type { PeerId } from '../../../src/index.ts';
+import {
+  withBrowser,
+  type BrowserOptions,
+  type Lab,
+  type Tab,
+  type TabBrowser,
+} from './harness.ts';
 import type {} from './pages/ring.ts';
 
+type Query = Readonly<Record<string, string>>;
+
 /** Where a ring page is, with its options. */
-export function ringPath(options: Readonly<Record<string, string>> = {}): string {
+export function ringPath(options: Query = {}): string {
   return `/test/system/tabs/pages/ring.html?${new URLSearchParams(options)}`;
 }
 
@@ -16,12 +25,23 @@ export function withServer(lab: Lab): { signaling: string } {
 export async function openRing(
   browser: TabBrowser,
   count: number,
-  options: Readonly<Record<string, string>> = {},
+  options: Query = {},
   context?: BrowserContext,
 ): Promise<Tab[]> {
   const tabs = await browser.openTabs(count, ringPath(options), context);
   await Promise.all(tabs.map(tab => untilJoined(tab)));
   return tabs;
+}
+
+/** Opens a tab of the ring page, and waits until it is on a ring. */
+export function openPeer(browser: TabBrowser, options: Query = {}, context?: BrowserContext) {
+  return openJoined(browser, ringPath(options), context);
+}
+
+export async function openJoined(browser: TabBrowser, path: string, context?: BrowserContext) {
+  const tab = await browser.openTab(path, context);
+  await untilJoined(tab);
+  return tab;
 }
 
 /** Runs a test with a perfect ring of tabs in one new browser. */
@@ -30,8 +50,7 @@ export function withRing(
   options: BrowserOptions,
   test: (tabs: Tab[], browser: TabBrowser, lab: Lab) => Promise<void>,
 ): Promise<void> {
-  return withLab({}, async lab => {
-    const browser = await lab.launch(options);
+  return withBrowser(options, async (browser, lab) => {
     const tabs = await openRing(browser, count);
     await untilPerfect(tabs);
     await test(tabs, browser, lab);
@@ -106,6 +125,21 @@ export function put(tab: Tab, key: string, value: string): Promise<void> {
 
 export function get(tab: Tab, key: string): Promise<unknown> {
   return tab.evaluate(k => window.ring?.get(k), key);
+}
+
+export function idOf(tab: Tab): Promise<PeerId> {
+  return tab.evaluate(() => window.ring!.id);
+}
+
+export function idsOf(tabs: readonly Tab[]): Promise<string[]> {
+  return Promise.all(tabs.map(idOf));
+}
+
+/** The bytes of the file that the tab exports. */
+export function exportOf(tab: Tab): Promise<number[]> {
+  return tab.evaluate(async () => [
+    ...new Uint8Array(await (await window.ring!.export()).arrayBuffer()),
+  ]);
 }
 
 /** Which run of which peer a tab is. */

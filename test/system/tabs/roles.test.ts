@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withLab, type Tab } from './harness.ts';
-import { get, openRing, put, ringPath, untilCells, untilJoined, withServer } from './rings.ts';
+import { withBrowser, type Tab } from './harness.ts';
+import { get, openPeer, put, ringPath, untilCells, untilJoined, withServer } from './rings.ts';
 
 const roleOf = (tab: Tab): Promise<unknown> =>
   tab.evaluate(() => [window.ring!.role, window.ring!.snapshot().role]);
 
 describe('roles of real tabs', () => {
   it('decide which browsers keep replicas', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
+    withBrowser({ signaling: true }, async (browser, lab) => {
       const open = async (role: string): Promise<Tab> => {
         const options = { ...withServer(lab), role };
-        return (await openRing(browser, 1, options, await browser.newContext()))[0]!;
+        return openPeer(browser, options, await browser.newContext());
       };
       const early = await browser.openTab(ringPath({ ...withServer(lab), role: 'guest' }));
       await early.waitFor(() => window.joinError === 'nobody-there');

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
-import { openRing, putCode, quotaOf, untilJoined, untilPerfect, withServer } from './rings.ts';
+import { openPeer, putCode, quotaOf, untilJoined, untilPerfect, withServer } from './rings.ts';
 
 const VALUE_BYTES = 300_000;
 const WRITE_MS = 4_000;
@@ -12,7 +12,7 @@ async function openWithQuota(lab: Lab, options: Record<string, string> = {}): Pr
   const browser = await lab.launch({ profile: true });
   const setQuota = await quotaOf(lab, browser);
   await setQuota(3_000_000);
-  return (await openRing(browser, 1, options))[0]!;
+  return openPeer(browser, options);
 }
 
 /** Stores values until several in a row are refused; returns the keys of those that were stored. */
@@ -52,11 +52,11 @@ describe('deleting on a full disk', () => {
 
   long(it)('works when the disk of the other of two people is full', () =>
     withLab({ signaling: true }, async lab => {
-      const [tab] = await openRing(await lab.launch(), 1, withServer(lab));
+      const tab = await openPeer(await lab.launch(), withServer(lab));
       const full = await openWithQuota(lab, withServer(lab));
       await full.waitFor(() => (window.ring?.snapshot().replicas.activeCells ?? 0) >= 1_024);
-      await untilPerfect([tab!, full]);
-      await deleteAndWrite(tab!, full, await fill(tab!, 2));
+      await untilPerfect([tab, full]);
+      await deleteAndWrite(tab, full, await fill(tab, 2));
     }),
   );
 });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { sleep } from '../../support/promises.ts';
 import { withLab, type Tab } from './harness.ts';
-import { get, openRing, put, untilPerfect, withServer } from './rings.ts';
+import { get, openPeer, put, untilPerfect, withServer } from './rings.ts';
 import { long } from '../../support/scale.ts';
 
 const PATIENCE_MS = 60_000;
@@ -21,8 +22,8 @@ describe('two browsers, of which the junior is killed', () => {
     withLab({ signaling: true }, async lab => {
       const here = await lab.launch({ profile: true });
       const there = await lab.launch({ profile: true });
-      const [senior] = (await openRing(here, 1, withServer(lab))) as [Tab];
-      const [junior] = (await openRing(there, 1, withServer(lab))) as [Tab];
+      const senior = await openPeer(here, withServer(lab));
+      const junior = await openPeer(there, withServer(lab));
       await untilPerfect([senior, junior]);
       for (const tab of [senior, junior]) await owns(tab, 2_048);
       await put(junior, 'shared', 'before');
@@ -40,8 +41,8 @@ describe('two browsers, of which the junior falls silent', () => {
   it('leaves the senior running, although the signaling server still lists the junior', () =>
     withLab({ signaling: true }, async lab => {
       const [here, there] = [await lab.launch(), await lab.launch()];
-      const [senior] = (await openRing(here, 1, withServer(lab))) as [Tab];
-      const [junior] = (await openRing(there, 1, withServer(lab))) as [Tab];
+      const senior = await openPeer(here, withServer(lab));
+      const junior = await openPeer(there, withServer(lab));
       for (const tab of [senior, junior]) await owns(tab, 2_048);
       await put(junior, 'shared', 'before');
       const incarnation = () => senior.evaluate(() => window.ring!.snapshot().self?.incarnation);
@@ -52,7 +53,7 @@ describe('two browsers, of which the junior falls silent', () => {
       try {
         await owns(senior, 4_096);
         await put(senior, 'shared', 'after');
-        await new Promise(resolve => setTimeout(resolve, 8_000)); // It has looked for other rings by then.
+        await sleep(8_000); // It has looked for other rings by then.
         assert.equal(await incarnation(), before);
       } finally {
         for (const pid of pids) process.kill(pid, 'SIGCONT');

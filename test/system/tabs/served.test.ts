@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
+import { WITH_FIREFOX } from './firefox-browser.ts';
 import { withLab } from './harness.ts';
 import { testCache } from './served/cache.ts';
 import { testFullDisk } from './served/full-disk.ts';
 import { checkPlayback, checkWithoutWorker, testPlayback } from './served/playback.ts';
 import { checkSites, testSites } from './served/sites.ts';
-import { PAGE, sharedWorld, WITH_FIREFOX, withFirefox } from './served/world.ts';
+import { PAGE, sharedWorld, withFirefox } from './served/world.ts';
 
 // One file for all of these, because starting the browsers takes as long as the tests.
 describe('files in real browsers', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
-import { withLab, type Tab, type TabBrowser } from './harness.ts';
+import { withBrowser, type Tab } from './harness.ts';
 
 /** The page with many simulated peers, as a user meets it: on the screen's clock, by keyboard. */
 const PAGE = '/demo/simulation/';
@@ -9,10 +9,12 @@ const PAGE = '/demo/simulation/';
 /** More presses than the page has stops. */
 const TAB_PRESSES_MAX = 40;
 
-async function openPage(browser: TabBrowser): Promise<Tab> {
-  const tab = await browser.openTab(PAGE);
-  await tab.page.bringToFront();
-  return tab;
+function withPage(test: (tab: Tab) => Promise<void>): Promise<void> {
+  return withBrowser({}, async browser => {
+    const tab = await browser.openTab(PAGE);
+    await tab.page.bringToFront();
+    await test(tab);
+  });
 }
 
 /** Waits until a figure of the page reads so. */
@@ -72,8 +74,7 @@ function reachedPeer(tab: Tab): Promise<string | null | undefined> {
 
 describe('the page of the simulation', () => {
   it('is linked from the first page, and links back', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const tab = await browser.openTab('/index.html?network=simulation-link');
       await tab.page.getByRole('link', { name: 'Simulation', exact: true }).click();
       await tab.page.getByRole('heading', { name: /simulated/ }).waitFor();
@@ -84,9 +85,7 @@ describe('the page of the simulation', () => {
   long(it)(
     'is used with the keyboard: starts small, is cut, healed, and becomes one ring again',
     () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch();
-        const tab = await openPage(browser);
+      withPage(async tab => {
         await tabTo(tab, 'peer-count');
         await tab.page.keyboard.press('Home');
         await tabTo(tab, 'reset');
@@ -107,9 +106,7 @@ describe('the page of the simulation', () => {
   );
 
   it('stops and steps, and shows the state of the peer that is chosen', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
-      const tab = await openPage(browser);
+    withPage(async tab => {
       await untilFigure(tab, 'rings', '^1$');
       await pressButton(tab, 'play');
       const time = async (): Promise<number> =>
@@ -150,9 +147,7 @@ describe('the page of the simulation', () => {
 
   for (const colorScheme of ['light', 'dark'] as const) {
     it(`fits into a phone's width in the ${colorScheme} scheme`, () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch();
-        const tab = await openPage(browser);
+      withPage(async tab => {
         await tab.page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
         await tab.page.setViewportSize({ width: 360, height: 740 });
         await untilFigure(tab, 'rings', '^1$');

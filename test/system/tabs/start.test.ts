@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, it } from 'node:test';
@@ -70,8 +70,7 @@ async function statusOf(url: string): Promise<number> {
 
 function refusal(args: readonly string[]) {
   const options = { cwd: ROOT, encoding: 'utf8', timeout: START_MS } as const;
-  const { status, stderr } = spawnSync(process.execPath, [...COMMAND, ...args], options);
-  return { status, stderr };
+  return spawnSync(process.execPath, [...COMMAND, ...args], options);
 }
 
 /** The one that the signaling server would take by itself. */
@@ -160,8 +159,7 @@ describe('npm start', () => {
   it('refuses a port that is in use, if it was asked for', async () => {
     const other = createServer().listen(0, '127.0.0.1');
     await once(other, 'listening');
-    const address = other.address();
-    const port = typeof address === 'object' && address !== null ? address.port : 0;
+    const { port } = other.address() as AddressInfo;
     try {
       const { status, stderr } = refusal(['--port', `${port}`]);
       expect(stderr).to.include(`Port ${port} is in use: choose another one with --port.`);

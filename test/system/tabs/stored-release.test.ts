@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
-import { releasedPage } from '../releases/page.ts';
-import { withLab, type Tab } from './harness.ts';
+import { OLD, withRelease } from '../releases/page.ts';
+import type { Tab } from './harness.ts';
 import type {} from './pages/collections.ts';
+import { exportOf } from './rings.ts';
 
-const OLD = '/9cdab27.html';
 const TODAY = '/test/system/tabs/pages/collections.html';
 
 /** Joins, and declares a collection with two indexes. Runs in pages of both releases. */
@@ -90,8 +90,7 @@ function recordCount(tab: Tab, table: string): Promise<number> {
 
 describe('what release 9cdab27 has stored', () => {
   it('stays with a tab of that release while a new tab of the same browser comes and goes', () =>
-    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
-      const browser = await lab.launch();
+    withRelease('9cdab27', {}, async browser => {
       const old = await browser.openTab(`${OLD}?wait`);
       await old.evaluate(open);
       await old.evaluate(() => window.ring!.put('large', 'x'.repeat(100_000)));
@@ -113,15 +112,12 @@ describe('what release 9cdab27 has stored', () => {
     }));
 
   it('opens whole, from IndexedDB and from an exported file', () =>
-    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
-      const browser = await lab.launch();
+    withRelease('9cdab27', {}, async browser => {
       const old = await browser.openTab(`${OLD}?wait`);
       await old.evaluate(open);
       await old.evaluate(write);
       const peer = await old.evaluate(() => window.ring!.id);
-      const file = await old.evaluate(async () => [
-        ...new Uint8Array(await (await window.ring!.export()).arrayBuffer()),
-      ]);
+      const file = await exportOf(old);
       assert.ok((await recordCount(old, 'journal')) > 20, 'the journal has not been compacted');
       const today = await browser.openTab(TODAY);
       await old.close();
@@ -187,8 +183,7 @@ async function program(): Promise<unknown[]> {
 
 describe('a program written for release 9cdab27', () => {
   it('has the same results today', () =>
-    withLab({ pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {
-      const browser = await lab.launch();
+    withRelease('9cdab27', {}, async browser => {
       const [old, today] = [await browser.openTab(`${OLD}?wait`), await browser.openTab(TODAY)];
       assert.deepEqual(await today.evaluate(program), await old.evaluate(program));
     }));

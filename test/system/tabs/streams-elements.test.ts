@@ -1,19 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { Page } from 'playwright-core';
 import type {} from '../../../src/services/streams/elements/index.ts';
 import { BLOCKS, read } from '../../project/documentation/pages.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
 import { long } from '../../support/scale.ts';
 import { assertAccessible } from './accessible.ts';
+import { button } from './controls.ts';
 import { withLab, type Tab, type TabBrowser } from './harness.ts';
 
 const WAIT = { timeoutMs: 30_000 };
 const DEMO = '/demo/live/?links=never';
 const CAMERA = '--use-fake-device-for-media-stream';
-
-const click = (page: Page, name: string): Promise<void> =>
-  page.getByRole('button', { name, exact: true }).click();
 
 /** Waits until the `<video>` of an element has presented some more pictures. */
 async function untilPictures(tab: Tab, tag = 'ring-watch'): Promise<void> {
@@ -32,10 +29,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
     read('docs/content-security-policy.md'),
   )![1]!;
 
-  function withPage(
-    scripts: string,
-    test: (tab: Tab, browser: TabBrowser) => Promise<void>,
-  ): Promise<void> {
+  function withPage(scripts: string, test: (tab: Tab, browser: TabBrowser) => Promise<void>) {
     buildPackage();
     const headers = { 'content-security-policy': policy.replace("script-src 'self'", scripts) };
     return withLab({ folder: DIST, pages: { '/page.html': code }, headers }, async lab => {
@@ -46,7 +40,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
 
   it('display a denied camera, and then play its picture and sound', () =>
     withPage("script-src 'self' blob:", async (tab, browser) => {
-      await click(tab.page, 'Share camera');
+      await button(tab.page, 'Share camera').click();
       await tab.page.getByRole('alert').getByText('Access was denied').waitFor();
       await browser.context.grantPermissions(['camera', 'microphone']);
       await tab.evaluate(() => {
@@ -59,7 +53,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
           return Reflect.apply(connect, this, [target]) as AudioNode;
         } as typeof connect;
       });
-      await click(tab.page, 'Share camera');
+      await button(tab.page, 'Share camera').click();
       await untilPictures(tab);
       await untilPictures(tab, 'ring-broadcast');
       await tab.page.locator('ring-watch').getByRole('button', { name: 'Unmute' }).click();
@@ -69,7 +63,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
         return samples.some(sample => sample > 0.01);
       }, WAIT);
       assert.equal(await tab.page.getByRole('alert').count(), 0);
-      await click(tab.page, 'Stop');
+      await button(tab.page, 'Stop').click();
       await tab.page.getByText('The broadcast has ended.').waitFor();
     }));
 
@@ -78,7 +72,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
     () =>
       withPage("script-src 'self'", async (tab, browser) => {
         await browser.context.grantPermissions(['camera', 'microphone']);
-        await click(tab.page, 'Share camera');
+        await button(tab.page, 'Share camera').click();
         await tab.page.getByRole('alert').getByText('must allow blob: in script-src').waitFor();
         await untilPictures(tab);
       }),
@@ -87,9 +81,7 @@ describe('the two tags of docs/streams.md, with the built package', () => {
   long(it)('send only sound from a computer without a camera, and then add its screen', () => {
     buildPackage();
     return withLab({ folder: DIST, pages: { '/page.html': code } }, async lab => {
-      const browser = await lab.launch({
-        args: [CAMERA, '--use-fake-ui-for-media-stream'],
-      });
+      const browser = await lab.launch({ args: [CAMERA, '--use-fake-ui-for-media-stream'] });
       const tab = await browser.openTab('/page.html');
       await tab.evaluate(() => {
         const { mediaDevices } = navigator;
@@ -98,9 +90,9 @@ describe('the two tags of docs/streams.md, with the built package', () => {
         mediaDevices.getUserMedia = wanted =>
           wanted?.video ? Promise.reject(missing) : open(wanted);
       });
-      await click(tab.page, 'Share camera');
+      await button(tab.page, 'Share camera').click();
       await tab.page.locator('ring-watch [part=status]').getByText('Sound only').waitFor();
-      await click(tab.page, 'Share screen');
+      await button(tab.page, 'Share screen').click();
       await untilPictures(tab);
       assert.equal(await tab.page.getByRole('alert').count(), 0);
     });
@@ -111,7 +103,7 @@ describe('the Live page of the demo', () => {
   async function openShow(browser: TabBrowser, viewerCount: number): Promise<Tab[]> {
     const tabs = [await browser.openTab(DEMO)];
     await tabs[0]!.evaluate(() => void (document.querySelector('ring-broadcast')!.height = 90));
-    await click(tabs[0]!.page, 'Share test picture');
+    await button(tabs[0]!.page, 'Share test picture').click();
     while (tabs.length <= viewerCount) {
       tabs.push(await browser.openTab(DEMO));
       await untilPictures(tabs.at(-1)!);
@@ -129,13 +121,9 @@ describe('the Live page of the demo', () => {
 
   long(it)('kills a relay and slows a viewer', () =>
     withLab({}, async lab => {
-      const [, first, second, leaf] = (await openShow(await lab.launch(), 3)) as [
-        Tab,
-        Tab,
-        Tab,
-        Tab,
-      ];
-      await click(leaf.page, 'Kill a relay');
+      const tabs = await openShow(await lab.launch(), 3);
+      const [first, second, leaf] = tabs.slice(1) as [Tab, Tab, Tab];
+      await button(leaf.page, 'Kill a relay').click();
       await leaf.page.getByText(/^Killed /).waitFor();
       await Promise.any([first, second].map(({ page }) => page.waitForURL(/ended/)));
       await untilPictures(leaf);

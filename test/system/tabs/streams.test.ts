@@ -5,11 +5,10 @@ import { StreamPage, StreamTab } from '../../../bench/streams/stream-tab.ts';
 import { findFirefox } from '../../support/firefox.ts';
 import { long } from '../../support/scale.ts';
 import { Firefox } from './firefox-browser.ts';
-import { withLab } from './harness.ts';
+import { NO_GRACE, withBrowser, withLab } from './harness.ts';
 import { hasPulseAudio, withSoundServer } from './sound-server.ts';
 
 const PAGE = '/test/system/tabs/pages/streams.html';
-const LAB = { signaling: ['--grace-ms', '0'] };
 /** Cheap enough for a busy machine. The upload budget gives the source one place. */
 const SMALL = { height: 180, frameRate: 15, kbps: 300, uploadKbps: 500 };
 
@@ -35,8 +34,7 @@ async function assertPlays(viewer: StreamPage, width: number): Promise<void> {
 
 describe('a live stream', () => {
   it('plays behind a relay in another profile, after a change of tracks, and after the relay is killed', () =>
-    withLab(LAB, async lab => {
-      const browser = await lab.launch();
+    withBrowser(NO_GRACE, async (browser, lab) => {
       const source = await (await StreamTab.open(browser, PAGE)).join(lab, 'member');
       const open = async (): Promise<StreamTab> =>
         (await StreamTab.open(browser, PAGE)).join(lab, 'guest');
@@ -56,18 +54,16 @@ describe('a live stream', () => {
       assert.equal((await leaf.call('viewer')).parent, source.id);
     }));
 
-  const firefox = findFirefox();
-  const skip = firefox && hasPulseAudio() ? false : 'needs Firefox and pulseaudio';
+  const skip = findFirefox() && hasPulseAudio() ? false : 'needs Firefox and pulseaudio';
 
   long(it)(
     'goes from Firefox to Chromium, also from a hidden tab, and the other way',
     { skip },
     () =>
-      withLab(LAB, async lab => {
+      withLab(NO_GRACE, async lab => {
         const chromium = await (await StreamTab.open(await lab.launch(), PAGE)).join(lab, 'member');
-        await withSoundServer(async () => {
-          const browser = await Firefox.launch(firefox!);
-          try {
+        await withSoundServer(() =>
+          Firefox.run(async browser => {
             const tab = await browser.openTab(new URL(PAGE, lab.url).href);
             const other = await new StreamPage(tab.evaluate).join(lab, 'guest');
             await chromium.call('publish', SMALL);
@@ -81,10 +77,8 @@ describe('a live stream', () => {
             await browser.openTab('about:blank');
             assert.equal(await tab.evaluate('document.hidden'), true);
             await assertPlays(chromium, 320);
-          } finally {
-            await browser.close();
-          }
-        });
+          }),
+        );
       }),
   );
 });

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { sleep } from '../../support/promises.ts';
 import { long } from '../../support/scale.ts';
-import { withLab, type Tab } from './harness.ts';
-import { get, openRing, put, runOf, untilPerfect, withServer } from './rings.ts';
+import { withBrowser, type Tab } from './harness.ts';
+import { get, openPeer, openRing, put, runOf, untilPerfect, withServer } from './rings.ts';
 
 /**
  * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. It stops between
@@ -52,8 +53,7 @@ function untilServing(tab: Tab, peer: string): Promise<unknown> {
 
 describe('a tab in a long task', () => {
   long(it)('keeps its peer, although a sibling needs it', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async browser => {
       const [front, busy] = (await openRing(browser, 2)) as [Tab, Tab];
       await untilPerfect([front, busy]);
       await put(busy, 'greeting', 'old');
@@ -63,7 +63,7 @@ describe('a tab in a long task', () => {
       const written = front.evaluate(() =>
         window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
       );
-      await new Promise(resolve => setTimeout(resolve, 8_000)); // A suspended tab is adopted by then.
+      await sleep(8_000); // A suspended tab is adopted by then.
       await end();
       await written;
       assert.equal(await get(busy, 'greeting'), 'new');
@@ -74,8 +74,7 @@ describe('a tab in a long task', () => {
 
 describe('a suspended tab that keeps its locks', () => {
   it('is adopted by its sibling, and gets its peer back when it wakes up', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
       const [front, back] = (await openRing(browser, 2, withServer(lab))) as [Tab, Tab];
       await untilPerfect([front, back]);
       await put(back, 'greeting', 'old');
@@ -99,13 +98,12 @@ describe('a suspended tab that keeps its locks', () => {
     }));
 
   long(it)('does not keep a new tab from its data', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
-      const [first] = (await openRing(browser, 1)) as [Tab];
+    withBrowser({ profile: true }, async browser => {
+      const first = await openPeer(browser);
       await put(first, 'greeting', 'old');
       const wake = await suspend(first);
 
-      const [second] = (await openRing(browser, 1)) as [Tab];
+      const second = await openPeer(browser);
       assert.equal(await get(second, 'greeting'), 'old');
       await put(second, 'greeting', 'new');
       await wake();
@@ -114,18 +112,15 @@ describe('a suspended tab that keeps its locks', () => {
   );
 
   long(it)('keeps its run and its links if no sibling has adopted it', () =>
-    withLab({ signaling: true }, async lab => {
-      const browser = await lab.launch();
-      const [one] = (await openRing(browser, 1, withServer(lab))) as [Tab];
-      const [two] = (await openRing(browser, 1, withServer(lab), await browser.newContext())) as [
-        Tab,
-      ];
+    withBrowser({ signaling: true }, async (browser, lab) => {
+      const one = await openPeer(browser, withServer(lab));
+      const two = await openPeer(browser, withServer(lab), await browser.newContext());
       await untilPerfect([one, two]);
       const before = await runOf(two);
       await lab.stopSignaling();
 
       const wake = await suspend(two);
-      await new Promise(resolve => setTimeout(resolve, 6_000)); // The length of the suspension.
+      await sleep(6_000); // The length of the suspension.
       await wake();
       await untilPerfect([one, two]);
       await put(two, 'greeting', 'awake');

@@ -6,14 +6,13 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { iceIssuerFrom } from '../../../signaling/ice.ts';
 import { long } from '../../support/scale.ts';
-import { withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
+import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from './harness.ts';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { get, put, ringPath } from './rings.ts';
 import type {} from './pages/ring.ts';
 
 const SECRET = 'north-wind';
-const SIGNALING = { signaling: ['--grace-ms', '0'] };
 const NEEDS_COTURN = {
   skip: spawnSync('turnserver', ['--version']).error ? 'coturn is not installed' : false,
 };
@@ -61,7 +60,7 @@ function obstacleOf(lab: Lab, tab: Tab): Promise<string> {
 async function withVariables(variables: Record<string, string>, test: (lab: Lab) => Promise<void>) {
   Object.assign(process.env, variables);
   try {
-    await withLab(SIGNALING, test);
+    await withLab(NO_GRACE, test);
   } finally {
     for (const name of Object.keys(variables)) delete process.env[name];
   }
@@ -77,8 +76,7 @@ async function freeUdpPort(): Promise<number> {
 
 describe('tabs without a direct route', () => {
   it('say that another tab is there, and that they need a TURN server', () =>
-    withLab(SIGNALING, async lab => {
-      const browser = await lab.launch();
+    withBrowser(NO_GRACE, async (browser, lab) => {
       await joinRing(lab, await openBehindNat(browser));
       const tab = await openBehindNat(browser);
       const message = await tab.evaluate(signaling => {

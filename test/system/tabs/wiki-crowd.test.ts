@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { sleep } from '../../support/promises.ts';
 import { long } from '../../support/scale.ts';
-import { withLab, type Tab, type TabBrowser } from './harness.ts';
+import { withBrowser, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/wiki-crowd.ts';
 
 /**
@@ -19,14 +20,11 @@ async function open(browser: TabBrowser): Promise<Tab> {
   return tab;
 }
 
-const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
-
 const rate = (count: number, ms: number): string => `${((1_000 * count) / ms).toFixed(0)}/s`;
 
 describe('the wiki with eight writers', () => {
   long(it)('keeps each confirmed edit and the whole history while tabs are killed', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch({ profile: true });
+    withBrowser({ profile: true }, async browser => {
       const tabs: Tab[] = [];
       for (let i = 0; i < TAB_COUNT; i++) tabs.push(await open(browser));
       const share = PAGE_COUNT / TAB_COUNT;
@@ -49,14 +47,14 @@ describe('the wiki with eight writers', () => {
       await Promise.all(tabs.map((tab, i) => write(tab, i)));
       const killed = [];
       for (const i of [2, 5]) {
-        await pause(WRITE_MS / 3);
+        await sleep(WRITE_MS / 3);
         const victim = tabs[i]!;
         killed.push(await victim.evaluate(() => window.writer!.confirmed()));
         await victim.kill();
         tabs[i] = await open(browser);
         await write(tabs[i], TAB_COUNT + killed.length);
       }
-      await pause(WRITE_MS / 3);
+      await sleep(WRITE_MS / 3);
       await Promise.all(tabs.map(tab => tab.evaluate(() => window.writer!.stop())));
       const alive = await Promise.all(
         tabs.map(tab => tab.evaluate(() => window.writer!.confirmed())),
@@ -70,8 +68,10 @@ describe('the wiki with eight writers', () => {
       for (const { lines } of all) {
         for (const [title, line] of Object.entries(lines)) {
           const text =
-            texts.get(title) ?? (await reader.evaluate(name => window.writer!.text(name), title));
-          assert.ok(text?.includes(line), `${title} has lost “${line}”`);
+            texts.get(title) ??
+            (await reader.evaluate(name => window.writer!.text(name), title)) ??
+            '';
+          assert.ok(text.includes(line), `${title} has lost “${line}”`);
           texts.set(title, text);
         }
       }

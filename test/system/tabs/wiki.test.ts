@@ -6,7 +6,7 @@ import { mergeTexts } from '../../../demo/wiki/merge.ts';
 import { SAMPLE_PAGES } from '../../../demo/wiki/sample-pages.ts';
 import { long } from '../../support/scale.ts';
 import { BUSY_LINKS } from './demo-links.ts';
-import { Lab, withLab, type Tab, type TabBrowser } from './harness.ts';
+import { Lab, withBrowser, type Tab, type TabBrowser } from './harness.ts';
 
 /** The wiki's page as people use it: they read, write, search and press keys. */
 const PATIENCE_MS = 20_000;
@@ -90,8 +90,7 @@ async function keepWriting(tab: Tab, name: string, count: number): Promise<reado
 
 describe('the wiki', () => {
   it('loses no confirmed edit of several tabs, while one is killed and another one opened', () =>
-    withLab({}, async lab => {
-      const browser = await lab.launch();
+    withBrowser({}, async browser => {
       const tabs: Tab[] = [];
       for (let i = 0; i < 4; i++) tabs.push(await openWiki(browser, 'wiki-edits'));
       const [ann, bob, cleo, victim] = tabs as [Tab, Tab, Tab, Tab];
@@ -132,8 +131,7 @@ describe('a new wiki', () => {
   long(it)(
     'gets its sample pages once when several tabs open together, and keeps edits to them',
     () =>
-      withLab({}, async lab => {
-        const browser = await lab.launch();
+      withBrowser({}, async browser => {
         const path = `/demo/wiki/?network=wiki-samples&${BUSY_LINKS}`;
         const tabs = await browser.openTabs(3, path);
         for (const tab of tabs) await untilShown(tab, 'Open this page in a second tab', '.prose');

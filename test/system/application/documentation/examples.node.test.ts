@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { build, createServer } from 'vite';
+import { build } from 'vite';
 import { DIST } from '../../../support/runner/package.ts';
-import { Lab, withLab, type Tab } from '../../tabs/harness.ts';
+import { Lab, NO_GRACE, withLab, type Tab } from '../../tabs/harness.ts';
 import { BLOCKS, blocksOf, isModule, type Block } from '../../../project/documentation/pages.ts';
 import { createProject } from '../install-package.ts';
+import { startVite } from '../served-project.ts';
 
 /*
  * Goal: the code in the documentation works as printed. Method: its blocks become the files of an application that
@@ -82,7 +83,7 @@ describe('the example at', () => {
     lab = await Lab.start({
       folder: join(root, 'dist'),
       pages: { '/api/ice-servers': '[]' },
-      signaling: ['--grace-ms', '0'],
+      ...NO_GRACE,
     });
     tab = await (await lab.launch()).openTab('/');
     await tab.waitFor(() => 'runExample' in window);
@@ -128,18 +129,16 @@ describe('the tutorial', () => {
 
   /** Runs a step while Vite serves the project, with the project's own configuration. */
   async function withVite(step: (url: string) => Promise<void>): Promise<void> {
-    const server = { host: '127.0.0.1', port: 0, watch: null };
-    const vite = await createServer({ root: project, logLevel: 'silent', server });
+    const { vite, url } = await startVite({ root: project, logLevel: 'silent' });
     try {
-      await vite.listen();
-      await step(vite.resolvedUrls!.local[0]!);
+      await step(url);
     } finally {
       await vite.close();
     }
   }
 
   it('shares a list between tabs, between browsers, and over https', () =>
-    withLab({ folder: DIST, signaling: ['--grace-ms', '0'] }, async lab => {
+    withLab({ folder: DIST, ...NO_GRACE }, async lab => {
       const blocks = blocksOf('docs/tutorial.md');
       assert.equal(blocks.length, 5);
       const [html = '', main = '', proxy = '', options = '', https = ''] = blocks;

@@ -1,4 +1,8 @@
-import type { Bootstrap, Contact } from '../../../../src/runtime/bootstrap/bootstrap.ts';
+import type {
+  Bootstrap,
+  Contact,
+  Introduction,
+} from '../../../../src/runtime/bootstrap/bootstrap.ts';
 import { openBootstrap } from '../../../../src/runtime/bootstrap/open-bootstrap.ts';
 import {
   ServerBootstrap,
@@ -18,7 +22,7 @@ export type OpenOptions = {
   readonly config?: Partial<ServerBootstrapConfig>;
 };
 
-export type Role = { readonly role: 'founder' | 'joiner'; readonly labels: readonly string[] };
+export type Role = { readonly role: Introduction['role']; readonly labels: readonly string[] };
 
 /** One bootstrap in a page, with calls that take and give plain data. Errors are told by code. */
 export class BootstrapLab {

@@ -47,17 +47,8 @@ export class Hosts {
     ip(`-n ${host} link set ${inner} up`, `-n ${host} route add default via ${HUB}`);
     ip(`tuntap add ${outer} mode tap`, `link set ${outer} master hub up`);
     if (line.isIsolated) execFileSync('bridge', ['link', 'set', 'dev', outer, 'isolated', 'on']);
-    this.start('ip', [
-      'netns',
-      'exec',
-      host,
-      'vde_switch',
-      '--hub',
-      '--tap',
-      inner,
-      '--sock',
-      socket,
-    ]);
+    const hub = ['vde_switch', '--hub', '--tap', inner, '--sock', socket];
+    this.start('ip', ['netns', 'exec', host, ...hub]);
     await untilTrue(() => existsSync(join(socket, 'ctl')), Boolean, 10_000);
     const faults = ['-d', String(line.delayMs), '-l', String(line.lossPercent)];
     this.start('wirefilter', ['-v', `${socket}:tap://${outer}`, ...faults]);
@@ -80,12 +71,8 @@ export class Hosts {
   startRelay(secret: string): string {
     this.start('turnserver', [
       ...['-n', `--listening-ip=${HUB}`, `--relay-ip=${HUB}`, '--no-tls', '--no-dtls', '--no-cli'],
-      ...[
-        '--realm=test',
-        '--use-auth-secret',
-        `--static-auth-secret=${secret}`,
-        '--log-file=stdout',
-      ],
+      ...['--realm=test', '--use-auth-secret', `--static-auth-secret=${secret}`],
+      '--log-file=stdout',
       ...[`--pidfile=${this.#folder}/pid`, `--userdb=${this.#folder}/users`],
     ]);
     return `turn:${HUB}:3478`;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { withLab, type Tab } from '../harness.ts';
-import { get, put, ringPath, untilJoined, untilPerfect } from '../rings.ts';
+import { withBrowser, type Tab } from '../harness.ts';
+import { get, openPeer, put, ringPath, untilPerfect } from '../rings.ts';
 import type {} from '../pages/ring.ts';
 import { HIDES_ADDRESSES } from './namespace.ts';
 
@@ -32,18 +32,15 @@ function linkKinds(tab: Tab) {
   return tab.evaluate(() => window.ring?.snapshot().links.map(({ kind }) => kind));
 }
 
-await withLab({}, async lab => {
-  const browser = await lab.launch({ profile: true, args: HIDES_ADDRESSES });
-  const first = await browser.openTab(ringPath());
-  await untilJoined(first);
+await withBrowser({ profile: true, args: HIDES_ADDRESSES }, async browser => {
+  const first = await openPeer(browser);
   const second = await browser.openTab(ringPath({ wait: '' }));
   assert.equal(await join(second, 'never', 3_000), 'timeout', 'WebRTC works here: no test');
   const joinMs = await join(second, 'fallback', 30_000);
   assert.ok(typeof joinMs === 'number' && joinMs < JOIN_MS_MAX, `the join: ${joinMs}`);
   console.log(`without a network, a second tab joined in ${Math.round(joinMs)} ms`);
 
-  const third = await browser.openTab(ringPath());
-  await untilJoined(third);
+  const third = await openPeer(browser);
   const tabs = [first, second, third];
   await untilPerfect(tabs);
   await put(first, 'greeting', 'hello');

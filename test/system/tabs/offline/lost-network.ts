@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { withLab } from '../harness.ts';
+import { withBrowser } from '../harness.ts';
 import { get, openRing, put, untilPerfect } from '../rings.ts';
 
 /*
@@ -8,8 +8,7 @@ import { get, openRing, put, untilPerfect } from '../rings.ts';
  * namespace whose only interface is deleted. Without local links no tab would ever reach another again.
  */
 
-await withLab({}, async lab => {
-  const browser = await lab.launch({ profile: true });
+await withBrowser({ profile: true }, async browser => {
   const tabs = await openRing(browser, 3);
   await untilPerfect(tabs);
   await put(tabs[0]!, 'greeting', 'hello');

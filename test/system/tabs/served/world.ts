@@ -1,8 +1,7 @@
 import { after, before } from 'node:test';
 import { openBrowser, openFilesIn, untilSettled } from '../../../../bench/playback/browsers.ts';
-import { findFirefox } from '../../../support/firefox.ts';
 import { Firefox } from '../firefox-browser.ts';
-import { Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/served.ts';
 
 export const PAGE = '/test/system/tabs/pages/served.html';
@@ -30,7 +29,7 @@ export function sharedWorld(): World {
   const world = {} as World;
   before(async () => {
     const headers = { 'service-worker-allowed': '/' };
-    const lab = await Lab.start({ signaling: ['--grace-ms', '0'], headers });
+    const lab = await Lab.start({ ...NO_GRACE, headers });
     Object.assign(world, { lab });
     const browser = await lab.launch({ profile: true });
     const holder = await openBrowser(lab, browser, PAGE);
@@ -43,23 +42,14 @@ export function sharedWorld(): World {
   return world;
 }
 
-/** The options of a test that needs Firefox. */
-export const WITH_FIREFOX = { skip: findFirefox() ? false : 'needs Firefox' };
-
 /** Runs a test with a function that opens a tab of Firefox at an address. */
-export async function withFirefox(
-  test: (open: (url: string) => Promise<InTab>) => Promise<void>,
-): Promise<void> {
-  const firefox = await Firefox.launch(findFirefox()!);
-  const open = async (url: string): Promise<InTab> => {
-    const tab = await firefox.openTab(url);
-    await tab.evaluate('void (globalThis.__name ??= value => value)');
-    return async (run, arg) =>
-      (await tab.evaluate(`(${run.toString()})(${JSON.stringify(arg)})`)) as never;
-  };
-  try {
-    await test(open);
-  } finally {
-    await firefox.close();
-  }
+export function withFirefox(test: (open: (url: string) => Promise<InTab>) => Promise<void>) {
+  return Firefox.run(firefox =>
+    test(async url => {
+      const tab = await firefox.openTab(url);
+      await tab.evaluate('void (globalThis.__name ??= value => value)');
+      return async (run, arg) =>
+        (await tab.evaluate(`(${run.toString()})(${JSON.stringify(arg)})`)) as never;
+    }),
+  );
 }

@@ -123,6 +123,9 @@ export class Attempt implements RowTransaction {
     return {
       put,
       delete: sortKey => put(sortKey),
+      insertAll: () => {
+        throw new Error('the model has no batches');
+      },
       get: async sortKey => {
         const written = this.#writes.get(`${partition} ${sortKey}`);
         if (written) return written.value;
