@@ -1,18 +1,14 @@
 import { expect } from 'chai';
 import { type PeerId, type Tabring, TabringError, type Value } from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
+import { expectCode, tabringErrorOf } from '../support/errors.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 const COUNT = { handler: 'count/1' };
 const sum = (a: number, b: number): number => a + b;
 
 async function three(): Promise<[Tabring, Tabring, Tabring]> {
-  const first = await join();
-  const { network } = first;
-  const rings: [Tabring, Tabring, Tabring] = [
-    first,
-    await join({ network }),
-    await join({ network }),
-  ];
+  const [a, b] = await pair();
+  const rings: [Tabring, Tabring, Tabring] = [a, b, await join({ network: a.network })];
   // Who has just joined may not be known to all.
   for (const ring of rings) while ((await ring.broadcast(null)).reached < 2);
   return rings;
@@ -52,13 +48,10 @@ describe('questions to all in one page', function () {
   it('tell who has no answer, and why', async () => {
     const [a, b, c] = await three();
     a.handle('count/1', () => 1, { merge: sum });
-    b.handle(
-      'count/1',
-      (): number => {
-        throw new RangeError('out of reach');
-      },
-      { merge: sum },
-    );
+    const fail = (): number => {
+      throw new RangeError('out of reach');
+    };
+    b.handle('count/1', fail, { merge: sum });
     const { failures, ...result } = await a.ask(null, COUNT);
     expect(result).to.deep.equal({ answer: 1, answered: 1, unanswered: 2, unreached: [] });
     expect(failures).to.have.deep.members([
@@ -80,17 +73,17 @@ describe('questions to all in one page', function () {
     const ring = await join();
     ring.handle('plain/1', () => 1);
     for (const handler of ['count/1', 'plain/1', '', 7 as unknown as string]) {
-      expect(await codeOf(ring.ask(null, { handler })), handler).to.equal('invalid-argument');
+      await expectCode(ring.ask(null, { handler }), 'invalid-argument', handler);
     }
-    expect(await codeOf(ring.ask(null, undefined as never))).to.equal('invalid-argument');
+    await expectCode(ring.ask(null, undefined as never), 'invalid-argument');
     ring.handle('count/1', () => 1, { merge: sum });
-    expect(await codeOf(ring.ask('x'.repeat(70_000), COUNT))).to.equal('invalid-argument');
+    await expectCode(ring.ask('x'.repeat(70_000), COUNT), 'invalid-argument');
     const signal = AbortSignal.abort();
-    expect(await codeOf(ring.ask(null, { ...COUNT, signal }))).to.equal('aborted');
+    await expectCode(ring.ask(null, { ...COUNT, signal }), 'aborted');
     const merge = 'sum' as unknown as typeof sum;
     expect(() => ring.handle('other/1', () => 1, { merge })).to.throw(TabringError, 'function');
     await ring.leave();
-    expect(await codeOf(ring.ask(null, COUNT))).to.equal('left');
+    await expectCode(ring.ask(null, COUNT), 'left');
   });
 
   it('reject with what the merge throws', async () => {
@@ -99,10 +92,9 @@ describe('questions to all in one page', function () {
       throw new RangeError('apples and pears');
     };
     for (const ring of rings) ring.handle('count/1', () => 1, { merge });
-    const error: unknown = await rings[0].ask(null, COUNT).catch((thrown: unknown) => thrown);
-    expect(error).to.be.instanceOf(TabringError);
-    expect((error as TabringError).code).to.equal('handler-failed');
-    expect((error as TabringError).message).to.include('apples and pears');
+    const error = await tabringErrorOf(rings[0].ask(null, COUNT));
+    expect(error.code).to.equal('handler-failed');
+    expect(error.message).to.include('apples and pears');
   });
 
   it('leave out what gets too large on its way, and say so', async () => {

@@ -1,32 +1,34 @@
 import { expect } from 'chai';
 import { Tabring } from '../../src/index.ts';
 import { persistSilently } from '../../src/runtime/store/persistence.ts';
-import { Stubs } from '../runtime/store/stubs.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
-
-const stubs = new Stubs();
+import { expectCode } from '../support/errors.ts';
+import { restoredStubs } from '../support/stubs.ts';
+import { join, leaveAll } from './rings.ts';
 
 describe('a browser that is too old', () => {
-  afterEach(() => stubs.restore());
+  const stubs = restoredStubs();
 
   for (const [owner, name] of [
     [AbortSignal, 'any'],
     [String.prototype, 'isWellFormed'],
   ] as const) {
     it(`gets unsupported without ${name}`, async () => {
-      stubs.replace(owner, name, undefined);
+      stubs.replace(owner, name as never, undefined);
       const options = { network: 'old' };
-      expect(await codeOf(Tabring.join(options))).to.equal('unsupported');
-      expect(await codeOf(Tabring.forget(options))).to.equal('unsupported');
-      expect(await codeOf(Tabring.import(new Uint8Array(), options))).to.equal('unsupported');
+      await expectCode(Tabring.join(options), 'unsupported');
+      await expectCode(Tabring.forget(options), 'unsupported');
+      await expectCode(Tabring.import(new Uint8Array(), options), 'unsupported');
     });
   }
 });
 
 describe('persistent storage in a browser that prompts for it', () => {
+  const stubs = restoredStubs();
   let askedCount = 0;
   const setPermission = (state: PermissionState): void =>
-    stubs.replace(Permissions.prototype, 'query', () => Promise.resolve({ state }));
+    stubs.replace(Permissions.prototype, 'query', () =>
+      Promise.resolve({ state } as PermissionStatus),
+    );
 
   beforeEach(() => {
     askedCount = 0;
@@ -38,7 +40,6 @@ describe('persistent storage in a browser that prompts for it', () => {
     stubs.replace(StorageManager.prototype, 'persist', () => Promise.resolve(++askedCount > 0));
     stubs.replace(StorageManager.prototype, 'persisted', () => Promise.resolve(askedCount > 0));
   });
-  afterEach(() => stubs.restore());
   afterEach(leaveAll);
 
   it('is requested by persist(), and not by joining', async () => {

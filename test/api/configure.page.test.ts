@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { type Tabring, TabringError, type TraceData, type Tuning } from '../../src/index.ts';
-import { codeOf, join, leaveAll } from './rings.ts';
+import { expectCode } from '../support/errors.ts';
+import { join, leaveAll } from './rings.ts';
 
 const DEFAULTS: Tuning = {
   heartbeatMs: 450,
@@ -13,7 +14,7 @@ const DEFAULTS: Tuning = {
 };
 
 /** The page goes into the browser's cache, and comes back. */
-async function sleep(ring: Tabring): Promise<void> {
+async function goAwayAndReturn(ring: Tabring): Promise<void> {
   window.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }));
   expect(ring.status).to.equal('paused');
   window.dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }));
@@ -33,7 +34,7 @@ describe('a peer that is configured while it runs', function () {
     expect(ring.configuration).to.deep.equal(inForce);
     ring.configure({});
     expect(ring.configuration).to.deep.equal(inForce);
-    await sleep(ring);
+    await goAwayAndReturn(ring);
     expect(ring.configuration, 'of the peer that has begun anew').to.deep.equal(inForce);
   });
 
@@ -56,7 +57,7 @@ describe('a peer that is configured while it runs', function () {
     }
     expect(ring.configuration).to.deep.equal(DEFAULTS);
     await ring.leave();
-    expect(await codeOf(() => ring.configure({ heartbeatMs: 300 }))).to.equal('left');
+    await expectCode(() => ring.configure({ heartbeatMs: 300 }), 'left');
   });
 
   it('tells what it does as data, beside the text', async () => {
@@ -73,7 +74,7 @@ describe('a peer that is configured while it runs', function () {
     expect(opened?.type === 'link.up' && opened.peer).to.equal(second.id);
     await second.leave();
     expect(await isGone).to.equal(second.id);
-    await sleep(first);
+    await goAwayAndReturn(first);
     const texts = told.flatMap(data => ('why' in data ? `${data.type}: ${data.why}` : []));
     expect(texts).to.deep.equal([
       'page.paused: the page is going away',

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { Tabring, type Value } from '../../src/index.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { expectCode } from '../support/errors.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 function nested(depth: number, innermost: Value): Value {
   let value = innermost;
@@ -71,7 +72,7 @@ describe('values at the edges, on every route between two peers', function () {
     for (const [name, route] of Object.entries(await routes('key'))) {
       expect(await route(value), name).to.deep.equal(value);
       for (const tooDeep of [[value], nested(64, Uint8Array.of(1))]) {
-        expect(await codeOf(() => route(tooDeep)), name).to.equal('invalid-argument');
+        await expectCode(() => route(tooDeep), 'invalid-argument', name);
       }
     }
   });

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { MembersChangeEvent, PeerState, TabringError } from '../../src/index.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { expectCode, tabringCodeOf } from '../support/errors.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 /** The hooks in a real page. `test/core/scenario/hooks.sim.test.ts` has the cases that need faults or time. */
 describe('the hooks for layers', function () {
@@ -14,8 +15,8 @@ describe('the hooks for layers', function () {
     ring.after(5, () => calls.push('first'));
     await new Promise<void>(resolve => ring.after(30, resolve));
     expect(calls).to.deep.equal(['first']);
-    expect(await codeOf(() => ring.after(NaN, () => {}))).to.equal('invalid-argument');
-    expect(await codeOf(() => ring.after(1, null!))).to.equal('invalid-argument');
+    await expectCode(() => ring.after(NaN, () => {}), 'invalid-argument');
+    await expectCode(() => ring.after(1, null!), 'invalid-argument');
   });
 
   it('commit on an assumed version until the key changes', async () => {
@@ -39,7 +40,7 @@ describe('the hooks for layers', function () {
       tx.partition('p').assume('row', row.version);
       tx.put('n', 4);
     });
-    expect(await codeOf(stale)).to.equal('conflict');
+    await expectCode(stale, 'conflict');
     expect(await bob.get('n')).to.equal(1);
   });
 
@@ -47,12 +48,12 @@ describe('the hooks for layers', function () {
     const ring = await join();
     const { version } = await ring.getVersioned('a');
     const assuming = (key: string, given: unknown) =>
-      codeOf(ring.transaction(tx => tx.assume(key, given as typeof version)));
-    expect(await assuming('b', version)).to.equal('invalid-argument');
+      ring.transaction(tx => tx.assume(key, given as typeof version));
+    await expectCode(assuming('b', version), 'invalid-argument');
     for (const wrong of [{ ...version, counter: 9 }, version.counter, undefined, { tag: 1 }]) {
-      expect(await assuming('a', wrong)).to.equal('invalid-argument');
+      await expectCode(assuming('a', wrong), 'invalid-argument');
     }
-    expect(await assuming('a', JSON.parse(JSON.stringify(version)))).to.equal('it did not fail');
+    await assuming('a', JSON.parse(JSON.stringify(version)));
   });
 
   it('report the size of a partition', async () => {
@@ -74,7 +75,7 @@ describe('the hooks for layers', function () {
         return new Promise<null>(() => {});
       }),
     );
-    await codeOf(alice.request(bob.id, null, { timeoutMs: 1_000 }));
+    await tabringCodeOf(alice.request(bob.id, null, { timeoutMs: 1_000 }));
     const { code, leftMs } = await ended;
     expect(code).to.equal('timeout');
     expect(leftMs).to.be.at.most(1_000);
@@ -112,7 +113,7 @@ describe('the hooks for layers', function () {
     expect(bob.lineage).to.include({ id: alice.lineage.id, isContinuation: false });
     expect(await bob.lineage.hasMerged(alice.lineage.id)).to.equal(true);
     expect(await bob.lineage.hasMerged(stranger.lineage.id)).to.equal(false);
-    expect(await codeOf(bob.lineage.hasMerged('no id'))).to.equal('invalid-argument');
+    await expectCode(bob.lineage.hasMerged('no id'), 'invalid-argument');
   });
 
   it('let a put overtake a background import', async () => {
@@ -122,7 +123,7 @@ describe('the hooks for layers', function () {
     await ring.put('typed', 1);
     expect(ring.metrics().calls.background.writes.waiting).to.be.above(0);
     await Promise.all(imports);
-    expect(await codeOf(ring.get('a', { priority: 'low' as never }))).to.equal('invalid-argument');
+    await expectCode(ring.get('a', { priority: 'low' as never }), 'invalid-argument');
   });
 
   it('measure links, slots and the lag of the page', async () => {

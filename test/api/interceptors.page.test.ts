@@ -6,7 +6,8 @@ import {
   TabringError,
   type Value,
 } from '../../src/index.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { errorOf, expectCode, tabringCodeOf, tabringErrorOf } from '../support/errors.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 describe('interceptors', function () {
   this.timeout(30_000);
@@ -69,19 +70,15 @@ describe('interceptors', function () {
         throw refusal;
       },
     });
-    const error: unknown = await a.request(b.id, 1).catch((thrown: unknown) => thrown);
-    expect(error).to.equal(refusal);
+    expect(await errorOf(a.request(b.id, 1))).to.equal(refusal);
     stop();
     b.intercept({
       request({ peer }) {
         throw new RangeError(`not for ${peer === a.id ? 'a' : 'others'}`);
       },
     });
-    const refused: unknown = await a.request(b.id, 1).catch((thrown: unknown) => thrown);
-    expect([(refused as TabringError).code, (refused as TabringError).message]).to.deep.equal([
-      'handler-failed',
-      'not for a',
-    ]);
+    const { code, message } = await tabringErrorOf(a.request(b.id, 1));
+    expect([code, message]).to.deep.equal(['handler-failed', 'not for a']);
     expect(count, 'no handler ran').to.equal(0);
     expect([a.status, b.status]).to.deep.equal(['joined', 'joined']);
   });
@@ -90,9 +87,9 @@ describe('interceptors', function () {
     const [a, b] = await pair();
     b.handle(() => 1);
     a.intercept({ request: () => new Promise<Value>(() => undefined) });
-    expect(await codeOf(a.request(b.id, 1, { timeoutMs: 300 }))).to.equal('timeout');
+    await expectCode(a.request(b.id, 1, { timeoutMs: 300 }), 'timeout');
     const stopped = new AbortController();
-    const call = codeOf(a.request(b.id, 1, { signal: stopped.signal }));
+    const call = tabringCodeOf(a.request(b.id, 1, { signal: stopped.signal }));
     stopped.abort();
     expect(await call).to.equal('aborted');
   });
@@ -117,18 +114,14 @@ describe('interceptors', function () {
   it('see every kind of message, out and in, and rewrite it', async () => {
     const [a, b] = await pair();
     const seen: InterceptedMessage[] = [];
-    a.intercept({
+    const appending = (mark: string): Interceptor => ({
       message(message, next) {
         seen.push(message);
-        return next({ payload: `${String(message.payload)}!` });
+        return next({ payload: String(message.payload) + mark });
       },
     });
-    b.intercept({
-      message(message, next) {
-        seen.push(message);
-        return next({ payload: `${String(message.payload)}?` });
-      },
-    });
+    a.intercept(appending('!'));
+    b.intercept(appending('?'));
     const heard: Value[] = [];
     b.on('message', ({ payload }) => heard.push(payload));
     b.on('broadcast', ({ payload }) => heard.push(payload));
@@ -156,7 +149,7 @@ describe('interceptors', function () {
   it('keep messages back: going out that is told, coming in only what is thrown is', async () => {
     const [a, b] = await pair();
     const stop = a.intercept({ message: () => undefined });
-    expect(await codeOf(a.send(b.id, 1))).to.equal('aborted');
+    await expectCode(a.send(b.id, 1), 'aborted');
     stop();
     const heard: Value[] = [];
     const problems: string[] = [];
@@ -184,7 +177,7 @@ describe('interceptors', function () {
       },
     });
     const invalid = undefined as unknown as Value;
-    expect(await codeOf(a.send(a.id, invalid))).to.equal('invalid-argument');
+    await expectCode(a.send(a.id, invalid), 'invalid-argument');
     expect(swallowed).to.have.length(1);
   });
 

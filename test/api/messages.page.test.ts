@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { TabringError, type PeerId, type PeerMessageEvent, type Value } from '../../src/index.ts';
-import { errorOf } from '../support/promises.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { expectCode, tabringCodeOf, tabringErrorOf } from '../support/errors.ts';
+import { sleep, until } from '../support/promises.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 describe('messages in one page', function () {
   this.timeout(30_000);
@@ -32,17 +33,17 @@ describe('messages in one page', function () {
     b.on('message', ({ payload, channel }) => seen.push([payload, channel]));
     for (let i = 0; seen.length === 0 && i < 100; i++) {
       await a.send(b.id, { x: i }, { channel: 'media' });
-      await new Promise(resolve => setTimeout(resolve, 10));
+      await sleep(10);
     }
     expect(seen[0]).to.deep.equal([{ x: 0 }, 'media']);
     await a.send(b.id, 'confirmed');
     expect(seen.at(-1)).to.deep.equal(['confirmed', undefined]);
     const tooLong = new Uint8Array(16_000);
-    expect(await codeOf(a.send(b.id, tooLong, { channel: 'media' }))).to.equal('invalid-argument');
+    await expectCode(a.send(b.id, tooLong, { channel: 'media' }), 'invalid-argument');
     const channel = 'fast' as 'media';
-    expect(await codeOf(a.send(b.id, 1, { channel }))).to.equal('invalid-argument');
+    await expectCode(a.send(b.id, 1, { channel }), 'invalid-argument');
     const nobody = 'nobody' as PeerId;
-    expect(await codeOf(a.send(nobody, 1, { channel: 'media' }))).to.equal('unreachable');
+    await expectCode(a.send(nobody, 1, { channel: 'media' }), 'unreachable');
   });
 
   it('answers requests with what the handler gives back', async () => {
@@ -50,7 +51,7 @@ describe('messages in one page', function () {
     const stop = b.handle(async (payload, from) => ({ payload, from }));
     expect(await a.request(b.id, [1, null])).to.deep.equal({ payload: [1, null], from: a.id });
     stop();
-    expect(await codeOf(a.request(b.id, 1))).to.equal('no-handler');
+    await expectCode(a.request(b.id, 1), 'no-handler');
     b.handle(() => 'another one');
     expect(await a.request(b.id, 1)).to.equal('another one');
   });
@@ -62,16 +63,16 @@ describe('messages in one page', function () {
     const chess = { handler: 'chess/1' };
     expect(await a.request(b.id, 'e4', chess)).to.equal('chess e4');
     expect(await a.request(b.id, 'e4', { handler: 'chess/2' })).to.equal('new chess e4');
-    expect(await codeOf(a.request(b.id, 'e4')), 'the one without a name').to.equal('no-handler');
+    await expectCode(a.request(b.id, 'e4'), 'no-handler', 'the one without a name');
     expect(() => b.handle('chess/1', () => 1)).to.throw(TabringError, 'already');
     stop();
-    const missing = await errorOf(a.request(b.id, 'e4', chess));
-    expect([missing.code, missing.message]).to.deep.equal([
-      'no-handler',
-      'the peer has no handler "chess/1"',
-    ]);
+    const missing = await tabringErrorOf(a.request(b.id, 'e4', chess));
+    expect(missing).to.include({
+      code: 'no-handler',
+      message: 'the peer has no handler "chess/1"',
+    });
     for (const handler of ['', 'x'.repeat(65), 7 as unknown as string]) {
-      expect(await codeOf(a.request(b.id, 1, { handler }))).to.equal('invalid-argument');
+      await expectCode(a.request(b.id, 1, { handler }), 'invalid-argument');
       expect(() => b.handle(handler, () => 1)).to.throw(TabringError);
     }
   });
@@ -100,10 +101,10 @@ describe('messages in one page', function () {
       if (payload === 'throw') throw new RangeError('out of reach');
       return payload === 'large' ? 'x'.repeat(70_000) : (undefined as unknown as Value);
     });
-    const thrown = await errorOf(a.request(b.id, 'throw'));
+    const thrown = await tabringErrorOf(a.request(b.id, 'throw'));
     expect([thrown.code, thrown.message]).to.deep.equal(['handler-failed', 'out of reach']);
-    expect(await codeOf(a.request(b.id, 'large'))).to.equal('handler-failed');
-    expect(await codeOf(a.request(b.id, 'nothing'))).to.equal('handler-failed');
+    await expectCode(a.request(b.id, 'large'), 'handler-failed');
+    await expectCode(a.request(b.id, 'nothing'), 'handler-failed');
     expect(count, 'each was handled once').to.equal(3);
   });
 
@@ -119,7 +120,7 @@ describe('messages in one page', function () {
       throw thrown[Number(index)];
     });
     for (const index of thrown.keys()) {
-      expect(await codeOf(a.request(b.id, index)), `${index}`).to.equal('handler-failed');
+      await expectCode(a.request(b.id, index), 'handler-failed', `${index}`);
     }
     expect(b.status).to.equal('joined');
   });
@@ -127,29 +128,22 @@ describe('messages in one page', function () {
   it('says that a handler is at work still', async () => {
     const [a, b] = await pair();
     b.handle(() => new Promise<Value>(() => undefined));
-    expect(await codeOf(a.request(b.id, 1, { timeoutMs: 2_000 }))).to.equal('timeout');
+    await expectCode(a.request(b.id, 1, { timeoutMs: 2_000 }), 'timeout');
   });
 
   it('answers what it handles when it leaves, and takes nothing new', async () => {
     const [a, b] = await pair();
-    let answer = (_value: Value): void => undefined;
-    let count = 0;
-    let onAsked = (): void => undefined;
-    const isAsked = new Promise<void>(resolve => (onAsked = resolve));
-    b.handle(() => {
-      count += 1;
-      onAsked();
-      return new Promise<Value>(resolve => (answer = resolve));
-    });
+    const answers: ((value: Value) => void)[] = [];
+    b.handle(() => new Promise<Value>(resolve => answers.push(resolve)));
     const asked = a.request(b.id, 1);
-    await isAsked;
+    await until(() => answers.length > 0);
     const left = b.leave();
-    answer('done');
-    const late = codeOf(a.request(b.id, 2));
+    answers[0]!('done');
+    const late = tabringCodeOf(a.request(b.id, 2));
     expect(await asked).to.equal('done');
     expect(await late).to.be.oneOf(['no-handler', 'unreachable']);
     await left;
-    expect(count).to.equal(1);
+    expect(answers).to.have.length(1);
   });
 
   it('has one handler at a time', async () => {
@@ -192,8 +186,8 @@ describe('messages in one page', function () {
   it('says that it knows no such peer, long before the deadline', async () => {
     const ring = await join();
     const nobody = 'nobody' as PeerId;
-    expect(await codeOf(ring.send(nobody, 1, { timeoutMs: 600_000 }))).to.equal('unreachable');
-    expect(await codeOf(ring.request(nobody, 1, { timeoutMs: 600_000 }))).to.equal('unreachable');
+    await expectCode(ring.send(nobody, 1, { timeoutMs: 600_000 }), 'unreachable');
+    await expectCode(ring.request(nobody, 1, { timeoutMs: 600_000 }), 'unreachable');
   });
 
   it('refuses bad arguments before anything happens', async () => {
@@ -212,7 +206,7 @@ describe('messages in one page', function () {
       () => ring.broadcast(large),
       () => ring.group('a').publish(large),
     ]) {
-      expect(await codeOf(call()), String(call)).to.equal('invalid-argument');
+      await expectCode(call(), 'invalid-argument', String(call));
     }
     for (const name of ['', 'x'.repeat(1_025), '\ud800', 1 as unknown as string]) {
       expect(() => ring.group(name)).to.throw(TabringError);
@@ -225,14 +219,14 @@ describe('messages in one page', function () {
     const ring = await join();
     const controller = new AbortController();
     ring.handle(() => new Promise<Value>(() => undefined));
-    const asking = codeOf(ring.request(ring.id, 1, { signal: controller.signal }));
+    const asking = tabringCodeOf(ring.request(ring.id, 1, { signal: controller.signal }));
     controller.abort();
     expect(await asking).to.equal('aborted');
     const { signal } = controller;
-    expect(await codeOf(ring.send(ring.id, 1, { signal }))).to.equal('aborted');
+    await expectCode(ring.send(ring.id, 1, { signal }), 'aborted');
     await ring.leave();
-    expect(await codeOf(ring.send('a' as PeerId, 1))).to.equal('left');
-    expect(await codeOf(ring.broadcast(1))).to.equal('left');
-    expect(await codeOf(ring.group('a').join())).to.equal('left');
+    await expectCode(ring.send('a' as PeerId, 1), 'left');
+    await expectCode(ring.broadcast(1), 'left');
+    await expectCode(ring.group('a').join(), 'left');
   });
 });

@@ -3,36 +3,23 @@ import { type Tabring, TabringError, type Value } from '../../src/index.ts';
 import { Observations } from '../../src/api/data/observation.ts';
 import { encode } from '../../src/core/kernel/codec.ts';
 import type { PeerId } from '../../src/core/kernel/machine.ts';
-import { sleep } from '../support/promises.ts';
+import { sleep, until } from '../support/promises.ts';
 import { join, leaveAll, pair } from './rings.ts';
 
-function codeOf(act: () => unknown): string {
-  try {
-    act();
-  } catch (error) {
-    if (error instanceof TabringError) return error.code;
-  }
-  return 'no TabringError';
+function expectThrow(act: () => unknown, code: string): void {
+  expect(act).to.throw(TabringError).with.property('code', code);
 }
 
-/** What an observer is told, and a promise of the next that fits. */
+/** What an observer is told. `told` waits for so many changes. */
 function watch(ring: Tabring, key: string, options: { signal?: AbortSignal } = {}) {
   const seen: { value: Value | undefined; version: number; isGap: boolean }[] = [];
-  const waiting: { isFit: () => boolean; resolve: () => void }[] = [];
   const stop = ring.observe(
     key,
-    (value, version, { isGap }) => {
-      seen.push({ value, version, isGap });
-      for (const { isFit, resolve } of waiting) if (isFit()) resolve();
-    },
+    (value, version, { isGap }) => seen.push({ value, version, isGap }),
     options,
   );
-  const until = (isFit: () => boolean) =>
-    new Promise<void>(resolve => {
-      waiting.push({ isFit, resolve });
-      if (isFit()) resolve();
-    });
-  return { seen, stop, until, values: () => seen.map(({ value }) => value) };
+  const told = (count: number) => until(() => seen.length >= count);
+  return { seen, stop, told, values: () => seen.map(({ value }) => value) };
 }
 
 describe('observing in one page', function () {
@@ -44,15 +31,15 @@ describe('observing in one page', function () {
     await a.put('greeting', { text: 'hello' });
     const byA = watch(a, 'greeting');
     const byB = watch(b, 'greeting');
-    await byA.until(() => byA.seen.length > 0);
-    await byB.until(() => byB.seen.length > 0);
+    await byA.told(1);
+    await byB.told(1);
     const big = new Uint8Array(200_000).fill(7);
     for (const value of [1, big, null]) await (value === 1 ? a : b).put('greeting', value);
     await b.delete('greeting');
     await a.put('greeting', 'again');
     const expected = [{ text: 'hello' }, 1, big, null, undefined, 'again'];
-    for (const { seen, until, values } of [byA, byB]) {
-      await until(() => seen.length === expected.length);
+    for (const { seen, told, values } of [byA, byB]) {
+      await told(expected.length);
       expect(values()).to.deep.equal(expected);
       expect(seen.map(({ version }) => version)).to.deep.equal([1, 2, 3, 4, 5, 6]);
       expect(seen.some(({ isGap }) => isGap)).to.equal(false);
@@ -61,34 +48,32 @@ describe('observing in one page', function () {
 
   it('tells nothing of a key that was never written, until it is', async () => {
     const ring = await join();
-    const { values, until, seen } = watch(ring, 'later');
+    const { values, told } = watch(ring, 'later');
     await ring.put('other', 1);
     expect(values()).to.deep.equal([]);
     await ring.put('later', 2);
-    await until(() => seen.length > 0);
+    await told(1);
     expect(values()).to.deep.equal([2]);
   });
 
   it('stops when told so, by either way, and not for others', async () => {
     const ring = await join();
     const control = new AbortController();
-    const [first, second, third] = [
-      watch(ring, 'key'),
-      watch(ring, 'key', { signal: control.signal }),
-      watch(ring, 'key'),
-    ];
+    const first = watch(ring, 'key');
+    const second = watch(ring, 'key', { signal: control.signal });
+    const third = watch(ring, 'key');
     await ring.put('key', 1);
-    for (const { until, seen } of [first, second, third]) await until(() => seen.length === 1);
+    for (const { told } of [first, second, third]) await told(1);
     first.stop();
     first.stop();
     control.abort();
     await ring.put('key', 2);
-    await third.until(() => third.seen.length === 2);
+    await third.told(2);
     expect(first.values()).to.deep.equal([1]);
     expect(second.values()).to.deep.equal([1]);
     const aborted = watch(ring, 'key', { signal: AbortSignal.abort() });
     await ring.put('key', 3);
-    await third.until(() => third.seen.length === 3);
+    await third.told(3);
     expect(aborted.values()).to.deep.equal([]);
   });
 
@@ -125,14 +110,14 @@ describe('observing in one page', function () {
   it('refuses what makes no sense, more than it can do, and a ring that was left', async () => {
     const ring = await join();
     const nothing = (): void => undefined;
-    expect(codeOf(() => ring.observe('', nothing))).to.equal('invalid-argument');
-    expect(codeOf(() => ring.observe('key', 'no function' as never))).to.equal('invalid-argument');
+    expectThrow(() => ring.observe('', nothing), 'invalid-argument');
+    expectThrow(() => ring.observe('key', 'no function' as never), 'invalid-argument');
     const stops = Array.from({ length: 1_024 }, (_, i) => ring.observe(`key-${i}`, nothing));
-    expect(codeOf(() => ring.observe('one more', nothing))).to.equal('busy');
+    expectThrow(() => ring.observe('one more', nothing), 'busy');
     for (const stop of stops) stop();
     ring.observe('one more', nothing)();
     await ring.leave();
-    expect(codeOf(() => ring.observe('key', nothing))).to.equal('left');
+    expectThrow(() => ring.observe('key', nothing), 'left');
   });
 
   it('tells what one transaction has changed of several keys at once', async () => {
@@ -140,18 +125,12 @@ describe('observing in one page', function () {
     for (const key of ['x', 'y', 'z']) await a.put(key, 0);
     const calls: Record<string, Value | undefined>[] = [];
     const gaps: string[] = [];
-    const waiting: (() => void)[] = [];
     const stop = b.observe(['x', 'y', 'z'], changes => {
       calls.push(Object.fromEntries(changes.map(({ key, value }) => [key, value])));
       gaps.push(...changes.filter(({ isGap }) => isGap).map(({ key }) => key));
-      for (const look of waiting) look();
     });
-    const until = (count: number) =>
-      new Promise<void>(resolve => {
-        waiting.push(() => calls.length >= count && resolve());
-        if (calls.length >= count) resolve();
-      });
-    await until(3); // What is committed before an observation has begun need not be told.
+    const told = (count: number) => until(() => calls.length >= count);
+    await told(3); // What is committed before an observation has begun need not be told.
     calls.length = 0;
     const write = (ring: Tabring, values: Record<string, Value>) =>
       ring.transaction(tx => {
@@ -160,9 +139,9 @@ describe('observing in one page', function () {
     await write(a, { x: 1, y: 1 });
     await write(b, { x: 2, y: 2, z: 2 });
     await write(a, { z: 3, elsewhere: 3 });
-    await until(3); // Between keys that no commit has changed together there is no order.
+    await told(3); // Between keys that no commit has changed together there is no order.
     await b.put('y', 4);
-    await until(4);
+    await told(4);
     expect(calls).to.deep.equal([{ x: 1, y: 1 }, { x: 2, y: 2, z: 2 }, { z: 3 }, { y: 4 }]);
     expect(gaps).to.deep.equal([]);
     stop();
@@ -176,8 +155,8 @@ describe('observing in one page', function () {
     });
     expect(late).to.have.members(['x', 'z']);
     expect(calls).to.have.length(4);
-    expect(codeOf(() => a.observe([], () => undefined))).to.equal('invalid-argument');
-    expect(codeOf(() => a.observe(['x', ''], () => undefined))).to.equal('invalid-argument');
+    expectThrow(() => a.observe([], () => undefined), 'invalid-argument');
+    expectThrow(() => a.observe(['x', ''], () => undefined), 'invalid-argument');
   });
 
   it('tells three peers of 250 keys that each of them observes, as soon as they are written', async () => {
@@ -190,24 +169,18 @@ describe('observing in one page', function () {
       });
     await write(1);
     const calls = rings.map((): string[] => []);
-    let look = (): void => undefined;
     rings.forEach((ring, i) =>
       ring.observe(keys, changes => {
         const values = new Set(changes.map(({ value, isGap }) => `${String(value)} ${isGap}`));
         calls[i]!.push(`${changes.length} keys: ${[...values].join()}`);
-        look();
       }),
     );
-    const until = (count: number) =>
-      new Promise<void>(resolve => {
-        look = () => calls.every(({ length }) => length >= count) && resolve();
-        look();
-      });
-    await until(1);
+    const told = (count: number) => until(() => calls.every(({ length }) => length >= count));
+    await told(1);
     await write(2);
-    await until(2);
-    for (const told of calls) {
-      expect(told).to.deep.equal(['250 keys: 1 false', '250 keys: 2 false']);
+    await told(2);
+    for (const each of calls) {
+      expect(each).to.deep.equal(['250 keys: 1 false', '250 keys: 2 false']);
     }
   });
 });
@@ -242,13 +215,8 @@ describe('observing while too few others are there', () => {
     const told: unknown[] = [];
     const all = observations();
     all.observe('known', text => void told.push(text), { localFirst: true });
-    const changed = {
-      type: 'observe.changed',
-      observation: 1,
-      key: 'known',
-      isGap: false,
-    } as const;
-    all.onEvent({ ...changed, version: { ...version, counter: 4 }, value: encode('new') });
+    const changed = { observation: 1, key: 'known', isGap: false, value: encode('new') };
+    all.onEvent({ type: 'observe.changed', ...changed, version: { ...version, counter: 4 } });
     await sleep(10);
     expect(told).to.deep.equal(['new']);
   });

@@ -7,7 +7,9 @@ import type {
   Value,
 } from '../../src/index.ts';
 import { until } from '../support/promises.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { expectCode, tabringCodeOf } from '../support/errors.ts';
+import { restoredStubs } from '../support/stubs.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 /** Chosen so that UTF-16 would order the last two the other way round. */
 const SORT_KEYS = ['a', 'a.b', 'a/', 'a/b', 'a0', 'b', 'ü', '\uffff', '😀'];
@@ -28,6 +30,7 @@ function keysOf({ entries }: RangePage<unknown>): string[] {
 
 describe('partitions in one page', function () {
   this.timeout(30_000);
+  const stubs = restoredStubs();
   afterEach(leaveAll);
 
   it('take more new rows in one transaction than it has keys, and report them as one commit', async () => {
@@ -47,11 +50,9 @@ describe('partitions in one page', function () {
       tx.put('other', 1);
       tx.partition('room').insertAll([['new', 0], rows[7]!]);
     });
-    expect([await codeOf(again), runCount]).to.deep.equal(['conflict', 1]);
-    expect([await a.get('other'), await a.partition('room').get('new')]).to.deep.equal([
-      undefined,
-      undefined,
-    ]);
+    expect([await tabringCodeOf(again), runCount]).to.deep.equal(['conflict', 1]);
+    expect(await a.get('other')).to.equal(undefined);
+    expect(await a.partition('room').get('new')).to.equal(undefined);
   });
 
   it('refuse rows for insertAll that repeat, are too many, or are used otherwise in the transaction', async () => {
@@ -69,8 +70,8 @@ describe('partitions in one page', function () {
       room => room.range().then(() => room.insertAll(rows(2))),
     ];
     for (const work of works) {
-      const code = await codeOf(a.transaction(tx => work(tx.partition('room'))));
-      expect(code, String(work)).to.equal('invalid-argument');
+      const running = a.transaction(tx => work(tx.partition('room')));
+      await expectCode(running, 'invalid-argument', String(work));
     }
     expect((await a.partition('room').range()).entries).to.deep.equal([]);
   });
@@ -203,10 +204,8 @@ describe('partitions in one page', function () {
       [row('a/c', 10, 1), row('a/b', undefined, 2)],
       [row('a/c', 13, 2)],
     ]);
-    expect(await codeOf(() => room.observe({ from: 1 as never }, () => undefined))).to.equal(
-      'invalid-argument',
-    );
-    expect(await codeOf(() => room.observe({}, null as never))).to.equal('invalid-argument');
+    await expectCode(() => room.observe({ from: 1 as never }, () => undefined), 'invalid-argument');
+    await expectCode(() => room.observe({}, null as never), 'invalid-argument');
   });
 
   it('do what the example of their documentation says', async () => {
@@ -220,43 +219,37 @@ describe('partitions in one page', function () {
       .replace("'tabring'", `'${library}'`)
       .replace('my-rooms', `rooms-${crypto.randomUUID()}`);
     const lines: string[] = [];
-    const { log } = console;
-    console.log = (...values: unknown[]) => lines.push(values.map(inWords).join(' '));
-    try {
-      await new Promise<void>((resolve, reject) => {
-        addEventListener('example-done', () => resolve(), { once: true });
-        const script = document.createElement('script');
-        script.type = 'module';
-        script.textContent = `${source}\ndispatchEvent(new Event('example-done'));`;
-        script.onerror = () => reject(new Error('the example does not load'));
-        document.head.append(script);
-      });
-    } finally {
-      console.log = log;
-    }
+    stubs.replace(console, 'log', (...values) => lines.push(values.map(inWords).join(' ')));
+    await new Promise<void>((resolve, reject) => {
+      addEventListener('example-done', () => resolve(), { once: true });
+      const script = document.createElement('script');
+      script.type = 'module';
+      script.textContent = `${source}\ndispatchEvent(new Event('example-done'));`;
+      script.onerror = () => reject(new Error('the example does not load'));
+      document.head.append(script);
+    });
     expect(lines).to.deep.equal(expected);
     expect(lines).to.have.length(3);
   });
 
   it('refuse what is no name, sort key or range, and say why', async () => {
     const ring = await join();
-    const code = (call: () => Promise<unknown>): Promise<string> => codeOf((async () => call())());
     const room = ring.partition('room');
     const long = 'x'.repeat(961);
     for (const name of ['', 'x'.repeat(1_025), '\ud800', 1 as never]) {
-      expect(await code(async () => ring.partition(name))).to.equal('invalid-argument');
+      await expectCode(() => ring.partition(name), 'invalid-argument');
     }
     for (const sortKey of ['', long, '\ud800', null as never]) {
-      expect(await code(() => room.put(sortKey, 1))).to.equal('invalid-argument');
-      expect(await code(() => room.get(sortKey))).to.equal('invalid-argument');
+      await expectCode(() => room.put(sortKey, 1), 'invalid-argument');
+      await expectCode(() => room.get(sortKey), 'invalid-argument');
       const inside = ring.transaction(tx => tx.partition('room').delete(sortKey));
-      expect(await codeOf(inside)).to.equal('invalid-argument');
+      await expectCode(inside, 'invalid-argument');
     }
     const ranges = [{ limit: 0 }, { limit: 1_001 }, { limit: 1.5 }, { from: 1 }, { to: long }];
     for (const range of [...ranges, { after: null }, { prefix: '\ud800' }, { reverse: 1 }, null]) {
-      expect(await code(() => room.range(range as never))).to.equal('invalid-argument');
+      await expectCode(() => room.range(range as never), 'invalid-argument');
     }
-    expect(await code(() => room.put('x', (() => 1) as never))).to.equal('invalid-argument');
+    await expectCode(() => room.put('x', (() => 1) as never), 'invalid-argument');
     await room.put('x'.repeat(960), 1);
     expect(keysOf(await room.range())).to.deep.equal(['x'.repeat(960)]);
   });

@@ -1,13 +1,14 @@
 import { expect } from 'chai';
 import { Tabring, type JoinOptions, type PeerId, type PeerStore } from '../../src/index.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
-import { peerOfStoreName } from '../../src/runtime/store/store-name.ts';
-import { codeOf } from '../support/promises.ts';
-import { deleteStores } from '../runtime/pages.ts';
+import { storeNameOf } from '../../src/runtime/store/store-name.ts';
+import { deleteStores, storeNames } from '../runtime/pages.ts';
+import { deleteDatabase } from '../runtime/store/raw-database.ts';
+import { expectCode, tabringCodeOf } from '../support/errors.ts';
+import { join as joinRing, leaveAll } from './rings.ts';
 
 describe('a peer as a file', function () {
   this.timeout(30_000);
-  const open: Tabring[] = [];
   let network: string;
 
   beforeEach(() => {
@@ -15,27 +16,17 @@ describe('a peer as a file', function () {
   });
 
   afterEach(async () => {
-    await Promise.all(open.splice(0).map(ring => ring.leave({ timeoutMs: 2_000 })));
+    await leaveAll();
     await deleteStores(network);
   });
 
-  async function join(options: Partial<JoinOptions> = {}): Promise<Tabring> {
-    const ring = await Tabring.join({ network, ...options });
-    open.push(ring);
-    return ring;
-  }
+  const join = (options: Partial<JoinOptions> = {}) =>
+    joinRing({ network, store: 'indexeddb', ...options });
 
   /** Leaves, and what the only tab of a ring leaves behind is cleared as a user would. */
   async function clearAway(ring: Tabring): Promise<void> {
     await ring.leave();
-    for (const { name = '' } of await indexedDB.databases()) {
-      if (peerOfStoreName(name, network) === null) continue;
-      await new Promise((resolve, reject) => {
-        const request = indexedDB.deleteDatabase(name);
-        request.onsuccess = resolve;
-        request.onerror = reject;
-      });
-    }
+    for (const name of await storeNames(network)) await deleteDatabase(name);
   }
 
   it('comes back in a browser that had lost it, with its name and all its data', async () => {
@@ -64,10 +55,10 @@ describe('a peer as a file', function () {
     const ring = await join();
     await ring.put('greeting', 'hello');
     const file = await ring.export();
-    expect(await codeOf(Tabring.import(file, { network }))).to.equal('store-failed');
+    await expectCode(Tabring.import(file, { network }), 'store-failed');
     await ring.put('greeting', 'newer');
     await ring.leave();
-    expect(await codeOf(Tabring.import(file, { network }))).to.equal('store-failed');
+    await expectCode(Tabring.import(file, { network }), 'store-failed');
     expect(await (await join()).get('greeting')).to.equal('newer');
   });
 
@@ -78,7 +69,7 @@ describe('a peer as a file', function () {
     await clearAway(ring);
     const bad = [file.slice(0, file.size - 1), new Blob(['text']), bytes.map(byte => byte ^ 1)];
     for (const one of bad) {
-      expect(await codeOf(Tabring.import(one, { network }))).to.equal('invalid-argument');
+      await expectCode(Tabring.import(one, { network }), 'invalid-argument');
     }
     const imports = [
       () => Tabring.import(file, { network: 'another' }),
@@ -86,9 +77,8 @@ describe('a peer as a file', function () {
       () => Tabring.import('file' as unknown as Blob, { network }),
       () => Tabring.import(file, { network, replicas: 'some' as 'keep' }),
     ];
-    for (const one of imports) expect(await codeOf(one())).to.equal('invalid-argument');
-    const names = (await indexedDB.databases()).map(({ name = '' }) => name);
-    expect(names.filter(name => peerOfStoreName(name, network) !== null)).to.deep.equal([]);
+    for (const one of imports) await expectCode(one(), 'invalid-argument');
+    expect(await storeNames(network)).to.deep.equal([]);
     expect(await Tabring.import(bytes, { network })).to.be.a('string');
   });
 
@@ -97,9 +87,9 @@ describe('a peer as a file', function () {
     const ring = await join({ secret });
     await ring.put('greeting', 'hello');
     const file = await ring.export();
-    expect(await codeOf(Tabring.import(file, { network }))).to.equal('invalid-argument');
+    await expectCode(Tabring.import(file, { network }), 'invalid-argument');
     // It is this one, whose store is still there.
-    expect(await codeOf(Tabring.import(file, { network, secret }))).to.equal('store-failed');
+    await expectCode(Tabring.import(file, { network, secret }), 'store-failed');
   });
 
   it('answers for no replica that it has not compared, if it is told to relearn', async () => {
@@ -111,19 +101,17 @@ describe('a peer as a file', function () {
     const again = await join();
     expect(again.id).to.be.a('string');
     // Nobody else is there to compare with.
-    expect(await codeOf(again.get('greeting', { timeoutMs: 1_500 }))).to.be.oneOf([
-      'no-majority',
-      'timeout',
-    ]);
+    const code = await tabringCodeOf(again.get('greeting', { timeoutMs: 1_500 }));
+    expect(code).to.be.oneOf(['no-majority', 'timeout']);
     expect(await again.get('greeting', { consistency: 'local' })).to.equal('hello');
   });
 
   it('cannot be made once the peer has left, or of a store that cannot be read', async () => {
     const ring = await join({ store: 'memory' });
     expect((await ring.export()).size).to.be.above(0);
-    expect(await codeOf(ring.export({ signal: AbortSignal.abort() }))).to.equal('aborted');
+    await expectCode(ring.export({ signal: AbortSignal.abort() }), 'aborted');
     await ring.leave();
-    expect(await codeOf(ring.export())).to.equal('left');
+    await expectCode(ring.export(), 'left');
     const memory = new MemoryStore();
     const store: PeerStore = {
       kind: 'custom',
@@ -134,7 +122,7 @@ describe('a peer as a file', function () {
       destroy: () => memory.destroy(),
     };
     const custom = await join({ store });
-    expect(await codeOf(custom.export())).to.equal('invalid-argument');
+    await expectCode(custom.export(), 'invalid-argument');
   });
 
   it('goes from memory to a disk, but under no name that a store on disk cannot have', async () => {
@@ -147,7 +135,7 @@ describe('a peer as a file', function () {
     expect(await (await join()).get('greeting')).to.equal('hello');
     const named = await join({ store: new MemoryStore(new MemoryDisk('my own name' as PeerId)) });
     const other = await named.export();
-    expect(await codeOf(Tabring.import(other, { network }))).to.equal('invalid-argument');
+    await expectCode(Tabring.import(other, { network }), 'invalid-argument');
   });
 });
 
@@ -197,15 +185,11 @@ describe('the store of a peer', function () {
     const back = new Promise<void>(resolve => {
       ring.on('statuschange', ({ status }) => status === 'alone' && resolve());
     });
-    for (const { name = '' } of await indexedDB.databases()) {
-      if (peerOfStoreName(name, network) === id) indexedDB.deleteDatabase(name);
-    }
+    indexedDB.deleteDatabase(storeNameOf(network, id));
     await back;
     expect(problems).to.deep.equal(['store-lost']);
     expect(ring.id).not.to.equal(id);
     expect(await ring.get('greeting')).to.equal(undefined);
-    const names = (await indexedDB.databases()).map(({ name = '' }) => name);
-    const peers = names.map(name => peerOfStoreName(name, network)).filter(peer => peer !== null);
-    expect(peers).to.deep.equal([ring.id]);
+    expect(await storeNames(network)).to.deep.equal([storeNameOf(network, ring.id)]);
   });
 });

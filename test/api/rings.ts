@@ -1,4 +1,4 @@
-import { Tabring, TabringError, type JoinOptions } from '../../src/index.ts';
+import { Tabring, type JoinOptions } from '../../src/index.ts';
 
 const open: Tabring[] = [];
 
@@ -19,14 +19,4 @@ export async function pair(): Promise<[Tabring, Tabring]> {
 /** For `afterEach`: all that `join` gave leave. */
 export async function leaveAll(): Promise<void> {
   await Promise.all(open.splice(0).map(ring => ring.leave({ timeoutMs: 2_000 })));
-}
-
-/** The code of the `TabringError` that `act` ends with, or a text that is no code. */
-export async function codeOf(act: Promise<unknown> | (() => unknown)): Promise<string> {
-  try {
-    await (typeof act === 'function' ? act() : act);
-    return 'it did not fail';
-  } catch (error) {
-    return error instanceof TabringError ? error.code : `not a TabringError: ${String(error)}`;
-  }
 }

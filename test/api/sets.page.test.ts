@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { type Tabring, type Value } from '../../src/index.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { expectCode } from '../support/errors.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 describe('sets in one page', function () {
   this.timeout(30_000);
@@ -61,17 +62,15 @@ describe('sets in one page', function () {
   it('refuse what makes no sense', async () => {
     const ring = await join();
     const set = ring.set('tags');
-    expect(await codeOf(() => ring.set(''))).to.equal('invalid-argument');
-    expect(await codeOf(() => ring.set(1 as unknown as string))).to.equal('invalid-argument');
-    expect(await codeOf(() => set.add(undefined as unknown as Value))).to.equal('invalid-argument');
-    expect(await codeOf(() => set.add(new Date() as unknown as Value))).to.equal(
-      'invalid-argument',
-    );
+    await expectCode(() => ring.set(''), 'invalid-argument');
+    await expectCode(() => ring.set(1 as unknown as string), 'invalid-argument');
+    await expectCode(() => set.add(undefined as unknown as Value), 'invalid-argument');
+    await expectCode(() => set.add(new Date() as unknown as Value), 'invalid-argument');
     const addMany = (count: number) =>
       ring.transaction(tx => {
         for (let i = 0; i < count; i++) tx.set('many').add(i);
       });
-    expect(await codeOf(() => addMany(257))).to.equal('invalid-argument');
+    await expectCode(() => addMany(257), 'invalid-argument');
     expect(await set.values()).to.deep.equal([]);
     await addMany(256);
     expect(await ring.set('many').values()).to.have.length(256);
@@ -80,6 +79,6 @@ describe('sets in one page', function () {
       const own = tx.set('tags');
       late = () => own.add(1);
     });
-    expect(await codeOf(() => late?.())).to.equal('invalid-argument');
+    await expectCode(() => late?.(), 'invalid-argument');
   });
 });

@@ -8,7 +8,11 @@ import {
 } from '../../src/index.ts';
 import { MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { createPeerId, storeNameOf } from '../../src/runtime/store/store-name.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { expectCode, tabringCodeOf } from '../support/errors.ts';
+import { sleep } from '../support/promises.ts';
+import { restoredStubs } from '../support/stubs.ts';
+import { openRaw } from '../runtime/store/raw-database.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 /** A disk with a switch: as long as it is full, it takes nothing. */
 class FullStore extends MemoryStore {
@@ -30,26 +34,30 @@ class SilentStore extends MemoryStore {
   }
 }
 
+/** Stands for a function or a constructor that the browser forbids. */
+const refuse = function () {
+  throw new DOMException('The operation is insecure.', 'SecurityError');
+} as never;
+
 /** What a page hears that goes to the back/forward cache, and is taken out again. */
 async function goAwayAndReturn(): Promise<void> {
   window.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }));
-  await new Promise(resolve => void setTimeout(resolve, 50));
+  await sleep(50);
   window.dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }));
 }
 
 describe('Tabring in one page', function () {
   this.timeout(30_000);
+  const stubs = restoredStubs();
   afterEach(leaveAll);
 
   it('stores, reads and deletes as a ring of one', async () => {
     const ring = await join();
     expect(ring.status).to.equal('alone');
     expect(await ring.get('greeting')).to.equal(undefined);
-    await ring.put('greeting', { text: 'hello', bytes: new Uint8Array([1, 2]) });
-    expect(await ring.get('greeting')).to.deep.equal({
-      text: 'hello',
-      bytes: new Uint8Array([1, 2]),
-    });
+    const greeting = { text: 'hello', bytes: new Uint8Array([1, 2]) };
+    await ring.put('greeting', greeting);
+    expect(await ring.get('greeting')).to.deep.equal(greeting);
     expect(await ring.get('greeting', { consistency: 'local' })).to.have.property('text', 'hello');
     await ring.delete('greeting');
     expect(await ring.get('greeting')).to.equal(undefined);
@@ -63,10 +71,7 @@ describe('Tabring in one page', function () {
     const untilMs = performance.now() + 2_200;
     while (performance.now() < untilMs); // The peer asks its store whose it is after such a pause.
     const [put, get] = [ring.put('a', 1, { timeoutMs: 100 }), ring.get('a', { timeoutMs: 100 })];
-    expect(await Promise.all([codeOf(put), codeOf(get)])).to.deep.equal([
-      'outcome-unknown',
-      'timeout',
-    ]);
+    await Promise.all([expectCode(put, 'outcome-unknown'), expectCode(get, 'timeout')]);
     store.letGo();
     expect(await ring.get('a'), 'either may have come of it').to.be.oneOf([undefined, 1]);
   });
@@ -114,8 +119,8 @@ describe('Tabring in one page', function () {
     await ring.leave();
     await ring.leave();
     expect(ring.status).to.equal('left');
-    expect(await codeOf(ring.get('a'))).to.equal('left');
-    expect(await codeOf(ring.put('a', 1))).to.equal('left');
+    await expectCode(ring.get('a'), 'left');
+    await expectCode(ring.put('a', 1), 'left');
   });
 
   it('says which options of a lost majority make no sense', async () => {
@@ -125,28 +130,26 @@ describe('Tabring in one page', function () {
       { onMajorityLoss: 'continue', continueAfterMs: Number.NaN },
       { onMajorityLoss: 'continue', store: new MemoryStore() },
     ];
-    for (const options of refused) expect(await codeOf(join(options))).to.equal('invalid-argument');
+    for (const options of refused) await expectCode(join(options), 'invalid-argument');
   });
 
   it('refuses bad arguments before anything happens', async () => {
     const ring = await join();
-    expect(await codeOf(ring.put('', 1))).to.equal('invalid-argument');
-    expect(await codeOf(ring.put('a', NaN))).to.equal('invalid-argument');
-    expect(await codeOf(ring.put('a', new Uint8Array(2 ** 20)))).to.equal('invalid-argument');
-    expect(await codeOf(ring.get('x'.repeat(1_025)))).to.equal('invalid-argument');
-    expect(await codeOf(ring.get('a', { timeoutMs: -1 }))).to.equal('invalid-argument');
-    expect(await codeOf(ring.get('a', { consistency: 'odd' as 'local' }))).to.equal(
-      'invalid-argument',
-    );
+    await expectCode(ring.put('', 1), 'invalid-argument');
+    await expectCode(ring.put('a', NaN), 'invalid-argument');
+    await expectCode(ring.put('a', new Uint8Array(2 ** 20)), 'invalid-argument');
+    await expectCode(ring.get('x'.repeat(1_025)), 'invalid-argument');
+    await expectCode(ring.get('a', { timeoutMs: -1 }), 'invalid-argument');
+    await expectCode(ring.get('a', { consistency: 'odd' as 'local' }), 'invalid-argument');
     for (const peer of [undefined, 7, '', Object.create(null)] as PeerId[]) {
-      expect(await codeOf(ring.find(peer))).to.equal('invalid-argument');
+      await expectCode(ring.find(peer), 'invalid-argument');
     }
-    expect(await codeOf(join({ network: '' }))).to.equal('invalid-argument');
-    expect(await codeOf(join({ replicationDegree: 9 }))).to.equal('invalid-argument');
-    expect(await codeOf(join({ signaling: 'nowhere:' }))).to.equal('invalid-argument');
+    await expectCode(join({ network: '' }), 'invalid-argument');
+    await expectCode(join({ replicationDegree: 9 }), 'invalid-argument');
+    await expectCode(join({ signaling: 'nowhere:' }), 'invalid-argument');
     const iceServers = [{ urls: 'stun.example:3478' }];
-    expect(await codeOf(join({ iceServers }))).to.equal('invalid-argument');
-    expect(await codeOf(join({ store: 'disk' as 'memory' }))).to.equal('invalid-argument');
+    await expectCode(join({ iceServers }), 'invalid-argument');
+    await expectCode(join({ store: 'disk' as 'memory' }), 'invalid-argument');
     expect(await ring.get('a')).to.equal(undefined);
   });
 
@@ -156,20 +159,22 @@ describe('Tabring in one page', function () {
     await ring.merge(ref);
     await ring.merge({ peer: ring.id, incarnation: 1, position: ring.position });
     const nobody = { ...ref, peer: 'nobody' as typeof ref.peer };
-    expect(await codeOf(ring.merge(nobody, { timeoutMs: 600 }))).to.equal('unreachable');
+    await expectCode(ring.merge(nobody, { timeoutMs: 600 }), 'unreachable');
     for (const bad of [undefined, 'peer', { peer: ring.id }, { ...ref, position: -1 }]) {
-      expect(await codeOf(ring.merge(bad as typeof ref))).to.equal('invalid-argument');
+      await expectCode(ring.merge(bad as typeof ref), 'invalid-argument');
     }
     const stopped = AbortSignal.abort();
-    expect(await codeOf(ring.merge(nobody, { signal: stopped }))).to.equal('aborted');
+    await expectCode(ring.merge(nobody, { signal: stopped }), 'aborted');
   });
 
   it('ends calls by their signal', async () => {
     const ring = await join();
-    expect(await codeOf(ring.get('a', { signal: AbortSignal.abort() }))).to.equal('aborted');
-    expect(await codeOf(join({ signal: AbortSignal.abort() }))).to.equal('aborted');
+    await expectCode(ring.get('a', { signal: AbortSignal.abort() }), 'aborted');
+    await expectCode(join({ signal: AbortSignal.abort() }), 'aborted');
     const controller = new AbortController();
-    const joining = codeOf(join({ signal: controller.signal, signaling: 'http://127.0.0.1:9/' }));
+    const joining = tabringCodeOf(
+      join({ signal: controller.signal, signaling: 'http://127.0.0.1:9/' }),
+    );
     controller.abort();
     expect(await joining).to.equal('aborted');
   });
@@ -195,32 +200,24 @@ describe('Tabring in one page', function () {
   });
 
   it('has its values after the page was away, also where there are no Web Locks', async () => {
-    const locks = Object.getOwnPropertyDescriptor(navigator, 'locks');
-    Object.defineProperty(navigator, 'locks', { value: undefined, configurable: true });
-    try {
-      const ring = await join({ store: 'indexeddb' });
-      const told = new Promise(resolve => ring.on('memoryonly', resolve));
-      expect(ring.snapshot().platform.storage).to.equal('memory');
-      expect(await told)
-        .to.have.property('message')
-        .that.includes('in memory only');
-      const { id } = ring;
-      await ring.put('a', 1);
-      await goAwayAndReturn();
-      expect(await ring.get('a')).to.equal(1);
-      expect(ring.id).to.equal(id);
-    } finally {
-      if (locks) Object.defineProperty(navigator, 'locks', locks);
-      else Reflect.deleteProperty(navigator, 'locks');
-    }
+    stubs.replace(navigator, 'locks', undefined);
+    const ring = await join({ store: 'indexeddb' });
+    const told = new Promise(resolve => ring.on('memoryonly', resolve));
+    expect(ring.snapshot().platform.storage).to.equal('memory');
+    expect(await told)
+      .to.have.property('message')
+      .that.includes('in memory only');
+    const { id } = ring;
+    await ring.put('a', 1);
+    await goAwayAndReturn();
+    expect(await ring.get('a')).to.equal(1);
+    expect(ring.id).to.equal(id);
   });
 
   it('says so when there is a store that it cannot open', async () => {
     const network = `of a later version ${performance.timeOrigin}`;
     const peer = createPeerId();
-    const request = indexedDB.open(storeNameOf(network, peer), 99);
-    await new Promise(resolve => (request.onsuccess = resolve));
-    request.result.close();
+    (await openRaw(storeNameOf(network, peer), 99)).close();
     const ring = await join({ network, store: 'indexeddb' });
     const { error } = await new Promise<ProblemEvent>(resolve => ring.on('problem', resolve));
     expect(error.message).to.include('a later version of tabring has written it');
@@ -230,7 +227,7 @@ describe('Tabring in one page', function () {
   it('leaves nobody behind when a join is called off after the page was away', async () => {
     const network = `called off ${performance.timeOrigin}`;
     const abort = new AbortController();
-    const joining = codeOf(join({ network, signal: abort.signal }));
+    const joining = tabringCodeOf(join({ network, signal: abort.signal }));
     await goAwayAndReturn();
     abort.abort();
     expect(await joining).to.equal('aborted');
@@ -242,7 +239,7 @@ describe('Tabring in one page', function () {
     Object.defineProperty(document, 'prerendering', { value: true, configurable: true });
     let isThere = false;
     const joining = join({ timeoutMs: 2_000 }).finally(() => (isThere = true));
-    await new Promise(resolve => void setTimeout(resolve, 2_500));
+    await sleep(2_500);
     expect(isThere).to.equal(false);
     Reflect.deleteProperty(document, 'prerendering');
     document.dispatchEvent(new Event('prerenderingchange'));
@@ -250,26 +247,14 @@ describe('Tabring in one page', function () {
   });
 
   it('works alone where the browser lets a page speak to no other', async () => {
-    const { BroadcastChannel: allowed } = globalThis;
-    globalThis.BroadcastChannel = class extends EventTarget {
-      constructor() {
-        super();
-        throw new DOMException('The operation is insecure.', 'SecurityError');
-      }
-    } as unknown as typeof allowed;
-    try {
-      const ring = await join({ store: 'memory' });
-      await ring.put('a', 1);
-      expect(await ring.get('a')).to.equal(1);
-    } finally {
-      globalThis.BroadcastChannel = allowed;
-    }
+    stubs.replace(globalThis, 'BroadcastChannel', refuse);
+    const ring = await join({ store: 'memory' });
+    await ring.put('a', 1);
+    expect(await ring.get('a')).to.equal(1);
   });
 
   it('says so when the signaling address does not answer', async () => {
-    expect(await codeOf(join({ signaling: 'http://127.0.0.1:9/signaling' }))).to.equal(
-      'signaling-unreachable',
-    );
+    await expectCode(join({ signaling: 'http://127.0.0.1:9/signaling' }), 'signaling-unreachable');
   });
 
   it('says so when the disk is full, and loses nothing that was there', async () => {
@@ -279,7 +264,7 @@ describe('Tabring in one page', function () {
     ring.on('problem', ({ error }) => problems.push(error.code));
     await ring.put('before', 'kept');
     store.isFull = true;
-    expect(await codeOf(ring.put('meanwhile', 'too much'))).to.equal('store-full');
+    await expectCode(ring.put('meanwhile', 'too much'), 'store-full');
     expect(problems).to.include('store-full');
     expect(ring.snapshot().store.isFull).to.equal(true);
     expect(await ring.get('before', { consistency: 'local' })).to.equal('kept');
@@ -291,15 +276,7 @@ describe('Tabring in one page', function () {
   });
 
   it('rejects when IndexedDB is refused', async () => {
-    const refuse = () => {
-      throw new DOMException('refused', 'SecurityError');
-    };
-    const own = Object.getOwnPropertyDescriptor(IDBFactory.prototype, 'open');
-    IDBFactory.prototype.open = refuse;
-    try {
-      expect(await codeOf(join({ store: 'indexeddb' }))).to.equal('store-failed');
-    } finally {
-      if (own) Object.defineProperty(IDBFactory.prototype, 'open', own);
-    }
+    stubs.replace(IDBFactory.prototype, 'open', refuse);
+    await expectCode(join({ store: 'indexeddb' }), 'store-failed');
   });
 });

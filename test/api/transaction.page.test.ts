@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { type Tabring, TabringError, type Transaction, type Value } from '../../src/index.ts';
 import { nameOfTransaction } from '../../src/api/data/transaction-name.ts';
 import { sleep } from '../support/promises.ts';
-import { codeOf, join, leaveAll, pair } from './rings.ts';
+import { errorOf, expectCode, tabringCodeOf } from '../support/errors.ts';
+import { join, leaveAll, pair } from './rings.ts';
 
 describe('transactions in one page', function () {
   this.timeout(30_000);
@@ -33,7 +34,7 @@ describe('transactions in one page', function () {
       tx.put('a', 1);
       throw reason;
     });
-    expect(await running.catch((error: unknown) => error)).to.equal(reason);
+    expect(await errorOf(running)).to.equal(reason);
     expect(await ring.get('a')).to.equal(undefined);
   });
 
@@ -53,7 +54,7 @@ describe('transactions in one page', function () {
       },
       { attempts: 3 },
     );
-    expect(await codeOf(always)).to.equal('conflict');
+    await expectCode(always, 'conflict');
     expect(runCount).to.equal(3);
     expect(await a.get('count')).to.equal(3);
   });
@@ -61,26 +62,32 @@ describe('transactions in one page', function () {
   it('refuses to be begun inside another one, or used after its end', async () => {
     const ring = await join();
     const nested = ring.transaction(() => ring.transaction(tx => tx.put('a', 1)));
-    expect(await codeOf(nested)).to.equal('invalid-argument');
+    await expectCode(nested, 'invalid-argument');
     let kept: Transaction | undefined;
     await ring.transaction(tx => void (kept = tx));
-    expect(await codeOf(kept!.get('a'))).to.equal('invalid-argument');
+    await expectCode(kept!.get('a'), 'invalid-argument');
     expect(() => kept!.put('a', 1)).to.throw(TabringError, 'has already finished');
     const unwaited = ring.transaction(tx => void tx.get('a').catch(() => undefined));
-    expect(await codeOf(unwaited)).to.equal('invalid-argument');
+    await expectCode(unwaited, 'invalid-argument');
     expect(await ring.get('a')).to.equal(undefined);
   });
 
   it('refuses what is no function, no key or no value', async () => {
     const ring = await join();
-    expect(await codeOf(ring.transaction(7 as never))).to.equal('invalid-argument');
-    expect(await codeOf(ring.transaction(() => 1, { attempts: 0 }))).to.equal('invalid-argument');
+    await expectCode(ring.transaction(7 as never), 'invalid-argument');
+    await expectCode(
+      ring.transaction(() => 1, { attempts: 0 }),
+      'invalid-argument',
+    );
     const wrong = [new Map(), () => 1, undefined, NaN, { at: new Date(0) }] as unknown as Value[];
     for (const value of wrong) {
       const running = ring.transaction(tx => tx.put('a', value));
-      expect(await codeOf(running), String(value)).to.equal('invalid-argument');
+      await expectCode(running, 'invalid-argument', String(value));
     }
-    expect(await codeOf(ring.transaction(tx => tx.get('')))).to.equal('invalid-argument');
+    await expectCode(
+      ring.transaction(tx => tx.get('')),
+      'invalid-argument',
+    );
   });
 
   it('writes nothing of what it has refused', async () => {
@@ -108,7 +115,10 @@ describe('transactions in one page', function () {
     );
     const sinceMs = performance.now();
     const never = ring.transaction(() => new Promise(() => undefined), { timeoutMs: 100 });
-    expect(await Promise.all([codeOf(slow), codeOf(never)])).to.deep.equal(['timeout', 'timeout']);
+    expect(await Promise.all([tabringCodeOf(slow), tabringCodeOf(never)])).to.deep.equal([
+      'timeout',
+      'timeout',
+    ]);
     expect(performance.now() - sinceMs, 'before the function was done').to.be.below(700);
     await sleep(700);
     expect(await ring.get('a')).to.equal(undefined);
@@ -126,19 +136,19 @@ describe('transactions in one page', function () {
       { signal: abort.signal },
     );
     abort.abort();
-    expect(await codeOf(running)).to.equal('aborted');
+    await expectCode(running, 'aborted');
     goOn();
     await sleep(50);
     expect(await ring.get('a')).to.equal(undefined);
     let hasRun = false;
     const late = ring.transaction(() => void (hasRun = true), { signal: abort.signal });
-    expect(await codeOf(late)).to.equal('aborted');
+    await expectCode(late, 'aborted');
     expect(hasRun).to.equal(false);
   });
 
   it('tells the outcome of a transaction by its name, and refuses what is none', async () => {
     const ring = await join();
-    expect(await codeOf(ring.outcome('no such thing'))).to.equal('invalid-argument');
+    await expectCode(ring.outcome('no such thing'), 'invalid-argument');
     const names: string[] = [];
     const stop = ring.on('transaction', ({ commit: { id, replicatedManagers } }) =>
       names.push(nameOfTransaction(id, replicatedManagers)),

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { checkOptions } from '../../src/api/options.ts';
-import { Tabring, TabringError, type JoinOptions } from '../../src/index.ts';
+import { Tabring, type JoinOptions } from '../../src/index.ts';
+import { tabringErrorOf } from '../support/errors.ts';
 
 /** What is said on the console meanwhile. */
 async function warningsOf(run: () => unknown): Promise<string[]> {
@@ -56,11 +57,8 @@ describe('the options of a join', () => {
 
   it('are an object', async () => {
     for (const odd of [undefined, null, 'my-app']) {
-      const refused = await Tabring.join(odd as unknown as JoinOptions).catch(
-        (error: unknown) => error,
-      );
-      expect(refused).to.be.instanceOf(TabringError);
-      expect((refused as TabringError).message).to.include("{ network: 'my-app' }");
+      const refused = await tabringErrorOf(Tabring.join(odd as unknown as JoinOptions));
+      expect(refused.message).to.include("{ network: 'my-app' }");
     }
   });
 });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Tabring, type JoinOptions } from '../../src/index.ts';
-import { codeOf } from '../support/promises.ts';
+import { expectCode } from '../support/errors.ts';
 
 const SOURCE = `
   import { Tabring } from '${location.origin}/src/index.ts';
@@ -40,10 +40,8 @@ describe('Tabring.join without WebRTC', () => {
 
   it('is refused in a page whose network may have members elsewhere, or no local links', async () => {
     Reflect.deleteProperty(globalThis, 'RTCPeerConnection');
-    expect(await codeOf(Tabring.join({ network, signaling: location.origin }))).to.equal(
-      'unsupported',
-    );
-    expect(await codeOf(Tabring.join({ network, localLinks: 'never' }))).to.equal('unsupported');
+    await expectCode(Tabring.join({ network, signaling: location.origin }), 'unsupported');
+    await expectCode(Tabring.join({ network, localLinks: 'never' }), 'unsupported');
     const iceServers = [{ urls: 'stun:127.0.0.1:9' }];
     const ring = await Tabring.join({ network, store: 'memory', iceServers });
     await ring.leave();
@@ -51,6 +49,6 @@ describe('Tabring.join without WebRTC', () => {
 
   it('knows three ways to use local links', async () => {
     const localLinks = 'sometimes' as 'always';
-    expect(await codeOf(Tabring.join({ network, localLinks }))).to.equal('invalid-argument');
+    await expectCode(Tabring.join({ network, localLinks }), 'invalid-argument');
   });
 });

@@ -42,6 +42,7 @@ export function commitOf(refs: readonly PeerRef[], options: CommitOptions = {}):
     manager: manager!,
     replicatedManagers,
     items: keys.map((key, item) => ({ key, isRead: false, participants: owners[item]! })),
+    unitCount: 1,
     outcome,
     isSettled,
     steps,

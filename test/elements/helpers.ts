@@ -33,6 +33,11 @@ export class Playground {
     return element;
   }
 
+  /** Adds an element with these properties, and waits until it is rendered. */
+  show<T extends LitElement>(element: T, properties: Partial<T> = {}): Promise<T> {
+    return update(this.add(Object.assign(element, properties)));
+  }
+
   set widthPx(widthPx: number) {
     this.#box.style.width = `${widthPx}px`;
   }
@@ -44,6 +49,12 @@ export class Playground {
   clear(): void {
     this.#box.remove();
   }
+}
+
+/** Sets properties, and waits until the element is rendered. */
+export async function update<T extends LitElement>(host: T, properties: Partial<T> = {}) {
+  await Object.assign(host, properties).updateComplete;
+  return host;
 }
 
 /** All elements in the shadow root that `selector` finds. */

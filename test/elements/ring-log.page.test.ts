@@ -4,7 +4,7 @@ import { TraceEvent, type TraceData } from '../../src/api/events.ts';
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRing } from './fixtures.ts';
-import { all, one, Playground, textOf, until } from './helpers.ts';
+import { all, one, Playground, textOf, until, update } from './helpers.ts';
 
 describe('<ring-log>', () => {
   const page = new Playground(600);
@@ -13,8 +13,7 @@ describe('<ring-log>', () => {
 
   beforeEach(async () => {
     ring = new FakeRing();
-    log = page.add(Object.assign(new RingLog(), { ring: ring.asTabring }));
-    await log.updateComplete;
+    log = await page.show(new RingLog(), { ring: ring.asTabring });
   });
 
   const texts = (): string[] => all(log, '.text').map(textOf);
@@ -62,16 +61,13 @@ describe('<ring-log>', () => {
   it('listens to another source, with times of its clock and its topics alone', async () => {
     const source = new FakeRing();
     log.source = { on: (type, listener) => source.on(type, listener) };
-    log.elapsed = true;
-    log.topics = ['ring', 'detector'];
-    await log.updateComplete;
+    await update(log, { elapsed: true, topics: ['ring', 'detector'] });
     expect(all(log, '.filter').map(textOf)).to.deep.equal(['ring', 'detector']);
     log.clear();
     source.trace('two rings', 'ring', 12_345);
     await until(() => texts().length === 1, 'the line');
     expect(textOf(one(log, 'time'))).to.equal('12.35 s');
-    log.source = undefined;
-    await log.updateComplete;
+    await update(log, { source: undefined });
     expect(source.listenerCount).to.equal(0);
   });
 
@@ -126,11 +122,11 @@ describe('<ring-log>', () => {
 
 describe('<ring-status>', () => {
   const page = new Playground(300);
+  const statusOf = (ring: FakeRing) => page.show(new RingStatusElement(), { ring: ring.asTabring });
 
   it('names the peers that keys wait for as text, as long as they do', async () => {
     const ring = new FakeRing(randomRing(1));
-    const element = page.add(Object.assign(new RingStatusElement(), { ring: ring.asTabring }));
-    await element.updateComplete;
+    const element = await statusOf(ring);
     expect(all(element, '[part=waiting]')).to.have.length(0);
     const peers = [{ id: ring.id, label: '<b>Ann</b>', sinceMs: 0 }];
     ring.missing = { reason: 'no-copy', peers, canContinue: false };
@@ -147,8 +143,7 @@ describe('<ring-status>', () => {
   it('says how the peer stands, what it lacks, and what goes wrong until that is put away', async () => {
     const state = randomRing(1);
     const ring = new FakeRing({ ...state, platform: { storage: 'memory', hasWebLocks: false } });
-    const element = page.add(Object.assign(new RingStatusElement(), { ring: ring.asTabring }));
-    await element.updateComplete;
+    const element = await statusOf(ring);
     expect(textOf(one(element, '[role=status]'))).to.equal('Alone on the ring');
     expect(all(element, '.caveat').map(textOf)).to.deep.equal([
       'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
@@ -170,8 +165,7 @@ describe('<ring-status>', () => {
     const ring = Object.assign(new FakeRing(randomRing(1)), { isOfflineEnabled: true });
     const peers = [{ id: ring.id, label: 'Ann', sinceMs: 0 }];
     ring.missing = { reason: 'majority', peers, canContinue: true };
-    const element = page.add(Object.assign(new RingStatusElement(), { ring: ring.asTabring }));
-    await element.updateComplete;
+    const element = await statusOf(ring);
     ring.change({ ...ring.state, status: 'isolated' });
     ring.problem(new TabringError('unreachable', 'no answer'));
     ring.problem(new TabringError('store-lost', 'cleared'));
@@ -189,7 +183,7 @@ describe('<ring-status>', () => {
 
   it('tells of a full disk until there is room', async () => {
     const ring = new FakeRing();
-    const element = page.add(Object.assign(new RingStatusElement(), { ring: ring.asTabring }));
+    const element = await statusOf(ring);
     const { store } = ring.state;
     ring.change({ ...ring.state, store: { ...store, isFull: true } });
     ring.problem(new TabringError('store-full', 'no room'));

@@ -6,12 +6,11 @@ import { pointAt } from '../../src/elements/ring-view/circle.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRing, ref } from './fixtures.ts';
-import { all, frames, one, Playground, press, textOf, until } from './helpers.ts';
+import { all, frames, one, Playground, press, textOf, until, update } from './helpers.ts';
 import { id, overviewOf, twoRings } from './overview-fixtures.ts';
 
 /** A source that tells what it was given last. */
 class FakeSource implements RingSource {
-  listenerCount = 0;
   #overview: RingOverview;
   readonly #listeners = new Set<() => void>();
 
@@ -25,11 +24,11 @@ class FakeSource implements RingSource {
 
   on(_type: 'ringchange', listener: () => void): () => void {
     this.#listeners.add(listener);
-    this.listenerCount += 1;
-    return () => {
-      this.listenerCount -= 1;
-      this.#listeners.delete(listener);
-    };
+    return () => this.#listeners.delete(listener);
+  }
+
+  get listenerCount(): number {
+    return this.#listeners.size;
   }
 
   inspect(peer: string) {
@@ -48,8 +47,7 @@ describe('<ring-overview>', () => {
 
   async function draw(overview: RingOverview) {
     const source = new FakeSource(overview);
-    const view = page.add(Object.assign(new RingOverviewElement(), { source }));
-    await view.updateComplete;
+    const view = await page.show(new RingOverviewElement(), { source });
     const isFitted = (): boolean => {
       const { width } = one(view, 'canvas').getBoundingClientRect();
       return width === Math.min(720, Math.floor(one(view, '.stage').getBoundingClientRect().width));
@@ -61,6 +59,11 @@ describe('<ring-overview>', () => {
 
   const centre = (view: RingOverviewElement): string => textOf(one(view, '.centre'));
   const option = (view: RingOverviewElement): string => textOf(one(view, '[role=option]'));
+
+  function layoutOf(view: RingOverviewElement, overview: RingOverview) {
+    const { width } = one(view, '.stage').getBoundingClientRect();
+    return new CrowdLayout().lay(overview, Math.floor(width));
+  }
 
   /** The colour that is drawn at a place, measured from the middle: red, green, blue, opacity. */
   function colourAt(view: RingOverviewElement, { x, y }: { x: number; y: number }): number[] {
@@ -89,9 +92,8 @@ describe('<ring-overview>', () => {
   it('draws a dot where each peer belongs: on the circle, on a second one, and off it', async () => {
     const branched = overviewOf(24, n => (n === 0 ? 2 : (n + 1) % 24));
     const { view, source } = await draw(branched);
-    const widthPx = Math.floor(one(view, '.stage').getBoundingClientRect().width);
     const isDrawn = (overview: RingOverview): boolean => {
-      const { spots } = new CrowdLayout().lay(overview, widthPx);
+      const { spots } = layoutOf(view, overview);
       return spots.every(spot => colourAt(view, pointAt(spot.angle, spot.radiusPx))[3] === 255);
     };
     await until(() => isDrawn(branched), 'a branch');
@@ -102,8 +104,7 @@ describe('<ring-overview>', () => {
   it('draws the parts of a cut network in different colours', async () => {
     const overview = twoRings(24);
     const { view } = await draw(overview);
-    const widthPx = Math.floor(one(view, '.stage').getBoundingClientRect().width);
-    const { byId } = new CrowdLayout().lay(overview, widthPx);
+    const { byId } = layoutOf(view, overview);
     const colourOf = (number: number): string => {
       const { angle, radiusPx } = byId.get(id(number))!;
       return colourAt(view, pointAt(angle, radiusPx)).join();
@@ -115,8 +116,7 @@ describe('<ring-overview>', () => {
   it('draws a circle round a peer that is suspected', async () => {
     const overview = overviewOf(12, undefined, n => ({ suspected: n === 0 ? [id(6)] : [] }));
     const { view } = await draw(overview);
-    const widthPx = Math.floor(one(view, '.stage').getBoundingClientRect().width);
-    const { byId, stage } = new CrowdLayout().lay(overview, widthPx);
+    const { byId, stage } = layoutOf(view, overview);
     const beside = (number: number): number[] => {
       const { angle, radiusPx } = byId.get(id(number))!;
       return colourAt(view, pointAt(angle, radiusPx + stage.dotPx + 3));
@@ -133,8 +133,7 @@ describe('<ring-overview>', () => {
       passive: n === 3 ? [ref('10', 0)] : [],
     }));
     const { view, source, stage } = await draw(overview);
-    const widthPx = Math.floor(stage.getBoundingClientRect().width);
-    const { byId } = new CrowdLayout().lay(overview, widthPx);
+    const { byId } = layoutOf(view, overview);
     /** Whether anything is drawn between two peers, dashed or not. */
     const isLine = (from: number, to: number): boolean => {
       const [a, b] = [from, to].map(number => {
@@ -187,8 +186,7 @@ describe('<ring-overview>', () => {
   it('chooses the peer under the pointer', async () => {
     const overview = overviewOf(12);
     const { view, stage } = await draw(overview);
-    const widthPx = Math.floor(stage.getBoundingClientRect().width);
-    const spot = new CrowdLayout().lay(overview, widthPx).byId.get(id(7))!;
+    const spot = layoutOf(view, overview).byId.get(id(7))!;
     const box = one(view, 'canvas').getBoundingClientRect();
     const { x, y } = pointAt(spot.angle, spot.radiusPx);
     const at = {
@@ -231,8 +229,7 @@ describe('<ring-overview>', () => {
     expect(source.listenerCount).to.equal(1);
     view.remove();
     expect(source.listenerCount).to.equal(0);
-    page.add(view);
-    await view.updateComplete;
+    await page.show(view);
     expect(source.listenerCount).to.equal(1);
   });
 
@@ -281,16 +278,14 @@ describe('<ring-view> with a source', () => {
   it('follows a ring that is given as its source, and another kind afterwards', async () => {
     const ring = new FakeRing(randomRing(5));
     const view = page.add(new RingView());
-    view.source = ring.asTabring;
-    await view.updateComplete;
+    await update(view, { source: ring.asTabring });
     expect(all(view, '[role=option]')).to.have.length(5);
     await until(() => ring.calls.includes('survey'), 'a survey, as of any ring');
     const source = new FakeSource(overviewOf(9));
     view.source = source;
     await until(() => all(view, 'ring-overview').length === 1, 'the overview');
     expect(ring.listenerCount).to.equal(0);
-    view.source = undefined;
-    await view.updateComplete;
+    await update(view, { source: undefined });
     expect(source.listenerCount).to.equal(0);
     expect(textOf(one(view, '.centre'))).to.include('No ring');
   });
@@ -305,8 +300,7 @@ describe('<ring-view> with a source', () => {
         return () => listeners.delete(listener);
       },
     };
-    const view = page.add(Object.assign(new RingView(), { source }));
-    await view.updateComplete;
+    const view = await page.show(new RingView(), { source });
     expect(all(view, '[role=option]')).to.have.length(5);
     state = randomRing(6);
     for (const listener of listeners) listener();

@@ -2,8 +2,9 @@ import { expect } from 'chai';
 import { RingStore, type KeySelectEvent, type KeysChangeEvent } from '../../src/elements/index.ts';
 import { formatValue } from '../../src/elements/shared/format-value.ts';
 import { TabringError } from '../../src/core/kernel/errors.ts';
+import { sleep } from '../support/promises.ts';
 import { FakeRing } from './fake-ring.ts';
-import { all, frames, one, Playground, press, textOf, until } from './helpers.ts';
+import { all, frames, one, Playground, press, textOf, until, update } from './helpers.ts';
 
 describe('<ring-store>', () => {
   const page = new Playground(360);
@@ -12,15 +13,19 @@ describe('<ring-store>', () => {
 
   beforeEach(async () => {
     ring = new FakeRing();
-    element = page.add(Object.assign(new RingStore(), { ring: ring.asTabring }));
-    await element.updateComplete;
+    element = await page.show(new RingStore(), { ring: ring.asTabring });
   });
 
+  const field = (name: 'key' | 'value') => one<HTMLInputElement>(element, `[name=${name}]`);
   function fill(key: string, value = ''): void {
-    one<HTMLInputElement>(element, '[name=key]').value = key;
-    one<HTMLTextAreaElement>(element, '[name=value]').value = value;
+    field('key').value = key;
+    field('value').value = value;
   }
   const click = (action: string): void => one(element, `button[value=${action}]`).click();
+  function submit(action: string, key: string, value = ''): void {
+    fill(key, value);
+    click(action);
+  }
   const result = (): string => textOf(one(element, '.result'));
   const rows = (): string[] =>
     all(element, '.key').map(row => textOf(row.querySelector('.value')!));
@@ -29,8 +34,7 @@ describe('<ring-store>', () => {
     const heard: Event[] = [];
     page.box.addEventListener('keyselect', event => heard.push(event));
     page.box.addEventListener('keyschange', event => heard.push(event));
-    fill('greeting', 'hello');
-    click('put');
+    submit('put', 'greeting', 'hello');
     await until(() => result() === 'Stored “greeting”.', 'stored');
     expect(ring.values.get('greeting')).to.equal('hello');
     await until(() => rows().join() === 'hello', 'its row');
@@ -41,51 +45,43 @@ describe('<ring-store>', () => {
 
   it('stores on Enter in the value, but not on Shift+Enter', async () => {
     fill('greeting', 'hello');
-    const field = one(element, '[name=value]');
-    field.dispatchEvent(
-      new KeyboardEvent('keydown', { key: 'Enter', shiftKey: true, bubbles: true }),
-    );
+    const shifted = { key: 'Enter', shiftKey: true, bubbles: true };
+    field('value').dispatchEvent(new KeyboardEvent('keydown', shifted));
     await frames();
     expect(ring.values.size).to.equal(0);
-    press(field, 'Enter');
+    press(field('value'), 'Enter');
     await until(() => ring.values.get('greeting') === 'hello', 'stored');
   });
 
   it('reads values of all kinds as text', async () => {
     ring.values.set('text', 'two\nlines').set('data', { list: [1, null], raw: new Uint8Array(3) });
-    fill('text');
-    click('get');
+    submit('get', 'text');
     await until(() => result().startsWith('“text” is:'), 'read');
-    expect(one<HTMLTextAreaElement>(element, '[name=value]').value).to.equal('two\nlines');
-    fill('data');
-    click('get');
+    expect(field('value').value).to.equal('two\nlines');
+    submit('get', 'data');
     await until(() => result().includes('3 bytes: 00 00 00'), 'read data');
-    fill('nothing', 'of another key');
-    click('get');
+    submit('get', 'nothing', 'of another key');
     await until(() => result() === 'Nothing is stored under “nothing”.', 'read nothing');
-    expect(one<HTMLTextAreaElement>(element, '[name=value]').value, 'next to Store').to.equal('');
+    expect(field('value').value, 'next to Store').to.equal('');
   });
 
   it('deletes', async () => {
     ring.values.set('greeting', 'hello');
-    fill('greeting');
-    click('delete');
+    submit('delete', 'greeting');
     await until(() => result() === 'Deleted “greeting”.', 'deleted');
     await until(() => rows().join() === 'no value', 'its row');
   });
 
   it('says in words why something failed', async () => {
     ring.failure = new TabringError('no-majority', '1 of 4 replicas answered');
-    fill('greeting', 'hello');
-    click('put');
+    submit('put', 'greeting', 'hello');
     await until(() => result().includes('Too few replicas are online.'), 'the failure');
     expect(result()).to.include('1 of 4 replicas answered');
     expect(all(element, '.key'), 'a key that was not stored').to.have.length(0);
   });
 
   it('does one thing at a time', async () => {
-    fill('greeting', 'hello');
-    click('put');
+    submit('put', 'greeting', 'hello');
     click('delete');
     await until(() => result() === 'Stored “greeting”.', 'stored');
     expect(ring.calls.filter(call => /put|delete/.test(call))).to.deep.equal(['put greeting']);
@@ -106,14 +102,13 @@ describe('<ring-store>', () => {
   });
 
   it('chooses and lets go of a key, and takes it off the list', async () => {
-    element.keys = ['a', 'b'];
-    await element.updateComplete;
+    await update(element, { keys: ['a', 'b'] });
     const chosen: string[] = [];
     element.addEventListener('keyselect', event => chosen.push(event.key));
     all(element, '.key')[1]!.click();
     await element.updateComplete;
     expect(all(element, '.key')[1]!.getAttribute('aria-pressed')).to.equal('true');
-    expect(one<HTMLInputElement>(element, '[name=key]').value).to.equal('b');
+    expect(field('key').value).to.equal('b');
     all(element, '.key')[1]!.click();
     all(element, '.forget')[0]!.click();
     await element.updateComplete;
@@ -126,8 +121,7 @@ describe('<ring-store>', () => {
     element.keys = ['colour', 'sizes'];
     await until(() => rows()[0] === 'red', 'the first reads');
     await until(() => rows()[1] !== '…', 'the second one');
-    const form = (): string[] =>
-      ['key', 'value'].map(name => one<HTMLInputElement>(element, `[name=${name}]`).value);
+    const form = (): string[] => [field('key').value, field('value').value];
     fill('greeting', 'hello');
     all(element, '.key')[0]!.click();
     expect(form()).to.deep.equal(['colour', 'red']);
@@ -138,12 +132,11 @@ describe('<ring-store>', () => {
   for (const action of ['put', 'get']) {
     it(`leaves alone what is typed while a ${action} is under way`, async () => {
       ring.values.set('one', '1');
-      fill('one', '1');
-      click(action);
+      submit(action, 'one', '1');
       fill('two', '2');
       await until(() => /Stored|is:/.test(result()), 'done');
-      expect(one<HTMLInputElement>(element, '[name=key]').value).to.equal('two');
-      expect(one<HTMLTextAreaElement>(element, '[name=value]').value).to.equal('2');
+      expect(field('key').value).to.equal('two');
+      expect(field('value').value).to.equal('2');
     });
   }
 
@@ -153,22 +146,18 @@ describe('<ring-store>', () => {
     element.keys = ['long'];
     await until(() => rows()[0]?.startsWith('xxx') === true, 'the row');
     ring.values.set('long', now);
-    const field = one<HTMLTextAreaElement>(element, '[name=value]');
     await until(() => {
       const [row] = all(element, '.key');
       row!.click();
-      const isNew = field.value === now;
+      const isNew = field('value').value === now;
       if (!isNew) row!.click(); // Lets go of it.
       return isNew;
     }, 'the new value');
   });
 
   it('goes on with what it does when it is moved within the page', async () => {
-    fill('greeting', 'hello');
-    click('put');
-    const box = document.createElement('div');
-    page.box.append(box);
-    box.append(element);
+    submit('put', 'greeting', 'hello');
+    page.add(document.createElement('div')).append(element);
     await until(() => result() === 'Stored “greeting”.', 'stored');
   });
 
@@ -184,10 +173,9 @@ describe('<ring-store>', () => {
     await until(() => ring.calls.includes('get a'), 'a read');
     element.remove();
     ring.calls.length = 0;
-    await new Promise(resolve => setTimeout(resolve, 100));
+    await sleep(100);
     expect(ring.calls).to.deep.equal([]);
-    const idle = page.add(new RingStore());
-    await idle.updateComplete;
+    const idle = await page.show(new RingStore());
     expect(textOf(one(idle, '.result'))).to.equal('Not on a ring.');
   });
 });

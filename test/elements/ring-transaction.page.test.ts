@@ -4,6 +4,7 @@ import { tellCommit } from '../../src/elements/ring-transaction/commit-story.ts'
 import { SimulatedRing } from '../../src/elements/simulation.ts';
 import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { Simulation } from '../../src/simulation/index.ts';
+import { sleep } from '../support/promises.ts';
 import { commitOf } from './commit-fixtures.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRefs, ringOf } from './fixtures.ts';
@@ -14,18 +15,11 @@ const REFS = randomRefs(7, 3);
 describe('the story of a commit', () => {
   it('has a phase for each kind of message, in order, and no message before its cause', () => {
     const phases = tellCommit(commitOf(REFS));
-    expect(phases.map(({ name }) => name)).to.deep.equal([
-      'prepare',
-      'vote',
-      'decision',
-      'acknowledged',
-    ]);
-    const ends = phases.map(({ beganMs, endedMs }) => [beganMs, endedMs]);
-    expect(ends).to.deep.equal([
-      [0, 10],
-      [10, 20],
-      [20, 30],
-      [30, 40],
+    expect(phases.map(({ name, beganMs, endedMs }) => [name, beganMs, endedMs])).to.deep.equal([
+      ['prepare', 0, 10],
+      ['vote', 10, 20],
+      ['decision', 20, 30],
+      ['acknowledged', 30, 40],
     ]);
   });
 
@@ -65,11 +59,7 @@ describe('<ring-transaction>', () => {
 
   beforeEach(async () => {
     ring = new FakeRing(ringOf(REFS));
-    view = new RingTransaction();
-    view.phaseMs = 20;
-    view.ring = ring.asTabring;
-    page.add(view);
-    await view.updateComplete;
+    view = await page.show(new RingTransaction(), { phaseMs: 20, ring: ring.asTabring });
   });
 
   /** Empty before there is a commit. */
@@ -130,7 +120,7 @@ describe('<ring-transaction>', () => {
     await until(() => keys()[0] === 'key 1', 'the one before');
     ring.commit(commitOf(REFS, { counter: 3, keys: ['key 3'] }));
     await until(() => number() === '1 of 3', 'the third is counted');
-    await new Promise(resolve => setTimeout(resolve, 20 * 10));
+    await sleep(20 * 10);
     await frames();
     expect(keys()).to.deep.equal(['key 1']);
     one(view, '.follow').click();
@@ -185,8 +175,7 @@ describe('<ring-transaction>', () => {
     await Promise.resolve(); // A move within the page would be over by now.
     expect(ring.listenerCount).to.equal(0);
     ring.commit(commitOf(REFS));
-    page.add(view);
-    await view.updateComplete;
+    await page.show(view);
     expect(textOf(one(view, '.stage'))).to.contain('No transaction yet');
   });
 

@@ -1,25 +1,23 @@
 import { expect } from 'chai';
 import { peerName, RingView } from '../../src/elements/index.ts';
+import { sleep } from '../support/promises.ts';
+import { restoredStubs } from '../support/stubs.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRefs, randomRing, ringOf } from './fixtures.ts';
-import { all, frames, one, Playground, textOf, until } from './helpers.ts';
+import { all, frames, one, Playground, textOf, until, update } from './helpers.ts';
 
 describe('<ring-view> following a ring', () => {
   const page = new Playground();
+  const stubs = restoredStubs();
 
-  async function follow(ring: FakeRing): Promise<RingView> {
-    const view = page.add(Object.assign(new RingView(), { ring: ring.asTabring }));
-    await view.updateComplete;
-    return view;
-  }
+  const follow = (ring: FakeRing) => page.show(new RingView(), { ring: ring.asTabring });
 
   const surveys = (ring: FakeRing): number => ring.calls.filter(call => call === 'survey').length;
   const snapshots = (ring: FakeRing): number =>
     ring.calls.filter(call => call === 'snapshot').length;
 
   it('says that it is waiting as long as it has no ring', async () => {
-    const view = page.add(new RingView());
-    await view.updateComplete;
+    const view = await page.show(new RingView());
     expect(textOf(one(view, '.centre'))).to.include('No ring');
     expect(all(view, '[role=option]')).to.have.length(0);
   });
@@ -44,7 +42,7 @@ describe('<ring-view> following a ring', () => {
     expect(ring.listenerCount).to.equal(0);
     const before = surveys(ring);
     ring.change(randomRing(7));
-    await new Promise(resolve => setTimeout(resolve, 600));
+    await sleep(600);
     expect(surveys(ring)).to.equal(before);
     page.add(view);
     expect(ring.listenerCount).to.be.above(0);
@@ -58,8 +56,7 @@ describe('<ring-view> following a ring', () => {
     view.ring = second.asTabring;
     await until(() => all(view, '[role=option]').length === 7, 'the second ring');
     expect(first.listenerCount).to.equal(0);
-    view.ring = undefined;
-    await view.updateComplete;
+    await update(view, { ring: undefined });
     expect(second.listenerCount).to.equal(0);
     expect(all(view, '[role=option]')).to.have.length(0);
   });
@@ -74,7 +71,7 @@ describe('<ring-view> following a ring', () => {
       ring.change(randomRing(5, { seed }));
       await frames();
     }
-    await new Promise(resolve => setTimeout(resolve, 600)); // Time for a hasty second one.
+    await sleep(600); // Time for a hasty second one.
     expect(surveys(ring)).to.equal(1);
     ring.surveyGate = Promise.resolve();
     open();
@@ -86,22 +83,21 @@ describe('<ring-view> following a ring', () => {
     const ring = new FakeRing(randomRing(5));
     await follow(ring);
     await until(() => surveys(ring) >= 1, 'the first survey');
-    await new Promise(resolve => setTimeout(resolve, 500)); // Time for a hasty second one.
+    await sleep(500); // Time for a hasty second one.
     const before = surveys(ring);
     for (let i = 0; i < 5; i++) {
       const items = ring.state.replicas.items + 1;
       ring.change({ ...ring.state, replicas: { ...ring.state.replicas, items } });
       await frames();
     }
-    await new Promise(resolve => setTimeout(resolve, 500));
+    await sleep(500);
     expect(surveys(ring)).to.equal(before);
   });
 
   it('asks nothing while it is not displayed', async () => {
     const ring = new FakeRing();
-    const view = Object.assign(new RingView(), { ring: ring.asTabring, hidden: true });
-    page.add(view);
-    await new Promise(resolve => setTimeout(resolve, 300));
+    await page.show(new RingView(), { ring: ring.asTabring, hidden: true });
+    await sleep(300);
     expect(surveys(ring)).to.equal(0);
   });
 
@@ -110,8 +106,7 @@ describe('<ring-view> following a ring', () => {
     const view = await follow(ring);
     view.key = 'greeting';
     await until(() => all(view, 'svg.ring .pin').length === 4, 'four pins');
-    view.key = '';
-    await view.updateComplete;
+    await update(view, { key: '' });
     expect(all(view, 'svg.ring .pin')).to.have.length(0);
   });
 
@@ -161,15 +156,12 @@ describe('<ring-view> following a ring', () => {
 
   it('moves peers round the circle when somebody comes, unless less motion is wished', async () => {
     const original = window.matchMedia;
-    const now = performance.now.bind(performance);
     let nowMs = 0;
     const refs = randomRefs(40, 40);
     const transformsAfterJoin = async (isReduced: boolean): Promise<Set<string>> => {
-      window.matchMedia = query => {
-        const list = original.call(window, query);
-        Object.defineProperty(list, 'matches', { value: isReduced });
-        return list;
-      };
+      stubs.replace(window, 'matchMedia', query =>
+        Object.defineProperty(original.call(window, query), 'matches', { value: isReduced }),
+      );
       const ring = new FakeRing(ringOf(refs.filter((_, i) => i !== 20)));
       const view = await follow(ring);
       await frames();
@@ -184,13 +176,8 @@ describe('<ring-view> following a ring', () => {
       view.remove();
       return seen;
     };
-    try {
-      performance.now = () => nowMs; // However slow the machine is.
-      expect((await transformsAfterJoin(false)).size, 'places on the way').to.be.above(2);
-      expect((await transformsAfterJoin(true)).size, 'with less motion').to.be.at.most(2);
-    } finally {
-      performance.now = now;
-      window.matchMedia = original;
-    }
+    stubs.replace(performance, 'now', () => nowMs); // However slow the machine is.
+    expect((await transformsAfterJoin(false)).size, 'places on the way').to.be.above(2);
+    expect((await transformsAfterJoin(true)).size, 'with less motion').to.be.at.most(2);
   });
 });

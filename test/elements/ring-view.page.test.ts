@@ -2,14 +2,9 @@ import { expect } from 'chai';
 import type { RingSnapshot } from '../../src/api/monitoring/snapshot.ts';
 import { peerColour, peerName, RingView } from '../../src/elements/index.ts';
 import { randomRefs, randomRing, ref, replicasOf, ringOf } from './fixtures.ts';
-import { all, one, Playground, press, textOf, until } from './helpers.ts';
+import { all, one, Playground, press, textOf, until, update } from './helpers.ts';
 
-interface Rect {
-  readonly left: number;
-  readonly top: number;
-  readonly right: number;
-  readonly bottom: number;
-}
+type Rect = Pick<DOMRect, 'left' | 'top' | 'right' | 'bottom'>;
 
 function overlap(a: Rect, b: Rect): boolean {
   return a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
@@ -19,22 +14,15 @@ describe('<ring-view> drawing a snapshot', () => {
   const page = new Playground();
 
   async function draw(snapshot: RingSnapshot, properties: Partial<RingView> = {}) {
-    const view = Object.assign(new RingView(), { snapshot, ...properties });
-    page.add(view);
-    await settled(view);
-    return view;
-  }
-
-  /** Laid out in the width there is: the first drawing is made before that is known. */
-  async function settled(view: RingView): Promise<void> {
+    const view = await page.show(new RingView(), { snapshot, ...properties });
+    // The first drawing is made before the width is known.
     const isFitted = (): boolean => {
       const stage = one(view, '.stage').getBoundingClientRect();
       const drawing = one(view, 'svg.ring').getBoundingClientRect();
       return Math.abs(Math.floor(stage.width) - drawing.width) <= 1;
     };
-    await view.updateComplete;
     await until(isFitted, 'the drawing fits its stage');
-    await view.updateComplete;
+    return update(view);
   }
 
   const options = (view: RingView): SVGElement[] => all<SVGElement>(view, '[role=option]');
@@ -213,8 +201,7 @@ describe('<ring-view> drawing a snapshot', () => {
     const dot = (): SVGElement => one<SVGElement>(view, `[data-peer="${peer}"]`);
     expect(dot().classList.contains('suspected')).to.equal(true);
     expect(textOf(one(view, '.details'))).to.match(new RegExp(`Suspects ${peerName(peer)}`));
-    view.snapshot = snapshot;
-    await view.updateComplete;
+    await update(view, { snapshot });
     expect(dot().classList.contains('suspected')).to.equal(false);
     expect(dot().classList.contains('cleared')).to.equal(true);
     expect(dot().getAttribute('aria-label')).to.include('responding again');
@@ -247,8 +234,7 @@ describe('<ring-view> drawing a snapshot', () => {
     expect(all(view, 'svg.ring .chord.merging')).to.have.length(1);
     expect(all(view, 'svg.ring .strand.merging')).to.have.length(1);
 
-    view.snapshot = ringOf(refs);
-    await view.updateComplete;
+    await update(view, { snapshot: ringOf(refs) });
     await until(
       () => lost.every(({ peer }) => Math.abs(radiusOf(view, peer) - circle) < 1),
       'everybody is on the circle',
@@ -316,11 +302,8 @@ describe('<ring-view> drawing a snapshot', () => {
     expect(all(view, 'svg.ring .chord.local')).to.have.length(1);
     expect(textOf(one(view, '.legend'))).to.match(/WebRTC link.*local link/);
     const labels = links.map(({ peer }) => one(view, `[data-peer="${peer}"]`).ariaLabel);
-    expect(labels.map(label => /(\w+) link/.exec(label!)?.[1])).to.deep.equal([
-      'WebRTC',
-      'WebRTC',
-      'local',
-    ]);
+    const spoken = labels.map(label => /(\w+) link/.exec(label!)?.[1]);
+    expect(spoken).to.deep.equal(['WebRTC', 'WebRTC', 'local']);
   });
 
   it('gives each peer the colour in its name, unless the page has set one for all', async () => {
@@ -351,8 +334,7 @@ describe('<ring-view> drawing a snapshot', () => {
     it(`has text of a contrast of 4.5 and more in the ${scheme} scheme`, async () => {
       const view = new RingView();
       view.style.colorScheme = scheme;
-      page.add(view);
-      await view.updateComplete;
+      await page.show(view);
       const probe = view.renderRoot.appendChild(document.createElement('span'));
       const channels = (colour: string): number[] => colour.match(/[\d.]+/g)!.map(Number);
       const seen = (className: string, colour: string): number => {
@@ -434,8 +416,7 @@ describe('<ring-view> drawing a snapshot', () => {
       const view = await draw(ringOf(refs));
       options(view)[2]!.focus();
       await view.updateComplete;
-      view.snapshot = ringOf(refs.filter((_, i) => i !== 2));
-      await view.updateComplete;
+      await update(view, { snapshot: ringOf(refs.filter((_, i) => i !== 2)) });
       expect(focusedPeer(view)).to.equal(refs[3]!.peer);
     });
 

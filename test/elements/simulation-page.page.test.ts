@@ -22,6 +22,16 @@ describe('the page of the simulation, with time in our hands', () => {
     return element;
   };
   const figure = (name: string): string => textOf(find(`figure-${name}`, HTMLElement));
+  const expectFigures = (wanted: Record<string, string>): void => {
+    const shown = Object.keys(wanted).map(name => [name, figure(name)]);
+    expect(Object.fromEntries(shown)).to.deep.equal(wanted);
+  };
+  /** Heals the network, and runs until the rings have merged and are quiet, or the time is over. */
+  const heal = (withinMs: number): void => {
+    button('heal').click();
+    const isWhole = () => ['rings', 'branches', 'suspicions'].map(figure).join() === '1,0,0';
+    for (let ms = 0; ms < withinMs && !isWhole(); ms += 5_000) page.advance(5_000);
+  };
   const button = (id: string): HTMLButtonElement => find(id, HTMLButtonElement);
   const log = async (): Promise<string[]> => {
     const element = find('log', RingLog);
@@ -47,12 +57,8 @@ describe('the page of the simulation, with time in our hands', () => {
   });
 
   it('grows one ring of as many peers as were asked for', () => {
-    expect(figure('peers')).to.equal('60');
-    expect(figure('rings')).to.equal('1');
-    expect(figure('branches')).to.equal('0');
-    expect(figure('suspicions')).to.equal('0');
-    expect(figure('time')).to.equal('8.0 s');
-    expect(figure('merge')).to.equal('–');
+    expectFigures({ peers: '60', rings: '1', branches: '0', suspicions: '0' });
+    expectFigures({ time: '8.0 s', merge: '–' });
     expect(Number(figure('messages'))).to.be.within(1, 500);
   });
 
@@ -61,29 +67,22 @@ describe('the page of the simulation, with time in our hands', () => {
     button('cut-2').click();
     expect(button('heal').disabled).to.equal(false);
     page.advance(SPLIT_MS);
-    expect(figure('rings')).to.equal('2');
-    expect(figure('peers')).to.equal('60');
-    button('heal').click();
-    page.advance(MERGE_MS);
-    expect(figure('rings')).to.equal('1');
-    expect(figure('branches')).to.equal('0');
-    expect(figure('suspicions')).to.equal('0');
+    expectFigures({ rings: '2', peers: '60' });
+    heal(MERGE_MS);
+    expectFigures({ rings: '1', branches: '0', suspicions: '0' });
     expect(figure('merge')).to.match(/^\d+\.\d\d s$/);
     const lines = await log();
     const story = ['the network is cut into 30 + 30', '2 rings', 'the network is healed'];
     expect(lines).to.include.members(story);
     expect(lines.some(line => /another ring: they merge/.test(line))).to.equal(true);
-    expect(lines.some(line => /one ring again, .* after the merge began/.test(line))).to.equal(
-      true,
-    );
+    expect(lines.join('\n')).to.match(/one ring again, .* after the merge began/);
   });
 
   it('becomes three rings when it is cut into three, and one again', () => {
     button('cut-3').click();
     page.advance(SPLIT_MS);
     expect(figure('rings')).to.equal('3');
-    button('heal').click();
-    page.advance(2 * MERGE_MS);
+    heal(2 * MERGE_MS);
     expect(figure('rings')).to.equal('1');
   });
 
@@ -92,9 +91,7 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(figure('peers')).to.equal('54');
     button('add').click();
     page.advance(SPLIT_MS);
-    expect(figure('peers')).to.equal('104');
-    expect(figure('rings')).to.equal('1');
-    expect(figure('branches')).to.equal('0');
+    expectFigures({ peers: '104', rings: '1', branches: '0' });
   });
 
   it('takes false suspicions back', async () => {
@@ -106,8 +103,7 @@ describe('the page of the simulation, with time in our hands', () => {
     }
     expect(most, 'suspicions').to.be.above(0);
     page.advance(SPLIT_MS);
-    expect(figure('suspicions')).to.equal('0');
-    expect(figure('rings')).to.equal('1');
+    expectFigures({ suspicions: '0', rings: '1' });
     expect((await log()).some(line => /suspicions? cleared/.test(line))).to.equal(true);
   });
 
@@ -116,8 +112,7 @@ describe('the page of the simulation, with time in our hands', () => {
     page.advance(4_000);
     expect(Number(figure('suspicions'))).to.be.above(0);
     page.advance(SPLIT_MS);
-    expect(figure('peers')).to.equal('60');
-    expect(figure('rings')).to.equal('1');
+    expectFigures({ peers: '60', rings: '1' });
   });
 
   it('crashes the peer that is chosen, and says which that is', async () => {
@@ -179,15 +174,13 @@ describe('the page of the simulation, with time in our hands', () => {
   it('has nothing to crash or cut when everybody is gone', () => {
     for (const host of page.world.simulation.livePeers) page.world.crashOne(host.id);
     page.showFigures();
-    expect(figure('peers')).to.equal('0');
-    expect(figure('rings')).to.equal('0');
+    expectFigures({ peers: '0', rings: '0' });
     for (const id of ['crash-one', 'crash-many', 'cut-2', 'freeze']) {
       expect(button(id).disabled, id).to.equal(true);
     }
     button('add').click();
     page.advance(GROWN_MS);
-    expect(figure('peers')).to.equal('50');
-    expect(figure('rings')).to.equal('1');
+    expectFigures({ peers: '50', rings: '1' });
   });
 });
 

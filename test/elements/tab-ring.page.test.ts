@@ -9,19 +9,28 @@ import {
   type TabRing,
 } from '../../src/elements/index.ts';
 import { TabringError } from '../../src/core/kernel/errors.ts';
+import { expectCode, tabringErrorOf } from '../support/errors.ts';
+import { sleep } from '../support/promises.ts';
 import { FakeRing } from './fake-ring.ts';
-import { all, frames, one, Playground, textOf, until } from './helpers.ts';
+import { all, frames, one, Playground, textOf, until, update } from './helpers.ts';
 
 /** Stands in for `Tabring.join`: remembers what it was asked, and answers when the test says so. */
 class Joins {
   readonly asked: JoinOptions[] = [];
   readonly rings: FakeRing[] = [];
   failure: unknown;
-  gate: Promise<void> = Promise.resolve();
+  #gate: Promise<void> = Promise.resolve();
+
+  /** Holds all answers back until the result is called. */
+  hold(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#gate = promise;
+    return resolve;
+  }
 
   readonly join = async (options: JoinOptions): Promise<Tabring> => {
     this.asked.push(options);
-    await this.gate;
+    await this.#gate;
     if (this.failure !== undefined) throw this.failure;
     const ring = new FakeRing();
     this.rings.push(ring);
@@ -44,36 +53,29 @@ describe('<tab-ring>', () => {
     return element;
   }
 
-  async function failureOf(promise: Promise<unknown>): Promise<TabringError> {
-    try {
-      await promise;
-    } catch (error) {
-      if (error instanceof TabringError) return error;
-      throw error;
-    }
-    throw new Error('it did not reject');
+  async function joined(attributes?: Record<string, string>): Promise<TabRing> {
+    const element = page.add(make(attributes));
+    await element.ready;
+    return element;
   }
 
   it('joins with what its attributes say', async () => {
-    const element = page.add(
-      make({
-        network: 'demo',
-        signaling: 'http://localhost:9000',
-        'replication-degree': '5',
-        store: 'memory',
-        'ice-servers': '[{"urls":"stun:localhost"}]',
-        'local-links': 'never',
-        'ring-role': 'member',
-        label: 'Kitchen',
-        'on-majority-loss': 'continue',
-        'continue-after-ms': '5000',
-        secret: 'open sesame',
-        'may-found': 'false',
-        version: '2',
-        'timeout-ms': '9000',
-      }),
-    );
-    await element.ready;
+    await joined({
+      network: 'demo',
+      signaling: 'http://localhost:9000',
+      'replication-degree': '5',
+      store: 'memory',
+      'ice-servers': '[{"urls":"stun:localhost"}]',
+      'local-links': 'never',
+      'ring-role': 'member',
+      label: 'Kitchen',
+      'on-majority-loss': 'continue',
+      'continue-after-ms': '5000',
+      secret: 'open sesame',
+      'may-found': 'false',
+      version: '2',
+      'timeout-ms': '9000',
+    });
     const { signal, onObstacle: _, ...options } = joins.asked[0]!;
     expect(signal).to.be.instanceOf(AbortSignal);
     expect(options).to.deep.equal({
@@ -96,23 +98,14 @@ describe('<tab-ring>', () => {
 
   it('leaves out what it was not given, so that defaults are those of the library', async () => {
     await page.add(make()).ready;
-    expect(Object.keys(joins.asked[0]!).toSorted()).to.deep.equal([
-      'network',
-      'onObstacle',
-      'signal',
-    ]);
+    expect(joins.asked[0]).to.have.all.keys('network', 'onObstacle', 'signal');
   });
 
   it('takes an attribute that is taken away for one that was never there', async () => {
-    const element = page.add(make({ network: 'demo', 'replication-degree': '5' }));
-    await element.ready;
+    const element = await joined({ network: 'demo', 'replication-degree': '5' });
     element.removeAttribute('replication-degree');
     await until(() => joins.asked.length === 2, 'joined anew');
-    expect(Object.keys(joins.asked[1]!).toSorted()).to.deep.equal([
-      'network',
-      'onObstacle',
-      'signal',
-    ]);
+    expect(joins.asked[1]).to.have.all.keys('network', 'onObstacle', 'signal');
   });
 
   it('has its ring, and says so, once it has joined', async () => {
@@ -129,13 +122,11 @@ describe('<tab-ring>', () => {
 
   it('gives the ring to elements inside it, also to those that come later', async () => {
     const element = make();
-    const early = new RingView();
-    element.append(early);
+    const early = element.appendChild(new RingView());
     page.add(element);
     const ring = await element.ready;
     expect(early.ring).to.equal(ring);
-    const late = new RingView();
-    element.append(late);
+    const late = element.appendChild(new RingView());
     expect(late.ring).to.equal(ring);
     page.add(late);
     expect(late.ring, 'outside again').to.equal(undefined);
@@ -143,12 +134,9 @@ describe('<tab-ring>', () => {
 
   it('neither leaves nor joins when it is moved within the page', async () => {
     const element = page.add(make());
-    const view = new RingView();
-    element.append(view);
+    const view = element.appendChild(new RingView());
     const ring = await element.ready;
-    const elsewhere = document.createElement('section');
-    page.box.append(elsewhere);
-    elsewhere.append(element);
+    page.add(document.createElement('section')).append(element);
     await frames();
     expect(joins.rings[0]!.calls).not.to.include('leave');
     expect(joins.asked).to.have.length(1);
@@ -158,8 +146,7 @@ describe('<tab-ring>', () => {
 
   it('leaves when it is removed, and joins again when it comes back', async () => {
     const element = page.add(make());
-    const view = new RingView();
-    element.append(view);
+    const view = element.appendChild(new RingView());
     const first = await element.ready;
     element.remove();
     await until(() => joins.rings[0]!.calls.includes('leave'), 'leave');
@@ -187,34 +174,30 @@ describe('<tab-ring>', () => {
   });
 
   it('calls a join off when it is removed meanwhile', async () => {
-    joins.gate = new Promise(() => {});
+    joins.hold();
     const element = page.add(make());
     await element.updateComplete;
     await until(() => joins.asked.length === 1, 'asked');
     element.remove();
-    const error = await failureOf(element.ready);
-    expect(error.code).to.equal('aborted');
+    await expectCode(element.ready, 'aborted');
     expect(joins.asked[0]!.signal!.aborted).to.equal(true);
   });
 
   it('leaves a ring that arrives when nobody wants it any more', async () => {
-    let open = (): void => {};
-    joins.gate = new Promise(resolve => (open = resolve));
+    const open = joins.hold();
     const element = page.add(make());
     await until(() => joins.asked.length === 1, 'asked');
     element.remove();
-    await failureOf(element.ready);
+    await tabringErrorOf(element.ready);
     open();
     await until(() => joins.rings[0]?.calls.includes('leave') === true, 'leave');
     expect(element.ring).to.equal(undefined);
   });
 
   it('leaves the old ring and joins the new one when its attributes change', async () => {
-    const element = page.add(make());
-    await element.ready;
+    const element = await joined();
     element.network = 'other';
-    element.signaling = 'http://localhost:9000';
-    await element.updateComplete;
+    await update(element, { signaling: 'http://localhost:9000' });
     const ring = await element.ready;
     expect(joins.rings[0]!.calls).to.include('leave');
     expect(joins.asked.map(({ network }) => network)).to.deep.equal(['demo', 'other']);
@@ -234,8 +217,7 @@ describe('<tab-ring>', () => {
   });
 
   it('keeps its promise over a change of attributes before it has joined', async () => {
-    let open = (): void => {};
-    joins.gate = new Promise(resolve => (open = resolve));
+    const open = joins.hold();
     const element = page.add(make());
     const { ready } = element;
     await until(() => joins.asked.length === 1, 'asked');
@@ -253,7 +235,7 @@ describe('<tab-ring>', () => {
     const heard: RingErrorEvent[] = [];
     page.box.addEventListener('ringerror', event => heard.push(event));
     const element = page.add(make());
-    const error = await failureOf(element.ready);
+    const error = await tabringErrorOf(element.ready);
     await element.updateComplete;
     expect(error.code).to.equal('signaling-unreachable');
     expect(heard.map(event => event.error)).to.deep.equal([error]);
@@ -271,7 +253,7 @@ describe('<tab-ring>', () => {
 
   it('says so when it has no network, and joins as soon as it has one', async () => {
     const element = page.add(make({}));
-    const error = await failureOf(element.ready);
+    const error = await tabringErrorOf(element.ready);
     await element.updateComplete;
     expect(error.code).to.equal('invalid-argument');
     expect(textOf(one(element, '[role=alert]'))).to.include('"network" attribute');
@@ -282,7 +264,7 @@ describe('<tab-ring>', () => {
 
   it('refuses ICE servers that are no JSON array', async () => {
     const element = page.add(make({ network: 'demo', 'ice-servers': 'stun:localhost' }));
-    expect((await failureOf(element.ready)).code).to.equal('invalid-argument');
+    await expectCode(element.ready, 'invalid-argument');
     expect(joins.asked).to.deep.equal([]);
   });
 
@@ -299,7 +281,7 @@ describe('<tab-ring>', () => {
       const element = document.createElement('tab-ring');
       element.setAttribute('network', 'refused');
       element.setAttribute(name, text);
-      expect((await failureOf(page.add(element).ready)).code).to.equal('invalid-argument');
+      await expectCode(page.add(element).ready, 'invalid-argument');
       await element.updateComplete;
       expect(textOf(one(element, '[role=alert]'))).to.include(message);
     });
@@ -312,7 +294,7 @@ describe('<tab-ring>', () => {
       onLineageConflict: () => void heard.push(`${name} conflict`),
       config: { degree: 3 },
     });
-    joins.gate = new Promise(() => {});
+    joins.hold();
     const element = page.add(Object.assign(make(), settings('old')));
     await until(() => joins.asked.length === 1, 'asked');
     Object.assign(element, settings('new'));
@@ -326,8 +308,7 @@ describe('<tab-ring>', () => {
   });
 
   it('shows in <ring-status> that it waits for the always-on peer, before and after its join', async () => {
-    let open!: () => void;
-    joins.gate = new Promise(resolve => (open = resolve));
+    const open = joins.hold();
     const element = make();
     const status = element.appendChild(document.createElement('ring-status'));
     const shows = (text: string) =>
@@ -354,14 +335,13 @@ describe('<tab-ring>', () => {
     joins.failure = new TabringError('timeout', 'too slow');
     const element = page.add(make());
     await until(() => all(element, '[role=alert]').length === 1, 'the error is shown');
-    await new Promise(resolve => setTimeout(resolve, 50)); // Strays are told of a task later.
+    await sleep(50); // Strays are told of a task later.
     removeEventListener('unhandledrejection', onStray);
     expect(strays).to.deep.equal([]);
   });
 
   it('shows that another tab took over', async () => {
-    const element = page.add(make());
-    await element.ready;
+    const element = await joined();
     const ring = joins.rings[0]!;
     ring.problem(new TabringError('superseded', 'This store is in use elsewhere now.'));
     ring.change({ ...ring.state, status: 'left' });
@@ -372,8 +352,7 @@ describe('<tab-ring>', () => {
   });
 
   it('does not blame an older problem when the page itself leaves', async () => {
-    const element = page.add(make());
-    await element.ready;
+    const element = await joined();
     joins.rings[0]!.problem(new TabringError('signaling-unreachable', 'no answer'));
     await frames();
     joins.rings[0]!.change({ ...joins.rings[0]!.state, status: 'left' });
@@ -382,8 +361,7 @@ describe('<tab-ring>', () => {
   });
 
   it('stays out when the page itself has left the ring', async () => {
-    const element = page.add(make());
-    await element.ready;
+    const element = await joined();
     joins.rings[0]!.change({ ...joins.rings[0]!.state, status: 'left' });
     await frames();
     expect(element.ring).to.equal(undefined);

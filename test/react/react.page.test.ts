@@ -30,11 +30,13 @@ import { MemoryStore as PeerMemory } from '../../src/runtime/store/memory-store.
 import { queue } from '../../src/services/queues/index.ts';
 import { testPicture } from '../../src/services/streams/index.ts';
 import { MemoryStore } from '../services/collections/memory-store.ts';
-import { codeOf, task, tasksOf, until, untilEqual } from '../services/collections/tasks.ts';
+import { task, tasksOf, until, untilEqual } from '../services/collections/tasks.ts';
+import { join, leaveAll, pair } from '../api/rings.ts';
 
 describe('the hooks for React', () => {
   let root: Root | undefined;
   let page: HTMLElement;
+  let network: string;
 
   function show(component: () => ReactNode): void {
     page = document.body.appendChild(document.createElement('main'));
@@ -44,9 +46,11 @@ describe('the hooks for React', () => {
 
   const isShown = (text: string) => untilEqual(() => page.textContent, text);
 
+  beforeEach(() => void (network = `react-${crypto.randomUUID()}`));
   afterEach(() => {
     root?.unmount();
     page.remove();
+    return leaveAll();
   });
 
   it('show the rows of a query that is made anew each time, and stop with their component', async () => {
@@ -78,7 +82,7 @@ describe('the hooks for React', () => {
   });
 
   it('consume a queue with the latest handler, and play a broadcast, until they are unmounted', async () => {
-    const ring = await Tabring.join({ network: crypto.randomUUID(), store: 'memory' });
+    const ring = await join();
     const media = testPicture(ring);
     let stopped: Promise<void> | undefined;
     let states = (): string => '';
@@ -100,12 +104,11 @@ describe('the hooks for React', () => {
     await stopped;
     expect(states()).to.equal('ended ended');
     for (const track of media.getTracks()) track.stop();
-    await ring.leave();
   });
 
   it('run one manager until its last component is unmounted', async () => {
     const { managerOf } = await import('../../src/services/management/index.ts');
-    const ring = await Tabring.join({ network: `hook-${crypto.randomUUID()}`, store: 'memory' });
+    const ring = await join();
     const Zone = ({ zone }: { zone: string }): string => {
       const { value, error } = useManager(ring, { zone, builtIns: false, attributes: () => ({}) });
       return error ? 'refused ' : `${value !== null && value === managerOf(ring)} `;
@@ -123,7 +126,6 @@ describe('the hooks for React', () => {
     expect(managerOf(ring)).to.equal(manager);
     root?.unmount();
     expect(manager?.isClosed).to.equal(true);
-    await ring.leave();
   });
 
   it('keep rows and their identity while a larger page loads', async () => {
@@ -147,7 +149,6 @@ describe('the hooks for React', () => {
   });
 
   it('never show the ring or the hits of another secret', async () => {
-    const network = `react-${crypto.randomUUID()}`;
     const accounts = { ann: tasksOf(new MemoryStore()), bob: tasksOf(new MemoryStore()) };
     await accounts.ann.insert(task('a'));
     const secrets = new Map<Tabring, string>();
@@ -169,7 +170,7 @@ describe('the hooks for React', () => {
   });
 
   it('open files and their apps, close them at an unmount, and leave no lock with the ring', async () => {
-    const ring = await Tabring.join({ network: `react-${crypto.randomUUID()}` });
+    const ring = await Tabring.join({ network });
     const locks = async (): Promise<unknown[]> => {
       const { held = [], pending = [] } = await navigator.locks.query();
       return [...held, ...pending].filter(({ name }) =>
@@ -236,11 +237,7 @@ describe('the hooks for React', () => {
   });
 
   it('show who else is here while they are mounted', async () => {
-    const network = `react-${crypto.randomUUID()}`;
-    const [here, there] = [
-      await Tabring.join({ network, store: 'memory' }),
-      await Tabring.join({ network, store: 'memory' }),
-    ];
+    const [here, there] = await pair();
     const mine = new Presence(here, 'room', { name: 'Ann' });
     const yours = new Presence(there, 'room', { name: 'Bob' });
     const stop = yours.listen(() => {});
@@ -254,11 +251,9 @@ describe('the hooks for React', () => {
     root?.unmount();
     await isSeen(0);
     stop();
-    await Promise.all([here.leave({ timeoutMs: 2_000 }), there.leave({ timeoutMs: 2_000 })]);
   });
 
   it('open the grants and the outbox, and close the grants with their component', async () => {
-    const network = `react-${crypto.randomUUID()}`;
     let grants: Grants | null = null;
     show(() => {
       const { ring } = useRing({ network, store: 'memory' });
@@ -275,7 +270,6 @@ describe('the hooks for React', () => {
   });
 
   it('wait for a ring, and then show what it has', async () => {
-    const network = `react-${crypto.randomUUID()}`;
     const tasks = tasksOf(new MemoryStore());
     await tasks.insert(task('a'));
     show(() => {
@@ -289,7 +283,6 @@ describe('the hooks for React', () => {
   });
 
   it('join a ring once for all components, and leave it with the last', async () => {
-    const network = `react-${crypto.randomUUID()}`;
     const rings = new Set<Tabring>();
     const Part = (): ReactNode => {
       const { ring, error } = useRing({ network, store: 'memory' });
@@ -306,7 +299,6 @@ describe('the hooks for React', () => {
   });
 
   it('join once with a store that each render creates, and follow one that is replaced', async () => {
-    const network = `react-${crypto.randomUUID()}`;
     const stores = [new PeerMemory(), new PeerMemory()];
     const [inline, replaced] = [new Set<Tabring>(), new Set<Tabring>()];
     let choose: (at: number) => void = () => {};

@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { Tabring, type AdoptionPhase, type JoinOptions } from '../../src/index.ts';
-import { peerOfStoreName } from '../../src/runtime/store/store-name.ts';
-import { deleteStores, Page, storeNames, type RingPage } from './pages.ts';
+import { deleteStores, lockedCount, Page, storeNames, type RingPage } from './pages.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
@@ -66,6 +65,13 @@ describe('adoption', function () {
     });
   }
 
+  /** Ends a page, and resolves to the peers that the ring adopts then. */
+  function adoptedAfter(ring: Tabring, end: () => void): Promise<string[]> {
+    const adopted = untilPhase(ring, 'adopted');
+    end();
+    return adopted;
+  }
+
   async function putAll(ring: Tabring): Promise<void> {
     for (const key of KEYS) await ring.put(key, `value of ${key}`);
   }
@@ -99,9 +105,7 @@ describe('adoption', function () {
     const { id } = other;
     let key = 0;
     while ((await ring.lookup(String(key))).owner.peer !== id) key += 1;
-    const adopted = untilPhase(ring, 'adopted');
-    page.close();
-    await adopted;
+    await adoptedAfter(ring, () => page.close());
     expect(await ring.requestOwner(String(key), null), 'adopted peers').to.deep.equal([id]);
   });
 
@@ -114,9 +118,8 @@ describe('adoption', function () {
     two.page.crash();
     expect(await adopted).to.have.members(ids);
     const { links } = ring.snapshot();
-    expect(links.filter(({ state }) => state === 'open').map(({ peer }) => peer)).to.have.members(
-      ids,
-    );
+    const open = links.filter(({ state }) => state === 'open');
+    expect(open.map(({ peer }) => peer)).to.have.members(ids);
     expect(new Set(links.map(({ kind }) => kind))).to.deep.equal(new Set(['memory']));
   });
 
@@ -126,7 +129,7 @@ describe('adoption', function () {
     const ids = before.map(({ ring }) => ring.id);
     // At once, so that nobody is left to adopt anybody.
     for (const { page } of before) page.crash();
-    await untilNoneIsHeld();
+    while ((await lockedCount(network)) > 0);
     const ring = await join();
     expect(ids).to.include(ring.id);
     const others = ids.filter(id => id !== ring.id);
@@ -148,9 +151,8 @@ describe('adoption', function () {
       }
       gone!.page.crash();
     });
-    expect(left.flatMap(({ ring }) => ring.snapshot().hosted.map(one => one.id))).to.deep.equal([
-      id,
-    ]);
+    const hosted = left.flatMap(({ ring }) => ring.snapshot().hosted);
+    expect(hosted.map(one => one.id)).to.deep.equal([id]);
     const rest = left.filter(page => page !== first);
     const ids = [id, first.ring.id];
     await new Promise<void>(resolve => {
@@ -174,9 +176,7 @@ describe('adoption', function () {
     const { id, position } = other;
     const { incarnation } = other.snapshot().self!;
     const again = await loadPage();
-    const adopted = untilPhase(ring, 'adopted');
-    page.close();
-    await adopted;
+    await adoptedAfter(ring, () => page.close());
     const returned = untilPhase(ring, 'returned');
     sessionStorage.setItem(`tabring:former:${network}`, id);
     const back = await again.tabring.Tabring.join({ network });
@@ -186,9 +186,7 @@ describe('adoption', function () {
     expect(ring.snapshot().hosted).to.deep.equal([]);
     await readAll(back);
     // And queues for it again.
-    const once = untilPhase(ring, 'adopted');
-    again.crash();
-    expect(await once).to.deep.equal([id]);
+    expect(await adoptedAfter(ring, () => again.crash())).to.deep.equal([id]);
   });
 
   it('gives an adopted peer to a page that starts, rather than moving its data', async () => {
@@ -196,9 +194,7 @@ describe('adoption', function () {
     const gone = await openPage();
     const { id } = gone.ring;
     const page = await loadPage();
-    const adopted = untilPhase(ring, 'adopted');
-    gone.page.crash();
-    await adopted;
+    await adoptedAfter(ring, () => gone.page.crash());
     const { ring: heir } = await joinIn(page);
     expect(heir.id).to.equal(id);
     expect(await storeNames(network)).to.have.length(2);
@@ -209,9 +205,7 @@ describe('adoption', function () {
     const gone = await openPage();
     const { id } = gone.ring;
     const loaded = await Promise.all([loadPage(), loadPage(), loadPage()]);
-    const adopted = untilPhase(ring, 'adopted');
-    gone.page.crash();
-    await adopted;
+    await adoptedAfter(ring, () => gone.page.crash());
     const heirs = await Promise.all(loaded.map(page => joinIn(page)));
     const ids = [ring, ...heirs.map(heir => heir.ring)].map(one => one.id);
     expect(new Set(ids).size).to.equal(4);
@@ -228,8 +222,7 @@ describe('adoption', function () {
     expect(ring.status).to.equal('paused');
     expect(await adopted).to.deep.equal([id]);
     await readAll(other.ring);
-    const handedOver = untilPhase(other.ring, 'handedOver');
-    expect(await handedOver).to.deep.equal([id]);
+    expect(await untilPhase(other.ring, 'handedOver')).to.deep.equal([id]);
     document.dispatchEvent(new Event('resume'));
     await readAll(ring);
     expect(ring.id).not.to.equal(id);
@@ -270,12 +263,4 @@ describe('adoption', function () {
     expect(rest.snapshot().hosted).to.deep.equal([]);
     await readAll(rest);
   });
-
-  /** Locks of pages that were removed are free a moment later. */
-  async function untilNoneIsHeld(): Promise<void> {
-    for (;;) {
-      const { held = [] } = await navigator.locks.query();
-      if (!held.some(({ name = '' }) => peerOfStoreName(name, network) !== null)) return;
-    }
-  }
 });

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import type { Id } from '../../src/core/kernel/identifier.ts';
-import type { PeerEvent } from '../../src/core/peer/contract.ts';
 import type { Clock } from '../../src/runtime/clock.ts';
-import { keepingPart, PeerDriver, type CallResult } from '../../src/runtime/driver.ts';
+import { keepingPart, PeerDriver } from '../../src/runtime/driver.ts';
 import { LifeLocks } from '../../src/runtime/lifecycle/life-locks.ts';
 import { negotiateSimplePeer } from '../../src/runtime/link/simple-peer-link.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
+import { sleep } from '../support/promises.ts';
 
-const turn = (): Promise<void> => new Promise(resolve => setTimeout(resolve));
+const drivers: PeerDriver[] = [];
 
 /** Timers that never fire: the tests give the peer its inputs. */
 const STILL: Clock = { now: () => 0, after: () => () => undefined };
@@ -17,7 +17,6 @@ async function setUp() {
   const disk = new MemoryDisk();
   const store = new MemoryStore(disk);
   const told: string[] = [];
-  const events: PeerEvent['type'][] = [];
   const wall = { ms: 1_000 };
   const image = await store.open();
   await keepingPart.load(); // Steps would wait for it.
@@ -30,7 +29,7 @@ async function setUp() {
     negotiate: (_, options) => negotiateSimplePeer({ ...options, iceServers: [] }),
     life: new LifeLocks(null, 'test'),
     wallMs: () => wall.ms,
-    onEvent: ({ type }) => events.push(type),
+    onEvent: () => {},
     onStoreFull: error => told.push(error.code),
     onStoreRoom: () => told.push('room'),
     onStoreLost: error => told.push(`lost: ${error.code}`),
@@ -38,22 +37,24 @@ async function setUp() {
   });
   const terms = { degree: 1, slotCount: 16, founder: image.peer, foundedAtMs: 1 };
   driver.step({ type: 'command', command: { type: 'found', terms, position: 5 as Id } });
-  await turn();
-  return { driver, disk, store, told, wall, events };
+  await sleep(0);
+  drivers.push(driver);
+  return { driver, disk, store, told, wall };
 }
 
-function get(driver: PeerDriver): Promise<CallResult> {
+function get(driver: PeerDriver) {
   return driver.call({ type: 'get', key: 'a', isLocal: true }, 1_000);
 }
 
 describe('PeerDriver after a pause', () => {
+  afterEach(() => drivers.splice(0).forEach(driver => driver.stop()));
+
   it('goes on when the store is still its own', async () => {
     const { driver, told, wall } = await setUp();
     wall.ms += 2_500;
     expect(await get(driver)).to.have.property('type', 'value');
     expect(driver.peer.counters.get('driver.stalled')).to.equal(1);
     expect(told).to.deep.equal([]);
-    driver.stop();
   });
 
   it('does not ask the store as long as its steps follow each other', async () => {
@@ -63,7 +64,6 @@ describe('PeerDriver after a pause', () => {
       expect(await get(driver)).to.have.property('type', 'value');
     }
     expect(driver.peer.counters.get('driver.stalled')).to.equal(undefined);
-    driver.stop();
   });
 
   it('says nothing any more when somebody else has opened the store meanwhile', async () => {
@@ -86,7 +86,6 @@ describe('PeerDriver after a pause', () => {
     await Promise.all(calls);
     expect(order).to.deep.equal(['one', 'two', 'three']);
     expect(driver.peer.counters.get('driver.stalled')).to.equal(1);
-    driver.stop();
   });
 
   it('goes on after a long one, too', async () => {
@@ -94,7 +93,6 @@ describe('PeerDriver after a pause', () => {
     wall.ms += 60_000;
     expect(await get(driver)).to.have.property('type', 'value');
     expect(told).to.deep.equal([]);
-    driver.stop();
   });
 
   it('says goodbye all the same', async () => {
@@ -102,7 +100,6 @@ describe('PeerDriver after a pause', () => {
     wall.ms += 60_000;
     driver.goodbye();
     expect(driver.peer.ring.state.standing).to.equal('gone');
-    driver.stop();
   });
 
   it('comes back as after a crash when the store does not answer', async () => {
@@ -110,7 +107,7 @@ describe('PeerDriver after a pause', () => {
     await store.close();
     wall.ms += 2_500;
     const call = get(driver);
-    await turn();
+    await sleep(0);
     expect(told).to.deep.equal(['lost: store-failed']);
     driver.stop();
     expect(await call).to.equal('notBegun');

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Tabring } from '../../src/index.ts';
-import { until } from '../support/promises.ts';
+import { sleep, until } from '../support/promises.ts';
 import { deleteStores, Page, storeNames } from './pages.ts';
 
 /**
@@ -30,6 +30,8 @@ describe('the way into a network', function () {
     pages.push(page);
     return page;
   }
+
+  const joinInPage = async () => (await openPage()).tabring.Tabring.join({ network });
 
   /** What a page stored that is closed by now, as the peer that is returned. */
   async function storeBefore(value: string): Promise<string> {
@@ -63,7 +65,7 @@ describe('the way into a network', function () {
       const { Tabring: InPage } = (await openPage()).tabring;
       const first = InPage.join({ network });
       const left = first.then(async ring => {
-        await new Promise(resolve => setTimeout(resolve, stayMs));
+        await sleep(stayMs);
         await ring.leave();
       });
       const ring = await InPage.join({ network });
@@ -107,15 +109,11 @@ describe('the way into a network', function () {
     expect(new Set(rings.map(({ id }) => id)).size, 'peers of their own').to.equal(4);
     for (const ring of rings) expect(await ring.get('count')).to.equal(4);
     page.close(); // It is loaded again: all of them are gone at once.
-    const { ring, lines } = await joinAnew();
+    const ring = await joinInPage();
+    const lines = foundings(ring);
     expect(await ring.get('count')).to.equal(4);
     expect(lines, 'one of the old ones, and no other').to.deep.equal([]);
   });
-
-  async function joinAnew(): Promise<{ ring: Tabring; lines: string[] }> {
-    const ring = await (await openPage()).tabring.Tabring.join({ network });
-    return { ring, lines: foundings(ring) };
-  }
 
   for (const isOlder of [true, false]) {
     it(`takes in ${isOlder ? 'an older' : 'a younger'} one that is imported while a page is open`, async () => {
@@ -123,7 +121,7 @@ describe('the way into a network', function () {
       const older = isOlder ? await fileOfAnother('imported') : null;
       const id = await storeBefore('ours');
       const file = older ?? (await fileOfAnother('imported'));
-      const ring = await (await openPage()).tabring.Tabring.join({ network });
+      const ring = await joinInPage();
       await ring.put('ours', 'ours');
       const lines = foundings(ring);
       const isHandedOver = new Promise<void>(resolve => {
@@ -131,17 +129,13 @@ describe('the way into a network', function () {
       });
       await Tabring.import(file, { network });
       await until(async () => (await ring.get('theirs')) === 'imported', 50);
-      for (const key of ['ours', 'theirs']) {
-        expect(await ring.get(key), key).to.equal(key === 'ours' ? 'ours' : 'imported');
-      }
+      const both = async () => [await ring.get('ours'), await ring.get('theirs')];
+      expect(await both()).to.deep.equal(['ours', 'imported']);
       await isHandedOver;
-      expect(await ring.get('ours')).to.equal('ours');
-      expect(await ring.get('theirs')).to.equal('imported');
+      expect(await both()).to.deep.equal(['ours', 'imported']);
       expect(lines, 'founds nothing anew').to.deep.equal([]);
-      expect([ring.id, await storeNames(network)], 'the page is who it was').to.deep.equal([
-        id,
-        [storeOf(id)],
-      ]);
+      expect(ring.id, 'the page is who it was').to.equal(id);
+      expect(await storeNames(network)).to.deep.equal([storeOf(id)]);
     });
   }
 });

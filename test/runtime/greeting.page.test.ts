@@ -3,10 +3,10 @@ import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { closedNetwork } from '../../src/runtime/closed-network.ts';
 import { pageClock } from '../../src/runtime/clock.ts';
 import { greet, type Greeting, type LinkSecret } from '../../src/runtime/greeting.ts';
-import type { Link, LinkNegotiation } from '../../src/runtime/link/link.ts';
+import type { Link } from '../../src/runtime/link/link.ts';
 import { FramedLink } from '../../src/runtime/link/framed-link.ts';
 import { createMemoryLinks, createMemoryPorts } from '../../src/runtime/link/memory-link.ts';
-import { negotiateSimplePeer } from '../../src/runtime/link/simple-peer-link.ts';
+import { negotiatePair } from './link/connections.ts';
 
 const secretOf = async (secret: string): Promise<LinkSecret> =>
   (await closedNetwork('family', secret)).secret;
@@ -18,13 +18,7 @@ async function meet(
 ): Promise<string[]> {
   const hellos = links.map((link, i) => {
     const peer = String(i).repeat(22) as PeerId;
-    const self: Greeting = {
-      network: 'n',
-      peer,
-      incarnation: 1,
-      page: null,
-      link: 1,
-    };
+    const self: Greeting = { network: 'n', peer, incarnation: 1, page: null, link: 1 };
     return greet(link, self, { clock: pageClock(), secret: secrets[i] ?? null }).then(
       other => `met ${other.peer[0]}`,
       (error: Error) => error.message,
@@ -37,18 +31,8 @@ async function meet(
 
 /** A link by WebRTC, both ends. */
 function connect(): Promise<[Link, Link]> {
-  const options = { iceServers: [], timeoutMs: 20_000 };
-  const one: LinkNegotiation = negotiateSimplePeer({
-    ...options,
-    isInitiator: true,
-    onSignal: data => queueMicrotask(() => other.signal(data)),
-  });
-  const other: LinkNegotiation = negotiateSimplePeer({
-    ...options,
-    isInitiator: false,
-    onSignal: data => queueMicrotask(() => one.signal(data)),
-  });
-  return Promise.all([one.link, other.link]);
+  const { initiator, responder } = negotiatePair();
+  return Promise.all([initiator.link, responder.link]);
 }
 
 /** Two links with somebody between them who passes everything on, as a server could that swaps offers. */

@@ -5,15 +5,15 @@ import { pageClock } from '../../src/runtime/clock.ts';
 import { HostedPeer } from '../../src/runtime/hosted-peer.ts';
 import { PagePeers } from '../../src/runtime/page-peers.ts';
 import { MemoryStore } from '../../src/runtime/store/memory-store.ts';
+import { until } from '../support/promises.ts';
 
 const NEVER = new AbortController().signal;
 
 describe('HostedPeer.leave', () => {
-  let runs: HostedPeer[] = [];
+  const runs: HostedPeer[] = [];
 
   afterEach(() => {
-    for (const run of runs) run.stop();
-    runs = [];
+    for (const run of runs.splice(0)) run.stop();
   });
 
   async function open(page: PagePeers, config: PeerConfig = {}): Promise<HostedPeer> {
@@ -45,7 +45,7 @@ describe('HostedPeer.leave', () => {
     const other = await open(page, config);
     await page.introduce(founder, other);
     expect(await other.join(NEVER)).to.equal(true);
-    while (!other.isSettled) await new Promise(resolve => setTimeout(resolve, 10));
+    await until(() => other.isSettled, 10);
     return [founder, other];
   }
 
@@ -65,9 +65,7 @@ describe('HostedPeer.leave', () => {
       other.stopWithGoodbye();
       return isComplete;
     });
-    while (!founder.driver.peer.ring.state.isAlone) {
-      await new Promise(resolve => setTimeout(resolve));
-    }
+    await until(() => founder.driver.peer.ring.state.isAlone, 0);
     const isLastComplete = await founder.leave(NEVER);
     expect([await left, isLastComplete]).to.deep.equal([true, false]);
   });

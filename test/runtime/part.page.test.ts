@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { TabringError } from '../../src/core/kernel/errors.ts';
 import { Part } from '../../src/runtime/part.ts';
+import { tabringErrorOf } from '../support/errors.ts';
 
 describe('Part', () => {
   it('is loaded once, and there from then on', async () => {
@@ -19,8 +19,8 @@ describe('Part', () => {
       Promise.resolve('there'),
     ];
     const part = new Part(() => results.shift()!);
-    const error = await part.load().catch((thrown: unknown) => thrown);
-    expect(error).to.be.instanceOf(TabringError).with.property('code', 'unreachable');
+    const error = await tabringErrorOf(part.load());
+    expect(error.code).to.equal('unreachable');
     expect(String(error)).to.match(/load the page again.*Failed to fetch a\.js/);
     expect(part.loaded).to.equal(null);
     expect(await part.load()).to.equal('there');

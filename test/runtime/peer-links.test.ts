@@ -8,10 +8,13 @@ import type { LifeLocks } from '../../src/runtime/lifecycle/life-locks.ts';
 import { createMemoryLinks } from '../../src/runtime/link/memory-link.ts';
 import { PeerLinks } from '../../src/runtime/peer-links.ts';
 import { until } from '../support/promises.ts';
+import { errorOf } from '../support/errors.ts';
 import { StillClock } from './still-clock.ts';
 
 type Life = Pick<LifeLocks, 'watch' | 'unwatch'>;
 const NOBODY_WATCHES: Life = { watch: () => {}, unwatch: () => {} };
+
+const opened: PeerLinks[] = [];
 
 function linksOf(digit: string, clock: Clock, life = NOBODY_WATCHES) {
   const steps: PeerInput[] = [];
@@ -27,6 +30,7 @@ function linksOf(digit: string, clock: Clock, life = NOBODY_WATCHES) {
     step: input => steps.push(input),
     count: () => {},
   });
+  opened.push(links);
   return { links, steps, peer };
 }
 
@@ -40,6 +44,8 @@ async function linkedPair(life = NOBODY_WATCHES) {
 }
 
 describe('the links of a peer', () => {
+  afterEach(() => opened.splice(0).forEach(links => links.close()));
+
   it('are one to each other peer, the same at both ends, though two were made at once', async () => {
     const clock = new StillClock();
     const [one, other] = [linksOf('1', clock), linksOf('2', clock)];
@@ -60,8 +66,6 @@ describe('the links of a peer', () => {
     other.links.send(one.peer, { type: 'detector.ping', sentMs: 2 });
     await until(() => [one, other].every(({ steps }) => steps.length === 3));
     for (const { steps } of [one, other]) expect(steps.at(-1)?.type).to.equal('messages');
-    one.links.close();
-    other.links.close();
   });
 
   it('are replaced by a later one, which may be made because the first is of no use', async () => {
@@ -75,8 +79,6 @@ describe('the links of a peer', () => {
     clock.ring();
     await until(() => isFirstEnded);
     expect(second.send(new Uint8Array(1)), 'the second one is open').to.equal(true);
-    one.links.close();
-    other.links.close();
   });
 
   it('carry what is said in one task together, in order', async () => {
@@ -92,8 +94,6 @@ describe('the links of a peer', () => {
       return message?.type === 'detector.ping' && message.sentMs;
     });
     expect(times).to.deep.equal(Array.from({ length: 50 }, (_, i) => i));
-    one.links.close();
-    other.links.close();
   });
 
   it('send replies at the end of the task, unless they can wait for a question', async () => {
@@ -112,8 +112,6 @@ describe('the links of a peer', () => {
     expect(sent()).to.deep.equal([1, 2]);
     await until(() => other.links.traffic.messagesIn === 4);
     expect(sent()).to.deep.equal([2, 4]);
-    one.links.close();
-    other.links.close();
   });
 
   it('bring what was said last before they are closed', async () => {
@@ -122,7 +120,6 @@ describe('the links of a peer', () => {
     one.links.close();
     await until(() => other.steps.length === 3);
     expect(other.steps.map(({ type }) => type)).to.deep.equal(['linkUp', 'messages', 'linkDown']);
-    other.links.close();
   });
 
   describe('to a tab whose lock is free', () => {
@@ -142,14 +139,12 @@ describe('the links of a peer', () => {
       one.links.hangUp(other.peer);
       clock.ring();
       expect(one.steps.map(({ type }) => type)).to.deep.equal(['linkUp', 'messages']);
-      other.links.close();
     });
 
     it('tell of its end soon, if it says nothing more', async () => {
-      const { clock, one, other } = await freed();
+      const { clock, one } = await freed();
       clock.ring();
       expect(one.steps.at(-1)).to.deep.include({ type: 'evidence', evidence: 'lockReleased' });
-      for (const { links } of [one, other]) links.close();
     });
 
     it('tell of its end at once when they end', async () => {
@@ -157,19 +152,15 @@ describe('the links of a peer', () => {
       other.links.close();
       await until(() => one.steps.length === 3);
       expect(one.steps.map(({ type }) => type)).to.deep.equal(['linkUp', 'evidence', 'linkDown']);
-      one.links.close();
     });
   });
 
   it('are refused to another release, which is told so in words', async () => {
     const { links } = linksOf('1', new StillClock());
     const [a, b] = createMemoryLinks();
-    const added = links.add(a).catch((error: unknown) => error);
+    const added = errorOf(links.add(a));
     const peer = '2'.repeat(32);
     b.send(encode({ type: 'hello', protocol: 1, network: 'test', peer, incarnation: 1 }));
-    expect(await added)
-      .to.have.property('message')
-      .that.contains('an older release of tabring');
-    links.close();
+    expect((await added).message).to.contain('an older release of tabring');
   });
 });

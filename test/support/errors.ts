@@ -1,4 +1,9 @@
-import type { CodedError } from '../../src/index.ts';
+import { expect } from 'chai';
+import {
+  TabringError,
+  type CodedError,
+  type TabringErrorCode,
+} from '../../src/core/kernel/errors.ts';
 
 /** A promise, or a function that may throw or reject. */
 type Call = Promise<unknown> | (() => unknown);
@@ -28,4 +33,18 @@ export function codesOf(kind: abstract new (...args: never[]) => CodedError) {
       () => 'ok',
       (error: unknown) => (error instanceof kind ? error.code : Promise.reject(error)),
     );
+}
+
+export const tabringCodeOf = codesOf(TabringError);
+
+/** Like `errorOf`, for a call that must fail with a `TabringError`. */
+export async function tabringErrorOf(call: Call): Promise<TabringError> {
+  const error = await errorOf(call);
+  expect(error).to.be.instanceOf(TabringError);
+  return error as TabringError;
+}
+
+/** Expects a call to fail with a `TabringError` of this code. */
+export async function expectCode(call: Call, code: TabringErrorCode, what?: string): Promise<void> {
+  expect(await tabringCodeOf(call), what).to.equal(code);
 }

@@ -9,8 +9,8 @@ import type {
   TabringError,
 } from '../../../src/index.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
-import { codeOf } from '../../api/rings.ts';
 import { withRings } from '../../support/world.ts';
+import { errorOf, expectCode, tabringCodeOf } from '../../support/errors.ts';
 
 const WORLD = { slotCount: 16, hasCodec: true };
 
@@ -100,11 +100,11 @@ describe('versions (simulated)', () => {
           tx.assume('a', version);
           if (error) throw error;
         });
-      expect(await codeOf(assuming(absent, new Error('own')))).to.contain('own');
+      expect((await errorOf(assuming(absent, new Error('own')))).message).to.equal('own');
       await bob.put('a', 1);
       const deleted = (await bob.commit(tx => tx.delete('a'))).versionOf('a')!;
-      expect(await codeOf(assuming(absent))).to.equal('conflict');
-      expect(await codeOf(assuming(absent, new Error('own')))).to.equal('conflict');
+      await expectCode(assuming(absent), 'conflict');
+      await expectCode(assuming(absent, new Error('own')), 'conflict');
       await assuming(deleted);
       expect(runCount).to.equal(4);
     }));
@@ -202,7 +202,7 @@ describe('watchPeer (simulated)', () => {
       expect([...heard, probeCount]).to.deep.equal(['first alive', 'second alive', 0]);
 
       for (let i = 0; i < 256; i++) watcher.watchPeer(`peer ${i}` as PeerId, () => {});
-      expect(await codeOf(() => statesOf(watcher, peer.id))).to.equal('busy');
+      await expectCode(() => statesOf(watcher, peer.id), 'busy');
     }));
 });
 
@@ -253,7 +253,7 @@ describe('the context of a handler (simulated)', () => {
         { merge },
       );
       const request = (isQuick: boolean) =>
-        codeOf(caller.request(server.id, isQuick, { handler: 'h', timeoutMs: 5_000 }));
+        tabringCodeOf(caller.request(server.id, isQuick, { handler: 'h', timeoutMs: 5_000 }));
       await request(true);
       await caller.ask(false, { handler: 'h', timeoutMs: 2_000 });
       await sim.sleep(1_000);
@@ -311,7 +311,7 @@ describe('lineage (simulated)', () => {
         tx.assume('b', version);
         tx.put('b', 'stale');
       });
-      expect(await codeOf(stale)).to.equal('conflict');
+      await expectCode(stale, 'conflict');
     }));
 });
 

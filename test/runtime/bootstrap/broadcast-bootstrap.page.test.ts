@@ -4,7 +4,10 @@ import type {
   BroadcastBootstrap,
   BroadcastBootstrapOptions,
 } from '../../../src/runtime/bootstrap/broadcast-bootstrap.ts';
-import { codeOf, until } from '../../support/promises.ts';
+import { sleep, until } from '../../support/promises.ts';
+import { expectCode } from '../../support/errors.ts';
+import { restoredStubs } from '../../support/stubs.ts';
+import { isLong } from '../../support/scale.ts';
 import {
   Cleanup,
   connect,
@@ -136,37 +139,35 @@ for (const [title, options] of ELECTIONS) {
       expect(contactsOf(await introduce(c))).to.have.lengthOf(1);
     });
 
-    it('takes no links once it is no member', async () => {
-      const [member, newcomer] = [open(), open()];
+    /** A member that takes links, and a newcomer's contact to it. */
+    async function meet(member = open(), newcomer = open()) {
       member.onLink = link => cleanup.add(link);
       member.setMember(true);
-      const [contact] = contactsOf(await introduce(newcomer));
+      return { member, newcomer, contact: contactsOf(await introduce(newcomer))[0]! };
+    }
+
+    it('takes no links once it is no member', async () => {
+      const { member, contact } = await meet();
       member.setMember(false);
-      expect(await codeOf(connect(contact!))).to.equal('unreachable');
+      await expectCode(connect(contact), 'unreachable');
     });
 
     it('gives up in time on a member that does not answer', async () => {
-      const clock = new MortalClock();
-      const [member, newcomer] = [open({ clock }), open({ config: { answerMs: 200 } })];
-      member.onLink = link => cleanup.add(link);
-      member.setMember(true);
-      const [contact] = contactsOf(await introduce(newcomer));
+      const hasty = { config: { answerMs: 200 } };
+      const { member, contact } = await meet(open({ clock: new MortalClock() }), open(hasty));
       member.close();
-      expect(await codeOf(connect(contact!))).to.equal('unreachable');
+      await expectCode(connect(contact), 'unreachable');
     });
 
     it('stops connecting when it is told to', async () => {
-      const [member, newcomer] = [open(), open()];
-      member.onLink = link => cleanup.add(link);
-      member.setMember(true);
-      const [contact] = contactsOf(await introduce(newcomer));
+      const { newcomer, contact } = await meet();
       const stop = new AbortController();
-      const link = connect(contact!, stop.signal);
+      const link = connect(contact, stop.signal);
       stop.abort();
-      expect(await codeOf(link)).to.equal('aborted');
-      const other = connect(contact!);
+      await expectCode(link, 'aborted');
+      const other = connect(contact);
       newcomer.close();
-      expect(await codeOf(other)).to.equal('aborted');
+      await expectCode(other, 'aborted');
     });
 
     it('stands in nobody’s way when its introduction is aborted', async () => {
@@ -175,9 +176,9 @@ for (const [title, options] of ELECTIONS) {
       const first = introduce(a, true, stop.signal);
       const second = introduce(b);
       stop.abort();
-      expect(await codeOf(first)).to.equal('aborted');
+      await expectCode(first, 'aborted');
       expect(await second).to.deep.equal({ role: 'founder' });
-      expect(await codeOf(introduce(a, false, stop.signal))).to.equal('aborted');
+      await expectCode(introduce(a, false, stop.signal), 'aborted');
     });
 
     it('rejects what is under way, and everything after, when it is closed', async () => {
@@ -186,11 +187,11 @@ for (const [title, options] of ELECTIONS) {
       const introduction = introduce(other);
       const members = findMembers(other);
       other.close();
-      expect(await codeOf(introduction)).to.equal('aborted');
+      await expectCode(introduction, 'aborted');
       // With locks it is known at once that there is nobody.
       await members.catch(() => {});
-      expect(await codeOf(introduce(other))).to.equal('aborted');
-      expect(await codeOf(findMembers(other))).to.equal('aborted');
+      await expectCode(introduce(other), 'aborted');
+      await expectCode(findMembers(other), 'aborted');
       other.setMember(true);
       other.close();
       expect(await findMembers(founder)).to.have.lengthOf(0);
@@ -257,7 +258,7 @@ for (const [title, options] of ELECTIONS) {
         standing.delete(tab);
         tab.close();
       };
-      for (let round = 0; round < 3; round++) {
+      for (let round = 0; round < (isLong ? 3 : 1); round++) {
         await Promise.all(Array.from({ length: 8 }, () => pauseUpTo(400).then(live)));
         expect(standing.size).to.equal(0);
       }
@@ -266,6 +267,7 @@ for (const [title, options] of ELECTIONS) {
 }
 
 describe('BroadcastBootstrap', () => {
+  const stubs = restoredStubs();
   const cleanup = new Cleanup();
   let network: string;
 
@@ -287,39 +289,26 @@ describe('BroadcastBootstrap', () => {
     const [member, newcomer] = [openTab(cleanup, network), openTab(cleanup, network)];
     member.setMember(true);
     // As a frozen page: its locks are held, and it hears nothing.
-    const silent = new BroadcastChannel('');
-    const { postMessage } = BroadcastChannel.prototype;
-    BroadcastChannel.prototype.postMessage = () => {};
-    try {
-      await until(() => true);
-      expect(contactsOf(await introduce(newcomer))).to.have.lengthOf(1);
-    } finally {
-      BroadcastChannel.prototype.postMessage = postMessage;
-      silent.close();
-    }
+    stubs.replace(BroadcastChannel.prototype, 'postMessage', () => {});
+    await until(() => true);
+    expect(contactsOf(await introduce(newcomer))).to.have.lengthOf(1);
   });
 
   it('gives up a member as soon as it has left, with Web Locks', async () => {
     // Its silence alone would tell long after this test is over.
     const config = { answerMs: 600_000, linkMs: 600_000 };
-    const [member, newcomer] = [
-      openTab(cleanup, network),
-      openTab(cleanup, network, { config }),
-    ] as const;
+    const [member, newcomer] = [openTab(cleanup, network), openTab(cleanup, network, { config })];
     member.setMember(true);
     await until(() => true);
     const [contact] = contactsOf(await introduce(newcomer));
     member.close();
-    expect(await codeOf(connect(contact!))).to.equal('unreachable');
+    await expectCode(connect(contact!), 'unreachable');
   });
 
   it('does without locks where the browser refuses them', async () => {
     const refuse = (): Promise<never> => Promise.reject(new DOMException('no', 'SecurityError'));
     const locks = { query: refuse, request: refuse } as unknown as LockManager;
-    const [a, b] = [0, 1].map(() => openTab(cleanup, network, { locks })) as [
-      BroadcastBootstrap,
-      BroadcastBootstrap,
-    ];
+    const [a, b] = [openTab(cleanup, network, { locks }), openTab(cleanup, network, { locks })];
     expect(await introduce(a)).to.deep.equal({ role: 'founder' });
     a.setMember(true);
     expect(contactsOf(await introduce(b))).to.have.lengthOf(1);
@@ -338,5 +327,5 @@ describe('BroadcastBootstrap', () => {
 });
 
 function pauseUpTo(maxMs: number): Promise<void> {
-  return new Promise(resolve => setTimeout(resolve, Math.random() * maxMs));
+  return sleep(Math.random() * maxMs);
 }

@@ -5,7 +5,7 @@ import { CombinedBootstrap } from '../../../src/runtime/bootstrap/combined-boots
 import type { PageBootstrap, PageContact } from '../../../src/runtime/bootstrap/page-bootstrap.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
 import { createMemoryLinks } from '../../../src/runtime/link/memory-link.ts';
-import { codeOf } from '../../support/promises.ts';
+import { expectCode } from '../../support/errors.ts';
 import {
   Cleanup,
   connect,
@@ -123,7 +123,7 @@ describe('CombinedBootstrap', () => {
     const [a, b] = [open(), open()];
     a.server.answer = () => Promise.reject(UNREACHABLE);
     const [first, second] = [introduce(a.bootstrap, true), introduce(b.bootstrap)];
-    expect(await codeOf(first)).to.equal('signaling-unreachable');
+    await expectCode(first, 'signaling-unreachable');
     expect(await second).to.deep.equal(FOUNDER);
   });
 
@@ -132,7 +132,8 @@ describe('CombinedBootstrap', () => {
     for (const { server } of [a, b]) server.answer = () => Promise.reject(UNREACHABLE);
     const { signal } = new AbortController();
     const options = { isReturning: true, signal };
-    expect(await codeOf(a.bootstrap.introduce({ ...options, holdsStore: false }))).to.equal(
+    await expectCode(
+      a.bootstrap.introduce({ ...options, holdsStore: false }),
       'signaling-unreachable',
     );
     const both = [a, b].map(({ bootstrap }) =>
@@ -161,7 +162,7 @@ describe('CombinedBootstrap', () => {
     a.bootstrap.close(); // So that the first one fails.
     const attempts = contacts.map(each => connect(each));
     expect(await Promise.any(attempts)).to.equal(ours);
-    expect(await codeOf(attempts[0]!)).to.equal('unreachable');
+    await expectCode(attempts[0]!, 'unreachable');
   });
 
   it('leaves the server’s members alone when a tab of this browser is reached', async () => {
@@ -171,7 +172,7 @@ describe('CombinedBootstrap', () => {
     b.server.members = () => Promise.reject(new Error('not to be asked'));
     const attempts = contactsOf(await introduce(b.bootstrap)).map(each => connect(each));
     cleanup.add(await attempts[0]!);
-    expect(await codeOf(attempts[1]!)).to.equal('unreachable');
+    await expectCode(attempts[1]!, 'unreachable');
   });
 
   it('finds members both ways, each once', async () => {
@@ -187,7 +188,7 @@ describe('CombinedBootstrap', () => {
     expect(await findMembers(b.bootstrap)).to.have.lengthOf(1);
     b.server.members = () => Promise.reject(UNREACHABLE);
     a.bootstrap.setMember(false);
-    expect(await codeOf(findMembers(b.bootstrap))).to.equal('signaling-unreachable');
+    await expectCode(findMembers(b.bootstrap), 'signaling-unreachable');
   });
 
   it('passes on newcomers of both, and closes both', async () => {
@@ -205,6 +206,6 @@ describe('CombinedBootstrap', () => {
     expect(server.isClosed).to.equal(true);
     server.onLink?.(ours); // Nobody wants it any more.
     await ended;
-    expect(await codeOf(introduce(bootstrap))).to.equal('aborted');
+    await expectCode(introduce(bootstrap), 'aborted');
   });
 });

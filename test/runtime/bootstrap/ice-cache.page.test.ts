@@ -3,6 +3,7 @@ import { iceServersOf } from '../../../src/api/platform/ice-servers.ts';
 import { IceCache, type IceLease } from '../../../src/runtime/bootstrap/ice-cache.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
 import { StillClock } from '../still-clock.ts';
+import { sleep } from '../../support/promises.ts';
 
 const servers = (name: string): RTCIceServer[] => [{ urls: `stun:${name}` }];
 const lease = (name: string): IceLease => ({
@@ -10,7 +11,6 @@ const lease = (name: string): IceLease => ({
   renewMs: 50_000,
   validMs: 90_000,
 });
-const nextTask = (): Promise<void> => new Promise(resolve => setTimeout(resolve));
 
 /** A cache that holds the lease "old", with loads that the test settles. */
 function setUp() {
@@ -35,7 +35,7 @@ describe('IceCache', () => {
     world.nowMs += 60_000;
     expect(await cache.get()).to.deep.equal(servers('old'));
     world.loads[0]!.reach(lease('new'));
-    await nextTask();
+    await sleep(0);
     expect(await cache.get()).to.deep.equal(servers('new'));
   });
 
@@ -78,7 +78,7 @@ describe('IceCache', () => {
       world.nowMs += 5_000;
       expect(await cache.get()).to.deep.equal(servers('old'));
       settle();
-      await nextTask();
+      await sleep(0);
     }
     expect(await cache.get()).to.deep.equal(servers('new'));
     expect([world.errors, cache.failure]).to.deep.equal([['first'], undefined]);

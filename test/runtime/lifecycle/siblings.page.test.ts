@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { pageClock, type Clock } from '../../../src/runtime/clock.ts';
 import { Siblings } from '../../../src/runtime/lifecycle/siblings.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
+import { sleep } from '../../support/promises.ts';
 
 describe('Siblings', () => {
   let network: string;
@@ -88,7 +89,7 @@ describe('Siblings', () => {
       await new Promise<void>(resolve => (release = resolve));
     });
     const seeking = seeker.seek(peer);
-    await new Promise(resolve => setTimeout(resolve, 120)); // It opens the store.
+    await sleep(120); // It opens the store.
     const withdraw = host.offer(peer);
     expect(await seeking).to.equal(peer);
     withdraw();

@@ -1,3 +1,9 @@
+import type { LinkNegotiation } from '../../../src/runtime/link/link.ts';
+import {
+  negotiateSimplePeer,
+  type SimplePeerOptions,
+} from '../../../src/runtime/link/simple-peer-link.ts';
+
 /** What was made of `RTCPeerConnection` while recording. */
 export interface Recording {
   readonly connections: RTCPeerConnection[];
@@ -34,4 +40,27 @@ export function setConnectionState(
     Object.defineProperty(connection, name, { value: state, configurable: true });
     connection.dispatchEvent(new Event(`${name.toLowerCase()}change`));
   }
+}
+
+export const TIMEOUT_MS = 20_000;
+
+type Wire = (deliver: (data: string) => void, data: string) => void;
+export const DIRECT: Wire = (deliver, data) => queueMicrotask(() => deliver(data));
+
+/** Two negotiations with each other, whose signals cross `wire`. */
+export function negotiatePair(wire: Wire = DIRECT, options: Partial<SimplePeerOptions> = {}) {
+  const base = { iceServers: [], timeoutMs: TIMEOUT_MS };
+  const initiator: LinkNegotiation = negotiateSimplePeer({
+    ...base,
+    isInitiator: true,
+    onSignal: data => wire(text => responder.signal(text), data),
+    ...options,
+  });
+  const responder: LinkNegotiation = negotiateSimplePeer({
+    ...base,
+    isInitiator: false,
+    onSignal: data => wire(text => initiator.signal(text), data),
+    ...options,
+  });
+  return { initiator, responder };
 }

@@ -1,19 +1,19 @@
 import { expect } from 'chai';
-import { TabringError } from '../../../src/core/kernel/errors.ts';
 import { pageClock } from '../../../src/runtime/clock.ts';
 import { QUEUE_BYTES_MAX, type Link } from '../../../src/runtime/link/link.ts';
 import {
   collect,
-  expectMessages,
+  expectCarried,
   filled,
   nextTasks,
   runLinkConformance,
-  until,
   watchEnd,
 } from '../../support/conformance/link.ts';
 import { portExchange, type PortExchange } from '../../../src/runtime/link/port-exchange.ts';
 import { StillClock } from '../still-clock.ts';
 import { newNetwork } from '../bootstrap/pages.ts';
+import { expectCode } from '../../support/errors.ts';
+import { until } from '../../support/promises.ts';
 import { openInbox, openLocalPair } from './local-pages.ts';
 
 /** So many beats without a word end a link. */
@@ -204,9 +204,7 @@ describe('LocalInbox', () => {
     await until(() => links.length > 0);
     await nextTasks();
     expect(calls).to.deep.equal(['a to b of this']);
-    const atB = collect(links[0]!);
-    link.send(filled(10, 1));
-    expectMessages(await atB.first(1), [filled(10, 1)]);
+    await expectCarried(link, links[0]!, filled(10, 1));
   });
 
   it('opens one link when two pages have the same name', async () => {
@@ -223,10 +221,6 @@ describe('LocalInbox', () => {
     const abort = new AbortController();
     const call = open(newNetwork(), 'a').call('b', abort.signal);
     abort.abort();
-    const error = await call.then(
-      () => null,
-      (reason: unknown) => reason,
-    );
-    expect(error).to.be.instanceOf(TabringError).with.property('code', 'aborted');
+    await expectCode(call, 'aborted');
   });
 });

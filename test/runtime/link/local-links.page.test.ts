@@ -2,14 +2,10 @@ import { expect } from 'chai';
 import { pageClock } from '../../../src/runtime/clock.ts';
 import type { Link, LinkNegotiation } from '../../../src/runtime/link/link.ts';
 import { LocalLinks, type LocalLinksChoice } from '../../../src/runtime/link/local-links.ts';
-import {
-  collect,
-  expectMessages,
-  filled,
-  nextTasks,
-  watchEnd,
-} from '../../support/conformance/link.ts';
+import { expectCarried, filled, nextTasks, watchEnd } from '../../support/conformance/link.ts';
 import { newNetwork } from '../bootstrap/pages.ts';
+import { expectCode } from '../../support/errors.ts';
+import { sleep, until } from '../../support/promises.ts';
 
 const TIMEOUT_MS = 20_000;
 
@@ -68,10 +64,8 @@ describe('LocalLinks', () => {
     expect(links.map(link => link.kind)).to.deep.equal([kind, kind]);
     const ends = links.map(link => watchEnd(link));
     // Long enough for the other way to open a link as well, if it had not been called off.
-    await new Promise(resolve => setTimeout(resolve, 600));
-    const atB = collect(links[1]);
-    links[0].send(filled(10, 1));
-    expectMessages(await atB.first(1), [filled(10, 1)]);
+    await sleep(600);
+    await expectCarried(...links, filled(10, 1));
     expect(ends.flatMap(({ all }) => all)).to.deep.equal([]);
     expect(unasked).to.deep.equal([]);
   }
@@ -99,11 +93,7 @@ describe('LocalLinks', () => {
   it('fails when its caller cancels it, and opens no link afterwards', async () => {
     const { initiator, unasked } = negotiate({ mode: 'always' }, { mode: 'always' });
     initiator.cancel();
-    const code = await initiator.link.then(
-      () => 'open',
-      ({ code }: { code: string }) => code,
-    );
-    expect(code).to.equal('aborted');
+    await expectCode(initiator.link, 'aborted');
     await nextTasks();
     expect(unasked).to.deep.equal([]);
   });
@@ -117,11 +107,8 @@ describe('LocalLinks', () => {
     initiator.cancel();
     responder.cancel();
     a.relink('1');
-    while (unasked.length < 2) await new Promise(resolve => setTimeout(resolve));
+    await until(() => unasked.length >= 2);
     opened.push(...unasked);
-    const [one, other] = unasked;
-    const received = collect(other!);
-    one!.send(filled(10, 1));
-    expectMessages(await received.first(1), [filled(10, 1)]);
+    await expectCarried(unasked[0]!, unasked[1]!, filled(10, 1));
   });
 });

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { FramedLink } from '../../../src/runtime/link/framed-link.ts';
 import { createMemoryLinks, createMemoryPorts } from '../../../src/runtime/link/memory-link.ts';
 import { QUEUE_BYTES_MAX } from '../../../src/runtime/link/link.ts';
-import { collect, filled, runLinkConformance, until } from '../../support/conformance/link.ts';
+import { collect, filled, runLinkConformance } from '../../support/conformance/link.ts';
+import { sleep, until } from '../../support/promises.ts';
 
 runLinkConformance('MemoryLink', async () => {
   const [a, b] = createMemoryPorts();
@@ -30,7 +31,7 @@ describe('MemoryLink', () => {
     a.onMessage = message => void a.send(message);
     b.onMessage = message => void b.send(message);
     a.send(filled(10, 1));
-    await new Promise(resolve => setTimeout(resolve));
+    await sleep(0);
     a.close();
   });
 });
@@ -45,9 +46,7 @@ describe('FramedLink', () => {
     expect(portA.bufferedAmount).to.be.within(64 * 1024, 80 * 1024);
     expect(a.queuedBytes).to.be.above(1_000_000);
     portA.setStalled(false);
-    expect((await atB.first(10)).map(message => message[0])).to.deep.equal([
-      0, 1, 2, 3, 4, 5, 6, 7, 8, 9,
-    ]);
+    expect((await atB.first(10)).map(message => message[0])).to.deep.equal([...Array(10).keys()]);
     await until(() => a.queuedBytes === 0);
     a.close();
   });

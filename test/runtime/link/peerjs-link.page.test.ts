@@ -1,19 +1,18 @@
 import { expect } from 'chai';
-import { Peer, type DataConnection, type PeerConnectOption } from 'peerjs';
+import { Peer, type PeerConnectOption } from 'peerjs';
 import type { Link } from '../../../src/runtime/link/link.ts';
 import {
   linkFromDataConnection,
   PEERJS_LINK_OPTIONS,
 } from '../../../src/runtime/link/peerjs-link.ts';
 import {
-  collect,
-  expectMessages,
+  expectCarried,
   filled,
   runLinkConformance,
   watchEnd,
   type LinkPair,
 } from '../../support/conformance/link.ts';
-import { codeOf } from '../../support/promises.ts';
+import { expectCode } from '../../support/errors.ts';
 import { failConnection, recordConnections } from './connections.ts';
 import { FakePeerServer } from './fake-peer-server.ts';
 
@@ -38,10 +37,7 @@ describe('peerjs links', () => {
     return peer;
   }
 
-  function connect(options: PeerConnectOption = PEERJS_LINK_OPTIONS): {
-    outgoing: DataConnection;
-    incoming: Promise<Link>;
-  } {
+  function connect(options: PeerConnectOption = PEERJS_LINK_OPTIONS) {
     const incoming = new Promise<Link>((resolve, reject) => {
       peers[1].once('connection', connection => {
         linkFromDataConnection(connection, { timeoutMs: 20_000 }).then(resolve, reject);
@@ -50,7 +46,7 @@ describe('peerjs links', () => {
     return { outgoing: peers[0].connect('b', options), incoming };
   }
 
-  async function makePair(): Promise<LinkPair> {
+  async function makePair(): Promise<LinkPair & { connections: RTCPeerConnection[] }> {
     const { connections, channels, stop } = recordConnections();
     const { outgoing, incoming } = connect();
     stop();
@@ -59,6 +55,7 @@ describe('peerjs links', () => {
       links: await Promise.all([link, incoming]),
       sendRaw: data => (channels[0] as { send(data: unknown): void }).send(data),
       break: () => failConnection(connections[0]!),
+      connections,
     };
   }
 
@@ -71,51 +68,44 @@ describe('peerjs links', () => {
   });
 
   it('are closed by the peer, not broken, when the other page goes elsewhere', async () => {
-    const { connections, stop } = recordConnections();
-    const { outgoing, incoming } = connect();
-    stop();
-    const link = await linkFromDataConnection(outgoing, { timeoutMs: 20_000 });
-    const end = watchEnd(await incoming);
+    const { links, connections } = await makePair();
+    const end = watchEnd(links[1]);
     connections[0]!.close(); // What the browser does then: nobody closes the channel first.
     expect(await end.first).to.equal('closed-by-peer');
-    link.close();
+    links[0].close();
   });
 
   it('reject with `unreachable` when nobody answers in time', async () => {
     const connection = peers[0].connect('nobody', PEERJS_LINK_OPTIONS);
     const { peerConnection } = connection;
-    expect(await codeOf(linkFromDataConnection(connection, { timeoutMs: 50 }))).to.equal(
-      'unreachable',
-    );
+    await expectCode(linkFromDataConnection(connection, { timeoutMs: 50 }), 'unreachable');
     expect(peerConnection.signalingState).to.equal('closed');
   });
 
   it('reject with `aborted` when aborted before or meanwhile', async () => {
     const early = peers[0].connect('nobody', PEERJS_LINK_OPTIONS);
     const options = { timeoutMs: 20_000, signal: AbortSignal.abort() };
-    expect(await codeOf(linkFromDataConnection(early, options))).to.equal('aborted');
+    await expectCode(linkFromDataConnection(early, options), 'aborted');
     const late = peers[0].connect('nobody', PEERJS_LINK_OPTIONS);
     const abort = new AbortController();
     const link = linkFromDataConnection(late, { timeoutMs: 20_000, signal: abort.signal });
     abort.abort();
-    expect(await codeOf(link)).to.equal('aborted');
+    await expectCode(link, 'aborted');
   });
 
   it('reject with `unreachable` when the connection is closed before it is open', async () => {
     const connection = peers[0].connect('nobody', PEERJS_LINK_OPTIONS);
     const link = linkFromDataConnection(connection, { timeoutMs: 20_000 });
     failConnection(connection.peerConnection);
-    expect(await codeOf(link)).to.equal('unreachable');
-    expect(await codeOf(linkFromDataConnection(undefined, { timeoutMs: 1 }))).to.equal(
-      'unreachable',
-    );
+    await expectCode(link, 'unreachable');
+    await expectCode(linkFromDataConnection(undefined, { timeoutMs: 1 }), 'unreachable');
   });
 
   for (const options of [{}, { reliable: true }, { serialization: 'raw' }]) {
     it(`are not made of connections with ${JSON.stringify(options)}`, async () => {
       const { outgoing, incoming } = connect(options);
       const closed = new Promise<void>(resolve => void outgoing.once('close', resolve));
-      expect(await codeOf(incoming)).to.equal('unreachable');
+      await expectCode(incoming, 'unreachable');
       await closed;
     });
   }
@@ -124,9 +114,7 @@ describe('peerjs links', () => {
     const { links } = await makePair();
     server.disconnectAll();
     expect(peers.map(peer => peer.disconnected)).to.deep.equal([true, true]);
-    const atB = collect(links[1]);
-    links[0].send(filled(100_000, 1));
-    expectMessages(await atB.first(1), [filled(100_000, 1)]);
+    await expectCarried(...links, filled(100_000, 1));
     const end = watchEnd(links[1]);
     links[0].close();
     expect(await end.first).to.equal('closed-by-peer');

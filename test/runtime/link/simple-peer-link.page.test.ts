@@ -5,51 +5,45 @@ import {
   type Link,
   type LinkNegotiation,
 } from '../../../src/runtime/link/link.ts';
+import { negotiateSimplePeer } from '../../../src/runtime/link/simple-peer-link.ts';
 import {
-  negotiateSimplePeer,
-  type SimplePeerOptions,
-} from '../../../src/runtime/link/simple-peer-link.ts';
-import {
-  collect,
-  expectMessages,
+  expectCarried,
   filled,
   nextTasks,
   runLinkConformance,
   watchEnd,
   type LinkPair,
 } from '../../support/conformance/link.ts';
-import { errorOf } from '../../support/promises.ts';
-import { failConnection, recordConnections, setConnectionState } from './connections.ts';
+import { Cleanup } from '../bootstrap/pages.ts';
+import { expectCode, tabringErrorOf } from '../../support/errors.ts';
+import {
+  DIRECT,
+  negotiatePair,
+  TIMEOUT_MS,
+  failConnection,
+  recordConnections,
+  setConnectionState,
+} from './connections.ts';
 
-const TIMEOUT_MS = 20_000;
+const cleanup = new Cleanup();
 
-type Wire = (deliver: (data: string) => void, data: string) => void;
-const DIRECT: Wire = (deliver, data) => queueMicrotask(() => deliver(data));
+/** The links of two negotiations, which are closed after the test. */
+async function linksOf(pair: ReturnType<typeof negotiatePair>): Promise<[Link, Link]> {
+  const [a, b] = await Promise.all([pair.initiator.link, pair.responder.link]);
+  return [cleanup.add(a), cleanup.add(b)];
+}
 
-/** Two negotiations with each other, whose signals cross `wire`. */
-function negotiatePair(wire: Wire = DIRECT, options: Partial<SimplePeerOptions> = {}) {
-  const base = { iceServers: [], timeoutMs: TIMEOUT_MS };
-  const initiator: LinkNegotiation = negotiateSimplePeer({
-    ...base,
-    isInitiator: true,
-    onSignal: data => wire(text => responder.signal(text), data),
-    ...options,
-  });
-  const responder: LinkNegotiation = negotiateSimplePeer({
-    ...base,
-    isInitiator: false,
-    onSignal: data => wire(text => initiator.signal(text), data),
-    ...options,
-  });
-  return { initiator, responder };
+/** A negotiation whose signals reach nobody. */
+function negotiateAlone(isInitiator: boolean, timeoutMs = TIMEOUT_MS): LinkNegotiation {
+  return negotiateSimplePeer({ isInitiator, iceServers: [], timeoutMs, onSignal: () => {} });
 }
 
 async function makePair(): Promise<LinkPair & { connections: RTCPeerConnection[] }> {
   const { connections, channels, stop } = recordConnections();
-  const { initiator, responder } = negotiatePair();
+  const pair = negotiatePair();
   stop();
   return {
-    links: await Promise.all([initiator.link, responder.link]),
+    links: await linksOf(pair),
     sendRaw: data => (channels[0] as { send(data: unknown): void }).send(data),
     break: () => failConnection(connections[0]!),
     connections,
@@ -57,25 +51,21 @@ async function makePair(): Promise<LinkPair & { connections: RTCPeerConnection[]
 }
 
 async function expectWorks([a, b]: readonly [Link, Link]): Promise<void> {
-  const [atA, atB] = [collect(a), collect(b)];
-  a.send(filled(100_000, 1));
-  b.send(filled(100_000, 2));
-  expectMessages(await atB.first(1), [filled(100_000, 1)]);
-  expectMessages(await atA.first(1), [filled(100_000, 2)]);
-}
-
-function close(...links: readonly Link[]): void {
-  for (const link of links) link.close();
+  await Promise.all([
+    expectCarried(a, b, filled(100_000, 1)),
+    expectCarried(b, a, filled(100_000, 2)),
+  ]);
 }
 
 runLinkConformance('SimplePeerLink', makePair);
 
 describe('negotiateSimplePeer', () => {
+  afterEach(() => cleanup.run());
+
   it('opens a link of its kind', async () => {
     const { links } = await makePair();
     expect(links.map(link => link.kind)).to.deep.equal(['simple-peer', 'simple-peer']);
     await expectWorks(links);
-    close(...links);
   });
 
   it('opens when signals come in reverse order and twice', async () => {
@@ -90,9 +80,7 @@ describe('negotiateSimplePeer', () => {
         }
       }, 50);
     });
-    const links = await Promise.all([initiator.link, responder.link]);
-    await expectWorks(links);
-    close(...links);
+    await expectWorks(await linksOf({ initiator, responder }));
   });
 
   it('asks no server that it was not given', async () => {
@@ -106,9 +94,8 @@ describe('negotiateSimplePeer', () => {
     };
     const { initiator, responder } = negotiatePair();
     globalThis.RTCPeerConnection = Original;
-    const links = await Promise.all([initiator.link, responder.link]);
+    await linksOf({ initiator, responder });
     expect(configs.map(config => config?.iceServers)).to.deep.equal([[], []]);
-    close(...links);
   });
 
   it('gives signals within the documented size, and a handful of them', async () => {
@@ -117,7 +104,7 @@ describe('negotiateSimplePeer', () => {
       signals.push(data);
       deliver(data);
     });
-    close(...(await Promise.all([initiator.link, responder.link])));
+    await linksOf({ initiator, responder });
     expect(signals.length).to.be.within(2, 20);
     for (const signal of signals) expect(signal.length).to.be.below(SIGNAL_CHARS_MAX / 8);
   });
@@ -125,7 +112,7 @@ describe('negotiateSimplePeer', () => {
   it('rejects with `unreachable` when nobody answers in time', async () => {
     const { initiator, responder } = negotiatePair(() => {}, { timeoutMs: 50 });
     for (const { link } of [initiator, responder]) {
-      const error = await errorOf(link);
+      const error = await tabringErrorOf(link);
       expect(error.code).to.equal('unreachable');
       expect(error.message).to.match(/50 ms.*TURN/);
     }
@@ -138,9 +125,9 @@ describe('negotiateSimplePeer', () => {
     });
     initiator.cancel();
     initiator.cancel();
-    expect((await errorOf(initiator.link)).code).to.equal('aborted');
+    await expectCode(initiator.link, 'aborted');
     responder.cancel();
-    expect((await errorOf(responder.link)).code).to.equal('aborted');
+    await expectCode(responder.link, 'aborted');
     initiator.signal('{}');
     responder.signal('junk');
     for (const send of held) send();
@@ -149,19 +136,17 @@ describe('negotiateSimplePeer', () => {
 
   it('leaves an open link alone when cancelled too late', async () => {
     const { initiator, responder } = negotiatePair();
-    const links = await Promise.all([initiator.link, responder.link]);
+    const links = await linksOf({ initiator, responder });
     initiator.cancel();
     responder.cancel();
     await expectWorks(links);
-    close(...links);
   });
 
   it('rejects with `unreachable` when both sides take the same role', async () => {
+    const two = negotiateAlone(true);
     const options = { iceServers: [], timeoutMs: TIMEOUT_MS, isInitiator: true };
-    const pass = (data: string): void => two.signal(data);
-    const one = negotiateSimplePeer({ ...options, onSignal: pass });
-    const two: LinkNegotiation = negotiateSimplePeer({ ...options, onSignal: () => {} });
-    expect((await errorOf(two.link)).message).to.contain('same role');
+    const one = negotiateSimplePeer({ ...options, onSignal: data => two.signal(data) });
+    expect((await tabringErrorOf(two.link)).message).to.contain('same role');
     one.cancel();
   });
 
@@ -193,14 +178,9 @@ describe('negotiateSimplePeer', () => {
         numRuns: 60,
         seed: 1,
       })) {
-        const negotiation = negotiateSimplePeer({
-          isInitiator,
-          iceServers: [],
-          timeoutMs: 100,
-          onSignal: () => {},
-        });
+        const negotiation = negotiateAlone(isInitiator, 100);
         for (const one of texts) negotiation.signal(one);
-        const error = await errorOf(negotiation.link);
+        const error = await tabringErrorOf(negotiation.link);
         expect(error.code).to.equal('unreachable');
         if (!error.message.includes('100 ms')) failedCount++;
         for (const one of texts) negotiation.signal(one);
@@ -208,12 +188,11 @@ describe('negotiateSimplePeer', () => {
     }
     expect(failedCount, 'too mild a test').to.be.above(50);
     await expectWorks(bystander.links);
-    close(...bystander.links);
   });
 
   it('ignores malformed signals once the link is open', async () => {
     const { initiator, responder } = negotiatePair();
-    const links = await Promise.all([initiator.link, responder.link]);
+    const links = await linksOf({ initiator, responder });
     const candidate = (text: string): string =>
       JSON.stringify({ type: 'candidate', candidate: { candidate: text, sdpMid: '0' } });
     for (const negotiation of [initiator, responder]) {
@@ -224,20 +203,15 @@ describe('negotiateSimplePeer', () => {
     }
     await expectWorks(links);
     for (let i = 0; i < 300; i++) initiator.signal('junk');
-    close(...links);
+    for (const link of links) link.close();
     for (const negotiation of [initiator, responder]) negotiation.signal(candidate('nonsense'));
   });
 
   it('gives up on a side that signals without end', async () => {
-    const negotiation = negotiateSimplePeer({
-      isInitiator: true,
-      iceServers: [],
-      timeoutMs: TIMEOUT_MS,
-      onSignal: () => {},
-    });
+    const negotiation = negotiateAlone(true);
     const flood = JSON.stringify({ type: 'candidate', candidate: { candidate: '', sdpMid: '0' } });
     for (let i = 0; i < 300; i++) negotiation.signal(flood);
-    expect((await errorOf(negotiation.link)).code).to.equal('unreachable');
+    await expectCode(negotiation.link, 'unreachable');
   });
 
   it('rejects with `unreachable` and says why when the browser makes no more connections', async () => {
@@ -248,7 +222,7 @@ describe('negotiateSimplePeer', () => {
     globalThis.RTCPeerConnection = refuse as unknown as typeof RTCPeerConnection;
     const { initiator } = negotiatePair();
     globalThis.RTCPeerConnection = Original;
-    const error = await errorOf(initiator.link);
+    const error = await tabringErrorOf(initiator.link);
     expect(error.code).to.equal('unreachable');
     expect(error.message).to.match(/so many PeerConnections.*500/);
     expect(error.cause).to.be.instanceOf(Error);
@@ -256,7 +230,7 @@ describe('negotiateSimplePeer', () => {
 
   it('rejects with `unreachable` when an ICE server is no address', async () => {
     const { initiator } = negotiatePair(DIRECT, { iceServers: [{ urls: 'nonsense' }] });
-    expect((await errorOf(initiator.link)).code).to.equal('unreachable');
+    await expectCode(initiator.link, 'unreachable');
   });
 
   it('does not end the link when the connection is only `disconnected`', async () => {
@@ -268,7 +242,6 @@ describe('negotiateSimplePeer', () => {
     expect(toldCount, 'told, as evidence').to.equal(1);
     await expectWorks(links);
     expect(ends.map(end => end.all)).to.deep.equal([[], []]);
-    close(...links);
   });
 
   it('is closed by the peer, not broken, when the other page goes elsewhere', async () => {
@@ -276,7 +249,6 @@ describe('negotiateSimplePeer', () => {
     const end = watchEnd(links[1]);
     connections[0]!.close(); // What the browser does then: nobody closes the channel first.
     expect(await end.first).to.equal('closed-by-peer');
-    close(...links);
   });
 
   it('closes channels that the other side adds', async () => {
@@ -284,17 +256,16 @@ describe('negotiateSimplePeer', () => {
     const extra = connections[0]!.createDataChannel('extra');
     await new Promise(resolve => (extra.onclose = resolve));
     await expectWorks(links);
-    close(...links);
   });
 
   it('closes the connection with the link, and leaves none behind when it fails', async () => {
     const { links, connections } = await makePair();
-    close(...links);
+    for (const link of links) link.close();
     const recording = recordConnections();
     const { initiator, responder } = negotiatePair(() => {}, { timeoutMs: 10 });
     recording.stop();
-    await errorOf(initiator.link);
-    await errorOf(responder.link);
+    await tabringErrorOf(initiator.link);
+    await tabringErrorOf(responder.link);
     await nextTasks();
     const states = [...connections, ...recording.connections].map(one => one.signalingState);
     expect(states).to.deep.equal(['closed', 'closed', 'closed', 'closed']);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { LinkNegotiation } from '../../../src/runtime/link/link.ts';
 import { Switchboard } from '../../../src/runtime/link/switchboard.ts';
-import { codeOf } from '../../support/promises.ts';
+import { expectCode } from '../../support/errors.ts';
 
 type Side = { readonly negotiation: LinkNegotiation; readonly signals: string[] };
 
@@ -36,7 +36,7 @@ describe('Switchboard', () => {
     side(board, false).negotiation.signal(one.signals[0]!);
     const second = side(board, false);
     second.negotiation.signal(one.signals[0]!);
-    expect(await codeOf(second.negotiation.link)).to.equal('unreachable');
+    await expectCode(second.negotiation.link, 'unreachable');
   });
 
   for (const [what, data] of Object.entries({
@@ -47,7 +47,7 @@ describe('Switchboard', () => {
     it(`fails on ${what}`, async () => {
       const other = side(new Switchboard(), false);
       other.negotiation.signal(data);
-      expect(await codeOf(other.negotiation.link)).to.equal('unreachable');
+      await expectCode(other.negotiation.link, 'unreachable');
     });
   }
 
@@ -56,7 +56,7 @@ describe('Switchboard', () => {
     const [one, two] = [side(board, true), side(board, true)];
     await Promise.resolve();
     two.negotiation.signal(one.signals[0]!);
-    expect(await codeOf(two.negotiation.link)).to.equal('unreachable');
+    await expectCode(two.negotiation.link, 'unreachable');
     expect(board.offerCount, 'the other offer stands').to.equal(1);
   });
 
@@ -64,7 +64,7 @@ describe('Switchboard', () => {
     const board = new Switchboard();
     const one = side(board, true);
     one.negotiation.cancel();
-    expect(await codeOf(one.negotiation.link)).to.equal('aborted');
+    await expectCode(one.negotiation.link, 'aborted');
     await Promise.resolve();
     expect(one.signals).to.deep.equal([]);
     expect(board.offerCount).to.equal(0);
@@ -73,7 +73,7 @@ describe('Switchboard', () => {
   it('gives up when nobody answers', async () => {
     const board = new Switchboard();
     const one = side(board, true, 1);
-    expect(await codeOf(one.negotiation.link)).to.equal('unreachable');
+    await expectCode(one.negotiation.link, 'unreachable');
     expect(board.offerCount).to.equal(0);
   });
 });

@@ -2,12 +2,11 @@ import { expect } from 'chai';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { createPeerId } from '../../../src/runtime/store/store-name.ts';
 import { asMap, put } from '../../support/conformance/store.ts';
-import { codeOf } from '../../support/promises.ts';
-import { Stubs } from './stubs.ts';
+import { tabringCodeOf } from '../../support/errors.ts';
+import { restoredStubs } from '../../support/stubs.ts';
 
 describe('the store of a page that was suspended', () => {
-  const stubs = new Stubs();
-  afterEach(() => stubs.restore());
+  const stubs = restoredStubs();
 
   it('refuses its write after the next opener has cut the journal', async () => {
     const options = { network: 'fencing', peer: createPeerId(), layout: { journalBytes: 1 } };
@@ -22,7 +21,7 @@ describe('the store of a page that was suspended', () => {
     // It compacts the journal at once.
     for (const value of ['first', 'second']) await next.makeRoom([put('items', 'a', value)]);
 
-    const late = await codeOf(former.write([put('items', 'a', 'late')], 'strict'));
+    const late = await tabringCodeOf(former.write([put('items', 'a', 'late')], 'strict'));
     const content = asMap(await next.open());
     await former.close();
     await next.destroy();

@@ -3,6 +3,8 @@ import { openDB } from 'idb';
 import type { Change } from '../../../src/core/kernel/machine.ts';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
+import { expectCode } from '../../support/errors.ts';
+import { sleep } from '../../support/promises.ts';
 
 /** Whether any record of the database has this text in it. */
 async function holds(name: string, text: string): Promise<boolean> {
@@ -27,9 +29,8 @@ describe('a store that is not written any more', () => {
     await former.write([item('a', undefined), item('b', 'replaced')], 'strict');
     await store.open();
     expect(await holds(name, 'private')).to.equal(true);
-    while (await holds(name, 'private')) await new Promise(resolve => setTimeout(resolve, 500));
-    const late = await former.write([item('c', 'late')], 'strict').catch((error: unknown) => error);
-    expect(late).to.have.property('code', 'superseded');
+    while (await holds(name, 'private')) await sleep(500);
+    await expectCode(former.write([item('c', 'late')], 'strict'), 'superseded');
     expect((await store.open()).records).to.deep.equal([item('b', 'replaced'), item('c', 'kept')]);
     await former.close();
     await store.destroy();

@@ -7,7 +7,9 @@ import { seal, unseal } from '../../../src/runtime/store/sealed-record.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 import { interruptWrites } from '../../../src/runtime/store/write-group.ts';
 import { asMap, put, remove, runStoreConformance } from '../../support/conformance/store.ts';
-import { codeOf } from '../../support/promises.ts';
+import { errorOf, expectCode, tabringCodeOf } from '../../support/errors.ts';
+import { Stubs } from '../../support/stubs.ts';
+import { databaseNames } from '../pages.ts';
 import {
   damageRaw,
   damageRecord,
@@ -16,7 +18,6 @@ import {
   readRaw,
   writeRaw,
 } from './raw-database.ts';
-import { Stubs } from './stubs.ts';
 
 const NETWORK = 'a network / of: tests';
 
@@ -45,8 +46,7 @@ for (const isCompacting of [false, true]) {
         damage: (table, key) => damageRecord({ network: NETWORK, peer }, table, key),
         setFull: async isFull => {
           disk.restore();
-          if (!isFull) return;
-          refuseWrites(disk);
+          if (isFull) refuseWrites(disk);
         },
         dispose: async () => {
           disk.restore();
@@ -102,8 +102,7 @@ describe('IndexedDbStore', () => {
     const store = await storeWith('a');
     expect(store.kind).to.equal('indexeddb');
     expect(store.peer).to.equal(peer);
-    const names = (await indexedDB.databases()).map(database => database.name);
-    expect(names).to.include(name);
+    expect(await databaseNames()).to.include(name);
   });
 
   it('writes what waits in one transaction, strict if any of it is', async () => {
@@ -278,7 +277,7 @@ describe('IndexedDbStore', () => {
       it(`starts higher than ever when its count is ${JSON.stringify(self)}`, async () => {
         const former = await storeWith('a');
         await writeRaw(name, 'self', 'self', self);
-        expect(await codeOf(former.write([], 'strict'))).to.equal('superseded');
+        await expectCode(former.write([], 'strict'), 'superseded');
         const image = await next().open();
         expect(image.incarnation).to.be.above(1_000_000_000);
         expect(image.peer).to.equal(peer);
@@ -312,13 +311,8 @@ describe('IndexedDbStore', () => {
 
     /** Versions 1 and 2 had the same, each later one has one more. */
     async function makeTables(version: number): Promise<void> {
-      const tables = [
-        'self',
-        'meta',
-        'items',
-        'cells',
-        ...['transactions', 'journal'].slice(0, Math.max(0, version - 2)),
-      ];
+      const added = ['transactions', 'journal'].slice(0, Math.max(0, version - 2));
+      const tables = ['self', 'meta', 'items', 'cells', ...added];
       const opening = indexedDB.open(name, version);
       opening.onupgradeneeded = () => {
         for (const table of tables) {
@@ -332,6 +326,15 @@ describe('IndexedDbStore', () => {
       opening.result.close();
     }
 
+    /** Replaces a store with a database of this version, which has one of its records in each table. */
+    async function rewriteAs(version: number, store: IndexedDbStore, keys: Record<string, string>) {
+      const places = Object.entries(keys);
+      const values = await Promise.all(places.map(([table, key]) => readRaw(name, table, key)));
+      await store.destroy();
+      await makeTables(version);
+      for (const [i, [table, key]] of places.entries()) await writeRaw(name, table, key, values[i]);
+    }
+
     async function makeOld(self: unknown): Promise<void> {
       await makeTables(1);
       await writeRaw(name, 'self', 'self', self);
@@ -342,10 +345,7 @@ describe('IndexedDbStore', () => {
       await makeOld({ peer, incarnation: 41 });
       const store = next();
       const image = await store.open();
-      expect({ peer: image.peer, incarnation: image.incarnation }).to.deep.equal({
-        peer,
-        incarnation: 42,
-      });
+      expect(image).to.include({ peer, incarnation: 42 });
       expect(asMap(image)).to.deep.equal(
         Object.fromEntries(old.map(([table, key, value]) => [`${table}/${key}`, value])),
       );
@@ -360,15 +360,7 @@ describe('IndexedDbStore', () => {
 
     it('2 is taken over as it is, and has a table for transactions then', async () => {
       const current = await storeWith('a');
-      const rows = await Promise.all(
-        (['self', 'items'] as const).map(async table => {
-          const key = table === 'self' ? 'self' : 'a';
-          return [table, key, await readRaw(name, table, key)] as const;
-        }),
-      );
-      await current.destroy();
-      await makeTables(2);
-      for (const [table, key, value] of rows) await writeRaw(name, table, key, value);
+      await rewriteAs(2, current, { self: 'self', items: 'a' });
       const store = next();
       const image = await store.open();
       expect(image).to.deep.include({ peer, incarnation: 2, damaged: [] });
@@ -382,18 +374,8 @@ describe('IndexedDbStore', () => {
       const current = await storeWith('a');
       await current.makeRoom([put('transactions', 'part 1 1 M', 1), put('cells', '0', 2)]);
       await writeRaw(name, 'items', 'a', seal('items', 'a', 0));
-      const places = [
-        ['self', 'self'],
-        ['items', 'a'],
-        ['transactions', 'part 1 1 M'],
-        ['cells', '0'],
-      ] as const;
-      const rows = await Promise.all(
-        places.map(async ([table, key]) => [table, key, await readRaw(name, table, key)] as const),
-      );
-      await current.destroy();
-      await makeTables(3);
-      for (const [table, key, value] of rows) await writeRaw(name, table, key, value);
+      const keys = { self: 'self', items: 'a', transactions: 'part 1 1 M', cells: '0' };
+      await rewriteAs(3, current, keys);
       const store = next();
       const image = await store.open();
       expect(image).to.deep.include({ peer, incarnation: 2, damaged: [] });
@@ -440,7 +422,7 @@ describe('IndexedDbStore', () => {
         if (key === 'ключ') this.transaction.abort();
         return request;
       });
-      expect(await codeOf(next().open())).to.equal('store-failed');
+      await expectCode(next().open(), 'store-failed');
       stubs.restore();
       expect(await readRaw(name, 'items', 'ключ')).to.equal('text');
       expect(await readRaw(name, 'items', '')).to.equal(null);
@@ -455,10 +437,7 @@ describe('IndexedDbStore', () => {
       (await openRaw(name, 99)).close();
       const store = next();
       for (const open of [() => store.open(), () => store.connect({ mayCreate: false })]) {
-        const error = await open().then(
-          () => expect.fail('it was opened'),
-          (reason: unknown) => reason,
-        );
+        const error = await errorOf(open());
         expect(error).to.have.property('code', 'store-failed');
         expect(error).to.have.property('message').that.includes('later version of tabring');
       }
@@ -473,12 +452,12 @@ describe('IndexedDbStore', () => {
       const store = await storeWith('a');
       refuseWrites(stubs);
       const codes = [
-        codeOf(store.write([put('items', 'b', 1)], 'strict')),
-        codeOf(store.write([put('items', 'c', 1)], 'relaxed')),
+        tabringCodeOf(store.write([put('items', 'b', 1)], 'strict')),
+        tabringCodeOf(store.write([put('items', 'c', 1)], 'relaxed')),
       ];
       expect(await Promise.all(codes)).to.deep.equal(['store-full', 'store-full']);
       stubs.restore();
-      expect(await codeOf(store.write([put('items', 'd', 1)], 'strict'))).to.equal('store-full');
+      await expectCode(store.write([put('items', 'd', 1)], 'strict'), 'store-full');
       expect(await store.isCurrent()).to.equal(true);
       const image = await store.open();
       expect(asMap(image)).to.deep.equal({ 'items/a': 0 });
@@ -489,7 +468,7 @@ describe('IndexedDbStore', () => {
     it('rejects an `open` that finds no room with `store-full`', async () => {
       refuseWrites(stubs);
       const store = next();
-      expect(await codeOf(store.open())).to.equal('store-full');
+      await expectCode(store.open(), 'store-full');
       stubs.restore();
       expect((await store.open()).incarnation).to.equal(1);
     });
@@ -500,12 +479,12 @@ describe('IndexedDbStore', () => {
       stubs.replace(IDBFactory.prototype, 'open', () => {
         throw new DOMException('access is denied', 'SecurityError');
       });
-      expect(await codeOf(next().open())).to.equal('store-failed');
+      await expectCode(next().open(), 'store-failed');
     });
 
     it('rejects with `store-failed` where there is no IndexedDB', async () => {
       stubs.replace(globalThis, 'indexedDB', undefined);
-      expect(await codeOf(next().open())).to.equal('store-failed');
+      await expectCode(next().open(), 'store-failed');
     });
 
     it('rejects an `open` that never comes with `store-failed`, and holds on to nothing', async () => {
@@ -514,7 +493,7 @@ describe('IndexedDbStore', () => {
       const deleted = deleteDatabase(name);
       stubs.hurryTimers();
       const store = next();
-      expect(await codeOf(store.open())).to.equal('store-failed');
+      await expectCode(store.open(), 'store-failed');
       stubs.restore();
       blocker.close();
       await deleted;
@@ -525,14 +504,13 @@ describe('IndexedDbStore', () => {
       const store = await storeWith('a');
       const blocker = await openRaw(name);
       stubs.hurryTimers();
-      expect(await codeOf(store.destroy())).to.equal('store-failed');
+      await expectCode(store.destroy(), 'store-failed');
       blocker.close();
     });
 
     /** A store as peers have it: what is written stays in the journal for long. */
     async function journaled(): Promise<IndexedDbStore> {
-      const store = next();
-      await store.open();
+      const store = await opened();
       await store.write([put('items', 'a', 0)], 'strict');
       return store;
     }
@@ -543,7 +521,7 @@ describe('IndexedDbStore', () => {
     ] as const) {
       it(`takes back a write ${what} when the page is about to stand still`, async () => {
         const store = await journaled();
-        const write = codeOf(store.write([change], 'strict'));
+        const write = tabringCodeOf(store.write([change], 'strict'));
         interruptWrites();
         expect(await write).to.equal('store-failed');
         const { records } = await next().open();
@@ -564,7 +542,7 @@ describe('IndexedDbStore', () => {
       const store = await journaled();
       const other = next();
       await other.open();
-      expect(await codeOf(store.write([put('items', 'b', 1)], 'strict'))).to.equal('superseded');
+      await expectCode(store.write([put('items', 'b', 1)], 'strict'), 'superseded');
       const { records } = await other.read();
       expect(records.map(({ key }) => key)).to.deep.equal(['a']);
     });
@@ -580,7 +558,7 @@ describe('IndexedDbStore', () => {
       hold();
       stubs.hurryTimers();
       const write = store.write([put('items', 'b', 1)], 'strict');
-      expect(await codeOf(write)).to.equal('store-failed');
+      await expectCode(write, 'store-failed');
       isHeld = false;
       other.close();
       await store.close();
@@ -589,13 +567,11 @@ describe('IndexedDbStore', () => {
     it('rejects with `store-failed` once the browser has closed the database', async () => {
       const connections = watchConnections();
       const store = await storeWith('a');
-      const told = new Promise<string>(resolve => {
-        store.onLost = ({ code }) => resolve(code);
-      });
+      const told = new Promise(resolve => (store.onLost = ({ code }) => resolve(code)));
       connections[0]!.dispatchEvent(new Event('close'));
       expect(await told).to.equal('store-failed');
-      expect(await codeOf(store.write([], 'strict'))).to.equal('store-failed');
-      expect(await codeOf(store.isCurrent())).to.equal('store-failed');
+      await expectCode(store.write([], 'strict'), 'store-failed');
+      await expectCode(store.isCurrent(), 'store-failed');
       connections[0]!.close();
       expect((await store.open()).incarnation).to.equal(2);
       await store.write([put('items', 'b', 1)], 'strict');
@@ -604,14 +580,12 @@ describe('IndexedDbStore', () => {
     it('tells that the store is gone when the browser has closed the database and removed it', async () => {
       const connections = watchConnections();
       const store = await storeWith('a');
-      const told = new Promise<string>(resolve => {
-        store.onLost = ({ code }) => resolve(code);
-      });
+      const told = new Promise(resolve => (store.onLost = ({ code }) => resolve(code)));
       // As when it is evicted: nobody asks for the connection before.
       connections[0]!.onversionchange = null;
       connections[0]!.close();
       await deleteDatabase(name);
-      expect(await codeOf(store.write([put('items', 'b', 1)], 'strict'))).to.equal('store-lost');
+      await expectCode(store.write([put('items', 'b', 1)], 'strict'), 'store-lost');
       connections[0]!.dispatchEvent(new Event('close'));
       expect(await told).to.equal('store-lost');
     });
@@ -622,11 +596,10 @@ describe('IndexedDbStore', () => {
       store.onLost = ({ code }) => told.push(code);
       await deleteDatabase(name);
       expect(told).to.deep.equal(['store-lost']);
-      expect(await codeOf(store.write([put('items', 'b', 1)], 'strict'))).to.equal('store-lost');
-      expect(await codeOf(store.open())).to.equal('store-lost');
-      expect(await codeOf(store.open()), 'however often').to.equal('store-lost');
-      const names = (await indexedDB.databases()).map(database => database.name);
-      expect(names).not.to.include(name);
+      await expectCode(store.write([put('items', 'b', 1)], 'strict'), 'store-lost');
+      await expectCode(store.open(), 'store-lost');
+      await expectCode(store.open(), 'store-lost', 'however often');
+      expect(await databaseNames()).not.to.include(name);
     });
 
     function watchConnections(): IDBDatabase[] {
@@ -643,7 +616,6 @@ describe('IndexedDbStore', () => {
 
   it('resolves `connect` to false, and makes nothing, when there is no database', async () => {
     expect(await next().connect({ mayCreate: false })).to.equal(false);
-    const names = (await indexedDB.databases()).map(database => database.name);
-    expect(names).not.to.include(name);
+    expect(await databaseNames()).not.to.include(name);
   });
 });

@@ -2,16 +2,15 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { OwnStore } from '../../../src/runtime/store/own-store.ts';
 import { asMap, put } from '../../support/conformance/store.ts';
-import { Stubs } from './stubs.ts';
+import { restoredStubs } from '../../support/stubs.ts';
 
 /** Nobody else runs a peer for this page. */
 const seek = (): Promise<PeerId | null> => Promise.resolve(null);
 
 describe('the store of a page without Web Locks', () => {
-  const stubs = new Stubs();
+  const stubs = restoredStubs();
   const network = 'without locks';
   beforeEach(() => stubs.replace(navigator, 'locks', undefined));
-  afterEach(() => stubs.restore());
 
   it('is in memory, and another one on each page', async () => {
     const claims = [1, 2].map(() => new OwnStore({ network, kind: 'indexeddb' }).acquire(seek));

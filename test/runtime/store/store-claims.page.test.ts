@@ -10,12 +10,12 @@ import {
 } from '../../../src/runtime/store/store-name.ts';
 import { asMap, put } from '../../support/conformance/store.ts';
 import type * as claimsModule from '../../../src/runtime/store/store-claims.ts';
-import { codeOf } from '../../support/promises.ts';
-import { deleteStores } from '../pages.ts';
-import { Stubs } from './stubs.ts';
+import { databaseNames, deleteStores, importIn, lockedCount } from '../pages.ts';
+import { expectCode } from '../../support/errors.ts';
+import { Stubs } from '../../support/stubs.ts';
+import { openRaw } from './raw-database.ts';
 
 type ClaimsModule = typeof claimsModule;
-const MODULE_URL = new URL('/src/runtime/store/store-claims.ts', location.href).href;
 
 describe('claims of stores', () => {
   const stubs = new Stubs();
@@ -53,21 +53,14 @@ describe('claims of stores', () => {
   }
 
   async function letGo({ store, release }: StoreClaim): Promise<void> {
-    const count = await heldCount();
+    const count = await lockedCount(network);
     await store.close();
     release();
     await untilHeld(count - 1);
   }
 
-  /** How many stores of the network are locked. */
-  async function heldCount(): Promise<number> {
-    const { held = [] } = await navigator.locks.query();
-    return held.filter(({ name = '' }) => peerOfStoreName(name, network) !== null).length;
-  }
-
-  /** A lock is free a moment after its holder let go of it. */
   async function untilHeld(count: number): Promise<void> {
-    while ((await heldCount()) !== count) continue;
+    while ((await lockedCount(network)) !== count) continue;
   }
 
   /** Another page of this origin, whose own module code runs in it, and which can be ended. */
@@ -75,10 +68,9 @@ describe('claims of stores', () => {
     const frame = document.createElement('iframe');
     frames.push(frame);
     document.body.append(frame);
-    const { eval: evaluate } = frame.contentWindow as unknown as { eval(code: string): unknown };
-    const module = (await evaluate(`import(${JSON.stringify(MODULE_URL)})`)) as ClaimsModule;
+    const module = await importIn<ClaimsModule>(frame, '/src/runtime/store/store-claims.ts');
     const end = async (): Promise<void> => {
-      const count = await heldCount();
+      const count = await lockedCount(network);
       frame.remove();
       await untilHeld(count - 1);
     };
@@ -106,10 +98,7 @@ describe('claims of stores', () => {
     const second = await claim();
     expect(second.isNew).to.equal(false);
     const image = await second.store.open();
-    expect({ peer: image.peer, incarnation: image.incarnation }).to.deep.equal({
-      peer,
-      incarnation: 2,
-    });
+    expect(image).to.include({ peer, incarnation: 2 });
     expect(asMap(image)).to.deep.equal({ 'items/a': 1 });
   });
 
@@ -180,10 +169,7 @@ describe('claims of stores', () => {
     const { peer } = await one.store.open();
     expect(await placed(), 'none of them was on a ring').to.equal(null);
     const terms = { degree: 4, slotCount: 16, founder: peer, foundedAtMs: 1 };
-    await one.store.write(
-      [{ table: 'meta', key: 'place', value: { position: 1, terms } }],
-      'strict',
-    );
+    await one.store.write([put('meta', 'place', { position: 1, terms })], 'strict');
     expect(await placed()).to.equal('inUse');
     expect(await one.store.isCurrent(), 'nothing was taken over').to.equal(true);
     for (const each of [blank, one]) await letGo(each);
@@ -213,14 +199,12 @@ describe('claims of stores', () => {
     const one = await claim();
     expect(one.isNew).to.equal(true);
     stubs.restore();
-    expect((await indexedDB.databases()).map(database => database.name)).not.to.include(name);
+    expect(await databaseNames()).not.to.include(name);
   });
 
   it('passes over a store that cannot be opened, and leaves it as it is', async () => {
     const name = storeNameOf(network, createPeerId());
-    const request = indexedDB.open(name, 99); // Of a later version.
-    await new Promise(resolve => (request.onsuccess = resolve));
-    request.result.close();
+    (await openRaw(name, 99)).close(); // Of a later version.
     const errors: TabringError[] = [];
     const one = (await claimStore({ network, onPassedOver: error => errors.push(error) }))!;
     claims.push(one);
@@ -230,7 +214,7 @@ describe('claims of stores', () => {
         'It was not changed: update this page to that version',
     ]);
     expect(await orphans()).to.deep.equal([]);
-    expect((await indexedDB.databases()).map(database => database.name)).to.include(name);
+    expect(await databaseNames()).to.include(name);
     await untilHeld(1); // The lock of the one that was passed over is free again.
   });
 
@@ -265,7 +249,7 @@ describe('claims of stores', () => {
   })) {
     it(`rejects with \`store-failed\`, and keeps no lock, when the browser refuses to ${what}`, async () => {
       refuse();
-      expect(await codeOf(claimStore({ network }))).to.equal('store-failed');
+      await expectCode(claimStore({ network }), 'store-failed');
       await untilHeld(0);
     });
   }
@@ -273,8 +257,8 @@ describe('claims of stores', () => {
   it('rejects with `store-failed` when the stores cannot be listed in time', async () => {
     stubs.replace(IDBFactory.prototype, 'databases', () => new Promise(() => {}));
     stubs.hurryTimers();
-    expect(await codeOf(claimStore({ network }))).to.equal('store-failed');
-    expect(await codeOf(claimOrphans({ network }))).to.equal('store-failed');
+    await expectCode(claimStore({ network }), 'store-failed');
+    await expectCode(claimOrphans({ network }), 'store-failed');
   });
 
   it('finds stores again in a browser that cannot list databases', async () => {

@@ -10,7 +10,7 @@ import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name
 import { exportStore, importStore } from '../../../src/runtime/store/transfer.ts';
 import { asMap, put, remove } from '../../support/conformance/store-place.ts';
 import { crc32c } from '../../../src/runtime/store/crc32c.ts';
-import { codeOf } from '../../support/promises.ts';
+import { expectCode } from '../../support/errors.ts';
 import { damageRecord } from './raw-database.ts';
 
 const NETWORK = 'moving house';
@@ -128,11 +128,11 @@ for (const [where, makeBrowser] of Object.entries(BROWSERS)) {
 
     it('is not written by a store that is not open, or is another page’s by now', async () => {
       const store = here.store(peer);
-      expect(await codeOf(exportStore(store, { network: NETWORK }))).to.equal('store-failed');
+      await expectCode(exportStore(store, { network: NETWORK }), 'store-failed');
       await store.open();
       const next = here.store(peer);
       await next.open();
-      expect(await codeOf(exportStore(store, { network: NETWORK }))).to.equal('superseded');
+      await expectCode(exportStore(store, { network: NETWORK }), 'superseded');
     });
 
     it('does not go into a store that is there, which stays as it is', async () => {
@@ -141,9 +141,7 @@ for (const [where, makeBrowser] of Object.entries(BROWSERS)) {
       await store.write([put('items', 'a', 'newer')], 'strict');
       await store.close();
       const again = here.store(peer);
-      expect(await codeOf(importStore(bytes, again, { network: NETWORK }))).to.equal(
-        'store-failed',
-      );
+      await expectCode(importStore(bytes, again, { network: NETWORK }), 'store-failed');
       const image = await here.store(peer).open();
       expect(image.incarnation).to.equal(2);
       expect(asMap(image)).to.deep.equal({ ...STATE, 'items/a': 'newer' });
@@ -152,10 +150,9 @@ for (const [where, makeBrowser] of Object.entries(BROWSERS)) {
     it('goes neither into another peer’s store nor into another network', async () => {
       const bytes = await movedOut();
       const other = createPeerId();
-      expect(await codeOf(importStore(bytes, here.store(other), { network: NETWORK }))).to.equal(
-        'store-failed',
-      );
-      expect(await codeOf(importStore(bytes, here.store(peer), { network: 'other' }))).to.equal(
+      await expectCode(importStore(bytes, here.store(other), { network: NETWORK }), 'store-failed');
+      await expectCode(
+        importStore(bytes, here.store(peer), { network: 'other' }),
         'invalid-argument',
       );
       for (const id of [peer, other]) {
@@ -222,7 +219,7 @@ for (const [where, makeBrowser] of Object.entries(BROWSERS)) {
       attempts.push(Uint8Array.of(...bytes, 0), Uint8Array.of(...bytes, ...bytes));
       for (const [i, attempt] of attempts.entries()) {
         const importing = importStore(attempt, here.store(peer), { network: NETWORK });
-        expect(await codeOf(importing), `attempt ${i}`).to.equal('invalid-argument');
+        await expectCode(importing, 'invalid-argument', `attempt ${i}`);
       }
       const image = await here.store(peer).open();
       expect(image).to.deep.include({ incarnation: 1, records: [] });

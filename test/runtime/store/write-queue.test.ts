@@ -3,7 +3,8 @@ import { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { Change, Durability } from '../../../src/core/kernel/machine.ts';
 import { WriteQueue } from '../../../src/runtime/store/write-queue.ts';
 import { put } from '../../support/conformance/store.ts';
-import { codeOf } from '../../support/promises.ts';
+import { expectCode, tabringCodeOf } from '../../support/errors.ts';
+import { sleep } from '../../support/promises.ts';
 
 /** A disk whose commits end when the test says so. */
 function slowDisk() {
@@ -18,7 +19,6 @@ function slowDisk() {
 }
 
 const FULL = new TabringError('store-full', 'a full disk');
-const turn = (): Promise<void> => new Promise(resolve => setTimeout(resolve));
 
 describe('WriteQueue', () => {
   it('begins at once, and groups all that comes meanwhile', async () => {
@@ -29,7 +29,7 @@ describe('WriteQueue', () => {
     expect(commits).to.deep.equal([{ changes: [put('items', 'k', 1)], durability: 'relaxed' }]);
     ends[0]!.resolve();
     await writes[0];
-    await turn();
+    await sleep(0);
     const changes = [put('items', 'k', 2), put('items', 'k', 3)];
     expect(commits[1]).to.deep.equal({ changes, durability: 'strict' });
     ends[1]!.resolve();
@@ -45,7 +45,7 @@ describe('WriteQueue', () => {
     );
     for (let i = 0; i < 5; i++) {
       ends[i]!.resolve();
-      await turn();
+      await sleep(0);
     }
     await Promise.all(writes);
     expect(commits.map(({ changes }) => changes.length)).to.deep.equal([1, 900, 200, 5_000, 1]);
@@ -53,10 +53,10 @@ describe('WriteQueue', () => {
 
   it('commits nothing behind a failed write', async () => {
     const { queue, commits, ends } = slowDisk();
-    const codes = [1, 2, 3].map(i => codeOf(queue.write([put('items', 'k', i)], 'strict')));
+    const codes = [1, 2, 3].map(i => tabringCodeOf(queue.write([put('items', 'k', i)], 'strict')));
     ends[0]!.reject(FULL);
     expect(await Promise.all(codes)).to.deep.equal(['store-full', 'store-full', 'store-full']);
-    expect(await codeOf(queue.write([], 'relaxed'))).to.equal('store-full');
+    await expectCode(queue.write([], 'relaxed'), 'store-full');
     expect(queue.failure).to.equal(FULL);
     expect(commits).to.have.length(1);
     await queue.drain();
@@ -64,17 +64,17 @@ describe('WriteQueue', () => {
 
   it('gives the first reason, however it fails afterwards', async () => {
     const { queue, ends } = slowDisk();
-    const code = codeOf(queue.write([], 'strict'));
+    const code = tabringCodeOf(queue.write([], 'strict'));
     queue.fail(FULL);
     queue.fail(new TabringError('store-failed', 'later'));
     ends[0]!.reject(new TabringError('store-failed', 'the commit under way'));
     expect(await code).to.equal('store-failed');
-    expect(await codeOf(queue.write([], 'strict'))).to.equal('store-full');
+    await expectCode(queue.write([], 'strict'), 'store-full');
   });
 
   it('drains when a commit under way ends, well or not', async () => {
     const { queue, ends } = slowDisk();
-    const code = codeOf(queue.write([], 'strict'));
+    const code = tabringCodeOf(queue.write([], 'strict'));
     const drained = queue.drain();
     ends[0]!.reject(FULL);
     await drained;

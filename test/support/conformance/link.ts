@@ -8,6 +8,7 @@ import {
   type LinkEnd,
 } from '../../../src/runtime/link/link.ts';
 import { FRAME_BYTES_MAX } from '../../../src/runtime/link/framing.ts';
+import { sleep, until } from '../promises.ts';
 
 /** Two ends of one open link, on which nothing was said yet, and ways to hurt it. */
 export interface LinkPair {
@@ -81,18 +82,16 @@ export function runLinkConformance(name: string, makePair: () => Promise<LinkPai
         for (let i = 0; i < 100 && !channels.includes('media'); i++) {
           a.send(filled(MEDIA_BYTES_MAX, i), 'media');
           a.send(filled(3, i));
-          await new Promise(resolve => setTimeout(resolve, 10));
+          await sleep(10);
         }
         await until(() => channels.includes('media') && channels.includes('usual'));
       });
 
       it('are refused, and nothing queued, when empty or over the limit', async () => {
-        const atB = collect(b);
         expect(a.send(new Uint8Array(0))).to.equal(false);
         expect(a.send(new Uint8Array(MESSAGE_BYTES_MAX + 1))).to.equal(false);
         expect(a.queuedBytes).to.equal(0);
-        a.send(filled(3, 1));
-        expectMessages(await atB.first(1), [filled(3, 1)]);
+        await expectCarried(a, b, filled(3, 1));
       });
 
       it('may be changed by their sender as soon as `send` returns', async () => {
@@ -104,10 +103,7 @@ export function runLinkConformance(name: string, makePair: () => Promise<LinkPai
       });
 
       it('may be views of larger buffers', async () => {
-        const atB = collect(b);
-        const whole = filled(50_000, 3);
-        a.send(whole.subarray(1_000, 40_000));
-        expectMessages(await atB.first(1), [whole.slice(1_000, 40_000)]);
+        await expectCarried(a, b, filled(50_000, 3).subarray(1_000, 40_000));
       });
 
       it('wait for `onMessage` and keep their order', async () => {
@@ -121,14 +117,15 @@ export function runLinkConformance(name: string, makePair: () => Promise<LinkPai
       });
 
       it('go on when a handler throws', async () => {
-        const silence = silenceErrors();
+        const { onerror } = globalThis;
+        globalThis.onerror = () => true; // The test runner's: this error is wanted.
         let calls = 0;
         b.onMessage = () => {
           if (++calls === 1) throw new Error('a handler of a test throws');
         };
         for (let i = 0; i < 3; i++) a.send(filled(5, i));
         await until(() => calls === 3);
-        silence.stop();
+        globalThis.onerror = onerror;
       });
     });
 
@@ -151,18 +148,15 @@ export function runLinkConformance(name: string, makePair: () => Promise<LinkPai
         let accepted = 0;
         while (a.send(Uint8Array.of(1))) accepted++;
         expect(accepted).to.be.within(10_000, 1_000_000);
-        const atB = collect(b);
-        await atB.first(accepted);
+        await collect(b).first(accepted);
       });
     });
 
     describe('garbage', () => {
       it('is counted and harmless: text', async () => {
-        const atB = collect(b);
         pair.sendRaw('hello');
         pair.sendRaw('');
-        a.send(filled(40_000, 1));
-        expectMessages(await atB.first(1), [filled(40_000, 1)]);
+        await expectCarried(a, b, filled(40_000, 1));
         expect(b.malformedCount).to.equal(2);
       });
 
@@ -229,15 +223,11 @@ export function runLinkConformance(name: string, makePair: () => Promise<LinkPai
         const log: string[] = [];
         for (let i = 0; i < 5; i++) a.send(filled(10, i));
         await arrived(pair);
-        const bEnd = new Promise<void>(resolve => {
-          b.onEnd = () => {
-            log.push('end');
-            resolve();
-          };
+        await new Promise(resolve => {
+          b.onEnd = () => resolve(log.push('end'));
           a.close();
           b.onMessage = message => log.push(String(message[0]));
         });
-        await bEnd;
         expect(log).to.deep.equal(['0', '1', '2', '3', '4', 'end']);
       });
 
@@ -321,16 +311,20 @@ export function expectMessages(
   });
 }
 
+/** Sends a message, and expects it to be the first that arrives. */
+export async function expectCarried(from: Link, to: Link, message: Uint8Array): Promise<void> {
+  const [received, expected] = [collect(to), message.slice()];
+  from.send(message);
+  expectMessages(await received.first(1), [expected]);
+}
+
 function firstDifference(a: Uint8Array, b: Uint8Array): number {
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return i;
   return -1;
 }
 
 /** Keeps what arrives; `first(n)` resolves with the first n messages once they are there. */
-export function collect(link: Link): {
-  readonly all: Uint8Array[];
-  first(count: number): Promise<Uint8Array[]>;
-} {
+export function collect(link: Link) {
   const all: Uint8Array[] = [];
   let check = (): void => {};
   link.onMessage = message => {
@@ -347,10 +341,7 @@ export function collect(link: Link): {
   return { all, first };
 }
 
-export function watchEnd(link: Link): {
-  readonly all: LinkEnd[];
-  readonly first: Promise<LinkEnd>;
-} {
+export function watchEnd(link: Link): { all: LinkEnd[]; first: Promise<LinkEnd> } {
   const all: LinkEnd[] = [];
   const first = new Promise<LinkEnd>(resolve => {
     link.onEnd = end => {
@@ -370,19 +361,7 @@ async function arrived({ links, sendRaw }: LinkPair): Promise<void> {
   await until(() => to.malformedCount > count);
 }
 
-/** Resolves once the condition holds; the test's own time-out ends a wait in vain. */
-export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise(resolve => setTimeout(resolve));
-}
-
 /** Lets whatever is under way in this page have a few turns. */
 export async function nextTasks(): Promise<void> {
-  for (let i = 0; i < 20; i++) await new Promise(resolve => setTimeout(resolve));
-}
-
-/** Errors that a test provokes inside event handlers are not the page's. */
-function silenceErrors(): { stop(): void } {
-  const ofFramework = globalThis.onerror;
-  globalThis.onerror = () => true;
-  return { stop: () => void (globalThis.onerror = ofFramework) };
+  for (let i = 0; i < 20; i++) await sleep(0);
 }

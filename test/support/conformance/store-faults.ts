@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import type { TabringError, TabringErrorCode } from '../../../src/core/kernel/errors.ts';
 import type { Change, Durability } from '../../../src/core/kernel/machine.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
-import type { PeerStore, StoreImage } from '../../../src/runtime/store/peer-store.ts';
-import { asMap, put, remove, type StorePlace } from './store-place.ts';
+import type { StoreImage } from '../../../src/runtime/store/peer-store.ts';
+import { asMap, openedWith, put, remove, type StorePlace } from './store-place.ts';
 
 const BATCH_COUNT = 24;
 
@@ -186,13 +186,6 @@ function stateAfter(batches: readonly (readonly Change[])[]): Record<string, Val
     else state.set(`${table}/${key}`, value);
   }
   return Object.fromEntries(state);
-}
-
-async function openedWith(place: StorePlace, ...changes: readonly Change[]): Promise<PeerStore> {
-  const store = place.next();
-  await store.open();
-  await store.write(changes, 'strict');
-  return store;
 }
 
 function namesOf({ damaged }: StoreImage): string[] {

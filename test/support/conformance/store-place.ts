@@ -33,3 +33,13 @@ export function asMap(image: StoreImage): Record<string, Value> {
     image.records.map(({ table, key, value }) => [`${table}/${key}`, value]),
   );
 }
+
+export async function openedWith(
+  place: StorePlace,
+  ...changes: readonly Change[]
+): Promise<PeerStore> {
+  const store = place.next();
+  await store.open();
+  await store.write(changes, 'strict');
+  return store;
+}

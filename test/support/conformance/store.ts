@@ -2,9 +2,9 @@ import { expect } from 'chai';
 import type { TabringError, TabringErrorCode } from '../../../src/core/kernel/errors.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
 import type { PeerStore, StoreImage } from '../../../src/runtime/store/peer-store.ts';
-import { codeOf } from '../promises.ts';
+import { expectCode } from '../errors.ts';
 import { runStoreFaults } from './store-faults.ts';
-import { asMap, put, remove, type StorePlace } from './store-place.ts';
+import { asMap, openedWith, put, remove, type StorePlace } from './store-place.ts';
 
 export { asMap, put, remove, type StorePlace } from './store-place.ts';
 
@@ -33,6 +33,12 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
       return image;
     }
 
+    /** What the next page finds after this store is closed. */
+    async function keptBy(store: PeerStore): Promise<Record<string, Value>> {
+      await store.close();
+      return asMap(await found());
+    }
+
     describe('open', () => {
       it('makes an identity and an empty store the first time', async () => {
         const { peer, incarnation, records, damaged } = await found();
@@ -49,16 +55,14 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
       });
 
       it('takes over from a page that did not close', async () => {
-        const first = await opened();
-        await first.write([put('items', 'a', 1)], 'strict');
+        await openedWith(place, put('items', 'a', 1));
         const image = await found();
         expect(image.incarnation).to.equal(2);
         expect(asMap(image)).to.deep.equal({ 'items/a': 1 });
       });
 
       it('gives images that nobody else changes', async () => {
-        const store = place.next();
-        await store.open();
+        const store = await opened();
         await store.write([put('items', 'a', { list: [1] })], 'relaxed');
         const image = await found();
         const value = image.records[0]!.value as { list: number[] };
@@ -70,41 +74,39 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
 
     describe('write', () => {
       it('puts, replaces and deletes in all tables', async () => {
-        const store = await opened();
-        await store.write(
-          [put('meta', 'k', 'm'), put('items', 'k', 'i'), put('cells', 'k', 'c')],
-          'strict',
+        const store = await openedWith(
+          place,
+          put('meta', 'k', 'm'),
+          put('items', 'k', 'i'),
+          put('cells', 'k', 'c'),
         );
         await store.write([put('items', 'k', 'new'), remove('cells', 'k')], 'relaxed');
-        await store.close();
-        expect(asMap(await found())).to.deep.equal({ 'meta/k': 'm', 'items/k': 'new' });
+        expect(await keptBy(store)).to.deep.equal({ 'meta/k': 'm', 'items/k': 'new' });
       });
 
       it('makes the changes of one write in order', async () => {
-        const store = await opened();
-        await store.write(
-          [put('items', 'a', 1), remove('items', 'a'), put('items', 'a', 2), put('items', 'b', 1)],
-          'strict',
+        const store = await openedWith(
+          place,
+          put('items', 'a', 1),
+          remove('items', 'a'),
+          put('items', 'a', 2),
+          put('items', 'b', 1),
         );
         await store.write([put('items', 'b', 2), remove('items', 'b')], 'strict');
-        await store.close();
-        expect(asMap(await found())).to.deep.equal({ 'items/a': 2 });
+        expect(await keptBy(store)).to.deep.equal({ 'items/a': 2 });
       });
 
       it('takes nothing to write, and deletes of what is not there', async () => {
         const store = await opened();
         await store.write([], 'strict');
         await store.write([remove('items', 'never')], 'relaxed');
-        await store.close();
-        expect(asMap(await found())).to.deep.equal({});
+        expect(await keptBy(store)).to.deep.equal({});
       });
 
       for (const [what, value] of Object.entries(EVERY_KIND)) {
         it(`gives back what it was given: ${what}`, async () => {
-          const store = await opened();
-          await store.write([put('items', 'key', value)], 'strict');
-          await store.close();
-          expect(asMap(await found())).to.deep.equal({ 'items/key': value });
+          const store = await openedWith(place, put('items', 'key', value));
+          expect(await keptBy(store)).to.deep.equal({ 'items/key': value });
         });
       }
 
@@ -129,16 +131,17 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
         bytes.fill(9);
         list.push(2);
         await Promise.all(writes);
-        await store.close();
-        expect(asMap(await found())).to.deep.include({
+        expect(await keptBy(store)).to.deep.include({
           'items/bytes': new Uint8Array([1, 2, 3]),
           'items/list': [1],
         });
       });
 
       it('stores bytes without the buffer that they are a view of', async () => {
-        const store = await opened();
-        await store.write([put('items', 'a', new Uint8Array(1_000_000).subarray(5, 8))], 'strict');
+        const store = await openedWith(
+          place,
+          put('items', 'a', new Uint8Array(1_000_000).subarray(5, 8)),
+        );
         await store.close();
         const value = (await found()).records[0]!.value as Uint8Array;
         expect([value.byteLength, value.buffer.byteLength]).to.deep.equal([3, 3]);
@@ -154,8 +157,7 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
         });
         await Promise.all(writes);
         expect(completed).to.deep.equal([...completed.keys()]);
-        await store.close();
-        const records = asMap(await found());
+        const records = await keptBy(store);
         expect(records['cells/last']).to.equal(2_499);
         for (let i = 0; i < 100; i++) expect(records[`items/key ${i}`]).to.equal(2_400 + i);
       });
@@ -175,26 +177,23 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
         circular.push(circular);
         for (const value of [...odd, circular]) {
           const changes = [put('items', 'good', 1), put('items', 'bad', value as Value)];
-          expect(await codeOf(store.write(changes, 'strict'))).to.equal('store-failed');
+          await expectCode(store.write(changes, 'strict'), 'store-failed');
         }
         await store.write([put('items', 'after', 1)], 'strict');
-        await store.close();
-        expect(asMap(await found())).to.deep.equal({ 'items/after': 1 });
+        expect(await keptBy(store)).to.deep.equal({ 'items/after': 1 });
       });
     });
 
     describe('a former opener', () => {
       it('is refused from the moment that another one has opened the store', async () => {
-        const former = await opened();
-        await former.write([put('items', 'a', 'former')], 'strict');
+        const former = await openedWith(place, put('items', 'a', 'former'));
         const next = await opened();
         const late = [put('items', 'a', 'late'), remove('items', 'b'), put('meta', 'x', 1)];
-        expect(await codeOf(former.write(late, 'strict'))).to.equal('superseded');
-        expect(await codeOf(former.write([], 'relaxed'))).to.equal('superseded');
+        await expectCode(former.write(late, 'strict'), 'superseded');
+        await expectCode(former.write([], 'relaxed'), 'superseded');
         await next.write([put('items', 'b', 'next')], 'strict');
-        expect(await codeOf(former.write(late, 'relaxed'))).to.equal('superseded');
-        await next.close();
-        expect(asMap(await found())).to.deep.equal({ 'items/a': 'former', 'items/b': 'next' });
+        await expectCode(former.write(late, 'relaxed'), 'superseded');
+        expect(await keptBy(next)).to.deep.equal({ 'items/a': 'former', 'items/b': 'next' });
       });
 
       it('is refused all that is behind the open of another, and keeps all before', async () => {
@@ -245,14 +244,13 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
         const store = await opened();
         await store.write([put('items', 'a', 1)], 'relaxed');
         const other = await opened();
-        expect(await codeOf(store.write([put('items', 'a', 2)], 'strict'))).to.equal('superseded');
+        await expectCode(store.write([put('items', 'a', 2)], 'strict'), 'superseded');
         const image = await store.open();
         expect(image.incarnation).to.equal(3);
         expect(asMap(image)).to.deep.equal({ 'items/a': 1 });
         await store.write([put('items', 'a', 3)], 'strict');
-        expect(await codeOf(other.write([], 'strict'))).to.equal('superseded');
-        await store.close();
-        expect(asMap(await found())).to.deep.equal({ 'items/a': 3 });
+        await expectCode(other.write([], 'strict'), 'superseded');
+        expect(await keptBy(store)).to.deep.equal({ 'items/a': 3 });
       });
 
       it('finishes its writes before it opens the store again', async () => {
@@ -269,10 +267,9 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
       it('cannot destroy the store', async () => {
         const former = await opened();
         const next = await opened();
-        expect(await codeOf(former.destroy())).to.equal('superseded');
+        await expectCode(former.destroy(), 'superseded');
         await next.write([put('items', 'a', 1)], 'strict');
-        await next.close();
-        expect(asMap(await found())).to.deep.equal({ 'items/a': 1 });
+        expect(await keptBy(next)).to.deep.equal({ 'items/a': 1 });
       });
     });
 
@@ -292,31 +289,29 @@ export function runStoreConformance(name: string, makePlace: () => Promise<Store
         const store = await opened();
         await store.close();
         const calls = [store.open(), store.write([], 'strict'), store.isCurrent(), store.destroy()];
-        for (const call of calls) expect(await codeOf(call)).to.equal('store-failed');
+        for (const call of calls) await expectCode(call, 'store-failed');
         await store.close();
       });
 
       it('is fine for a store that was never open, and so is nothing else', async () => {
         const store = place.next();
-        expect(await codeOf(store.write([], 'strict'))).to.equal('store-failed');
-        expect(await codeOf(store.isCurrent())).to.equal('store-failed');
+        await expectCode(store.write([], 'strict'), 'store-failed');
+        await expectCode(store.isCurrent(), 'store-failed');
         await store.close();
       });
     });
 
     describe('destroy', () => {
       it('removes everything, for good', async () => {
-        const store = await opened();
-        await store.write([put('items', 'a', 1)], 'strict');
+        const store = await openedWith(place, put('items', 'a', 1));
         await store.destroy();
-        expect(await codeOf(store.write([], 'strict'))).to.equal('store-failed');
+        await expectCode(store.write([], 'strict'), 'store-failed');
         const { incarnation, records } = await found();
         expect({ incarnation, records }).to.deep.equal({ incarnation: 1, records: [] });
       });
 
       it('works on a store that was not opened', async () => {
-        const store = await opened();
-        await store.write([put('items', 'a', 1)], 'strict');
+        const store = await openedWith(place, put('items', 'a', 1));
         await store.close();
         await place.next().destroy();
         expect((await found()).records).to.deep.equal([]);

@@ -24,3 +24,10 @@ export class Stubs {
     for (const undo of this.#undo.splice(0).reverse()) undo();
   }
 }
+
+/** Stubs that are undone after each test of the suite that calls this. */
+export function restoredStubs(): Stubs {
+  const stubs = new Stubs();
+  afterEach(() => stubs.restore());
+  return stubs;
+}
