@@ -113,7 +113,7 @@ async function* measureCache(lab: Lab): AsyncGenerator<Row> {
       for (const tab of tabs) {
         await tab.evaluate(
           options => {
-            window.cachedFetch?.close();
+            void window.cachedFetch?.close();
             window.cachedFetch = window.playback.webCache(window.servedFiles, options);
           },
           { prefixes: [origin.url], patienceMs },

@@ -22,7 +22,7 @@ describeService('a drive', {
     mkdir: wait => team.mkdir('d', wait),
     move: wait => team.move('a', 'e', wait),
     versions: wait => team.versions('e', wait),
-    restore: async wait => team.restore('e', (await team.versions('e', wait))[0]!.version, wait),
+    restore: async wait => team.restore('e', (await team.versions('e', wait))[0].version, wait),
     remove: wait => team.remove('e', wait),
     trash: wait => team.trash(wait),
     undelete: async wait => team.undelete((await team.trash(wait))[0]!.id, wait),

@@ -34,7 +34,7 @@ export function testCache(shared: World): void {
     return withOrigin(resourceOf, async origin => {
       for (const tab of tabs) {
         await tab.evaluate(url => {
-          window.cachedFetch?.close();
+          void window.cachedFetch?.close();
           const options = { prefixes: [url], patienceMs: 10_000 };
           window.cachedFetch = window.playback.webCache(window.servedFiles, options);
         }, origin.url);
