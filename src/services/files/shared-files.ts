@@ -13,7 +13,7 @@ import type { Fetch } from './swarm/fetch.ts';
 import { namedHolders } from './swarm/search.ts';
 import { Swarm } from './swarm/swarm.ts';
 import { TabFiles, type FilesParts } from './tab-files.ts';
-import type { FileId, SharingOptions } from './types.ts';
+import type { AccessRequest, FileId, SharingOptions } from './types.ts';
 import { serveFiles } from './worker/tab-side.ts';
 
 /** The checked options of the first open. */
@@ -31,7 +31,7 @@ export class SharedFiles {
   readonly parts: Promise<FilesParts>;
   readonly #ring: Tabring;
   readonly #closing = new AbortController();
-  readonly #users = new Set<object>();
+  readonly #users = new Set<Pick<SharingOptions, 'authorize'>>();
   /** The swarm reads these at each use. */
   readonly #callbacks: Pick<SharingOptions, 'authorize' | 'prove' | 'onError'> = {};
   readonly #cancelLeave: () => void;
@@ -52,14 +52,15 @@ export class SharedFiles {
     return this.#closing.signal;
   }
 
-  /** Adds a handle, whose callbacks replace the earlier ones. Returns a function that removes the handle. */
+  /** Adds a handle, whose `prove` and `onError` replace the earlier ones. Returns a function that removes the handle. */
   acquire({ authorize, prove, onError }: SharingOptions): () => unknown {
-    Object.assign(this.#callbacks, authorize && { authorize }, prove && { prove });
-    Object.assign(this.#callbacks, onError && { onError });
-    const user = {};
+    Object.assign(this.#callbacks, prove && { prove }, onError && { onError });
+    const user = { ...(authorize && { authorize }) };
     this.#users.add(user);
+    this.#updateGuard();
     return () => {
       this.#users.delete(user);
+      this.#updateGuard();
       return this.#users.size === 0 ? this.close() : this.#closed;
     };
   }
@@ -68,6 +69,18 @@ export class SharedFiles {
     this.#closed ??= closing({ reportError: this.#reportError }, this.#release());
     this.#closing.abort(new FilesError('closed', 'the files have been closed in this tab'));
     return this.#closed;
+  }
+
+  /** No open can lift the guard of another. The last guard outlasts its handle, because its files are still served. */
+  #updateGuard(): void {
+    const guards = [...this.#users].flatMap(({ authorize }) => authorize ?? []);
+    if (guards.length === 0) return;
+    const authorize = async (request: AccessRequest): Promise<boolean> => {
+      // Only `true` allows a request, whatever a JavaScript caller returns.
+      for (const guard of guards) if (((await guard(request)) as unknown) !== true) return false;
+      return true;
+    };
+    Object.assign(this.#callbacks, { authorize });
   }
 
   readonly #reportError = (error: unknown): void =>

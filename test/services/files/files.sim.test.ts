@@ -156,14 +156,16 @@ describe('files', () => {
       expect(isSame(await bytesOf(bob!.read(id)), content)).to.equal(true);
     }));
 
-  it('take the callbacks of a second open, and close with the last handle', () =>
+  it('keep the guard of each open handle, and close with the last handle', () =>
     simulateAlone(2, async ({ files: [first, reader], disks: [disk] }) => {
       const second = await openFiles(first!.ring, { space: 0, authorize: () => false });
+      const lax = await openFiles(first!.ring, { authorize: () => true });
       const { id } = await second.add(sample(5_000), { copies: 3 });
       const waiting = [first!, second].map(each => codeOf(each.kept(id, { timeoutMs: 9_000 })));
       await first!.close();
       expect(await codeOf(reader!.blob(id))).to.equal('denied');
       expect(await Promise.all(waiting)).to.eql(['closed', 'timeout']);
+      await lax.close();
       await second.close();
       expect(disk!.signal.aborted).to.equal(true);
     }));
