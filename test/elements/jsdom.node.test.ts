@@ -47,7 +47,7 @@ describe('the elements in jsdom', () => {
     elements = await import('../../src/elements/index.ts');
   });
 
-  after(() => document.body.replaceChildren());
+  after(() => window.close()); // Ends its timers, which would keep the process for 30 s.
 
   it('are defined, join a ring of one and show it', async () => {
     const element = document.querySelector('tab-ring')!;

@@ -44,7 +44,7 @@ for (const offline of [false, true]) {
       rebuild: wait => tasks.rebuild(wait),
       clear: wait => tasks.clear(wait),
     }),
-    immediate: ['in', 'where', 'on'], // Only a merge calls the listeners of `on`: see merges.node.test.ts.
+    immediate: ['in', 'where', 'on'], // Only a merge calls the listeners of `on`: see merges.sim.test.ts.
     listeners: tasks => ({
       observe: listener => tasks.where({}).observe(listener),
       observeSearch: listener => tasks.observeSearch('task', listener),

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import * as v from 'valibot';
 import {
   collection,
@@ -8,6 +7,7 @@ import {
 } from '../../../src/services/collections/index.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
+import { restoredStubs } from '../../support/stubs.ts';
 import { JOIN, untilWhole } from '../../support/world.ts';
 
 const ROW = v.object({
@@ -167,11 +167,14 @@ describe('a row that loses a unique value in a merge', () => {
     })),
   );
 
-  it('is listed in every tab until it is resolved, although no tab was listening', context => {
-    const warn = context.mock.method(console, 'warn', () => {});
+  const stubs = restoredStubs();
+
+  it('is listed in every tab until it is resolved, although no tab was listening', () => {
+    const warnings: unknown[] = [];
+    stubs.replace(console, 'warn', text => void warnings.push(text));
     return merge({ older, younger }, async ({ sim, older: { bookings } }) => {
       assert.deepEqual(sorted(await bookings.conflicts()), expected);
-      assert.match(String(warn.mock.calls[0]?.arguments), /bookings\.conflicts\(\)/);
+      assert.match(String(warnings[0]), /bookings\.conflicts\(\)/);
       assert.deepEqual(await bookings.get('optional'), booking('optional'));
       assert.deepEqual(await bookings.get('compound'), booking('compound'));
       assert.deepEqual(await bookings.get('same key'), older[1]);
@@ -207,8 +210,8 @@ describe('a row that loses a unique value in a merge', () => {
     );
   });
 
-  it('is listed when a continuation returns to its origin', context => {
-    context.mock.method(console, 'warn', () => {});
+  it('is listed when a continuation returns to its origin', () => {
+    stubs.replace(console, 'warn', () => {});
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {
       const rings: Tabring[] = [];

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import { SearchIndex } from '../../../src/services/collections/search/search-index.ts';
 
 function search(query: string, titles: readonly string[]): string[] {

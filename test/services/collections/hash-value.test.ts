@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import { hashOf } from '../../../src/services/collections/values/hash-value.ts';
 
 describe('the hash of a row', () => {

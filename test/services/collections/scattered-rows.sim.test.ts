@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { MemoryStore } from './memory-store.ts';

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import * as v from 'valibot';
 import { collection, type Collection } from '../../../../src/services/collections/index.ts';
 import { Layout } from '../../../../src/services/collections/layout.ts';

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import type { Tabring, TraceData } from '../../../../src/index.ts';
 import { Simulation } from '../../../../src/simulation/index.ts';
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import { isLong, seeds } from '../../../support/scale.ts';
 import { runManyRows } from './many-rows.ts';
 import { runStorm } from './storm.ts';
