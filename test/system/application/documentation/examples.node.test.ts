@@ -140,7 +140,7 @@ describe('the tutorial', () => {
   it('shares a list between tabs, between browsers, and over https', () =>
     withLab({ folder: DIST, ...NO_GRACE }, async lab => {
       const blocks = blocksOf('docs/tutorial.md');
-      assert.equal(blocks.length, 5);
+      assert.equal(blocks.length, 6); // hot-reload.node.test.ts runs the last one.
       const [html = '', main = '', proxy = '', options = '', https = ''] = blocks;
       const { origin } = new URL(lab.signaling.url);
       const write = (name: string, text: string): void =>
