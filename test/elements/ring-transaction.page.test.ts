@@ -5,6 +5,7 @@ import { SimulatedRing } from '../../src/elements/simulation.ts';
 import type { PeerId } from '../../src/core/kernel/machine.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { sleep } from '../support/promises.ts';
+import { restoredStubs } from '../support/stubs.ts';
 import { commitOf } from './commit-fixtures.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRefs, ringOf } from './fixtures.ts';
@@ -54,6 +55,7 @@ describe('the story of a commit', () => {
 
 describe('<ring-transaction>', () => {
   const page = new Playground(900);
+  const stubs = restoredStubs();
   let ring: FakeRing;
   let view: RingTransaction;
 
@@ -84,14 +86,17 @@ describe('<ring-transaction>', () => {
   });
 
   it('tells all phases one after the other, and stays at the end', async () => {
-    const seen = new Set<string>();
+    // The test moves the clock: a busy machine would miss a short phase.
+    const now = performance.now.bind(performance);
+    let skippedMs = 0;
+    stubs.replace(performance, 'now', () => now() + skippedMs);
+    view.phaseMs = 60_000;
+    await view.updateComplete;
     ring.commit(commitOf(REFS));
-    await until(() => {
-      const phase = all(view, '.phase.shown .title')[0];
-      if (phase) seen.add(textOf(phase));
-      return seen.has('Acknowledged');
-    }, 'the last phase');
-    expect([...seen][0]).to.equal('Prepare');
+    for (const phase of ['Prepare', 'Vote', 'Decision', 'Acknowledged', 'Acknowledged']) {
+      await until(() => shownPhase() === phase, phase);
+      skippedMs += view.phaseMs;
+    }
     await until(() => all(view, '.flight.acknowledged path.head').length === 4, 'all arrived');
   });
 
