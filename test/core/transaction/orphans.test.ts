@@ -1,5 +1,8 @@
 import { expect } from 'chai';
 import type { Plan, TransactionId } from '../../../src/core/replication/locks/plan.ts';
+import { SettledLedger } from '../../../src/core/transaction/ledger.ts';
+import { restoredStubs } from '../../support/stubs.ts';
+import { grow, settle } from '../scenario/helpers.ts';
 import { firstOwner, HandmadeReplicas, viewOf } from '../replication/handmade-replicas.ts';
 import { formerPlanOf, partOf } from './former/handmade-former.ts';
 import { idOf, outcomeOf, planOf, prepareOf } from './handmade-plans.ts';
@@ -19,6 +22,26 @@ function abortAndForget(world: HandmadeReplicas, id: TransactionId): void {
 }
 
 describe('Orphans', () => {
+  const stubs = restoredStubs();
+
+  it('learns from a link that is older than the join that a former run of its peer is over', () => {
+    const sim = grow(1, { seed: 1, slotCount: 4 });
+    const contact = sim.livePeers[0]!;
+    const former = { ...idOf(1), manager: contact.id, incarnation: contact.incarnation };
+    const ledgers = new Set<SettledLedger>();
+    const { meet } = SettledLedger.prototype;
+    sim.crash(contact);
+    stubs.replace(SettledLedger.prototype, 'meet', function (this: SettledLedger, run) {
+      ledgers.add(this);
+      meet.call(this, run);
+    });
+    sim.restart(contact);
+    settle(sim);
+    sim.addPeer();
+    settle(sim);
+    expect([...ledgers].map(ledger => ledger.isFormer(former))).to.deep.equal([true, true]);
+  });
+
   it('has a manager that has come back end what it began, though it has forgotten it', () => {
     const world = firstOwner(VIEW).add('M');
     world.throwAt('X', prepareOf(idOf(1), plan()), 'M');
