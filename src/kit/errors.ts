@@ -1,7 +1,7 @@
 import { TabringError } from '../core/kernel/errors.ts';
 import { retryReasonOf } from '../core/kernel/retry.ts';
 
-export { CodedError } from '../core/kernel/errors.ts';
+export { CodedError, messageOf } from '../core/kernel/errors.ts';
 export { isRetryable, retryReasonOf } from '../core/kernel/retry.ts';
 
 /** After these errors of the ring, a transaction has written nothing. */

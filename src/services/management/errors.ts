@@ -63,7 +63,4 @@ export function isExpected(error: unknown): boolean {
   return retryReasonOf(error.code) !== undefined || error.code === 'not-run';
 }
 
-/** The text of anything that was thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
+export { messageOf } from '../../kit/errors.ts';

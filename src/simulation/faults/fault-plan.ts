@@ -1,3 +1,4 @@
+import { messageOf } from '../../core/kernel/errors.ts';
 import * as v from 'valibot';
 import { Random } from '../world/random.ts';
 
@@ -331,7 +332,7 @@ export function parsePlan(text: string): FaultPlan | string {
   try {
     json = JSON.parse(text);
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
   const result = v.safeParse(v.array(fault), json);
   if (result.success) return [...result.output].sort((a, b) => a.atMs - b.atMs);

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../kit/errors.ts';
 import { explainError } from '../../../elements/index.ts';
 import { FilesError, type FilesErrorCode, type FileStatus } from '../../../services/files/index.ts';
 import { TabringError } from '../../../index.ts';
@@ -54,6 +55,6 @@ export function describeStatus({ state, copies, keepers }: FileStatus): string {
 export function describeError(error: unknown): string {
   if (error instanceof TabringError) return explainError(error).advice;
   const known = error instanceof FilesError ? FILE_PROBLEMS[error.code] : undefined;
-  const text = known ?? (error instanceof Error ? error.message : String(error));
+  const text = known ?? messageOf(error);
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../kit/errors.ts';
 import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { controls, customElement, theme } from '../../../elements/index.ts';
@@ -67,7 +68,7 @@ export class RingSite extends LitElement {
     if (!files || !this.name) return;
     this.#open(files, signal).catch((error: unknown) => {
       if (signal.aborted) return;
-      const message = error instanceof Error ? error.message : String(error);
+      const message = messageOf(error);
       const isUnpublished = error instanceof SitesError && error.code === 'not-found';
       this.phase = isUnpublished ? { type: 'unpublished' } : { type: 'failed', message };
       // It was published while the record was read.

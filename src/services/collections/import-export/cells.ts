@@ -1,3 +1,4 @@
+import { messageOf } from '../../../kit/errors.ts';
 import type { FieldShape, FieldType } from '../schema/schema-fields.ts';
 import { formsOfTime, readDate, readTime, type DateFormat } from './dates.ts';
 import type { Doubt } from './doubt.ts';
@@ -105,7 +106,7 @@ function readJson(text: string): Reading[] {
   try {
     return [{ type: 'json', value: parseJson(text) }];
   } catch (error) {
-    const problem = `is not valid JSON (${error instanceof Error ? error.message : String(error)})`;
+    const problem = `is not valid JSON (${messageOf(error)})`;
     return [{ type: 'json', value: text, doubt: { problem } }];
   }
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../kit/errors.ts';
 import { MISSING } from './cells.ts';
 import { RECORD_LENGTH_MAX } from './csv.ts';
 import { FileError, quote } from './file-error.ts';
@@ -58,7 +59,7 @@ function parseObject(text: string, line: number): JsonObject {
   try {
     return { line, fields: parseJson(text) as Fields };
   } catch (error) {
-    throw notJson(line, error instanceof Error ? error.message : String(error));
+    throw notJson(line, messageOf(error));
   }
 }
 

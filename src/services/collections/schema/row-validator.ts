@@ -1,3 +1,4 @@
+import { messageOf } from '../../../kit/errors.ts';
 import type { Value } from '../../../index.ts';
 import { kindOf } from '../../../kit/checks.ts';
 import { checks, CollectionError, invalid } from '../errors.ts';
@@ -190,7 +191,7 @@ export class RowValidator {
       if (isSameValue(next.id, id)) return next.row;
       throw invalid(`it must not change the ${this.#key}`);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       const text = `upgrade failed for the row ${JSON.stringify(id)}: ${why}`;
       throw new CollectionError('invalid-row', text, { cause });
     }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../core/kernel/errors.ts';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import {
@@ -80,7 +81,7 @@ export function parse(args: readonly string[]) {
       },
     }).values;
   } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
+    throw new UsageError(messageOf(error));
   }
 }
 
@@ -204,7 +205,7 @@ function readPlan(name: string): string {
   try {
     return readFileSync(name, 'utf8');
   } catch (error) {
-    throw new UsageError(`--plan: ${error instanceof Error ? error.message : String(error)}`);
+    throw new UsageError(`--plan: ${messageOf(error)}`);
   }
 }
 

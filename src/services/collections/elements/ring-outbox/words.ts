@@ -1,5 +1,5 @@
 import type { OutboxState } from '../../index.ts';
-import { codeOf } from '../../../../kit/errors.ts';
+import { codeOf, messageOf } from '../../../../kit/errors.ts';
 
 const TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });
 
@@ -30,5 +30,5 @@ export function explanation({ status, lastContactMs, isDurable, pending }: Outbo
 export function describeProblem(error: unknown): string {
   const isFull = codeOf(error) === 'store-full';
   if (isFull) return 'The disk is full. Changes cannot be saved or sent until there is room.';
-  return `The outbox does not work: ${error instanceof Error ? error.message : String(error)}`;
+  return `The outbox does not work: ${messageOf(error)}`;
 }
