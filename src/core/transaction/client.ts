@@ -11,7 +11,13 @@ import type {
   TransactionParts,
 } from './transaction-contract.ts';
 import type { TransactionManager } from './manager.ts';
-import { SHARED_BYTES_MAX, SHARED_MS_MIN, SharedPlans, type Unit } from './shared-plans.ts';
+import {
+  quorumOf,
+  SHARED_BYTES_MAX,
+  SHARED_MS_MIN,
+  SharedPlans,
+  type Unit,
+} from './shared-plans.ts';
 
 /** The result of writing one item. */
 export type WriteResult =
@@ -59,6 +65,7 @@ export class TransactionClient {
     this.#register = register;
     this.#shared = new SharedPlans(manager, {
       isNear: key => this.#isNear(key),
+      quorumOf: key => quorumOf(this.#ownersOf(key)),
       alone: (unit, out) => this.#commitAlone(unit, out),
       soon: go => parts.after(0, go),
     });
@@ -109,6 +116,12 @@ export class TransactionClient {
   }
 
   #putInGroups(writes: readonly Write[], out: TransactionOut): void {
+    const byQuorum = new Map<string, Write[]>();
+    for (const write of writes) pushTo(byQuorum, quorumOf(this.#ownersOf(write.key)), write);
+    for (const alike of byQuorum.values()) this.#putInPlans(alike, out);
+  }
+
+  #putInPlans(writes: readonly Write[], out: TransactionOut): void {
     let bytes = 0;
     let group: Write[] = [];
     const groups = [group];

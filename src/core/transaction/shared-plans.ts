@@ -1,4 +1,4 @@
-import { remember } from '../kernel/machine.ts';
+import { remember, type PeerId } from '../kernel/machine.ts';
 import { PLAN_ITEMS_MAX } from '../replication/locks/plan.ts';
 import { unitId } from '../replication/locks/units.ts';
 import type { TransactionManager } from './manager.ts';
@@ -32,6 +32,8 @@ export type Unit = {
 type Ports = {
   /** Whether a majority of the key's owners seems reachable now. */
   isNear(key: string): boolean;
+  /** `quorumOf` the key's owners. */
+  quorumOf(key: string): string;
   /** Commits the transaction in a plan of its own. */
   alone(unit: Unit, out: TransactionOut): void;
   /** Calls back in a later step. The owners have been sent the outcome by then, which ends the plan's locks. */
@@ -41,10 +43,20 @@ type Ports = {
 const CONFLICT: CommitResult = { type: 'conflict', id: null, isMixed: false };
 
 /**
+ * Names the peers on which a majority of these owners depends. A plan ends only when each of its keys has a majority,
+ * and its keys stay locked until then. So calls share a plan only if they depend on the same peers.
+ */
+export function quorumOf(owners: readonly PeerId[]): string {
+  const major = owners.find(a => 2 * owners.filter(b => a === b).length > owners.length);
+  return major ?? [...owners].sort().join(' ');
+}
+
+/**
  * Commits independent transactions that start together in one plan. They share its messages and disk writes, and each
  * is committed or aborted by the votes on its own items.
  *
- * Invariant: no unit of a plan writes a key that another unit of that plan reads or writes.
+ * Invariants: 1. no unit of a plan writes a key that another unit of that plan reads or writes; 2. all units of a plan
+ * need the same quorums.
  */
 export class SharedPlans {
   readonly #manager: TransactionManager;
@@ -68,14 +80,23 @@ export class SharedPlans {
 
   #start(units: readonly Unit[], out: TransactionOut): void {
     const drafts: Draft[] = [];
+    const lastDrafts = new Map<string, Draft>();
     for (const unit of units) {
       if (!this.#mayShare(unit, out.now)) this.#ports.alone(unit, out);
       else if (this.#isOutdated(unit, out.now)) unit.onResult(CONFLICT);
-      else if (!drafts.some(draft => draft.follow(unit)) && !drafts.at(-1)?.add(unit)) {
-        drafts.push(new Draft(unit));
+      else if (!drafts.some(draft => draft.follow(unit))) {
+        const quorums = this.#quorumsOf(unit);
+        if (lastDrafts.get(quorums)?.add(unit)) continue;
+        const draft = new Draft(unit);
+        drafts.push(draft);
+        lastDrafts.set(quorums, draft);
       }
     }
     for (const draft of drafts) this.#commit(draft, out);
+  }
+
+  #quorumsOf({ items }: Unit): string {
+    return [...new Set(items.map(({ key }) => this.#ports.quorumOf(key)))].sort().join('\n');
   }
 
   #mayShare({ items, attempt, deadlineMs }: Unit, nowMs: number): boolean {
