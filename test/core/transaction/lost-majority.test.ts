@@ -18,8 +18,8 @@ describe('writes that start together, just after some keys have lost their major
         const healthy: string[] = [];
         for (const key of KEYS) {
           const replicas = await ring.replicas(key);
-          if (replicas.filter(({ owner }) => lost.includes(owner.peer)).length < 2)
-            healthy.push(key);
+          const lostCount = replicas.filter(({ owner }) => lost.includes(owner.peer)).length;
+          if (lostCount < 2) healthy.push(key);
         }
         expect(healthy.length).to.be.within(2, KEYS.length - 2);
         sim.partition([lost]);
