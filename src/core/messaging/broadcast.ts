@@ -5,7 +5,7 @@ import type { Delivery } from '../routing/router.ts';
 import type { AnswerSum, MergeAnswers } from './answer-sum.ts';
 import { BroadcastLimits } from './broadcast-limits.ts';
 import type { BroadcastDelegate, BroadcastDone, Interval, Question } from './broadcast-message.ts';
-import type { Budgets } from './budgets.ts';
+import { isLibraryName, type Budgets } from './budgets.ts';
 import { joinIntervals } from './join-intervals.ts';
 import type {
   HandlerOutcome,
@@ -242,9 +242,9 @@ export class Broadcast {
     }
     if (!this.#hasRoom()) return out.count('broadcast.refused');
     const { origin, number, payload, hops, isAgain, task, question } = message;
-    const isOwn = origin.peer === this.#ring.self.peer;
+    const isFree = origin.peer === this.#ring.self.peer || isLibraryName(question?.handler);
     const isAdmitted =
-      isOwn || this.#budgets.admitBroadcast(origin, number, payload.length, out.now);
+      isFree || this.#budgets.admitBroadcast(origin, number, payload.length, out.now);
     // The origin waits for its timeout. A relay must not: its table of jobs would fill up.
     if (!isAdmitted && giver === origin.peer) return out.count('broadcast.overBudget');
     const attempt = delivery ? this.#nextNumber(out) : message.attempt;

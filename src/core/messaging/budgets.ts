@@ -21,6 +21,14 @@ export interface SenderMetrics {
 /** Maximum number of senders that are counted, and of peers with a budget. */
 export const SENDER_COUNT_MAX = 256;
 
+/**
+ * Whether a handler or a group of this name belongs to a service of the library. Its messages are neither counted nor
+ * limited: a flood of the application must not stop objects, queues or management.
+ */
+export function isLibraryName(name: string | undefined): boolean {
+  return /^(tabring|presence)\//.test(name ?? '');
+}
+
 type Bucket = { readonly messages: number; readonly bytes: number; readonly atMs: number };
 
 /**

@@ -7,7 +7,7 @@ import {
   type BroadcastConfig,
   type BroadcastParts,
 } from './broadcast.ts';
-import { Budgets } from './budgets.ts';
+import { Budgets, isLibraryName } from './budgets.ts';
 import { Courier, COURIER_CONFIG, type CourierConfig } from './courier.ts';
 import { GroupKeeper, GROUP_KEEPER_CONFIG, type GroupKeeperConfig } from './group-keeper.ts';
 import { Groups, GROUPS_CONFIG, type GroupsConfig } from './groups.ts';
@@ -208,8 +208,8 @@ export class Messaging {
     const origin = originOf(delivery, this.#ring);
     const isCharged =
       payload.type === 'mail.send' ||
-      payload.type === 'mail.request' ||
-      payload.type === 'group.publish';
+      (payload.type === 'mail.request' && !isLibraryName(payload.handler)) ||
+      (payload.type === 'group.publish' && !isLibraryName(payload.group));
     if (!isCharged || origin === this.#ring.self.peer) return true;
     return this.budgets.admit(origin, payload.payload.length, out.now);
   }

@@ -6,6 +6,7 @@ import {
   ManagedTabs,
   type ManagedTab,
 } from '../../../../bench/management/simulated/managed-tabs.ts';
+import { Presence } from '../../../../src/services/collections/index.ts';
 import { codeOf } from '../../../support/errors.ts';
 
 describe('the protection loop', () => {
@@ -27,6 +28,37 @@ describe('the protection loop', () => {
       await ring.put('key', 'written while cut off');
       await world.sim.sleep(11_000);
       expect(await send(flooder!)).to.equal(true);
+    });
+  });
+
+  it('neither counts nor cuts off the messages of the library', () => {
+    const world = new ManagedTabs({ seed: 1 }, { protection: { messagesPerSecond: 10 } });
+    return world.run(async () => {
+      const [a, b] = (await world.openAll(2, () => ({ space: { classes: [Counter] } }))) as [
+        ManagedTab,
+        ManagedTab,
+      ];
+      const counter = a.space.get(Counter, 'visits');
+      await b.space.get(Counter, 'visits').add();
+      await world.timeCalls({ everyMs: 25, forMs: 5_000 }, () => counter.add());
+      expect(world.actions('protection')).to.eql([]);
+
+      for (const [from, to] of [
+        [a, b],
+        [b, a],
+      ] as const) {
+        from.ring.limit(to.ring.id, { messagesPerSecond: 0 });
+      }
+      const counts: unknown[] = [];
+      b.manager.query('SELECT count(*) AS n FROM tabs', ({ rows }) => counts.push(rows[0]?.['n']));
+      const rooms = [a, b].map(({ ring }) => new Presence(ring, 'room', null));
+      for (const room of rooms) room.observe(() => {});
+      await counter.add();
+      await world.sim.sleep(6_000);
+      expect(counts.slice(-2)).to.eql([2, 2]);
+      expect(rooms.map(room => room.others.length)).to.eql([1, 1]);
+      expect((await b.space.inspect(counter)).host).to.equal(b.ring.id);
+      expect(await didSucceed(a.ring.send(b.ring.id, 'hello', { timeoutMs: 500 }))).to.equal(false);
     });
   });
 });
