@@ -129,7 +129,7 @@ export interface JoinOptions extends Omit<CallOptions, 'priority'> {
    */
   readonly mayFound?: boolean | undefined;
   /**
-   * The application's version of its page: 1 to 64 characters. Versions are compared as text, so a date works well.
+   * The application's version of its page: 1 to 64 characters. Digits are compared as numbers, so `1.10.0` and dates work.
    * `survey` shows the version of each peer, and an `outdated` event fires when most peers run a later one.
    */
   readonly version?: string | undefined;

@@ -1,4 +1,5 @@
 import type { Outbox } from '../kernel/machine.ts';
+import { compareVersions } from '../kernel/version-order.ts';
 
 export type VersionEvent = { readonly type: 'version.outdated'; readonly version: string };
 
@@ -32,11 +33,11 @@ export class VersionWatch {
     this.#isLookDue = false;
     if (this.#own === null) return;
     const versions = [this.#own, ...[...linked].map(({ version = '' }) => version)]
-      .sort()
+      .sort(compareVersions)
       .reverse();
     // More than half of the peers run this version, or a later one.
     const common = versions[Math.floor(versions.length / 2)] ?? '';
-    if (common <= this.#own || common <= this.#told) return;
+    if (compareVersions(common, this.#told || this.#own) <= 0) return;
     this.#told = common;
     out.emit({ type: 'version.outdated', version: common });
   }

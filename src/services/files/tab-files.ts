@@ -1,4 +1,5 @@
 import type { Tabring, Transaction } from '../../index.ts';
+import { beginActivity } from '../../kit/activity.ts';
 import { closing, Resource, type Closing } from '../../kit/closing.ts';
 import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
@@ -56,7 +57,7 @@ export class TabFiles extends Resource implements api.Files {
     checks.optional('boolean', { cache, elsewhere });
     let adding: Promise<api.AddedFile> | undefined;
     try {
-      return await this.#call(
+      return await this.#transfer(
         options,
         signal => (adding = addFile(data, { ...options, copies, signal }, this.#parts)),
       );
@@ -70,7 +71,7 @@ export class TabFiles extends Resource implements api.Files {
     checkFetchOptions(options);
     const begin = (): Fetch => {
       const fetch = this.#begin(id, options);
-      this.#call(options, () => fetch.ended).catch((error: Error) => fetch.end(error));
+      this.#transfer(options, () => fetch.ended).catch((error: Error) => fetch.end(error));
       return fetch;
     };
     return streamOf(begin, rangeOf(options), this.ring.environment);
@@ -111,7 +112,7 @@ export class TabFiles extends Resource implements api.Files {
   async kept(id: api.FileId, options: api.KeptOptions = {}): Promise<void> {
     checkId(id);
     checks.optional('function', { onProgress: options.onProgress });
-    return this.#call(options, signal => this.#parts.keeping.kept(id, { ...options, signal }));
+    return this.#transfer(options, signal => this.#parts.keeping.kept(id, { ...options, signal }));
   }
 
   in(tx: Transaction): api.Pins {
@@ -153,6 +154,11 @@ export class TabFiles extends Resource implements api.Files {
     );
   }
 
+  /** A call that a reload of the page would break. */
+  #transfer<T>(options: WaitOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#call(options, work).finally(beginActivity(this.ring));
+  }
+
   #begin(id: api.FileId, { holders, wait = false }: api.FetchOptions): Fetch {
     const { swarm, keeping } = this.#parts;
     const origin = holders
@@ -167,7 +173,7 @@ export class TabFiles extends Resource implements api.Files {
     work: (fetch: Fetch) => Promise<T>,
   ): Promise<T> {
     checkFetchOptions(options);
-    return this.#call(options, signal => this.#begin(id, options).run(work, signal));
+    return this.#transfer(options, signal => this.#begin(id, options).run(work, signal));
   }
 }
 

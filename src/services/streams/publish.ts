@@ -1,3 +1,4 @@
+import { beginActivity } from '../../kit/activity.ts';
 import { closing, type Closing } from '../../kit/closing.ts';
 import { onAbort, withTimeout, type WaitOptions } from '../../kit/waiting.ts';
 import { TabringError, type Tabring } from '../../index.ts';
@@ -51,10 +52,12 @@ export async function publish(
 
 function start(origin: Origin, settings: BroadcastSettings): Shared {
   const shared = { ...origin, opened: Transmission.open(origin, settings), userCount: 0 };
+  const endActivity = beginActivity(origin.ring);
+  const forget = (): void => void (running.delete(shared) && endActivity());
   // The calls that still wait get the error.
-  shared.opened.catch(() => running.delete(shared));
+  shared.opened.catch(forget);
   running.add(shared);
-  onAbort(origin.ends.signal, () => running.delete(shared));
+  onAbort(origin.ends.signal, forget);
   return shared;
 }
 

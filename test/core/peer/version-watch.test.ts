@@ -26,6 +26,23 @@ describe('VersionWatch', () => {
     expect(told('1', ['3', '3', '2', '2'])).to.deep.equal(['2']);
   });
 
+  it('compares digits as numbers, and puts a pre-release before its release', () => {
+    const orders = [
+      ['1.9.0', '1.10.0-beta.2', '1.10.0-beta.11', '1.10.0-rc.1', '1.10.0', '1.10.0-3-gf00', '10'],
+      ['v2.9', 'v2.10', 'v2.10.1'],
+      ['2026-09-30', '2026-10-01', '2026-10-01T09:05:00.000Z', '2026-10-01T10:00:00.000Z'],
+      ['2026.12.22', '2026.12.22-hotfix', '2027.1.5'],
+      ['99999999999999999998', '99999999999999999999'],
+    ];
+    for (const order of orders) {
+      for (const [i, own] of order.entries()) {
+        const later = order.filter(other => told(own, [other, other]).length > 0);
+        expect(later, own).to.deep.equal(order.slice(i + 1));
+      }
+    }
+    expect(told('1.8.0', ['1.9.0', '1.10.0', '1.10.0', '1.10.0'])).to.deep.equal(['1.10.0']);
+  });
+
   it('tells each of them once', () => {
     expect(told('1', ['2', '2'], ['2', '2'], ['3', '3'], ['2', '2'])).to.deep.equal(['2', '3']);
   });

@@ -1,5 +1,7 @@
 import * as v from 'valibot';
 import type { PeerId, Value } from '../../../index.ts';
+import { hasActivity } from '../../../kit/activity.ts';
+import { compareVersions } from '../../../kit/versions.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { Kit } from '../kit.ts';
 import type { DetectContext, Order, Sample, Situation } from '../loop/definition.ts';
@@ -7,6 +9,7 @@ import { sumOf } from '../numbers.ts';
 import { quantitySchema } from '../schemas.ts';
 import type { Interruptions } from './interruptions.ts';
 import { isServing, numberField, numberIn, shortId, validReports } from './shared.ts';
+import { TypedInput } from './typed-input.ts';
 import type { Withdrawal } from './withdrawal.ts';
 
 export interface RejuvenationSettings {
@@ -87,8 +90,8 @@ async function detect(context: DetectContext, wallMs: number): Promise<Sample<De
   const { rows } = context.result;
   const sum = (column: string, of = rows): number => sumOf(of, row => numberIn(row, column));
   const versions = rows.flatMap(({ version }) => (typeof version === 'string' ? [version] : []));
-  const newest = versions.sort().at(-1) ?? '';
-  const outdated = rows.filter(({ version }) => typeof version === 'string' && version < newest);
+  const newest = versions.sort(compareVersions).at(-1) ?? '';
+  const outdated = rows.filter(({ version }) => isEarlier(version, newest));
   const current = rows.filter(row => !outdated.includes(row));
   const value = sum('tabs', outdated) + sum('worn', current);
   const last: Memory = v.is(MEMORY, context.memory) ? context.memory : NO_MEMORY;
@@ -110,6 +113,10 @@ async function detect(context: DetectContext, wallMs: number): Promise<Sample<De
   return { value, detail: { peer: oldest.peer, reason: oldest.reason, memory } };
 }
 
+function isEarlier(version: unknown, newest: string): boolean {
+  return typeof version === 'string' && compareVersions(version, newest) < 0;
+}
+
 function analyse({ detail }: Situation<Detail>): Order<null> | null {
   if (!detail) return null;
   const { peer: tab, memory, reason } = detail;
@@ -122,6 +129,7 @@ class Tab {
   readonly #parts: Parts;
   readonly #settings: () => RejuvenationSettings;
   readonly #startMs: number;
+  readonly #typedInput: TypedInput;
   #hasStoreFailed = false;
 
   constructor(kit: Kit, parts: Parts, settings: () => RejuvenationSettings) {
@@ -130,6 +138,7 @@ class Tab {
     this.#parts = parts;
     this.#settings = settings;
     this.#startMs = ring.environment.now();
+    this.#typedInput = new TypedInput(kit.signal);
     const stop = ring.on('problem', ({ error }) => {
       this.#hasStoreFailed ||= error.code === 'store-failed';
     });
@@ -156,14 +165,19 @@ class Tab {
     const isAble =
       this.#parts.restart !== undefined || this.#kit.modeOf('rejuvenation') === 'advise';
     const isUnseen = !isHiddenOnly || typeof document === 'undefined' || document.hidden;
-    return isAble && this.#ageMs >= ageMsMin && isUnseen;
+    return isAble && this.#ageMs >= ageMsMin && isUnseen && !this.#isInUse();
+  }
+
+  /** Whether a restart would lose typed input, or break a broadcast or a transfer. */
+  #isInUse(): boolean {
+    const { ring } = this.#kit;
+    return this.#typedInput.exists || hasActivity(ring) || Boolean(ring.snapshot().pipes?.length);
   }
 
   report(newest: Value): Value {
     const { version } = this.#parts;
     const wear = this.wear();
-    const isOutdated =
-      wear === null && version !== undefined && typeof newest === 'string' && version < newest;
+    const isOutdated = wear === null && typeof newest === 'string' && isEarlier(version, newest);
     const reason = isOutdated ? `it runs version ${version}, and ${newest} is out` : wear;
     const isReady = this.mayRestart() && isServing(this.#kit.ring);
     return reason !== null && isReady
@@ -189,7 +203,7 @@ class Tab {
       while (!signal.aborted && environment.now() < endMs && !isDrained()) {
         await sleep(environment, DRAIN_POLL_MS, signal);
       }
-      // The user may have returned to the tab in the meantime.
+      // The user may have returned to the tab in the meantime, or a transfer may have begun.
       if (!signal.aborted && this.mayRestart()) await restart?.();
     } finally {
       const resume = (): void => {

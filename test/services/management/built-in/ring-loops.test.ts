@@ -5,6 +5,8 @@ import {
   type TabOptions,
 } from '../../../../bench/management/simulated/managed-tabs.ts';
 import { SPACE } from '../../../../src/index.ts';
+import { openFiles } from '../../../../src/services/files/index.ts';
+import { codeOf } from '../../../support/errors.ts';
 import { long } from '../../../support/scale.ts';
 import { runStorm } from './storm.ts';
 
@@ -73,7 +75,7 @@ describe('the reliability loop', () => {
 });
 
 describe('the rejuvenation loop', () => {
-  /** Three tabs of version 1 and one of version 2. A restart loads the version `served`. */
+  /** Two tabs of version 1.9.0 and one of version 1.10.0. A restart loads the version `served`. */
   async function deploy(world: ManagedTabs, served: string | null): Promise<string[]> {
     const restarted: string[] = [];
     const optionsOf = (version: string, index: number): TabOptions => {
@@ -87,17 +89,17 @@ describe('the rejuvenation loop', () => {
       };
       return { manage: { version, restart: served === null ? undefined : restart } };
     };
-    await world.openAll(3, i => optionsOf(i < 2 ? '1' : '2', i));
+    await world.openAll(3, i => optionsOf(i < 2 ? '1.9.0' : '1.10.0', i));
     world.hurry();
     await world.sim.sleep(40_000);
     return restarted;
   }
 
   for (const [served, outcome] of [
-    ['2', 'rolls a version through the ring'],
-    ['1', 'restarts a tab only once if it gets the old version again'],
+    ['1.10.0', 'rolls a version through the ring'],
+    ['1.9.0', 'restarts a tab only once if it gets the old version again'],
   ] as const) {
-    (served === '2' ? it : long(it))(outcome, () => {
+    (served === '1.10.0' ? it : long(it))(outcome, () => {
       const world = new ManagedTabs({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
       return world.run(async () => {
         expect(await deploy(world, served)).to.eql(['peer-0001', 'peer-0002']);
@@ -106,12 +108,37 @@ describe('the rejuvenation loop', () => {
     });
   }
 
+  it('leaves a tab alone while it has an open pipe or a transfer, and between two transfers', () => {
+    const world = new ManagedTabs({ seed: 1 }, { rejuvenation: { ageMsMin: 0, mode: 'off' } });
+    return world.run(async () => {
+      const restarted: number[] = [];
+      const [newest, piping, adding] = await world.openAll(3, i => ({
+        join: { role: i > 0 ? 'guest' : 'member' },
+        manage: { version: i > 0 ? '1' : '2', restart: () => restarted.push(i) },
+      }));
+      newest!.ring.accept('chat', () => {});
+      const pipe = await piping!.ring.connect(newest!.ring.id, 'chat');
+      const files = await openFiles(adding!.ring);
+      const { id } = await files.add(new Uint8Array(100_000), { copies: 3 });
+      const waiting = codeOf(files.kept(id, { timeoutMs: 45_000 }));
+      await newest!.manager.policy.update({ rejuvenation: { mode: 'on' } });
+      world.hurry();
+      expect(await waiting).to.equal('timeout');
+      expect(restarted).to.eql([]);
+
+      pipe.close();
+      await world.sim.sleep(25_000);
+      expect(restarted).to.eql([1]);
+      expect(await world.until(() => restarted.includes(2), 30_000)).to.equal(true);
+    });
+  });
+
   it('only advises without a restart function', () => {
     const world = new ManagedTabs({ seed: 1 }, { rejuvenation: { ageMsMin: 0 } });
     return world.run(async () => {
       await deploy(world, null);
       expect(world.decisions.map(({ kind, text }) => `${kind}: ${text}`)).to.eql([
-        'advice: it runs version 1, and 2 is out: restart the tab',
+        'advice: it runs version 1.9.0, and 1.10.0 is out: restart the tab',
       ]);
     });
   });

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { readPicture } from '../../../../bench/streams/page/probes.ts';
 import { isWrong, type Picture } from '../../../../bench/streams/records.ts';
 import { Tabring } from '../../../../src/index.ts';
+import { hasActivity } from '../../../../src/kit/activity.ts';
 import { RingBroadcast, RingWatch } from '../../../../src/services/streams/elements/index.ts';
 import { openPictureTrack } from '../../../../src/services/streams/picture-track.ts';
 import {
@@ -83,6 +84,20 @@ describe('streams in one page', () => {
     await publish(ring, 'talk', source, { ...SMALL, height: 216 });
     await until(() => pictures.filter(({ width }) => width === 384).length >= 5);
     expect(pictures.filter(isWrong)).to.deep.equal([]);
+  });
+
+  it('marks a broadcast without viewers as work that a restart would break', async () => {
+    const live = await publish(ring, 'talk', media(), SMALL);
+    const isActiveIn = (delayMs: number): boolean => {
+      const { now } = ring.environment;
+      ring.environment.now = () => now() + delayMs;
+      const isActive = hasActivity(ring);
+      ring.environment.now = now;
+      return isActive;
+    };
+    expect(isActiveIn(60_000)).to.equal(true);
+    await live.close();
+    expect(isActiveIn(60_000)).to.equal(false);
   });
 
   it('decodes nothing in a hidden page, and resumes with correct pictures', async () => {

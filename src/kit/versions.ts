@@ -1,0 +1,1 @@
+export { compareVersions } from '../core/kernel/version-order.ts';
