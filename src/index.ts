@@ -27,7 +27,7 @@ export type {
   WatchPeerOptions,
 } from './api/monitoring/peer-watch.ts';
 export type { ForgetOptions } from './api/lifecycle/forget.ts';
-export type { MissingTabs } from './api/lifecycle/continuer.ts';
+export type { ContinueOptions, MissingTabs } from './api/lifecycle/continuer.ts';
 export type { LineageConflictHandler } from './api/lifecycle/lineage-conflicts.ts';
 export type {
   CommitObserver,

@@ -10,7 +10,7 @@ import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import { checkDelay, checkFunction, checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
-import type { MissingTabs } from './lifecycle/continuer.ts';
+import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
 import { checkCall, giveUpAfter } from './calls/give-up.ts';
 import {
@@ -254,12 +254,13 @@ export class Tabring extends RingMessaging {
    * return, the two networks are merged key by key.
    *
    * Values may be outdated, and both sides may confirm writes of the same key. A key of which no reachable peer has a
-   * copy can be written or deleted, but until then reading it rejects with `no-majority`.
+   * copy can be written or deleted, but until then reading it rejects with `no-majority`. Objects are read-only and
+   * queues are not consumed, until the others return or a tab calls this with `forGood`.
    *
    * @throws TabringError `invalid-argument` in a guest, which stores no data; `store-full` or `store-failed` (the tab
    *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
    */
-  continueWithout(options: CallOptions = {}): Promise<void> {
+  continueWithout(options: ContinueOptions = {}): Promise<void> {
     return this.#parts.supervisor.continuer.start(options);
   }
 

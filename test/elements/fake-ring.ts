@@ -27,6 +27,7 @@ export class FakeRing extends EventTarget {
   /** Thrown by the next calls of the store, when set. */
   failure: TabringError | undefined;
   missing: Tabring['missing'] = null;
+  lineage = { id: '1/founder', isContinuation: false };
   isOfflineEnabled = false;
   /** Listeners that are on at the moment. */
   listenerCount = 0;

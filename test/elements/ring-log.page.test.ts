@@ -173,11 +173,31 @@ describe('<ring-status>', () => {
     expect(textOf(one(element, '.waiting > p'))).to.include('stored in this browser');
     expect(all(element, 'details:not([open]) [part=continue]')).to.have.length(1);
     expect(all(element, '.problem')).to.have.length(2);
-    one(element, 'summary').focus();
+    one(element, '.waiting > details > summary').focus();
     ring.missing = null;
     ring.change({ ...ring.state, status: 'joined' });
     await element.updateComplete;
     expect(all(element, '.problem small').map(textOf)).to.deep.equal(['cleared']);
+    expect(element.shadowRoot!.activeElement).to.equal(one(element, '.status'));
+  });
+
+  it('says what a continuation pauses, until the user continues for good', async () => {
+    const calls: unknown[] = [];
+    const ring = Object.assign(new FakeRing(randomRing(1)), {
+      lineage: { id: '2/continuer', isContinuation: true },
+      async continueWithout(options: unknown) {
+        calls.push(options);
+        ring.lineage = { id: '0/continuer', isContinuation: false };
+      },
+    });
+    const element = await statusOf(ring);
+    expect(textOf(one(element, '[part=continuation]'))).to.include('queued jobs do not run');
+    one(element, 'summary').click();
+    const button = one(element, '[part=continue-for-good]');
+    button.focus();
+    button.click();
+    await until(() => all(element, '[part=continuation]').length === 0, 'the end');
+    expect(calls).to.deep.equal([{ forGood: true }]);
     expect(element.shadowRoot!.activeElement).to.equal(one(element, '.status'));
   });
 

@@ -5,7 +5,7 @@ import type { AbsenceReason } from '../../core/replication/replica-contract.ts';
 import { keepingPart } from '../../runtime/driver.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { pause } from '../../runtime/wait.ts';
-import { invalid } from '../arguments.ts';
+import { describe, invalid } from '../arguments.ts';
 import type { Environment } from '../platform/environment.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
@@ -30,6 +30,15 @@ export type MissingTabs = {
   readonly canContinue: boolean;
 };
 
+/** The options of `Tabring.continueWithout`. */
+export interface ContinueOptions extends CallOptions {
+  /**
+   * Declares that the former network will not return. The tab then founds an ordinary network, in which objects, queues
+   * and backups work, and keys without a reachable copy are absent. Also ends an earlier continuation.
+   */
+  readonly forGood?: boolean | undefined;
+}
+
 export interface ContinuerPorts {
   readonly environment: Environment;
   /** Resolves to the session once it is on a ring; rejects when the peer has left. */
@@ -49,25 +58,33 @@ export class Continuer {
   #running: Promise<void> | null = null;
   /** Callers that still wait. Without any, the tab stays where it is if it has not left yet. */
   #callerCount = 0;
+  /** Those of them that continue for good. */
+  #forGoodCount = 0;
 
   constructor(ports: ContinuerPorts) {
     this.#ports = ports;
   }
 
-  async start(options: CallOptions): Promise<void> {
+  async start(options: ContinueOptions): Promise<void> {
     const limitMs = checkCall(options, CONTINUE_TIMEOUT_MS);
+    const { forGood = false } = options;
+    if (typeof forGood !== 'boolean') {
+      throw invalid(`forGood must be a boolean, got ${describe(forGood)}`);
+    }
     if (this.#ports.isGuest()) {
       throw invalid("a guest stores no data and cannot continue: call setRole('member') first");
     }
     const { givenUp, dispose } = giveUpAfter(limitMs, options.signal, this.#ports.environment);
+    this.#forGoodCount += Number(forGood);
     try {
       await this.#join(givenUp);
     } finally {
+      this.#forGoodCount -= Number(forGood);
       dispose();
     }
   }
 
-  /** Continues for `onMajorityLoss`: without a deadline, and with a `problem` event for a failure. */
+  /** Continues for `onMajorityLoss`, or after another tab has done so for good: without a deadline, and with a `problem` event for a failure. */
   startUnasked(): void {
     if (this.#running || this.#ports.isGuest()) return;
     this.#join().catch((error: unknown) => {
@@ -86,32 +103,35 @@ export class Continuer {
     }
   }
 
-  /** Repeats an attempt during which the peer was paused or restarted. */
+  /** Repeats an attempt during which the peer was paused or restarted, or the callers changed their minds. */
   async #run(): Promise<void> {
     while (this.#callerCount > 0) {
       const session = await this.#ports.ready();
-      const result = await session.driver?.call({ type: 'gather' }, CONTINUE_TIMEOUT_MS);
-      if (result === 'notBegun' || !result || !this.#ports.isCurrent(session)) {
+      const isForGood = this.#forGoodCount > 0;
+      const isWanted = (): boolean => isForGood === this.#forGoodCount > 0;
+      const result = await session.driver?.call({ type: 'gather', isForGood }, CONTINUE_TIMEOUT_MS);
+      if (result === 'notBegun' || !result || !this.#ports.isCurrent(session) || !isWanted()) {
         await pause(this.#ports.environment, RETRY_MS);
         continue;
       }
       if (result.type !== 'gathered' || this.#callerCount === 0) return;
-      if (await this.#move(result)) return;
+      if ((await this.#move(result, isForGood)) && (isForGood || isWanted())) return;
     }
   }
 
   /** Returns false if the page was paused before it could change its store. */
-  async #move(gathered: Gathered): Promise<boolean> {
+  async #move(gathered: Gathered, isForGood: boolean): Promise<boolean> {
     const { continuationOf } = keepingPart.use();
-    const names = gathered.missing.map(({ id, label }) => label ?? id.slice(0, 6)).join(', ');
+    const missing = gathered.missing.map(({ id, label }) => label ?? id.slice(0, 6));
+    const names = missing.join(', ') || 'its former network';
     let moving: Promise<boolean> = Promise.resolve(false);
     this.#ports.restart(`continues without ${names}`, async () => {
       const foundedAtMs = this.#ports.environment.wallMs();
       moving = this.#ports.store.goOnAs((records, peer) =>
-        continuationOf(records, { peer, foundedAtMs, gathered }),
+        continuationOf(records, { peer, foundedAtMs, gathered, isForGood }),
       );
       // A failure rejects the calls, once the tab is back in its former network.
-      if (!(await moving.catch(() => false))) return;
+      if (!(await moving.catch(() => false)) || isForGood) return;
       const text = `this tab continues without ${names}; its changes are merged when they return`;
       this.#ports.onProblem(new TabringError('no-majority', text));
     });

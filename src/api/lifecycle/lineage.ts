@@ -1,5 +1,5 @@
 import { assert, type PeerId } from '../../core/kernel/machine.ts';
-import { overKey } from '../../core/replication/lineage/lineage-tag.ts';
+import { overKey, replacedKey } from '../../core/replication/lineage/lineage-tag.ts';
 import type { RingTerms } from '../../core/ring/ring-message.ts';
 import { describe, invalid } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
@@ -16,7 +16,7 @@ export interface Lineage {
   readonly isContinuation: boolean;
   /**
    * Whether all data of the lineage with this id has been merged into this tab's current lineage. True for the current
-   * lineage itself. Rejects as `Tabring.get` does.
+   * lineage itself, and for one that a restore or `continueWithout({ forGood: true })` has replaced. Rejects as `Tabring.get` does.
    */
   hasMerged(id: string, options?: CallOptions): Promise<boolean>;
 }
@@ -77,9 +77,14 @@ export class LineageWatch {
       throw invalid(`id must be the id of a lineage, got ${describe(id)}`);
     }
     if (id === this.current.id) return true;
-    const key = overKey({ foundedAtMs: Number(foundedAtMs), id: founder as PeerId });
-    const result = await this.#calls.read({ type: 'get', key, isLocal: false }, options);
-    assert(result.type === 'value', 'a read is answered with a value');
-    return result.value !== null;
+    const other = { foundedAtMs: Number(foundedAtMs), id: founder as PeerId };
+    const has = async (key: string): Promise<boolean> => {
+      const result = await this.#calls.read({ type: 'get', key, isLocal: false }, options);
+      assert(result.type === 'value', 'a read is answered with a value');
+      return result.value !== null;
+    };
+    // A continuation may have no copy of the second key's slot.
+    const isOver = await has(overKey(other));
+    return isOver || (!this.current.isContinuation && has(replacedKey(other)));
   }
 }

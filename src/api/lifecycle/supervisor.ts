@@ -445,6 +445,7 @@ export class Supervisor {
 
   #onEvent(event: PeerEvent): void {
     if (event.type === 'calls.waiting') return this.calls.onWaiting();
+    if (event.type === 'lineage.replaced') return this.continuer.startUnasked();
     if (this.#ports.onEvent(event)) return;
     const line = joinedPart.loaded?.describeEvent(event); // Before that part is loaded there are no listeners.
     if (line) this.trace(line.topic, line.text, line.data);

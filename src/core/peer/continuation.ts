@@ -5,6 +5,8 @@ import { lineageOf } from '../replication/lineage/lineage-tag.ts';
 import type { Gathered } from '../replication/lineage/gatherer.ts';
 import { isOriginsKey, unknownKey } from '../replication/lineage/origins-key.ts';
 import { originItems } from '../replication/lineage/origins.ts';
+import { dateBefore, recoveryItems } from '../replication/lineage/recovery.ts';
+import { AWAITED_KEY, awaitedIn, mergeNotes } from '../replication/lineage/reunions.ts';
 import { Placement } from '../replication/views/placement.ts';
 import {
   lastCounter,
@@ -29,7 +31,10 @@ type Row = { readonly table: StoreTable; readonly key: string; readonly value: V
 export type ContinuationOptions = {
   /** The new network's founder, whose store this will be. */
   readonly peer: PeerId;
+  /** The present time. */
   readonly foundedAtMs: number;
+  /** The new network is an ordinary one, into which the former ones merge if they return. */
+  readonly isForGood?: boolean;
   /** What the store's peer could reach just before it stopped. */
   readonly gathered: Gathered;
 };
@@ -43,11 +48,11 @@ type Open = Omit<Pending, 'outcome'> & { readonly outcome?: Pending['outcome'] |
  *
  * The old network, and this peer's part in it, is left as it is: when its other peers are back it has a
  * majority again, and what was written in the new one is merged back into it. So no write that either has
- * confirmed is lost.
+ * confirmed is lost. With `isForGood` the merge goes the other way, and keys without a copy are absent.
  */
 export function continuationOf(
   records: readonly Row[],
-  { peer, foundedAtMs, gathered }: ContinuationOptions,
+  { peer, foundedAtMs, gathered, isForGood = false }: ContinuationOptions,
 ): Row[] | null {
   const place = parsePlace(
     records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value,
@@ -58,17 +63,18 @@ export function continuationOf(
     { foundedAtMs: former.foundedAtMs, founder: former.founder },
     ...(former.continues ?? []),
   ].slice(0, CONTINUED_COUNT_MAX);
-  const terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
   const { replicas } = readRecords({ records });
   assert(replicas.items.every(isInMemory), 'a continuation is made from records with all values');
-  const placement = new Placement(terms);
+  const placement = new Placement(former);
   const found = reachableItems(replicas.items, gathered, placement);
   const items = latestItems(found, [...replicas.parts, ...gathered.pending]);
   const version = { counter: 1, writer: peer, incarnation: 0 };
   const own = new Map(items.map(item => [item.key, item]));
   const origins = originsOf(items, placement, { by: peer, of: lineageOf(former) });
   for (const item of origins) own.set(item.key, item);
-  for (const [slot, holders] of gathered.holders) {
+  let terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
+  if (isForGood) terms = endRecovery(own, terms);
+  for (const [slot, holders] of isForGood ? [] : gathered.holders) {
     const key = unknownKey(slot);
     own.set(key, { key, version, value: encode([...holders]) });
   }
@@ -77,6 +83,23 @@ export function continuationOf(
     ...ownAll(placement, terms, gathered),
     ...[...own.values()].map((item): Row => ({ table: 'items', key: item.key, value: item })),
   ];
+}
+
+/** Turns the items of a new continuation into those of an ordinary network, and returns its terms. */
+function endRecovery(items: Map<string, Item>, { continues = [], ...own }: RingTerms): RingTerms {
+  const former = [...continues.map(lineageOf), ...awaitedIn(items.get(AWAITED_KEY)?.value)];
+  const terms = { ...own, foundedAtMs: dateBefore(former, own.foundedAtMs) };
+  const lineage = lineageOf(terms);
+  items.delete(AWAITED_KEY);
+  for (let slot = 0; slot < terms.slotCount; slot++) items.delete(unknownKey(slot));
+  const added = [
+    ...recoveryItems({ reason: 'continued', lineage, former, atMs: own.foundedAtMs }),
+    // Copies of different ages may not fit together, so derived data needs the same repair as after a merge.
+    ...mergeNotes(lineage, true),
+  ];
+  const version = { counter: 1, writer: terms.founder, incarnation: 0 };
+  for (const item of added) items.set(item.key, { ...item, version });
+  return terms;
 }
 
 /** The gathered items, and those of the store that are not known to be deleted and forgotten. */

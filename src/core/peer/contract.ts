@@ -100,8 +100,8 @@ export type PeerOp =
       readonly managers: readonly PeerId[];
     }
   | { readonly type: 'inspect'; readonly key: string }
-  /** If slots are blocked, copies all reachable data, for a network that continues this one. */
-  | { readonly type: 'gather' }
+  /** Copies all reachable data, for a network that continues this one: if slots are blocked, or to end a continuation. */
+  | { readonly type: 'gather'; readonly isForGood?: boolean }
   | ObserveOp
   | { readonly type: 'lookup'; readonly key: Id; readonly needsHandlers?: boolean }
   | { readonly type: 'resolve'; readonly peer: PeerId }

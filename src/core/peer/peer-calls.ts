@@ -268,7 +268,7 @@ export class PeerCalls {
       case 'inspect':
         return register.inspect(op.key, timeoutMs, out, done);
       case 'gather':
-        return keeper.gatherer.start(done, out);
+        return keeper.gatherer.start(op.isForGood === true, done, out);
       case 'observe': {
         const { observation, key, after } = op;
         const isAccepted = observing.observe(observation, key, after, out);

@@ -13,11 +13,17 @@ const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
 
 const OFFLINE_EFFECT = 'Meanwhile, this page works with the data that is stored in this browser.';
 
-export type MissingView = {
+export type ContinueView = {
+  /** The kind of continuation that is in progress. */
+  readonly continuing: 'for-now' | 'for-good' | null;
+  readonly onContinue: (forGood: boolean) => void;
+};
+
+export type MissingView = ContinueView & {
   readonly missing: MissingTabs;
   readonly isOfflineEnabled: boolean;
-  readonly isContinuing: boolean;
-  readonly onContinue: () => void;
+  /** Whether the network is a continuation already; `renderContinuation` then offers its end. */
+  readonly isContinuation: boolean;
 };
 
 /** Says which peers are missing, and offers to continue without them. */
@@ -41,7 +47,40 @@ export function renderMissing(view: MissingView): TemplateResult {
   </div>`;
 }
 
-function renderDetails({ missing, isContinuing, onContinue }: MissingView): TemplateResult {
+/** Says what is paused in a continuation, and offers to end it. */
+export function renderContinuation(view: ContinueView, canContinue: boolean): TemplateResult {
+  return html`<div class="waiting" part="continuation">
+    <p role="status">
+      <strong>Some features are paused.</strong> Until the missing tabs return, shared objects are
+      read-only, queued jobs do not run, and no backup can be made.
+    </p>
+    ${canContinue ? renderForGood(view) : nothing}
+  </div>`;
+}
+
+/** Behind a disclosure, because the step cannot be undone. */
+function renderForGood({ continuing, onContinue }: ContinueView): TemplateResult {
+  return html`<details class="for-good">
+    <summary>If they will never return</summary>
+    <p class="caveat" id="final-risk" part="risk">
+      All features then work again, for everyone. Data that only the missing tabs have is lost. If
+      they return after all, their new items are added, but their changes to existing items are not.
+      This cannot be undone.
+    </p>
+    <button
+      type="button"
+      part="continue-for-good"
+      aria-describedby="final-risk"
+      aria-disabled=${continuing !== null}
+      @click=${() => onContinue(true)}
+    >
+      ${continuing === 'for-good' ? 'Continuing…' : 'Continue for good'}
+    </button>
+  </details>`;
+}
+
+function renderDetails(view: MissingView): TemplateResult {
+  const { missing, continuing, isContinuation, onContinue } = view;
   const { peers, canContinue } = missing;
   // A label says more than an id, so those peers are named first.
   const sorted = peers.toSorted((a, b) => Number(a.label === null) - Number(b.label === null));
@@ -61,11 +100,12 @@ function renderDetails({ missing, isContinuing, onContinue }: MissingView): Temp
               type="button"
               part="continue"
               aria-describedby="risk"
-              aria-disabled=${isContinuing}
-              @click=${onContinue}
+              aria-disabled=${continuing !== null}
+              @click=${() => onContinue(false)}
             >
-              ${isContinuing ? 'Continuing…' : 'Continue without them'}
-            </button>`
+              ${continuing === 'for-now' ? 'Continuing…' : 'Continue without them'}
+            </button>
+            ${isContinuation ? nothing : renderForGood(view)}`
         : nothing
     }`;
 }

@@ -91,6 +91,10 @@ export const styles = css`
     cursor: pointer;
   }
 
+  .for-good {
+    margin-block-start: 0.5rem;
+  }
+
   .since {
     display: inline-block;
     color: var(--_muted);

@@ -10,7 +10,7 @@ import { customElement } from '../shared/custom-element.ts';
 import { describeError } from '../shared/error-text.ts';
 import { RingController } from '../shared/ring-controller.ts';
 import { controls, theme } from '../shared/theme.ts';
-import { renderMissing } from './render-missing.ts';
+import { renderContinuation, renderMissing, type ContinueView } from './render-missing.ts';
 import { styles } from './ring-status.styles.ts';
 
 const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
@@ -47,6 +47,8 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
  * @csspart waiting - The message that keys wait for peers that are away.
  * @csspart risk - The risk of continuing without them.
  * @csspart continue - The button that calls `continueWithout`.
+ * @csspart continuation - The message that some features are paused in a continuation.
+ * @csspart continue-for-good - The button that calls `continueWithout({ forGood: true })`.
  * @csspart caveat - A limit of this page.
  * @cssprop --tabring-surface - Background of buttons.
  * @cssprop --tabring-muted - Secondary text.
@@ -61,6 +63,7 @@ export class RingStatusElement extends LitElement {
     listeners: {
       statuschange: () => this.#onStatusChange(),
       ringchange: () => this.#onRingChange(),
+      lineagechange: () => this.#onLineageChange(),
       problem: ({ error }) => this.#report(error),
     },
     onRing: ring => {
@@ -73,7 +76,9 @@ export class RingStatusElement extends LitElement {
   });
   #platform: RingSnapshot['platform'] | undefined;
   #missing: MissingTabs | null = null;
-  #isContinuing = false;
+  /** What had the focus before the current update. */
+  #focused: Element | null = null;
+  #continuing: ContinueView['continuing'] = null;
   /** Whether the ring has reported that it waits for the always-on peer, since its status last changed. */
   #isWaiting = false;
   /** The latest problem of each code: a lasting problem is shown once. */
@@ -97,8 +102,17 @@ export class RingStatusElement extends LitElement {
         <span class="mark" aria-hidden="true"></span>${isWaiting ? WAITING : WORDS[status]}
       </p>
       ${this.#renderMissing()}
+      ${this.#isContinuation ? renderContinuation(this.#continueView, this.ring?.role !== 'guest') : nothing}
       ${[...this.#problems.values()].map(error => this.#renderProblem(error))}
       ${this.#platform ? renderCaveats(this.#platform) : nothing}`;
+  }
+
+  get #isContinuation(): boolean {
+    return this.ring?.lineage.isContinuation ?? false;
+  }
+
+  get #continueView(): ContinueView {
+    return { continuing: this.#continuing, onContinue: forGood => void this.#continue(forGood) };
   }
 
   #renderMissing(): TemplateResult | typeof nothing {
@@ -106,33 +120,35 @@ export class RingStatusElement extends LitElement {
     return renderMissing({
       missing: this.#missing,
       isOfflineEnabled: this.ring?.isOfflineEnabled ?? false,
-      isContinuing: this.#isContinuing,
-      onContinue: () => void this.#continue(),
+      isContinuation: this.#isContinuation,
+      ...this.#continueView,
     });
   }
 
-  async #continue(): Promise<void> {
-    if (this.#isContinuing) return;
-    this.#isContinuing = true;
+  async #continue(forGood: boolean): Promise<void> {
+    if (this.#continuing) return;
+    this.#continuing = forGood ? 'for-good' : 'for-now';
     this.requestUpdate();
     try {
-      await this.ring?.continueWithout();
+      await this.ring?.continueWithout({ forGood });
     } catch (error) {
       if (error instanceof TabringError) this.#report(error);
       else reportError(error);
     }
-    this.#isContinuing = false;
+    this.#continuing = null;
     this.requestUpdate();
   }
 
   protected override willUpdate(): void {
-    const focused = this.shadowRoot?.activeElement;
-    const isRemoved = this.#missing
-      ? focused?.matches('[part=continue]') && !this.#missing.canContinue
-      : focused?.closest('.waiting');
-    if (isRemoved) {
+    this.#focused = this.shadowRoot?.activeElement ?? null;
+  }
+
+  /** Keeps the focus in the element if its button has just been removed. */
+  protected override updated(): void {
+    if (this.#focused?.isConnected === false) {
       this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
     }
+    this.#focused = null;
   }
 
   #renderProblem(error: TabringError): TemplateResult {
@@ -160,6 +176,11 @@ export class RingStatusElement extends LitElement {
       for (const code of this.#joinFailures) this.#dismiss(code);
       this.#joinFailures.clear();
     }
+    this.requestUpdate();
+  }
+
+  #onLineageChange(): void {
+    if (!this.#isContinuation) this.#problems.delete('no-majority');
     this.requestUpdate();
   }
 

@@ -149,7 +149,7 @@ export class FirstContacts {
     const terms = peer.formerPlace?.terms ?? {
       ...this.#world.terms(),
       ...(owner?.degree && { degree: owner.degree }),
-      foundedAtMs: now(),
+      foundedAtMs: Math.max(1, now()), // A recovery needs room for an earlier date.
       founder: run.host.id,
     };
     const place = position ?? (Math.floor(random.next() * 105 * 2 ** 45) as Id);

@@ -21,6 +21,8 @@ export type SimulatedPeer = {
   serviceData: Map<string, unknown>;
   /** Its role, and its browser's id and tenure. */
   profile: Profile;
+  /** The handler of the page that runs it beside its own peer. */
+  onLineageConflict?: PeerConfig['onLineageConflict'];
   /** Null while the peer is down. */
   peer: Peer | null;
   incarnation: number;

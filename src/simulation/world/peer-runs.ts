@@ -65,7 +65,7 @@ export class PeerRuns {
       // The clock advances while the peer works.
       now: () => (readMs = Math.max(clocks.readMs(host.id), readMs + CLOCK_STEP_MS)),
       random: () => random.next(),
-      config: this.#configOf(owner),
+      config: this.#configOf(owner, host),
       ...(owner?.version && { version: owner.version }),
       profile: host.profile,
       keeping: () => keeping,
@@ -111,11 +111,14 @@ export class PeerRuns {
     return run;
   }
 
-  #configOf(owner: RunOwner | null): PeerConfig {
+  #configOf(owner: RunOwner | null, { onLineageConflict }: SimulatedPeer): PeerConfig {
     const { config: base = {} } = this.#parts.options;
     if (this.#parts.pages.count === 0) return base;
     // Among pages, a bare peer is like an adopted one: it has no handlers.
-    const own = owner?.config ?? { messaging: { isAttended: false } };
+    const own = owner?.config ?? {
+      messaging: { isAttended: false },
+      ...(onLineageConflict && { onLineageConflict }),
+    };
     const broadcast = { ...base.messaging?.broadcast, ...own.messaging?.broadcast };
     return { ...base, ...own, messaging: { ...base.messaging, ...own.messaging, broadcast } };
   }

@@ -64,7 +64,10 @@ export class SimulatedSession implements Session {
       await this.end();
       throw error;
     }
-    for (const host of this.#page.formerHosts) if (!host.peer) this.#world.start(host, null);
+    for (const host of this.#page.formerHosts) {
+      host.onLineageConflict = this.#options.config.onLineageConflict;
+      if (!host.peer) this.#world.start(host, null);
+    }
     this.#handOverFormer();
   }
 

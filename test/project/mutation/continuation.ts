@@ -20,6 +20,13 @@ const mutants = mutantsOf({
       why: 'What has changed since cannot be told from what was there.',
     },
   },
+  'src/core/replication/lineage/inheritance.ts': {
+    'recovery-takes-old-values-again': {
+      source: `return isOlder || this.#isTaken(version);`,
+      replacement: `return false;`,
+      why: 'Every key that changed after a recovery is a conflict when the former network returns.',
+    },
+  },
   'src/core/replication/lineage/put-back.ts': {
     'keeps-deletions-to-itself': {
       source: `if (own === null || (latest === null && !item?.value && !isBlind)) return [];`,
@@ -39,6 +46,10 @@ const mutants = mutantsOf({
 /** Goes on without a majority, and becomes one with the others again. */
 export const continuationArea: Area = {
   name: 'continuation',
-  tests: ['test/core/scenario/continuation.sim.test.ts', 'test/core/scenario/lineages.sim.test.ts'],
+  tests: [
+    'test/core/scenario/continuation.sim.test.ts',
+    'test/core/scenario/lineages.sim.test.ts',
+    'test/api/continue-for-good.sim.test.ts',
+  ],
   mutants,
 };

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { Copier, OnCopied } from '../content/copier.ts';
-import type { RegisterClient } from '../content/register-client.ts';
+import type { OnResult, RegisterClient } from '../content/register-client.ts';
 import type { Pending } from '../locks/plan.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
@@ -8,6 +8,7 @@ import { viewKey, type ReplicaParts } from '../replica-parts.ts';
 import { holdingReplicas } from '../views/slot-table.ts';
 import type { Absences } from './absences.ts';
 import { originsKey } from './origins-key.ts';
+import { AWAITED_KEY } from './reunions.ts';
 import { all, type RollCall } from './roll-call.ts';
 import type { MissingPeer } from './unknown-slots.ts';
 
@@ -73,9 +74,10 @@ export class Gatherer {
     return this.#jobCount > 0;
   }
 
-  start(onResult: (result: GatherResult) => void, out: ReplicaOut): void {
-    this.#confirm(out, isBlocked => {
-      if (!isBlocked) return onResult({ type: 'notBlocked' });
+  /** `isForGood`: a network that waits for a former one is gathered even if it is not blocked. */
+  start(isForGood: boolean, onResult: (result: GatherResult) => void, out: ReplicaOut): void {
+    this.#isNeeded(isForGood, out, isNeeded => {
+      if (!isNeeded) return onResult({ type: 'notBlocked' });
       const { missing } = this.#tools.absences.current;
       const job: Job = { copies: new Map(), pending: [], readingCount: 0, onRead: () => {} };
       this.#jobCount += 1;
@@ -90,6 +92,16 @@ export class Gatherer {
 
   get #allSlots(): number[] {
     return Array.from({ length: this.#parts.placement.slotCount }, (_, slot) => slot);
+  }
+
+  #isNeeded(isForGood: boolean, out: ReplicaOut, onDone: (isNeeded: boolean) => void): void {
+    const { ring, config } = this.#parts;
+    if (isForGood && ring.terms?.continues) return onDone(true);
+    this.#confirm(out, isBlocked => {
+      if (isBlocked || !isForGood) return onDone(isBlocked);
+      const onResult: OnResult = found => onDone(found.type === 'value' && found.value !== null);
+      this.#tools.register.get(AWAITED_KEY, config.requestTimeoutMs, onResult, out);
+    });
   }
 
   /** Tries a read in each group that looks blocked: owners that said goodbye are replaced as soon as there is one. */

@@ -14,6 +14,11 @@ export type LineageEvent =
    * is written: the peer has to restart as a new one.
    */
   | { readonly type: 'lineage.over'; readonly lineage: Lineage }
+  /**
+   * This peer's network is blocked, so it cannot merge into the one that has continued it for good. The tab has to
+   * continue, too. Repeated until it does.
+   */
+  | { readonly type: 'lineage.replaced' }
   /** Requests a first contact with any peer. */
   | { readonly type: 'ring.probe'; readonly peers: readonly PeerId[] };
 

@@ -1,8 +1,19 @@
 import { isSameBytes } from '../../kernel/bytes.ts';
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
-import { ALWAYS_ON_KEY, isTagOf, lineageOf, overKey, staysKey, tagOf } from './lineage-tag.ts';
+import { Inheritance } from './inheritance.ts';
+import {
+  ALWAYS_ON_KEY,
+  isTagOf,
+  lineageOf,
+  overKey,
+  RECOVERED_KEY,
+  replacedKey,
+  staysKey,
+  tagOf,
+} from './lineage-tag.ts';
+import { all } from './roll-call.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
-import { mergeNotes } from './reunions.ts';
+import { awaitedNote, mergeNotes } from './reunions.ts';
 import { compareDescents, Origins, type Origin } from './origins.ts';
 import type { OnResult, RegisterClient, RegisterResult } from '../content/register-client.ts';
 import type { ItemWriter, ReplicaOut } from '../replica-contract.ts';
@@ -22,6 +33,13 @@ const ANSWER_BYTES_MAX = 256 * 1024;
 type Found = Extract<RegisterResult, { type: 'value' }>;
 type OnOutcome = (outcome: SettleOutcome) => void;
 
+/** An item of the network `of`. `inherited`: null unless a recovery of this network has taken the key over. */
+type Offer = {
+  readonly of: Lineage;
+  readonly item: SettleItem;
+  readonly inherited: Inheritance | null;
+};
+
 /**
  * Takes the data of another network of the same name into this one, on behalf of that network's peers. Each item is
  * written by a transaction of its own, and only if it has not changed here since it was read. Its version names its
@@ -32,6 +50,8 @@ export class LineageHost {
   readonly #register: RegisterClient;
   readonly #write: ItemWriter;
   #batchCount = 0;
+  /** Whether this network has continued another one for good; null until that has been read. */
+  #isRecovered: boolean | null = null;
 
   constructor(
     parts: Pick<ReplicaParts, 'ring' | 'placement'>,
@@ -46,6 +66,18 @@ export class LineageHost {
   /** Whether all data of the lineage has been put back here; null if that cannot be known now. */
   isOver(of: Lineage, onAnswer: (isOver: boolean | null) => void, out: ReplicaOut): void {
     this.#has(overKey(of), onAnswer, out);
+  }
+
+  /** Whether this network has continued the lineage for good; null if that cannot be known now. */
+  hasReplaced(of: Lineage, onAnswer: (hasReplaced: boolean | null) => void, out: ReplicaOut): void {
+    this.#readRecovered(out, isRecovered =>
+      isRecovered ? this.#has(replacedKey(of), onAnswer, out) : onAnswer(isRecovered),
+    );
+  }
+
+  #readRecovered(out: ReplicaOut, onAnswer: (isRecovered: boolean | null) => void): void {
+    if (this.#isRecovered !== null) return onAnswer(this.#isRecovered);
+    this.#has(RECOVERED_KEY, isRecovered => onAnswer((this.#isRecovered ??= isRecovered)), out);
   }
 
   /**
@@ -102,28 +134,66 @@ export class LineageHost {
     this.#batchCount += 1;
     let openCount = items.length;
     let bytes = 0;
-    items.forEach((item, i) => {
-      this.#settleOne(of, item, out, outcome => {
-        if (outcome.type === 'conflict') bytes += outcome.theirs?.length ?? 0;
-        // A value above this limit is sent alone.
-        const isTooMuch = bytes > ANSWER_BYTES_MAX && bytes !== theirBytes(outcome);
-        if (!isTooMuch) outcomes[i] = outcome;
-        openCount -= 1;
-        if (openCount > 0) return;
-        this.#batchCount -= 1;
-        onDone(outcomes);
+    const onOutcome = (i: number, outcome: SettleOutcome): void => {
+      if (outcome.type === 'conflict') bytes += outcome.theirs?.length ?? 0;
+      // A value above this limit is sent alone.
+      const isTooMuch = bytes > ANSWER_BYTES_MAX && bytes !== theirBytes(outcome);
+      if (!isTooMuch) outcomes[i] = outcome;
+      openCount -= 1;
+      if (openCount > 0) return;
+      this.#batchCount -= 1;
+      onDone(outcomes);
+    };
+    this.#readInherited(items, out, bySlot => {
+      items.forEach((item, i) => {
+        if (!bySlot) return onOutcome(i, { type: 'failed' });
+        const taken = bySlot.get(this.#parts.placement.slotOf(item.key))?.allOf(item.key) ?? [];
+        const inherited = taken.length > 0 ? new Inheritance(of, item, taken) : null;
+        this.#settleOne({ of, item, inherited }, out, outcome => onOutcome(i, outcome));
       });
     });
   }
 
-  #settleOne(of: Lineage, item: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
+  /**
+   * The origins of these items' slots, if this network has continued another one for good. Null if they cannot be read
+   * now.
+   */
+  #readInherited(
+    items: readonly SettleItem[],
+    out: ReplicaOut,
+    onRead: (bySlot: ReadonlyMap<number, Origins> | null) => void,
+  ): void {
+    const { placement, ring } = this.#parts;
+    const bySlot = new Map<number, Origins>();
+    // A continuation compares with the network that it continues instead.
+    if (ring.terms?.continues) return onRead(bySlot);
+    this.#readRecovered(out, isRecovered => {
+      if (!isRecovered) return onRead(isRecovered === null ? null : bySlot);
+      const slots = new Set(items.map(({ key }) => placement.slotOf(key)));
+      const reads = [...slots].map(slot => (go: () => void) => {
+        this.#readOrigins(slot, 0, new Origins(), out, taken => {
+          if (taken) bySlot.set(slot, taken);
+          go();
+        });
+      });
+      all(reads, () => onRead(bySlot.size === slots.size ? bySlot : null));
+    });
+  }
+
+  #settleOne(offer: Offer, out: ReplicaOut, onOutcome: OnOutcome): void {
+    const { of, item } = offer;
     if (isOriginsKey(item.key)) return this.#settleOrigins(item, out, onOutcome);
-    if (item.key !== overKey(of)) return this.#settleItem(of, item, out, onOutcome);
+    if (offer.inherited?.isKnown && item.over === null) return onOutcome({ type: 'settled' });
+    if (item.key !== overKey(of)) return this.#settleItem(offer, out, onOutcome);
     // The notes for applications come first: after the last record, no peer would repeat this.
-    const notes = mergeNotes(of, item.origins !== undefined || this.#continues(of));
+    const isRelated = item.origins !== undefined || this.#continues(of) || this.#isRecovered;
+    const notes = mergeNotes(of, isRelated === true);
+    const continued = item.origins?.map(origin => origin.of) ?? [];
+    const isStranger = continued.length > 0 && !continued.some(one => this.#isOrContinues(one));
+    if (isStranger && !this.#isRecovered) notes.unshift(awaitedNote(continued));
     const next = (): void => {
       const note = notes.shift();
-      if (!note) return this.#settleItem(of, item, out, onOutcome);
+      if (!note) return this.#settleItem(offer, out, onOutcome);
       this.#overwrite(note, out, outcome =>
         outcome.type === 'settled' ? next() : onOutcome(outcome),
       );
@@ -131,7 +201,7 @@ export class LineageHost {
     next();
   }
 
-  #settleItem(of: Lineage, item: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
+  #settleItem({ of, item, inherited }: Offer, out: ReplicaOut, onOutcome: OnOutcome): void {
     const deadlineMs = out.now + TIMEOUT_MS;
     const { key, over } = item;
     // An item of a network that this one continues is its own origin.
@@ -154,6 +224,7 @@ export class LineageHost {
         const isOver = version === null || compareVersions(over, version) === 0;
         return isOver ? write() : conflict();
       }
+      if (inherited) return inherited.mayReplace(version) ? write() : conflict();
       // The network that the other one continues had put its value here before it lost touch.
       const isOrigin = (one: Origin): boolean =>
         one.version !== null && version?.writer === tagOf(one.of, one.version);
@@ -199,6 +270,11 @@ export class LineageHost {
       const written = { ...item, base: found.base, wasAbsent: found.value === null };
       this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
     });
+  }
+
+  #isOrContinues(other: Lineage): boolean {
+    const { terms } = this.#parts.ring;
+    return (terms !== null && isSameLineage(lineageOf(terms), other)) || this.#continues(other);
   }
 
   #continues(other: Lineage): boolean {

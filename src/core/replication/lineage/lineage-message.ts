@@ -68,6 +68,8 @@ export const lineageAskOk = v.object({
   heir: v.nullable(heir),
   /** Other peers with a place in the asker's network to which this peer has links. */
   kin: v.pipe(v.array(peerId), v.maxLength(8)),
+  /** This network has continued the asker's for good. */
+  isReplaced: v.exactOptional(v.literal(true)),
   /** The networks that this one continues. Only a peer that names them takes records of origins. */
   continues: v.exactOptional(v.pipe(v.array(lineage), v.maxLength(CONTINUED_COUNT_MAX))),
 });

@@ -27,6 +27,17 @@ export function overKey(lineage: Lineage): string {
   return `${RESERVED_KEY_PREFIX}lineage/${nameOf(lineage)}`;
 }
 
+/**
+ * Key in a network that has continued this lineage for good. Applications treat the lineage as merged, but unlike
+ * after `overKey` its peers keep their stores.
+ */
+export function replacedKey(lineage: Lineage): string {
+  return `${RESERVED_KEY_PREFIX}replaced/${nameOf(lineage)}`;
+}
+
+/** Present in a network that has a `replacedKey`. */
+export const RECOVERED_KEY = `${RESERVED_KEY_PREFIX}recovered`;
+
 /** Key in the older of two networks: present once it is decided which of them stays. */
 export function staysKey(own: Lineage, other: Lineage): string {
   return `${RESERVED_KEY_PREFIX}stays/${nameOf(own)}/${nameOf(other)}`;

@@ -100,6 +100,9 @@ export class Lineages {
   #heirMs = 0;
   #soughtMs = 0;
   #remindedMs = 0;
+  /** The network that has continued ours for good. */
+  #replacement: Lineage | null = null;
+  #nextNoticeMs = 0;
   #isTicking = false;
   #isOver = false;
 
@@ -343,9 +346,28 @@ export class Lineages {
     }
     // A network with an heir takes in no other one, so it must not wait for it for ever.
     if (out.now - this.#heirMs >= HEIR_MS) this.#heir = null;
+    const isReplaced = this.#replacement && isSameLineage(this.#replacement, heir.lineage);
+    if (isReplaced && keeper?.awaited().share) this.#onReplaced(own, isReady, out);
+    if (this.#isOver) return;
     if (contact === null) return this.#seek(own, heir, out);
     this.#ask(contact, own, out);
     if (isReady) keeper?.dissolver.advance(this.#gate(contact, heir.lineage, out), out);
+  }
+
+  /** Our network is blocked, and another one has replaced it. New peers go there, and so does this tab if it can. */
+  #onReplaced(own: Lineage, isReachable: boolean, out: Out): void {
+    if (out.now < this.#nextNoticeMs) return;
+    this.#nextNoticeMs = out.now + ASK_MS;
+    this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
+    for (const peer of this.#neighbours()) out.send(peer, { type: 'lineage.away', of: own });
+    if (!isReachable) return;
+    if (this.#hasPart()) out.emit({ type: 'lineage.replaced' });
+    else this.#restart(own, out);
+  }
+
+  /** Whether this peer keeps data of any slot. */
+  #hasPart(): boolean {
+    return [...(this.#parts.keeper()?.parts.slots.parts() ?? [])].length > 0;
   }
 
   /** A linked peer of that network: preferably one that has answered; never one that does not answer. */
@@ -407,8 +429,7 @@ export class Lineages {
     this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
     // A guest cannot continue by itself and has nothing to put back, so it becomes a new peer, too.
     const isGuest = this.#parts.roster.own.traits.role === 'guest';
-    const hasPart = (): boolean => [...keeper.parts.slots.parts()].length > 0;
-    if (isGuest && !hasPart()) this.#restart(own, out);
+    if (isGuest && !this.#hasPart()) this.#restart(own, out);
   }
 
   #onKin(message: LineageKin, out: Out): void {
@@ -428,7 +449,11 @@ export class Lineages {
     if (!isUnplaced) {
       this.#kin.introduce(from, of, [...this.#kinOf(of, from), ...this.#neighbours()], out);
     }
-    const answer = (isOver: boolean | null, isStaying: boolean | null): void => {
+    const answer = (
+      isOver: boolean | null,
+      isStaying: boolean | null,
+      isReplaced = false,
+    ): void => {
       const { self, terms } = this.#parts.ring;
       const next = this.#heir ?? (isStaying === null ? this.#another(of) : null);
       const heir = next && {
@@ -437,14 +462,31 @@ export class Lineages {
       };
       const kin = this.#kinOf(of, from);
       const continues = terms?.continues?.map(lineageOf) ?? [];
-      out.send(from, { type: 'lineage.askOk', of, own, isOver, isStaying, heir, kin, continues });
+      out.send(from, {
+        type: 'lineage.askOk',
+        of,
+        own,
+        isOver,
+        isStaying,
+        heir,
+        kin,
+        continues,
+        ...(isReplaced && { isReplaced }),
+      });
     };
     const keeper = this.#parts.keeper();
     if (!keeper) return answer(null, true);
     // Other slots of this network may lack their majority, even if none of this peer's does. A network that merged into
     // it would wait for those.
     const answerAsStaying = (): void =>
-      keeper.host.isOver(of, isOver => answer(isOver, isOver === null ? null : true), out);
+      keeper.host.isOver(
+        of,
+        isOver => {
+          if (isOver !== false) return answer(isOver, isOver);
+          keeper.host.hasReplaced(of, isReplaced => answer(false, true, isReplaced === true), out);
+        },
+        out,
+      );
     // The older network decides. It asks a younger one only after its decision.
     if (compareLineages(of, own) < 0) return answerAsStaying();
     // The network into which ours was to merge may have merged into another one, and be over.
@@ -507,6 +549,7 @@ export class Lineages {
     const foreign = this.#foreign.get(from);
     if (foreign) foreign.isStaying = isStaying;
     if (foreign) foreign.continues = answer.continues ?? [];
+    if (answer.isReplaced) this.#replacement = theirs;
     if (isStaying === false && this.#heir && isSameLineage(this.#heir.lineage, theirs)) {
       this.#heir = null; // The other network merges into ours.
     }

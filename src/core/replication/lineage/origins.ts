@@ -61,6 +61,14 @@ export class Origins {
     return networks.map(of => ({ of, version: this.#versions(of)?.get(key) ?? null }));
   }
 
+  /** The origins of the key in all networks that had it. */
+  allOf(key: string): Origin[] {
+    return this.#taken.flatMap(({ of, versions }) => {
+      const version = versions.get(key);
+      return version ? [{ of, version }] : [];
+    });
+  }
+
   /** All keys that were taken over from any network. */
   keys(): Set<string> {
     return new Set(this.#taken.flatMap(({ versions }) => [...versions.keys()]));

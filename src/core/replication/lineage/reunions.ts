@@ -1,6 +1,7 @@
-import { encode } from '../../kernel/codec.ts';
+import * as v from 'valibot';
+import { decode, encode } from '../../kernel/codec.ts';
 import { partitionKey } from '../content/sort-key.ts';
-import type { Lineage } from '../views/view.ts';
+import { lineage, type Lineage } from '../views/view.ts';
 import { nameOf } from './lineage-tag.ts';
 
 /**
@@ -19,6 +20,22 @@ type Note = { readonly key: string; readonly value: Uint8Array };
 export function mergeNotes(of: Lineage, isRelated: boolean): Note[] {
   const names = isRelated ? ['latest', 'merged'] : ['merged'];
   return names.map(name => ({ key: PARTITION + name, value: encode(nameOf(of)) }));
+}
+
+/**
+ * Present if a continuation has merged into this network although the networks that it continued have not. Services
+ * wait for those until they return, or a tab continues for good.
+ */
+export const AWAITED_KEY = `${PARTITION}awaited`;
+
+export function awaitedNote(awaited: readonly Lineage[]): Note {
+  return { key: AWAITED_KEY, value: encode([...awaited]) };
+}
+
+/** The lineages in the value of `AWAITED_KEY`. */
+export function awaitedIn(value: Uint8Array | null | undefined): Lineage[] {
+  const parsed = v.safeParse(v.array(lineage), value && decode(value)?.value);
+  return parsed.success ? parsed.output : [];
 }
 
 export function isReunionKey(key: string): boolean {

@@ -1,0 +1,61 @@
+import { encode } from '../../kernel/codec.ts';
+import { partitionKey, toElement } from '../content/sort-key.ts';
+import type { Lineage } from '../views/view.ts';
+import { nameOf, overKey, RECOVERED_KEY, replacedKey, staysKey } from './lineage-tag.ts';
+
+/*
+ * A recovery founds a lineage that takes the place of former ones: a restore, or `continueWithout({ forGood: true })`.
+ */
+
+/** The partition with one record for each recovery. The sort key is the id of the lineage that the recovery founded. */
+export const RECOVERIES = 'tabring/recoveries';
+
+const DAY_MS = 24 * 3_600_000;
+const YEAR_MS = 365 * DAY_MS;
+
+export type Recovery = {
+  /**
+   * `'restored'`: peers of the former lineages empty their stores when they return. `'continued'`: they merge their
+   * data into the new lineage.
+   */
+  readonly reason: 'restored' | 'continued';
+  /** The new lineage; see `dateBefore`. */
+  readonly lineage: Lineage;
+  /** The lineages that it replaces. */
+  readonly former: readonly Lineage[];
+  /** When the recovery took place, in milliseconds since the epoch. */
+  readonly atMs: number;
+};
+
+/**
+ * The founding time for a lineage that replaces these. It is before all of them, because the older of two lineages
+ * decides which stays. It grows with `nowMs`, so that a second recovery of the same lineage cannot displace the first.
+ */
+export function dateBefore(former: readonly Lineage[], nowMs: number): number {
+  const earliestMs = Math.min(...former.map(({ foundedAtMs }) => foundedAtMs));
+  const ageMs = Math.max(0, nowMs - earliestMs);
+  const dateMs = earliestMs - Math.min(DAY_MS, earliestMs) / (1 + ageMs / YEAR_MS);
+  return earliestMs > DAY_MS ? Math.floor(dateMs) : dateMs; // Simulated clocks begin near 0.
+}
+
+/**
+ * The items that the founder's store must contain: the recovery record, and for each former lineage the marks that it
+ * counts as merged, and that it cannot displace the new one.
+ */
+export function recoveryItems({
+  reason,
+  lineage,
+  former,
+  atMs,
+}: Recovery): { readonly key: string; readonly value: Uint8Array }[] {
+  const marks = former.flatMap(one => [
+    staysKey(lineage, one),
+    reason === 'restored' ? overKey(one) : replacedKey(one),
+  ]);
+  if (reason === 'continued') marks.push(RECOVERED_KEY);
+  const record = {
+    key: partitionKey(RECOVERIES) + toElement(nameOf(lineage)),
+    value: encode({ reason, atMs, former: former.map(nameOf) }),
+  };
+  return [record, ...marks.map(key => ({ key, value: Uint8Array.of(1) }))];
+}
