@@ -31,6 +31,7 @@ Fails if an entry point exceeds its size budget, unless --any-size is given.`;
 /** Entry points of the package, by the name of their file. */
 const ENTRIES = {
   index: 'src/index.ts',
+  time: 'src/kit/time/index.ts',
   elements: 'src/elements/index.ts',
   'elements-simulation': 'src/elements/simulation.ts',
   simulation: 'src/simulation/index.ts',

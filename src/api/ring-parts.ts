@@ -2,9 +2,10 @@ import { remember, type PeerId } from '../core/kernel/machine.ts';
 import type { PeerEvent } from '../core/peer/contract.ts';
 import { refusePipe } from '../runtime/link/pipe-link.ts';
 import { writeOfflineMark } from '../runtime/store/offline-store.ts';
-import { CALL_TIMEOUT_MS } from './arguments.ts';
+import { CALL_TIMEOUT_MS, encodePayload } from './arguments.ts';
 import type { CheckedOptions } from './options.ts';
 import type { Calls } from './calls/calls.ts';
+import { CLOCK_HANDLER, clockSources, type ClockSource } from './platform/clock-source.ts';
 import type { Environment } from './platform/environment.ts';
 import { OutdatedEvent, ProblemEvent, TransactionEvent } from './events.ts';
 import { joinedPart } from './joined-part.ts';
@@ -25,7 +26,7 @@ import { Supervisor } from './lifecycle/supervisor.ts';
 const SUSPECT_COUNT_MAX = 1_024;
 
 /** The parts behind the methods of a `Tabring`, and the wiring between them. */
-export class RingParts {
+export class RingParts implements ClockSource {
   readonly environment: Environment;
   readonly network: string;
   readonly tab: Tab;
@@ -34,6 +35,7 @@ export class RingParts {
   readonly services: Services;
   readonly observations: Observations;
   readonly lineage: LineageWatch;
+  readonly steadyMs: () => number;
   /** The target of events. It is created after its parts. */
   ring: EventTarget | undefined;
   isOfflineEnabled = false;
@@ -101,6 +103,9 @@ export class RingParts {
     this.supervisor = supervisor;
     this.calls = supervisor.calls;
     this.lineage = new LineageWatch(this.calls);
+    const originMs = environment.wallMs() - environment.now();
+    this.steadyMs = () => originMs + environment.now();
+    clockSources.set(this.environment, this);
   }
 
   /** See `Tabring.enableOffline`. */
@@ -141,6 +146,13 @@ export class RingParts {
 
   /** Returns true if the event changes neither the status nor the snapshot. */
   #onEvent(event: PeerEvent): boolean {
+    if (event.type === 'message.request' && event.handler === CLOCK_HANDLER) {
+      const clock = { wallMs: this.environment.wallMs(), steadyMs: this.steadyMs() };
+      const outcome = { type: 'reply', payload: encodePayload(clock) } as const;
+      const reply = { type: 'reply', token: event.token, outcome } as const;
+      void this.supervisor.session?.driver?.call(reply, CALL_TIMEOUT_MS);
+      return true;
+    }
     if (this.services.onEvent(event) || this.observations.onEvent(event)) return true;
     if (event.type === 'transaction.traced') {
       this.ring?.dispatchEvent(new TransactionEvent(event.trace));

@@ -191,8 +191,8 @@ export class Tabring extends RingMessaging {
   }
 
   /**
-   * The prefix for a layer's IndexedDB databases and top-level OPFS entries: `Tabring.forget` deletes those that begin
-   * with it. Null if nothing should be stored, as with `store: 'memory'` and in a simulation.
+   * The prefix for a layer's IndexedDB databases, local storage keys and top-level OPFS entries: `Tabring.forget` deletes
+   * those that begin with it. Null if nothing should be stored, as with `store: 'memory'` and in a simulation.
    */
   get storagePrefix(): string | null {
     return this.#parts.tab.storagePrefix ?? null;

@@ -1,5 +1,11 @@
 import { expect } from 'chai';
-import type { MembersChangeEvent, PeerState, TabringError } from '../../src/index.ts';
+import {
+  Tabring,
+  type MembersChangeEvent,
+  type PeerState,
+  type TabringError,
+} from '../../src/index.ts';
+import { sharedTime } from '../../src/kit/time/index.ts';
 import { expectCode, tabringCodeOf } from '../support/errors.ts';
 import { join, leaveAll, pair } from './rings.ts';
 
@@ -17,6 +23,20 @@ describe('the hooks for layers', function () {
     expect(calls).to.deep.equal(['first']);
     await expectCode(() => ring.after(NaN, () => {}), 'invalid-argument');
     await expectCode(() => ring.after(1, null!), 'invalid-argument');
+  });
+
+  it('share the time of a member with a guest, and store the running time until a logout', async () => {
+    const member = await join({ store: 'indexeddb' });
+    const guest = await join({ network: member.network, role: 'guest' });
+    guest.environment.wallMs = () => Date.now() + 86_400_000;
+    await sharedTime(guest).ready();
+    expect(sharedTime(guest).now()).to.be.closeTo(Date.now(), 5_000);
+
+    await sharedTime(member).ready();
+    const key = `${member.storagePrefix}time`;
+    expect(localStorage.getItem(key)).to.contain('ranMs');
+    await Tabring.forget({ network: member.network });
+    expect(localStorage.getItem(key)).to.equal(null);
   });
 
   it('commit on an assumed version until the key changes', async () => {

@@ -16,6 +16,14 @@ import {
 } from '../../src/simulation/index.ts';
 import { JOIN, World, type WorldOptions } from './world.ts';
 
+/** The `epochMs` of a simulation whose clocks may be years behind. */
+export const EPOCH_MS = Date.UTC(2030, 0, 1);
+
+const [MINUTE_MS, YEAR_MS] = [60_000, 365 * 86_400_000];
+
+/** The pause before a departure is tried again that the data would not have survived. */
+const DEPARTURE_RETRY_MS = 500;
+
 type Counts = Readonly<Record<string, number>>;
 
 export type StormReport = {
@@ -36,8 +44,11 @@ export class Storm extends World {
   /** Begins each violation, for example with the time. */
   prefix = '';
   readonly #seed: number;
+  readonly #epochMs: number;
   readonly #rings = new Map<SimulatedPeer, Tabring>();
   readonly #calls: Promise<unknown>[] = [];
+  readonly #moreFaults: Record<string, number> = {};
+  #isMended = false;
   #ringWatch: RingWatch | null = null;
   #guard: LossGuard | null = null;
   #player: FaultPlayer | null = null;
@@ -47,6 +58,12 @@ export class Storm extends World {
     // A tab that restarts during the faults may have to wait for their end.
     super({ join: { ...JOIN, timeoutMs: HEAL_MS_MAX }, ...options, seed });
     this.#seed = seed;
+    this.#epochMs = options.epochMs ?? 0;
+  }
+
+  /** What a right wall clock shows. The fault `drift` moves the clocks of tabs away from it. */
+  get trueMs(): number {
+    return this.#epochMs + this.sim.nowMs;
   }
 
   /** Records a violation, given as a text or an error. */
@@ -101,6 +118,63 @@ export class Storm extends World {
     this.#player.play(planFaults({ seed: this.#seed, nodes: tabs.length, durationMs, kinds }));
   }
 
+  /**
+   * Makes the wall clock of one browser at a time wrong, by 2 minutes to 10 years in either direction. The first is set
+   * at once. Until `mend`, about every `everyMs`, it is set again, or is corrected and another one goes wrong. The last
+   * one stays wrong. Needs the option `epochMs: EPOCH_MS`. Counts `wrongClocks`.
+   */
+  startWrongClocks({ everyMs }: { readonly everyMs: number }): void {
+    if (this.#epochMs < 10 * YEAR_MS) throw new Error('wrong clocks need epochMs: EPOCH_MS');
+    const { sim } = this;
+    const random = sim.random.fork();
+    let wrong: SimulatedPeer | undefined;
+    const set = (): void => {
+      if (this.#isMended) return;
+      if (wrong) sim.setClockOffset(wrong, 0);
+      if (!wrong || random.next() < 0.5) wrong = random.sample(sim.members, 1)[0] ?? wrong;
+      const sizeMs = 2 * MINUTE_MS * ((5 * YEAR_MS) / MINUTE_MS) ** random.next();
+      if (wrong) sim.setClockOffset(wrong, Math.round(random.pick([-1, 1]) * sizeMs));
+      this.#count('wrongClocks');
+      sim.after(random.between(0.5, 1.5) * everyMs, set);
+    };
+    set();
+  }
+
+  /**
+   * Until `mend`, about every `everyMs`, a person closes the tab or vanishes, and never returns; a new one arrives. A
+   * departure waits until the ring's data survives it, and until `mayLeave` allows it for the data of the layer. Call it
+   * after `addTabs`. Counts `departures`.
+   */
+  startDepartures({
+    everyMs,
+    mayLeave = () => true,
+  }: {
+    readonly everyMs: number;
+    readonly mayLeave?: (tab: SimulatedPeer) => boolean;
+  }): void {
+    const { sim } = this;
+    const [random, guard] = [sim.random.fork(), this.#guard];
+    if (!guard) throw new Error('departures need the tabs of addTabs');
+    const depart = (): void => {
+      if (this.#isMended) return;
+      const free = sim.members.filter(tab => guard.canLose(tab) && mayLeave(tab));
+      const [tab] = random.sample(free, 1);
+      if (!tab) return sim.after(DEPARTURE_RETRY_MS, depart);
+      guard.lose(tab);
+      if (random.next() < 0.5) sim.close(tab);
+      sim.destroy(tab);
+      sim.addPeer();
+      this.#count('departures');
+      plan();
+    };
+    const plan = (): void => sim.after(random.between(0.5, 1.5) * everyMs, depart);
+    plan();
+  }
+
+  #count(fault: string): void {
+    this.#moreFaults[fault] = (this.#moreFaults[fault] ?? 0) + 1;
+  }
+
   /** Makes this share of the steps of `repeat` also crash a tab in the middle of a commit. */
   aimCrashes(random: Random, share: number): void {
     this.#aimed = { crashes: new AimedCrashes(this.sim, random.fork()), random, share };
@@ -131,6 +205,7 @@ export class Storm extends World {
 
   /** Ends all faults. */
   mend(): void {
+    this.#isMended = true;
     this.#aimed?.crashes.end();
     this.#player?.mend();
   }
@@ -142,7 +217,7 @@ export class Storm extends World {
     const ofRing = this.#ringWatch?.violations.map(({ text }) => text) ?? [];
     return {
       violations: [...ofRing, ...this.violations],
-      counts: { ...counts, ...(this.#player && { faults }) },
+      counts: { ...counts, ...this.#moreFaults, ...(this.#player && { faults }) },
       traceHash: this.sim.traceHash,
     };
   }

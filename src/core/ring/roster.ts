@@ -29,6 +29,8 @@ type Told = { readonly card: Card; readonly candidates: readonly Card[] | null }
  * All of this is a hint for placement: views alone decide which peer owns a cell.
  */
 export class Roster {
+  /** Grows whenever cards, candidates or links may have changed. */
+  revision = 0;
   readonly #ring: RingState;
   readonly #links: LinkTable;
   readonly #probation: Probation;
@@ -59,6 +61,12 @@ export class Roster {
   /** Other peers that take replicas, in clockwise order. */
   get candidates(): readonly Card[] {
     return this.#candidates;
+  }
+
+  /** Whether the successor has sent its candidates, or there is none that could. */
+  get hasCandidates(): boolean {
+    const { isAlone, succ } = this.#ring;
+    return isAlone || this.#lists.has(succ.peer) || this.isOlder(succ.peer);
   }
 
   /** The last known card of a peer, which may be gone by now; null if there is none. */
@@ -156,6 +164,7 @@ export class Roster {
     }
     this.#succ = this.#ring.succ.peer;
     this.#isStale = false;
+    this.revision += 1;
     for (const known of [this.#lists, this.#told]) {
       for (const peer of known.keys()) if (!this.#links.isOpen(peer)) known.delete(peer);
     }

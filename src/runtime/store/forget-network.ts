@@ -5,7 +5,7 @@ import { pageLocks } from '../page-locks.ts';
 import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
-import { deleteLayerStorage } from './layer-storage.ts';
+import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
 import { countPendingActions, offlineNameOf } from './offline-store.ts';
 import { clearFormer } from './own-store.ts';
 import { storeError } from './peer-database.ts';
@@ -92,12 +92,13 @@ async function deleteStore(locks: LockManager, name: string, patience: AbortSign
   }
 }
 
-/** Removes the browser's id, its marks, and the list of stores of browsers that cannot list them. */
+/** Removes the browser's id, its marks, the keys of layers, and the list of stores of browsers that cannot list them. */
 function clearLocalStorage(network: string): void {
   for (const key of Object.keys(localStorage)) {
     const isAside = /^tabring\/aside\/[^/]+\/(.*)$/s.exec(key)?.[1] === network;
     const isStore = peerOfStoreName(key, network) !== null;
     const isOwn = key === browserKey(network) || key === offlineNameOf(network);
-    if (isAside || isStore || isOwn) localStorage.removeItem(key);
+    const isOfLayer = key.startsWith(storagePrefixOf(network));
+    if (isAside || isStore || isOwn || isOfLayer) localStorage.removeItem(key);
   }
 }

@@ -11,6 +11,8 @@ export interface PageClockWorld {
   after(delayMs: number, happening: () => void): void;
   /** The time on the tab's own clock, which may drift. */
   clockMs(host: SimulatedPeer): number;
+  /** The time on the wall clock of the tab's browser, which may be wrong. */
+  wallMs(host: SimulatedPeer): number;
   clockRate(host: SimulatedPeer): number;
   isPaused(host: SimulatedPeer): boolean;
 }
@@ -37,7 +39,7 @@ export class Page {
     this.host = host;
     this.environment = {
       now: () => world.clockMs(this.host),
-      wallMs: () => Math.floor(world.clockMs(this.host)),
+      wallMs: () => Math.floor(world.wallMs(this.host)),
       after: (delayMs, callback) => this.#after(delayMs, callback),
       timeout: delayMs => {
         const controller = new AbortController();

@@ -11,6 +11,8 @@ import type { SimulatedStore } from './simulated-store.ts';
 
 export type SimulationOptions = {
   readonly seed: number;
+  /** What right wall clocks show at virtual time 0, in ms since 1970. Default 0, which leaves no room to be behind. */
+  readonly epochMs?: number;
   /** Latency, failure times, pairs without a link; default `LAN`. */
   readonly network?: SimulatedNetwork;
   /** Maximum time until a write is durable. */
@@ -62,12 +64,17 @@ export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLast
   readonly role?: Role;
   /** Tabs with the same name are one failure domain. Default: a browser of its own, unless `isOneBrowser`. */
   readonly browser?: string;
+  /** How far the wall clock of the tab's browser is ahead, from before it joins; see `setClockOffset`. */
+  readonly clockOffsetMs?: number;
 };
 
 /** A tab, named by its `Tabring` or by its `SimulatedPeer`. */
 export type TabRef = { readonly id: PeerId };
 
-export type SimulatedJoinOptions = Pick<PeerOptions, 'browser' | 'isReliable' | 'isLasting'> & {
+export type SimulatedJoinOptions = Pick<
+  PeerOptions,
+  'browser' | 'clockOffsetMs' | 'isReliable' | 'isLasting'
+> & {
   /** Joins in this tab, with its disk. What the tab runs now is closed first. Default: a new tab. */
   readonly tab?: TabRef;
 };

@@ -81,7 +81,8 @@ export class Simulation {
     const network = new Network(options.network ?? LAN, this.random.fork().below(2 ** 32));
     this.#network = network;
     this.terms = { degree: options.degree ?? 4, slotCount: options.slotCount ?? 1_024 };
-    this.#tabs = new Tabs({ network, now, isOneBrowser: options.isOneBrowser ?? false });
+    const { isOneBrowser = false, epochMs = 0 } = options;
+    this.#tabs = new Tabs({ network, now, isOneBrowser, epochMs });
     this.hosts = this.#tabs.hosts;
     const browserOf = (peer: PeerId) => this.hosts.get(peer)?.profile.browser;
     this.#bandwidth = new Bandwidth({ now, at, isLocal: (a, b) => browserOf(a) === browserOf(b) });
@@ -107,6 +108,8 @@ export class Simulation {
       random: this.random,
       after: this.#time.after,
       clockMs: ({ id }) => this.#clocks.readMs(id),
+      wallMs: ({ id, profile }) =>
+        this.#clocks.readMs(id) + this.#tabs.wallOffsetMs(profile.browser),
       clockRate: ({ id }) => this.#clocks.rateOf(id),
       isPaused: host => this.isPaused(host),
       start: (host, owner) => this.#runs.start(host, null, owner),
@@ -452,6 +455,14 @@ export class Simulation {
   setClockRate(host: TabRef, rate: number): void {
     checkPositive('rate', rate);
     this.#clocks.setRate(host.id, rate);
+  }
+
+  /**
+   * Sets the wall clock of the tab's browser `offsetMs` ahead of a right one, or behind if that is negative. It outlasts
+   * a reload; timers and the monotonic clock are not affected. Throws `RangeError` unless the offset is finite.
+   */
+  setClockOffset(tab: TabRef, offsetMs: number): void {
+    this.#tabs.setClockOffset(this.tabOf(tab).profile.browser, offsetMs);
   }
 
   /** Sets the factor by which all work of the page takes longer than that of others, from now on. */

@@ -5,7 +5,12 @@ import type { SimulatedPeer } from './peer-run.ts';
 import { SimulatedStore } from './simulated-store.ts';
 import type { PeerOptions } from './simulation-options.ts';
 
-type TabWorld = { readonly network: Network; readonly isOneBrowser: boolean; now(): number };
+type TabWorld = {
+  readonly network: Network;
+  readonly isOneBrowser: boolean;
+  readonly epochMs: number;
+  now(): number;
+};
 
 /** All tabs that the simulation ever had, running or not, and their browsers. */
 export class Tabs {
@@ -15,6 +20,7 @@ export class Tabs {
   /** Peers whose store was removed with their page: their tab starts a new peer. */
   readonly discarded = new Set<SimulatedPeer>();
   readonly #browsers = new Map<string, SimulatedPeer[]>();
+  readonly #clockOffsets = new Map<string, number>();
   readonly #world: TabWorld;
   #nextNumber = 1;
 
@@ -37,13 +43,28 @@ export class Tabs {
     return this.#browsers.get(browser) ?? [];
   }
 
+  /** How far the wall clock of the browser is ahead of the monotonic clocks of its tabs. */
+  wallOffsetMs(browser: string): number {
+    return this.#world.epochMs + (this.#clockOffsets.get(browser) ?? 0);
+  }
+
+  setClockOffset(browser: string, offsetMs: number): void {
+    if (!Number.isFinite(offsetMs)) {
+      throw new RangeError(`the offset of a clock must be a finite number, got ${offsetMs}`);
+    }
+    this.#clockOffsets.set(browser, offsetMs);
+  }
+
   /** `beside`: the peer that the same tab ran before. */
   add(options: PeerOptions, beside?: SimulatedPeer): SimulatedPeer {
     const { network, isOneBrowser, now } = this.#world;
     const [id, number] = [this.nextId, this.#nextNumber++];
-    const { store = new SimulatedStore(), position: _, role = 'member', ...given } = options;
+    const { clockOffsetMs, ...rest } = options;
+    const { store = new SimulatedStore(), position: _, role = 'member', ...given } = rest;
     const { browser = beside?.profile.browser ?? (isOneBrowser ? 'browser' : id) } = given;
-    const fresh = { ...memberProfile(browser), sinceMs: now() };
+    if (clockOffsetMs !== undefined) this.setClockOffset(browser, clockOffsetMs);
+    const sinceMs = Math.max(0, now() + this.wallOffsetMs(browser));
+    const fresh = { ...memberProfile(browser), sinceMs };
     const [first] = this.inBrowser(browser);
     const known = first?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
     const profile = { ...known, ...given, role };
