@@ -2,6 +2,7 @@
 export { askResult, refuseQuestion } from './messages/ask.ts';
 export { checkTuning } from './check-tuning.ts';
 export { describeEvent } from './monitoring/describe-event.ts';
+export { decodeError, toErrorData } from './messages/error-data.ts';
 export { withBudget } from './messages/limits.ts';
 export { mergeWith } from './lifecycle/merge.ts';
 export { Meter } from './monitoring/meter.ts';

@@ -70,7 +70,7 @@ export abstract class RingMessaging extends RingData {
    * unnamed one is called. The handler runs at most once for each request.
    *
    * @throws TabringError `invalid-argument`; `unreachable` (the handler has not run); `outcome-unknown` (it may
-   *   have); `handler-failed`, with the message of the error that it threw; `no-handler`; `busy`; `timeout` (it was
+   *   have); `handler-failed`, whose `cause` is the error that it threw; `no-handler`; `busy`; `timeout` (it was
    *   still running at the deadline); `aborted`, `left`.
    */
   request<Reply = Value, Payload = Value>(

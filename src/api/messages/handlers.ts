@@ -1,4 +1,4 @@
-import { CODEC_VERSION, decode } from '../../core/kernel/codec.ts';
+import { CODEC_VERSION, decode, encode } from '../../core/kernel/codec.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { HandlerOutcome } from '../../core/messaging/messaging-contract.ts';
@@ -10,6 +10,7 @@ import {
   isQuestion,
   reasonOf,
 } from '../arguments.ts';
+import { joinedPart } from '../joined-part.ts';
 import type { Environment } from '../platform/environment.ts';
 import { HandlerRun } from './handler-context.ts';
 import {
@@ -102,7 +103,8 @@ export class Handlers {
       if (error === missing) return { type: 'noHandler' };
       // An error thrown by the application is sent to the requester as the reply.
       const isBusy = !didRun && error instanceof TabringError && error.code === 'busy';
-      return { type: 'threw', text: reasonOf(error), isBusy };
+      const data = joinedPart.loaded?.toErrorData(error);
+      return { type: 'threw', text: reasonOf(error), isBusy, ...(data && { error: encode(data) }) };
     } finally {
       this.#running.delete(run);
       run.end();

@@ -4,7 +4,6 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import type { MergeAnswers } from '../../core/messaging/answer-sum.ts';
 import type {
-  MailFailure,
   MessagingEvent,
   MessagingOp,
   MessagingResult,
@@ -360,7 +359,7 @@ export class Services {
     const result = await this.#ports.call(op, options, isRepeatable);
     switch (result.type) {
       case 'mailFailed':
-        throw failure(op, result.reason, result.text);
+        throw failure(op, result);
       case 'delivered':
       case 'replied':
       case 'spread':
@@ -396,7 +395,10 @@ async function within<Result>(
   }
 }
 
-function failure(op: MessagingOp, reason: MailFailure, text: string): TabringError {
+function failure(
+  op: MessagingOp,
+  { reason, text, error }: Extract<MessagingResult, { type: 'mailFailed' }>,
+): TabringError {
   switch (reason) {
     case 'unknown':
       return new TabringError('unreachable', 'no peer with this id is on the ring');
@@ -414,8 +416,10 @@ function failure(op: MessagingOp, reason: MailFailure, text: string): TabringErr
     }
     case 'running':
       return new TabringError('timeout', 'the handler was still running at the timeout');
-    case 'handler':
-      return new TabringError('handler-failed', text);
+    case 'handler': {
+      const cause = joinedPart.use().decodeError(error);
+      return new TabringError('handler-failed', text, cause && { cause });
+    }
     case 'noHandler':
       return new TabringError(
         'no-handler',

@@ -38,7 +38,8 @@ export class CodedError<Code extends string = string> extends Error {
  * - `background-failed`: reported as a `problem` when a listener throws, or when background work of a service fails
  *   and has no `onError`. `cause` is the original error. No call rejects with it.
  * - `handler-failed`: thrown when the other peer's handler threw, or returned something that is not a valid
- *   value, or one that is too large: the message is that of its error. The handler is not run again.
+ *   value, or one that is too large: the message is that of its error, and `cause` a copy of it. The handler is not
+ *   run again.
  * - `no-handler`: thrown when the other peer handles no requests.
  * - `busy`: thrown when a documented limit is reached: messages under way to one peer, members of a group,
  *   requests that the other peer remembers, or the contents of a partition; nothing was done.

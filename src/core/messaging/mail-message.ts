@@ -71,6 +71,8 @@ export const mailFailed = v.object({
   type: v.literal('mail.failed'),
   reason: v.picklist(['handler', 'noHandler', 'busy', 'stale']),
   text: v.pipe(v.string(), v.maxLength(FAILURE_CHARS_MAX)),
+  /** What the handler threw, encoded, with its fields, causes and stack. */
+  error: v.exactOptional(payloadBytes),
 });
 
 export const mailRoutedSchemas = [

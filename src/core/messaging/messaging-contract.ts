@@ -34,7 +34,12 @@ export type MessagingOp =
 export type HandlerOutcome =
   | { readonly type: 'reply'; readonly payload: Uint8Array }
   /** `isBusy`: an interceptor refused the request for load, and the handler has not run. */
-  | { readonly type: 'threw'; readonly text: string; readonly isBusy?: boolean }
+  | {
+      readonly type: 'threw';
+      readonly text: string;
+      readonly isBusy?: boolean;
+      readonly error?: Uint8Array;
+    }
   | { readonly type: 'noHandler' };
 
 /**
@@ -58,7 +63,12 @@ export type MessagingResult =
   /** Done, without a value. */
   | { readonly type: 'delivered' }
   | { readonly type: 'replied'; readonly payload: Uint8Array }
-  | { readonly type: 'mailFailed'; readonly reason: MailFailure; readonly text: string }
+  | {
+      readonly type: 'mailFailed';
+      readonly reason: MailFailure;
+      readonly text: string;
+      readonly error?: Uint8Array;
+    }
   | {
       readonly type: 'spread';
       /** Peers reached, the origin not counted. */

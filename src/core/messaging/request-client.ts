@@ -97,7 +97,7 @@ export class RequestClient {
         asked.onResult({ type: 'replied', payload: answer.payload });
         return 'done';
       case 'mail.failed':
-        fail(asked, failureOf(answer, asked), answer.text);
+        fail(asked, failureOf(answer, asked), answer.text, answer.error);
         return 'done';
       case 'mail.running':
         asked.isRunning = true;
@@ -124,6 +124,6 @@ function failureOf({ reason }: MailFailed, asked: Asked): MailFailure {
   return reason === 'stale' ? 'lost' : reason;
 }
 
-function fail(asked: Asked, reason: MailFailure, text = ''): void {
-  asked.onResult({ type: 'mailFailed', reason, text });
+function fail(asked: Asked, reason: MailFailure, text = '', error?: Uint8Array): void {
+  asked.onResult({ type: 'mailFailed', reason, text, ...(error && { error }) });
 }

@@ -108,7 +108,8 @@ export class RequestServer {
     this.#running.delete(token);
     const answer = answerOf(outcome);
     this.#answer(record.waiting, answer);
-    const bytes = answer.type === 'mail.reply' ? answer.payload.length : 0;
+    const error = answer.type === 'mail.failed' ? answer.error : undefined;
+    const bytes = answer.type === 'mail.reply' ? answer.payload.length : (error?.length ?? 0);
     if (this.#replyBytes + bytes > this.#config.replyBytesMax) {
       out.count('mail.replyNotKept');
       record.answer = { type: 'mail.failed', reason: 'stale', text: '' };
@@ -185,7 +186,9 @@ function answerOf(outcome: HandlerOutcome): MailAnswer {
       return { type: 'mail.reply', payload: outcome.payload };
     case 'threw': {
       const text = outcome.text.slice(0, FAILURE_CHARS_MAX).toWellFormed();
-      return { type: 'mail.failed', reason: outcome.isBusy ? 'busy' : 'handler', text };
+      if (outcome.isBusy) return { type: 'mail.failed', reason: 'busy', text };
+      const { error } = outcome;
+      return { type: 'mail.failed', reason: 'handler', text, ...(error && { error }) };
     }
     case 'noHandler':
       return { type: 'mail.failed', reason: 'noHandler', text: '' };

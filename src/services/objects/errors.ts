@@ -1,5 +1,8 @@
 import { Checks } from '../../kit/checks.ts';
+import { fromErrorData as restore, type ErrorData } from '../../kit/error-data.ts';
 import { CodedError } from '../../kit/errors.ts';
+
+export { toErrorData, type ErrorData } from '../../kit/error-data.ts';
 
 /**
  * The code of an `ObjectsError`. Except for `outcome-unknown`, the call has changed nothing.
@@ -93,28 +96,9 @@ export function hasCode(error: unknown, code: ObjectsErrorCode): error is Object
   return error instanceof ObjectsError && error.code === code;
 }
 
-/** An error as it is stored and sent. */
-export type ErrorData = {
-  readonly name: string;
-  readonly message: string;
-  readonly code: string | number | null;
-};
-
-/** Keeps the name, the message and the code of anything that was thrown. */
-export function toErrorData(error: unknown): ErrorData {
-  const thrown = Object(error) === error ? error : { message: String(error) };
-  const { name, message, code } = thrown as ErrorData;
-  const cut = (text: unknown, length: number): string | null =>
-    typeof text === 'string' ? text.slice(0, length).toWellFormed() : null;
-  return {
-    name: cut(name, 100) ?? 'Error',
-    message: cut(message, 2_000) ?? 'the method threw an object without a message',
-    code: Number.isFinite(code) ? code : cut(code, 100),
-  };
-}
-
 /** The inverse of `toErrorData`. */
-export function fromErrorData({ name, message, code }: ErrorData): Error {
-  if (name === 'ObjectsError') return new ObjectsError(code as ObjectsErrorCode, message);
-  return Object.assign(new Error(message), { name }, code === null ? {} : { code });
+export function fromErrorData(data: ErrorData): Error {
+  return restore(data, ({ name, code, message }) =>
+    name === 'ObjectsError' ? new ObjectsError(code as ObjectsErrorCode, message) : undefined,
+  );
 }

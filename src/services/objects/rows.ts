@@ -6,6 +6,7 @@ import {
   peerSchema,
   type Valid,
 } from '../../kit/claims/index.ts';
+import { errorDataSchema as error } from '../../kit/error-data.ts';
 import { idOf, type Value } from '../../index.ts';
 import { ObjectsError } from './errors.ts';
 import { BIRTH, keyOf } from './refs.ts';
@@ -25,11 +26,6 @@ const refs = v.custom<{ readonly [name: string]: Ref }>(
   found =>
     typeof found === 'object' && !!found && Object.values(found).every(one => v.is(ref, one)),
 );
-const error = v.object({
-  name: v.string(),
-  message: v.string(),
-  code: v.nullable(v.union([v.string(), v.number()])),
-});
 
 /** A value that may be undefined. */
 const slot = v.object({ value: v.exactOptional(valueSchema) });
