@@ -1,5 +1,6 @@
 import { messageOf } from '../../../kit/errors.ts';
 import type { FieldShape, FieldType } from '../schema/schema-fields.ts';
+import { readBoolean } from './booleans.ts';
 import { formsOfTime, readDate, readTime, type DateFormat } from './dates.ts';
 import type { Doubt } from './doubt.ts';
 import { readNumber, type Decimal, type Known } from './numbers.ts';
@@ -21,10 +22,6 @@ export interface Reading {
 export const MISSING: Reading = { type: 'missing', value: undefined };
 const NULL: Reading = { type: 'null', value: null };
 
-/** True and false as spreadsheets, databases and people write them. */
-const TRUE =
-  /^(true|t|yes|y|on|1|x|wahr|ja|vrai|oui|verdadero|sí|si|vero|sì|waar|prawda|tak|истина|да)$/i;
-const FALSE = /^(false|f|no|n|off|0|falsch|nein|faux|non|falso|onwaar|nee|fałsz|nie|ложь|нет)$/i;
 const NO_VALUE = /^(null|\\N|#?n\/a)$/i;
 
 /** Dates and times come before text, which is their fallback; text is the most literal of the others. */
@@ -75,8 +72,8 @@ export function readAs(type: FieldType, text: string, format: ColumnFormat): rea
       return number ? [{ type, ...number }] : [];
     }
     case 'boolean': {
-      const isTrue = TRUE.test(text.trim());
-      return isTrue || FALSE.test(text.trim()) ? [{ type, value: isTrue }] : [];
+      const value = readBoolean(text);
+      return value === undefined ? [] : [{ type, value }];
     }
     case 'date':
     case 'datetime':

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
 import * as v from 'valibot';
+import { BOOLEAN_WORDS } from '../../../../src/services/collections/import-export/booleans.ts';
 import {
   streamCsv,
   readCsv,
@@ -41,6 +42,15 @@ for (const [kind, wrap] of [
     const read = (fields: v.ObjectEntries, file: FileContent, options?: ImportFileOptions) =>
       imported(wrap(rowOf(fields)), file, options);
     const refusal = (...given: Parameters<typeof read>) => messageOf(read(...given));
+
+    it('reads each word for true together with its word for false, in any case', async () => {
+      const pairs = [...BOOLEAN_WORDS, ['VERDADEIRO', 'FALSO'], ['Doğru', 'YANLIŞ']];
+      const words = pairs.flatMap(pair => [...pair, ...pair.map(word => word.toUpperCase())]);
+      const lines = words.map((word, at) => `${1_000 + at},${word}`);
+      expect(await read({ flag: v.boolean() }, ['id,flag', ...lines].join('\n'))).to.deep.equal(
+        words.map((_, at) => ({ id: `${1_000 + at}`, flag: at % 2 === 0 })),
+      );
+    });
 
     it('loses no column', async () => {
       const fields = { postalCode: v.optional(text) };
