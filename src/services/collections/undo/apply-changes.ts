@@ -5,6 +5,7 @@ import { makeRoomFor, writeRow } from '../writes/row-writer.ts';
 import { isSameValue } from '../values/same-value.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from '../store.ts';
 import { changedFields } from '../schema/update-fields.ts';
+import { inTime } from '../waiting.ts';
 import type { RowChange } from './row-changes.ts';
 
 /**
@@ -17,7 +18,8 @@ export async function applyChanges(
   options: StoreCallOptions,
 ): Promise<void> {
   for (const { context, id, after } of changes) {
-    if (after) await makeRoomFor(context.layout, [{ id, row: after }]);
+    const { layout } = context;
+    if (after) await inTime(layout.environment, makeRoomFor(layout, [{ id, row: after }]), options);
   }
   await store.transaction(async tx => {
     await Promise.all(
