@@ -3,8 +3,18 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** What makes an offline action commit exactly once, and show exactly once. (src/services/collections/offline) */
 export const offlineArea: Area = {
   name: 'offline',
-  tests: ['test/services/collections/offline/storm.test.ts'],
+  tests: [
+    'test/services/collections/offline/storm.test.ts',
+    'test/services/collections/offline/dependencies.test.ts',
+  ],
   mutants: mutantsOf({
+    'src/services/collections/offline/dependencies.ts': {
+      'edit-of-another-row': {
+        source: `if (before && known && isAnotherRow(before, known, own))`,
+        replacement: `if (before && known && false)`,
+        why: 'An edit applies to a row that has taken the key of the row that its author saw.',
+      },
+    },
     'src/services/collections/offline/sender.ts': {
       'outbox-no-counter': {
         source: `receipts.verdictOf(action, meta.doubted) !== 'open'`,

@@ -66,6 +66,7 @@ describeService('the outbox', {
   calls: own => ({
     flush: wait => own.flush(wait),
     dismiss: wait => own.dismiss('any', wait),
+    retry: wait => own.retry('any', wait),
     cancel: wait => own.cancel('any', wait),
     continueHere: wait => own.continueHere(wait),
   }),

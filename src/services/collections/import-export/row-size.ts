@@ -6,8 +6,8 @@ import type { Fields } from './row-reader.ts';
 const ROW_BYTES_MAX = 2 ** 20;
 const DEPTH_MAX = 62;
 
-/** Room for the version byte of the encoding and the schema version of the row. */
-const OVERHEAD_BYTES = 32;
+/** Room for the version byte of the encoding and for the schema version and the creation id of the row. */
+const OVERHEAD_BYTES = 64;
 
 /** Refuses a row that the ring would refuse, and returns its encoded size. */
 export function checkStorable(row: Fields, line: number): number {

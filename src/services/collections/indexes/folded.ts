@@ -1,4 +1,5 @@
 import type { Value } from '../../../index.ts';
+import { CREATION } from '../values/creation.ts';
 import type { StoredRow } from '../values/stored-row.ts';
 
 /** A field without case and accents, for use in an index, a condition or an order: `'folded(name)'`. */
@@ -21,7 +22,7 @@ const LETTERS: Readonly<Record<string, string>> = {
 };
 
 export function isFolded(field: string): boolean {
-  return field.startsWith(PREFIX) && field.endsWith(')');
+  return field.startsWith(PREFIX) && field.endsWith(')') && field !== CREATION;
 }
 
 /** The field of the row that an index field is read from. */

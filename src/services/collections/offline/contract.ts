@@ -29,8 +29,8 @@ export interface PendingAction {
 
 /** An action that has failed against the committed data. */
 export interface RejectedAction extends PendingAction {
-  /** Has the `name`, `message` and `code` of the error that the action threw. */
-  readonly error: Error & { readonly code?: string };
+  /** Has the `name`, `message` and `code` of the error that the action threw. See `OutboxError` for `dependsOn`. */
+  readonly error: Error & { readonly code?: string; readonly dependsOn?: string | null };
 }
 
 /**

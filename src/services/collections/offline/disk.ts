@@ -13,13 +13,14 @@ import {
   type Action,
   type Meta,
   type Rejection,
+  type Retry,
   type SavedAction,
 } from './records.ts';
 
 /** A tab that has missed more revisions of a table, or a larger one, reads all its rows. */
 const LOG_LENGTH_MAX = 16;
 const LOG_KEYS_MAX = 200;
-const DISMISSED_COUNT_MAX = 64;
+const DISMISSED_COUNT_MAX = 256;
 
 const META = 'meta';
 const padded = (position: number): string => String(position).padStart(16, '0');
@@ -119,13 +120,7 @@ export class Disk {
 
   /** Returns the record that has the position of the last of them. */
   append(actions: readonly Action[]): Promise<Meta> {
-    return this.#change((tx, { last }) => {
-      for (const [at, action] of actions.entries()) {
-        const position = last + at + 1;
-        tx.put(actionKey(position), { ...action, position });
-      }
-      return { last: last + actions.length };
-    });
+    return this.#change((tx, meta) => putActions(tx, meta, actions));
   }
 
   /** Notes that a commit is about to be sent. Other tabs need not hear of it. */
@@ -176,12 +171,16 @@ export class Disk {
   }
 
   async dismiss(action: SavedAction): Promise<void> {
-    await this.#change((tx, { dismissed, rejectedRevision }) => {
-      tx.delete(rejectedKey(action.position));
-      return {
-        dismissed: [...dismissed, idOf(action)].slice(-DISMISSED_COUNT_MAX),
-        rejectedRevision: rejectedRevision + 1,
-      };
+    await this.#change((tx, meta) => deleteRejected(tx, meta, [action]));
+  }
+
+  /** Replaces rejected actions by pending ones. `select` runs in the transaction, so two tabs never queue one twice. */
+  async requeue(select: (rejections: readonly Rejection[]) => readonly Retry[]): Promise<void> {
+    await this.#change(async (tx, meta) => {
+      const retries = select(await listRejected(tx, 0));
+      const rejected = retries.map(retry => retry.rejected);
+      const actions = retries.map(({ action }) => action);
+      return { ...deleteRejected(tx, meta, rejected), ...putActions(tx, meta, actions) };
     });
   }
 
@@ -204,6 +203,31 @@ export class Disk {
   }
 }
 
+function putActions(
+  tx: DiskTransaction,
+  { last }: Meta,
+  actions: readonly Action[],
+): Partial<Meta> {
+  for (const [at, action] of actions.entries()) {
+    const position = last + at + 1;
+    tx.put(actionKey(position), { ...action, position });
+  }
+  return { last: last + actions.length };
+}
+
+function deleteRejected(
+  tx: DiskTransaction,
+  { dismissed, rejectedRevision }: Meta,
+  actions: readonly SavedAction[],
+): Partial<Meta> {
+  for (const { position } of actions) tx.delete(rejectedKey(position));
+  const countMax = Math.max(DISMISSED_COUNT_MAX, actions.length);
+  return {
+    dismissed: [...dismissed, ...actions.map(idOf)].slice(-countMax),
+    rejectedRevision: rejectedRevision + 1,
+  };
+}
+
 /** Refuses the write of a tab that has lost the lock without noticing. */
 function checkUnchanged(meta: Meta, known: Meta): void {
   const fields = ['browser', 'lineage', 'settled', 'doubted'] as const;
@@ -220,15 +244,16 @@ async function readRejected(
   { rejectedRevision }: Meta,
   { meta: before, rejected }: Known,
 ): Promise<readonly Rejection[]> {
-  const listFrom = async (position: number): Promise<Rejection[]> => {
-    const records = await tx.list(rejectedKey(position), 'rejected0');
-    return records.map(record => parseRecord(rejectionSchema, record));
-  };
-  if (!before) return listFrom(0);
+  if (!before) return listRejected(tx, 0);
   const changeCount = rejectedRevision - before.rejectedRevision;
   if (changeCount === 0) return rejected;
-  const added = await listFrom(before.settled + 1);
-  return added.length === changeCount ? [...rejected, ...added] : listFrom(0);
+  const added = await listRejected(tx, before.settled + 1);
+  return added.length === changeCount ? [...rejected, ...added] : listRejected(tx, 0);
+}
+
+async function listRejected(tx: DiskTransaction, from: number): Promise<Rejection[]> {
+  const records = await tx.list(rejectedKey(from), 'rejected0');
+  return records.map(record => parseRecord(rejectionSchema, record));
 }
 
 async function tableOf(tx: DiskTransaction, name: string) {

@@ -7,6 +7,7 @@ import { visible } from '../schema/row-validator.ts';
 import { duplicateValue } from '../writes/row-writer.ts';
 import { isSameValue } from '../values/same-value.ts';
 import type { RowChange } from '../undo/row-changes.ts';
+import { rowName } from './dependencies.ts';
 import { runAsDraft } from './drafting.ts';
 import type { SlotValue, Table } from './table.ts';
 
@@ -21,6 +22,8 @@ export class DraftRun implements Draft {
   readonly #reads: Slots = new Map();
   readonly #writes: Slots = new Map();
   readonly #changes: RowChange[] = [];
+  /** The names of the rows that the action has read with `get`. */
+  readonly #got = new Set<string>();
   /** False if the action has written a row without knowing the row that it replaces. */
   #isUndoable = true;
   #isOver = false;
@@ -34,12 +37,34 @@ export class DraftRun implements Draft {
     return this.failure || !this.#isUndoable ? [] : this.#changes;
   }
 
+  /** All changes of rows, also those before a failure. */
+  get written(): readonly RowChange[] {
+    return this.#changes;
+  }
+
+  /** Whether the action has changed a row of which this tab has seen a later state in the ring. */
+  get isOutdated(): boolean {
+    return this.#changes.some(({ context, id }) =>
+      this.#tables.get(context.name)?.outdated.has(rowKey(id)),
+    );
+  }
+
   /** Whether the action would find the same values now, so that it need not run again. */
   get isCurrent(): boolean {
     for (const [table, slots] of this.#reads) {
       for (const [slot, value] of slots) if (!isSameValue(table.slot(slot), value)) return false;
     }
     return true;
+  }
+
+  hasGot({ name }: OperationContext, id: RowId): boolean {
+    return this.#got.has(rowName(name, id));
+  }
+
+  /** Makes the row missing for this run, which must not be shown then. */
+  hide({ name }: OperationContext, id: RowId): void {
+    const table = this.#tables.get(name);
+    if (table) slotsOf(this.#writes, table).set(rowKey(id), undefined);
   }
 
   /** Never rejects. */
@@ -70,12 +95,15 @@ export class DraftRun implements Draft {
   /** Has the rows that the action has written read from the ring again. */
   suspectRows(): void {
     for (const { context, id } of this.#changes) {
-      this.#tables.get(context.name)?.ring.suspect([rowKey(id)]);
+      const table = this.#tables.get(context.name);
+      table?.ring.suspect([rowKey(id)]);
+      table?.outdated.delete(rowKey(id));
     }
   }
 
   async get(context: OperationContext, id: RowId): Promise<StoredRow | undefined> {
     const row = this.#row(this.#tableWith(context, id), id);
+    this.#got.add(rowName(context.name, id));
     return row && structuredClone(visible(row));
   }
 

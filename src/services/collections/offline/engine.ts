@@ -10,6 +10,7 @@ import type { RowChange } from '../undo/row-changes.ts';
 import { unlessAborted, within } from '../waiting.ts';
 import { Catalog, undoIntent, type ActionGroup } from './catalog.ts';
 import type { CollectionPort, OfflineRows, OutboxState } from './contract.ts';
+import { withDependents } from './dependencies.ts';
 import { devices, type Device } from './device.ts';
 import { Disk } from './disk.ts';
 import { Intake, type Ticket } from './intake.ts';
@@ -129,11 +130,27 @@ export class Engine {
   async flush(signal?: AbortSignal): Promise<void> {
     await this.#intake.saved();
     await this.#mirror.catchUp();
-    const until = this.#mirror.meta;
+    await this.#untilSettled(this.#mirror.meta?.last ?? 0, signal);
+  }
+
+  async retry(id: string, signal: AbortSignal): Promise<void> {
+    await this.#intake.saved();
+    await this.#mirror.catchUp();
+    const { rejected, actions } = this.#mirror;
+    if (!rejected.some(({ action }) => idOf(action) === id)) return;
+    // Dependents that are still pending are ahead of the retry. They are rejected first, and then queued behind it.
+    const group = withDependents(id, [...rejected.map(({ action }) => action), ...actions]);
+    await this.#untilSettled(group.at(-1)?.position ?? 0, signal);
+    await this.#intake.retry(id, signal);
+  }
+
+  /** Resolves when the actions up to this position are committed or rejected. */
+  async #untilSettled(position: number, signal: AbortSignal | undefined): Promise<void> {
+    const browser = this.#mirror.meta?.browser;
     const flushed = new Deferred<void>();
     const check = (): void => {
       const { meta } = this.#mirror;
-      if (!until || meta?.browser !== until.browser || meta.settled >= until.last) flushed.reach();
+      if (!meta || meta.browser !== browser || meta.settled >= position) flushed.reach();
       else if (this.#ring.status === 'left') flushed.fail(leftError());
     };
     check();

@@ -26,11 +26,14 @@ export function failureOf(error: unknown): Failure {
     name: short(name),
     message: short(message),
     code: typeof code === 'string' ? short(code) : null,
+    ...(error instanceof OutboxError && error.dependsOn && { dependsOn: short(error.dependsOn) }),
   };
 }
 
-export function errorOf({ name, message, code }: Failure): Error {
+export function errorOf({ name, message, code, dependsOn }: Failure): Error {
   if (name === 'CollectionError') return new CollectionError(code as CollectionErrorCode, message);
-  if (name === 'OutboxError') return new OutboxError(code as OutboxErrorCode, message);
+  if (name === 'OutboxError') {
+    return new OutboxError(code as OutboxErrorCode, message, { dependsOn });
+  }
   return Object.assign(new Error(message), { name }, code !== null && { code });
 }

@@ -4,6 +4,7 @@ import { codeOf } from '../../../kit/errors.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
 import { unlessAborted } from '../waiting.ts';
 import { CollectionError } from '../errors.ts';
+import { retriesOf, toRetry } from './dependencies.ts';
 import type { DraftRun } from './draft.ts';
 import { leftError, OutboxError } from './errors.ts';
 import { errorOf } from './failures.ts';
@@ -93,6 +94,22 @@ export class Intake {
     return { saved, committed };
   }
 
+  /** Moves a rejected action and its rejected dependents to the end of the outbox. */
+  retry(id: string, signal: AbortSignal): Promise<void> {
+    const { mirror } = this.#ports;
+    // In a turn, because this writer's actions must be saved in the order of their numbers.
+    return this.#turns.take(async () => {
+      if (this.#end) throw this.#end;
+      signal.throwIfAborted();
+      await mirror.requeue(rejections => {
+        const actions = toRetry(id, rejections);
+        this.#checkRoom(bytesOf(actions), actions.length);
+        return retriesOf(actions, () => this.#newIdentity());
+      });
+      await mirror.catchUp().catch(() => {}); // The actions are saved; the next synchronisation reports it.
+    });
+  }
+
   /** Resolves when all earlier calls are shown or refused. */
   admitted(): Promise<void> {
     return this.#turns.take(() => {});
@@ -120,37 +137,39 @@ export class Intake {
   }
 
   async #admit(intent: Intent, { mustSucceed, signal }: Terms) {
-    const { mirror, environment, refresh } = this.#ports;
+    const { mirror, refresh } = this.#ports;
     if (this.#end) throw this.#end;
     const byteCount = measure(intent.args);
     if (!mirror.meta) await mirror.catchUp();
     signal?.throwIfAborted();
-    this.#checkRoom(byteCount);
-    this.#count += 1;
-    const identity = { writer: this.#writer, number: this.#count, atMs: environment.wallMs() };
-    const action: Action = {
+    this.#checkRoom(byteCount, 1);
+    const called: Action = {
       ...intent,
       args: structuredClone(intent.args),
-      ...identity,
+      ...this.#newIdentity(),
       byteCount,
     };
-    let run = await mirror.add(action, mustSucceed);
-    if (mustSucceed && DOUBTFUL_CODES.has(codeOf(run.failure?.error))) {
+    const isAllowed = ({ failure }: DraftRun): boolean => !(mustSucceed && failure);
+    let { run, action } = await mirror.add(called, first => isAllowed(first) && !first.isOutdated);
+    if (!action && (isAllowed(run) || DOUBTFUL_CODES.has(codeOf(run.failure?.error)))) {
+      run.suspectRows();
       await unlessAborted(refresh(), signal);
-      run = await mirror.add(action, mustSucceed);
+      ({ run, action } = await mirror.add(called, isAllowed));
     }
-    if (mustSucceed && run.failure) throw run.failure.error;
+    if (!action) throw run.failure?.error;
     if (this.#byteCount !== null) this.#byteCount += byteCount;
     return { action, run, saving: this.#save(action) };
   }
 
-  #checkRoom(byteCount: number): void {
+  #newIdentity(): Pick<Action, 'writer' | 'number' | 'atMs'> {
+    this.#count += 1;
+    return { writer: this.#writer, number: this.#count, atMs: this.#ports.environment.wallMs() };
+  }
+
+  #checkRoom(byteCount: number, count: number): void {
     const { actions, fresh } = this.#ports.mirror;
-    this.#byteCount ??= [...actions, ...fresh.keys()].reduce(
-      (sum, each) => sum + each.byteCount,
-      0,
-    );
-    const isFull = actions.length + fresh.size >= PENDING_COUNT_MAX;
+    this.#byteCount ??= bytesOf([...actions, ...fresh.keys()]);
+    const isFull = actions.length + fresh.size + count > PENDING_COUNT_MAX;
     if (!isFull && this.#byteCount + byteCount <= PENDING_BYTES_MAX) return;
     throw new OutboxError('busy', 'the outbox is full: it holds at most 10,000 actions and 32 MB');
   }
@@ -201,9 +220,16 @@ export class Intake {
     else if (!meta.dismissed.includes(id)) resolve();
     else {
       reject(
-        new OutboxError('cancelled', 'the action was rejected, and another tab has dismissed it'),
+        new OutboxError(
+          'cancelled',
+          'the action was rejected, and another tab has dismissed or retried it',
+        ),
       );
     }
     return true;
   }
+}
+
+function bytesOf(actions: readonly Action[]): number {
+  return actions.reduce((sum, { byteCount }) => sum + byteCount, 0);
 }

@@ -42,12 +42,20 @@ export class Mirror {
   readonly #viewTurns = new Turns();
   /** The rows in memory include the actions up to this position, also if a full disk still lists them. */
   #included = 0;
+  /** The ids of the rejected actions; null after a change, until they are needed. */
+  #rejectedIds: ReadonlySet<string> | null = null;
   #nextRead: Promise<void> | undefined;
 
   constructor(ports: MirrorPorts) {
     this.#ports = ports;
-    this.#overlay = new Overlay(ports.catalog, ports.environment);
+    this.#overlay = new Overlay(ports.catalog, ports.environment, this.isRejected);
   }
+
+  /** Whether the action is listed as rejected, or was until recently. */
+  readonly isRejected = (id: string): boolean => {
+    this.#rejectedIds ??= new Set(this.rejected.map(({ action }) => idOf(action)));
+    return this.#rejectedIds.has(id) || (this.meta?.dismissed.includes(id) ?? false);
+  };
 
   /** Calls `read` at a moment when rows and overlay agree. */
   view<T>(read: () => T): Promise<T> {
@@ -64,14 +72,22 @@ export class Mirror {
     return this.#viewTurns.take(() => this.#rebase('catalog'));
   }
 
-  /** Runs a new action on the local rows, and shows it unless it fails and `mustSucceed`. Publishes nothing. */
-  add(action: Action, mustSucceed: boolean): Promise<DraftRun> {
+  /**
+   * Runs a new action on the local rows. If `accepts` the run, shows it, and returns the action with the rows that it
+   * has seen. Publishes nothing.
+   */
+  add(
+    called: Action,
+    accepts: (run: DraftRun) => boolean,
+  ): Promise<{ readonly run: DraftRun; readonly action: Action | null }> {
     return this.#viewTurns.take(async () => {
-      const run = await this.#overlay.run(action);
-      if (run.failure && mustSucceed) return run;
+      const run = await this.#overlay.run(called);
+      if (!accepts(run)) return { run, action: null };
+      const seen = await this.#overlay.seenBy(called, run);
+      const action = seen.length > 0 ? { ...called, seen } : called;
       this.fresh.set(action, null);
       this.#overlay.show(action, run);
-      return run;
+      return { run, action };
     });
   }
 
@@ -102,6 +118,11 @@ export class Mirror {
         throw error;
       }
     });
+  }
+
+  /** See `Disk.requeue`. */
+  requeue(select: Parameters<Disk['requeue']>[0]): Promise<void> {
+    return this.#diskTurns.take(() => this.#ports.disk.requeue(select));
   }
 
   /** Reads what has changed on disk. Calls share a read that has not begun yet. */
@@ -180,6 +201,7 @@ export class Mirror {
       this.actions = [...kept, ...actions];
     }
     this.meta = meta;
+    if (rejected !== this.rejected) this.#rejectedIds = null;
     this.rejected = rejected;
     for (const [action, place] of this.fresh) if (place) this.fresh.delete(action);
     for (const table of tables) {

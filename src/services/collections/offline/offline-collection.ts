@@ -1,9 +1,11 @@
 import type { Environment } from '../../../index.ts';
 import { leftError } from './errors.ts';
 import { CollectionError } from '../errors.ts';
+import { rowKey } from '../indexes/index-entry.ts';
 import type { ReadOptions } from '../queries/query-types.ts';
 import type { RowPage } from '../queries/row-order.ts';
 import type { StoreCallOptions } from '../store.ts';
+import { isSameValue } from '../values/same-value.ts';
 import { unlessAborted, within } from '../waiting.ts';
 import { rowIntent } from './catalog.ts';
 import type {
@@ -78,6 +80,10 @@ export class OfflineCollection implements OfflineRows {
       await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
     } else if (!optimistic && this.#isOnline) {
       const page = await this.#readInTime(request, signal);
+      for (const row of page?.rows ?? []) {
+        const key = rowKey(request.order.idOf(row));
+        if (!isSameValue(row, table.row(key, false))) table.doubt(key);
+      }
       if (page) return page;
     }
     const page = await mirror.view(() => selectRows(table, request, optimistic));
@@ -115,6 +121,7 @@ export class OfflineCollection implements OfflineRows {
 
   onWrite(key: string): void {
     this.#table.ring.onWrite(key);
+    this.#table.doubt(key);
   }
 
   onSchemaChange(): void {

@@ -90,6 +90,17 @@ export class Outbox {
   }
 
   /**
+   * Queues a rejected action again, with the actions that depend on it. They leave `rejected`, and get new ids.
+   * Resolves when they are saved; dependents that are still pending must be rejected first. Does nothing if no
+   * rejected action has this id.
+   */
+  retry(id: string, options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, (engine, signal) =>
+      engine.retry(checks.type('the id of an action', id, 'string'), signal),
+    );
+  }
+
+  /**
    * Withdraws a pending action. Its effect disappears from the views at once. In its turn it is rejected with
    * `cancelled`, unless it was already being committed.
    */

@@ -8,6 +8,15 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 export const rowSchema = v.custom<StoredRow>(row => typeof row === 'object' && row !== null);
 
+const seenRowSchema = v.object({
+  collection: v.string(),
+  id: v.union([v.string(), v.number()]),
+  /** The row's first creation id; null if there was no row. */
+  creation: v.nullable(v.string()),
+  /** The action that has created the row, if that was still pending. */
+  by: v.exactOptional(v.string()),
+});
+
 export const actionSchema = v.object({
   /** A random id of the page load that has called the action. A copy of the browser's profile never draws it again. */
   writer: v.string(),
@@ -21,6 +30,10 @@ export const actionSchema = v.object({
   args: v.unknown(),
   atMs: v.number(),
   byteCount: count,
+  /** The rows that its first run has written, as they were before. Release 0.3.0 neither stores nor checks them. */
+  seen: v.exactOptional(v.array(seenRowSchema)),
+  /** The creation id of the rows that it creates, unless that is its own id. */
+  creation: v.exactOptional(v.string()),
   /** Counts the actions of all tabs, from 1. */
   position: count,
 });
@@ -29,6 +42,7 @@ export const failureSchema = v.object({
   name: v.string(),
   message: v.string(),
   code: v.nullable(v.string()),
+  dependsOn: v.exactOptional(v.string()),
 });
 
 export const rejectionSchema = v.object({ action: actionSchema, failure: failureSchema });
@@ -49,7 +63,7 @@ export const metaSchema = v.object({
   lastContactMs: v.nullable(v.number()),
   /** The ids of pending actions that were withdrawn. */
   cancelled: v.array(v.string()),
-  /** The ids of the latest dismissed actions, for a tab that has not heard of their rejection yet. */
+  /** The ids of the latest dismissed or retried actions: for their dependents, and for a tab that has not heard of them. */
   dismissed: v.array(v.string()),
   /** Grows with every change of the rejected actions. */
   rejectedRevision: count,
@@ -65,6 +79,7 @@ export const tableSchema = v.object({
 
 export const rowRecordSchema = v.tuple([v.string(), rowSchema]);
 
+export type SeenRow = v.InferOutput<typeof seenRowSchema>;
 export type SavedAction = v.InferOutput<typeof actionSchema>;
 export type Action = Omit<SavedAction, 'position'>;
 /** What an action does, without its place in the outbox. */
@@ -72,6 +87,12 @@ export type Intent = Pick<Action, 'kind' | 'group' | 'name' | 'version' | 'args'
 export type Failure = v.InferOutput<typeof failureSchema>;
 export type Rejection = v.InferOutput<typeof rejectionSchema>;
 export type Meta = v.InferOutput<typeof metaSchema>;
+
+/** A rejected action, and the copy of it that is queued. */
+export interface Retry {
+  readonly rejected: SavedAction;
+  readonly action: Action;
+}
 
 export function idOf({ writer, number }: Pick<Action, 'writer' | 'number'>): string {
   return `${writer}-${number}`;

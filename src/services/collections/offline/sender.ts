@@ -3,6 +3,7 @@ import { codeOf } from '../../../kit/errors.ts';
 import { CollectionError } from '../errors.ts';
 import type { PartitionStore } from '../store.ts';
 import type { ActionWork, Catalog } from './catalog.ts';
+import { guarded } from './dependencies.ts';
 import type { Disk } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { failureOf, isTransient } from './failures.ts';
@@ -81,7 +82,7 @@ export class Sender {
     for (const action of pending.slice(0, this.#countMax)) {
       const work = this.#ports.catalog.workOf(action);
       if (!work || cancelled.includes(idOf(action))) break;
-      batch.push({ action, work });
+      batch.push({ action, work: guarded(action, work, this.#ports.mirror.isRejected) });
     }
     return batch;
   }

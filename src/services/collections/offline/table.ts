@@ -36,6 +36,8 @@ export class Table {
   readonly stored = new Map<string, StoredRow>();
   /** Rows from the ring that are not on disk yet. */
   readonly unsaved = new Map<string, StoredRow | undefined>();
+  /** The keys of rows that this tab has read or written in the ring, and that the copy has in an older state. */
+  readonly outdated = new Set<string>();
   readonly listeners = new Set<TableListener>();
   /** The committed rows as this version of the page reads them, and their unique values. */
   readonly #committed = new Map<string, SlotValue>();
@@ -97,6 +99,14 @@ export class Table {
     });
   }
 
+  /**
+   * Notes that the ring may have another row under this key, so that an edit does not name the old one as the row that
+   * its author saw. A pending row differs anyway.
+   */
+  doubt(key: string): void {
+    if (this.stored.has(key) && !this.isPending(key)) this.outdated.add(key);
+  }
+
   setPending(slot: string, value: SlotValue): void {
     this.#overlay.set(slot, value);
     this.#touch(slot);
@@ -141,6 +151,7 @@ export class Table {
     }
     for (const { key, stored, row } of changes) {
       this.#touch(key);
+      this.outdated.delete(key);
       if (stored) this.stored.set(key, stored);
       else this.stored.delete(key);
       if (row) this.#committed.set(key, row);

@@ -6,6 +6,7 @@ import { isFolded } from '../indexes/folded.ts';
 import { VERSION, versionOf, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import { withNestedDefaults } from './nested-defaults.ts';
 import type { NewRow } from '../writes/row-writer.ts';
+import { CREATION, creationsOf, withCreations } from '../values/creation.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { discriminatorOf, partsOf, variantsOf, type SchemaParts } from './schema-parts.ts';
 import { describeIssues, type StandardSchema } from './standard-schema.ts';
@@ -51,14 +52,14 @@ export class RowValidator {
     this.defaulted = this.#parts?.defaulted.filter(field => field !== key) ?? null;
   }
 
-  /** The row to store for an input. */
-  async validate(input: unknown): Promise<NewRow> {
-    return this.#store(await outputOf(this.#schema, input), this.version);
+  /** The row to store for an input. `creation` is its creation id. */
+  async validate(input: unknown, creation?: string): Promise<NewRow> {
+    return this.#store(await outputOf(this.#schema, input), this.version, creation);
   }
 
   /** The row to store for what is the validator's output already. */
-  async accept(output: unknown): Promise<NewRow> {
-    const { id, row } = this.#store(output, this.version);
+  async accept(output: unknown, creation?: string): Promise<NewRow> {
+    const { id, row } = this.#store(output, this.version, creation);
     return { id, row: await this.current(row) };
   }
 
@@ -94,7 +95,8 @@ export class RowValidator {
     if (version > this.version && gone !== undefined) throw this.#outdated(stored, gone);
     const parts = await this.#partsFor({ ...before, ...changes }, changes);
     const after = await applyFields({ schema: this.#schema, parts }, before, changes);
-    const next = this.#store(isFunction ? keepUntouched(before, changes, after) : after, version);
+    const output = isFunction ? keepUntouched(before, changes, after) : after;
+    const next = this.#store(output, version, stored[CREATION]);
     if (next.id === before[this.#key]) return next.row;
     throw invalid(
       `an update cannot change the ${this.#key}: delete the row and insert another one`,
@@ -119,9 +121,10 @@ export class RowValidator {
     return Object.fromEntries(fields) as Fields;
   }
 
-  /** The row to store in place of another. Fields that this version does not declare are kept. */
-  async replace(stored: StoredRow | undefined, row: StoredRow): Promise<StoredRow> {
-    if (!stored) return row;
+  /** The row to store in place of another. The creation id, and fields that this version does not declare, are kept. */
+  async replace(stored: StoredRow | undefined, given: StoredRow): Promise<StoredRow> {
+    if (!stored) return given;
+    const row = withCreations(given, creationsOf(stored));
     if (versionOf(stored) > this.version) throw this.#outdated(stored, 'all fields');
     const parts = this.#parts;
     if (!parts || parts.isTransformed) return row;
@@ -187,7 +190,7 @@ export class RowValidator {
     try {
       const old = structuredClone(visible(stored));
       const output = this.#upgrade ? await this.#upgrade(old as never, versionOf(stored)) : old;
-      const next = this.#store(output, this.version);
+      const next = this.#store(output, this.version, stored[CREATION]);
       if (isSameValue(next.id, id)) return next.row;
       throw invalid(`it must not change the ${this.#key}`);
     } catch (cause) {
@@ -197,15 +200,16 @@ export class RowValidator {
     }
   }
 
-  #store(output: unknown, version: number): NewRow {
+  #store(output: unknown, version: number, creation: Value | undefined): NewRow {
     if (typeof output !== 'object' || output === null) {
       throw new CollectionError('invalid-row', `a row must be an object, got ${kindOf(output)}`);
     }
     // What is undefined is not stored: it is the same as missing.
     const fields = Object.entries(output).filter(
-      ([field, value]) => value !== undefined && field !== VERSION,
+      ([field, value]) => value !== undefined && field !== VERSION && field !== CREATION,
     );
     if (version > 0) fields.push([VERSION, version]);
+    if (creation !== undefined) fields.push([CREATION, creation]);
     const row: StoredRow = Object.fromEntries<Value>(fields);
     return { id: checkId(row[this.#key], this.#key), row };
   }
@@ -222,12 +226,17 @@ async function tryOutput(schema: StandardSchema, row: Fields): Promise<Fields> {
   return outputOf(schema, structuredClone(row)).catch(() => ({}));
 }
 
-const isInternal = (field: string): boolean => field === VERSION || isFolded(field);
+const isInternal = (field: string): boolean =>
+  field === CREATION || field === VERSION || isFolded(field);
 
 /** A stored row without the fields that only the collection uses. */
 export function visible(row: StoredRow): StoredRow {
-  if (!Object.keys(row).some(isInternal)) return row;
-  return Object.fromEntries(Object.entries(row).filter(([field]) => !isInternal(field)));
+  const fields = Object.keys(row);
+  if (!fields.some(isInternal)) return row;
+  // A plain loop, because every row that is read passes here.
+  const shown: Record<string, Value> = {};
+  for (const field of fields) if (!isInternal(field)) shown[field] = row[field] as Value;
+  return shown;
 }
 
 /** The key of a row as it was given to a call. */

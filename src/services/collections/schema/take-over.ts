@@ -8,6 +8,7 @@ import { TWICE_BYTES_MAX, type RowConflicts } from '../merges/row-conflicts.ts';
 import { visible } from './row-validator.ts';
 import { readDirectoryEntry } from '../runs/run-directory.ts';
 import { makeRoomFor, prepareRows, writeRow, type NewRow } from '../writes/row-writer.ts';
+import { creationsOf, withCreations } from '../values/creation.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { decodeKey, KEY_END } from '../runs/sort-key.ts';
 import { BACKGROUND, entriesOf, pagesOf, type StoreTransaction } from '../store.ts';
@@ -121,9 +122,9 @@ export class TakeOver {
   /** Returns false if it has only recorded a conflict, and another transaction has to insert the row. */
   async #insert(tx: StoreTransaction, { id, row: mine }: NewRow): Promise<boolean> {
     const theirs = await this.#stored(tx, id);
-    const row = theirs ? await this.#decide(id, mine, theirs) : mine;
+    const row = theirs ? await this.#unite(id, mine, theirs) : mine;
+    if (row === theirs) return true;
     if (!row) {
-      if (theirs && isSameValue(visible(mine), visible(theirs))) return true;
       await this.#conflicts.record(tx, { id, row: mine, fields: [this.#context.key] });
       return true;
     }
@@ -140,9 +141,16 @@ export class TakeOver {
     return (await this.#layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
   }
 
+  /** One row for two with the same key, if they can become one. Pending edits of either row then apply to it. */
+  async #unite(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
+    const isSame = isSameValue(visible(mine), visible(theirs));
+    const row = isSame ? theirs : await this.#decide(id, mine, theirs);
+    return row && withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
+  }
+
   /** What the application makes of both, if it does. */
   async #decide(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
-    if (!this.#onConflict || isSameValue(mine, theirs)) return undefined;
+    if (!this.#onConflict) return undefined;
     try {
       const { validator } = this.#context;
       const [own, other] = await Promise.all([validator.read(mine), validator.read(theirs)]);

@@ -10,6 +10,7 @@ import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
 import { prepareRows, writeRow, type NewRow } from './row-writer.ts';
 import { groupedByRuns } from '../runs/scattered-rows.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../store.ts';
+import { newCreation } from '../values/creation.ts';
 
 /** A transaction has at most 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
 const KEYS_MAX = 240;
@@ -54,9 +55,10 @@ export async function insertInBatches(
   try {
     let [rows, bytes]: [PlannedRow[], number] = [[], 0];
     for (const input of inputs) {
+      const creation = newCreation(layout.environment);
       const next = await (options.validate === false
-        ? validator.accept(input)
-        : validator.validate(input));
+        ? validator.accept(input, creation)
+        : validator.validate(input, creation));
       const row = planRow(layout, schema, next);
       rows.push(row);
       bytes += row.byteCount;

@@ -6,6 +6,7 @@ import { checkId, visible } from '../schema/row-validator.ts';
 import { keepRoomFor, prepareRow, writeRow, type NewRow } from './row-writer.ts';
 import type { StoreTransaction } from '../store.ts';
 import { changesOf } from '../undo/row-changes.ts';
+import { newCreation } from '../values/creation.ts';
 
 /**
  * An update: new values for some fields, or a function that returns the new row. The function may run more than once.
@@ -31,8 +32,18 @@ export interface Draft {
 /** The transactions that are drafts. */
 export const drafts = new WeakMap<StoreTransaction, Draft>();
 
+/** For a transaction or a draft that runs an action: adds the checks of that action to a step. */
+export const stepFilters = new WeakMap<
+  StoreTransaction,
+  (context: OperationContext, step: RowStep) => RowStep
+>();
+
+function validRow({ validator, layout }: OperationContext, input: unknown): Promise<NewRow> {
+  return validator.validate(input, newCreation(layout.environment));
+}
+
 export async function insertStep(context: OperationContext, input: unknown): Promise<RowStep> {
-  return insertValidStep(context, await context.validator.validate(input));
+  return insertValidStep(context, await validRow(context, input));
 }
 
 export function insertValidStep({ key }: OperationContext, { id, row }: NewRow): RowStep {
@@ -47,7 +58,7 @@ export function insertValidStep({ key }: OperationContext, { id, row }: NewRow):
 }
 
 export async function putStep(context: OperationContext, input: unknown): Promise<RowStep> {
-  return putValidStep(context, await context.validator.validate(input));
+  return putValidStep(context, await validRow(context, input));
 }
 
 export function putValidStep({ validator }: OperationContext, { id, row }: NewRow): RowStep {
@@ -125,8 +136,9 @@ export async function applySteps(
 export async function applyStep(
   context: OperationContext,
   tx: StoreTransaction,
-  step: RowStep,
+  given: RowStep,
 ): Promise<unknown> {
+  const step = stepFilters.get(tx)?.(context, given) ?? given;
   const draft = drafts.get(tx);
   if (draft) return draft.apply(context, step);
   const [result] = await applySteps(context, tx, [step]);

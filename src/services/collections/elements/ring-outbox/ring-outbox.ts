@@ -11,11 +11,14 @@ import {
   type RejectedAction,
 } from '../../index.ts';
 import { styles } from './ring-outbox.styles.ts';
-import { changes, describeProblem, explanation, headline } from './words.ts';
+import { changes, describeProblem, describeRejection, explanation, headline } from './words.ts';
 
 const LISTED_COUNT_MAX = 20;
 /** Another tab may know the action that this page cannot send, and then sends it within this time. */
 const BLOCKED_NOTICE_MS = 3_000;
+
+/** Such an action was discarded, would fail again by itself, or might be committed twice. */
+const UNRETRIED_CODES = new Set<unknown>(['cancelled', 'depends-on-rejected', 'outcome-unknown']);
 
 /** Describes an action to the user, as text or as a Lit template. A rejected action has an `error`. */
 export type DescribeAction = (action: PendingAction | RejectedAction) => string | TemplateResult;
@@ -26,7 +29,7 @@ export type DescribeAction = (action: PendingAction | RejectedAction) => string 
  * @summary The pending and rejected actions of this browser.
  * @csspart status - The status as text.
  * @csspart pending - The list of pending actions.
- * @csspart rejected - One rejected action, which the user can dismiss.
+ * @csspart rejected - One rejected action, which the user can retry or dismiss.
  * @csspart notice - A problem that needs the user: a full disk, an unknown action, or a network that has lost its data.
  */
 @customElement('ring-outbox')
@@ -129,12 +132,15 @@ export class RingOutbox extends LitElement {
   }
 
   #renderRejected(own: Outbox, action: RejectedAction): TemplateResult {
+    const retry = UNRETRIED_CODES.has(action.error.code)
+      ? nothing
+      : this.#renderButton('Try again', () => own.retry(action.id));
     return html`<p class="notice" part="rejected" role="alert">
       <span
         ><strong>Not saved:</strong> ${this.describe(action)}
-        <small>${action.error.message}</small></span
+        <small>${describeRejection(action)}</small></span
       >
-      ${this.#renderButton('Dismiss', () => own.dismiss(action.id))}
+      ${retry} ${this.#renderButton('Dismiss', () => own.dismiss(action.id))}
     </p>`;
   }
 

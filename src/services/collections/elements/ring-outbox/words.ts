@@ -1,4 +1,4 @@
-import type { OutboxState } from '../../index.ts';
+import type { OutboxState, RejectedAction } from '../../index.ts';
 import { codeOf, messageOf } from '../../../../kit/errors.ts';
 
 const TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });
@@ -25,6 +25,14 @@ export function explanation({ status, lastContactMs, isDurable, pending }: Outbo
     : 'Changes are lost if this tab closes.';
   const contact = lastContactMs === null ? '' : `Last contact: ${TIME.format(lastContactMs)}. `;
   return pending.length > 0 || isDurable ? contact + kept : contact;
+}
+
+/** The message of `depends-on-rejected` names ids, which mean nothing to the user. */
+export function describeRejection({ error }: RejectedAction): string {
+  if (error.code !== 'depends-on-rejected') return error.message;
+  return error.dependsOn
+    ? 'It depends on an earlier change that was not saved.'
+    : 'What it changes was deleted or replaced in the meantime.';
 }
 
 export function describeProblem(error: unknown): string {

@@ -14,7 +14,7 @@ export async function audit(
     reader.notes.where({}).all(),
   ]);
   const { saved, told, rejected, replaced } = history;
-  const found: string[] = [];
+  const found = await people[0]!.tabs[0]!.desks!.audit();
   const expect = (isRight: boolean, text: string): void => void (isRight || found.push(text));
   const committed = [...ledgers.flatMap(({ entries }) => entries), ...notes.map(({ id }) => id)];
   const shared: Readonly<Record<string, unknown>> = notes.find(({ id }) => id === 'shared') ?? {};

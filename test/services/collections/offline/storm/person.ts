@@ -5,6 +5,7 @@ import type { Tabring, Transaction } from '../../../../../src/index.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';
 import { type SimulatedBrowser } from '../simulated-browser.ts';
 import { openApp, type App } from './app.ts';
+import { Desks, type DeskUser } from './desks.ts';
 
 const SEAT_COUNT = 4;
 const SLUG_COUNT = 4;
@@ -34,10 +35,12 @@ export class History {
     copies: 0,
     restores: 0,
   };
+  readonly desks: Desks;
   tokenCount = 0;
 
   constructor(violations: string[]) {
     this.violations = violations;
+    this.desks = new Desks(violations);
   }
 }
 
@@ -45,6 +48,7 @@ export interface Tab {
   ring: Tabring;
   /** Null while the page is closed or joining. */
   app: App | null;
+  desks?: DeskUser;
   isOpening: boolean;
   /** The last rows of its views, with pending actions. */
   readonly views: Record<string, readonly object[]>;
@@ -71,7 +75,8 @@ export class Person {
       if (this.crashesInCommit && meta.tried > meta.settled) this.#crashSoon(ring);
       for (const [key, record] of records) {
         if (!key.startsWith('action/')) continue;
-        const { name, args } = record as SavedAction;
+        const { group, name, args } = record as SavedAction;
+        if (group === 'desks') continue;
         history.saved.push({ who: browser.name, token: tokenOf(args), name });
       }
     };
@@ -89,7 +94,7 @@ export class Person {
       await this.#sim.sleep(this.#sim.random.next() * 300);
     }
     const app = openApp(ring, (tx, run) => this.#around(ring, tx, run));
-    Object.assign(own, { ring, app, isOpening: false });
+    Object.assign(own, { ring, app, desks: this.#history.desks.open(ring), isOpening: false });
     this.#watch(own, app);
   }
 
@@ -100,9 +105,10 @@ export class Person {
     this.browser[how](tab.ring);
   }
 
-  /** Calls one random action. */
-  edit({ app }: Tab, random: () => number): void {
+  /** Calls one random action, and one for the desks. */
+  edit({ app, desks }: Tab, random: () => number): void {
     if (!app) return;
+    desks?.edit(random);
     const { told, counts } = this.#history;
     const who = this.browser.name;
     const token = `${who}${++this.#history.tokenCount}`;

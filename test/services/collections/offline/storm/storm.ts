@@ -18,7 +18,7 @@ export async function runStorm(seed: number): Promise<StormReport> {
   const storm = new Storm(seed, { slotCount: 2, degree: 3 });
   const history = new History(storm.violations);
   const people = new People(storm.sim, history);
-  const { counts, saved, rejected } = history;
+  const { counts, saved, rejected, desks } = history;
   await storm.phase(async () => {
     await people.begin({ hasAlwaysOn: seed % 2 === 1 });
     // A storm without any offline action has tested too little, so it goes on.
@@ -29,7 +29,15 @@ export async function runStorm(seed: number): Promise<StormReport> {
     await people.end();
   }, 600_000);
   const seconds = Math.round(storm.sim.nowMs / 1_000);
-  return storm.result({ ...counts, saved: saved.length, rejected: rejected.size, seconds });
+  return storm.result({
+    ...counts,
+    saved: saved.length,
+    rejected: rejected.size,
+    dependents: desks.dependents.size,
+    replacedRows: desks.replaced.size,
+    retries: desks.retryCount,
+    seconds,
+  });
 }
 
 class People {

@@ -1,0 +1,267 @@
+import { expect } from 'chai';
+import * as v from 'valibot';
+import type { Tabring } from '../../../../src/index.ts';
+import {
+  actions,
+  collection,
+  outbox,
+  UndoManager,
+} from '../../../../src/services/collections/index.ts';
+import { codeOf } from '../tasks.ts';
+import { drawings, Household } from './household.ts';
+import type { SimulatedBrowser } from './simulated-browser.ts';
+
+const SEAT = v.object({ id: v.number(), name: v.string(), meal: v.optional(v.string()) });
+const THEIRS = { id: 7, name: 'Bob', meal: 'fish' };
+const DEPENDS = 'depends-on-rejected';
+
+function appOf(ring: Tabring) {
+  const seats = collection(ring, 'seats', { row: SEAT, offline: true });
+  const calls = actions(ring, 'app', {
+    book: (tx, id: number) => seats.in(tx).insert({ id, name: 'Ann' }),
+    async order(tx, meal: string) {
+      const seat = await seats.in(tx).get(7);
+      await seats
+        .in(tx)
+        .put({ ...seat!, meal })
+        .catch(() => {});
+    },
+    /** Makes a new seat from seat 7. */
+    async move(tx, id: number) {
+      await seats.in(tx).delete(7);
+      await seats.in(tx).insert({ id, name: 'Ann' });
+    },
+    async tally(tx, id: number) {
+      const { name = '' } = (await seats.in(tx).get(id)) ?? {};
+      await seats.in(tx).put({ id, name: `${name}|` });
+    },
+  });
+  const box = outbox(ring);
+  const codes = () => box.state.rejected.map(({ error }) => error.code);
+  return { ring, seats, calls, box, codes };
+}
+
+type App = ReturnType<typeof appOf>;
+
+interface Scene {
+  readonly household: Household;
+  readonly browser: SimulatedBrowser;
+  readonly ann: App;
+  /** The same collection in a page that does not use the outbox. */
+  readonly bob: App['seats'];
+  /** Ends the cut, and waits for the outbox. */
+  readonly reconnect: (app?: App) => Promise<void>;
+}
+
+/** Ann has a copy of these rows, and is then cut off. */
+function offline(
+  rows: readonly v.InferInput<typeof SEAT>[],
+  story: (scene: Scene) => Promise<void>,
+): Promise<void> {
+  return Household.withHost(async (household, host) => {
+    const bob = collection(host, 'seats', { row: SEAT });
+    await bob.insertAll(rows);
+    const [browser, ring] = await household.open('ann', { role: 'guest' });
+    const ann = appOf(ring);
+    await ann.seats.localRows();
+    household.cut(ring);
+    await household.until(() => ann.box.state.status === 'offline');
+    const reconnect = ({ box } = ann): Promise<void> => {
+      household.sim.heal();
+      return box.flush();
+    };
+    await story({ household, browser, ann, bob, reconnect });
+  });
+}
+
+const EDITS: Readonly<Record<string, (app: App) => Promise<unknown>>> = {
+  'an update': ({ seats }) => seats.update(7, { meal: 'beans' }),
+  'a put': ({ seats }) => seats.put({ id: 7, name: 'Ann', meal: 'beans' }),
+  'a deletion': ({ seats }) => seats.delete(7),
+  'an action that catches errors': ({ calls }) => calls.order('beans').saved,
+};
+
+describe('an offline edit', () => {
+  for (const [name, edit] of Object.entries(EDITS)) {
+    it(`is rejected with the action that would have created its row: ${name}`, () =>
+      offline([], async ({ browser, ann, bob, reconnect }) => {
+        await bob.insert(THEIRS);
+        await ann.seats.insert({ id: 7, name: 'Ann' });
+        await edit(ann);
+        await ann.seats.insert({ id: 8, name: 'Ann' });
+        const later = appOf(await browser.open(ann.ring));
+        await reconnect(later);
+        expect(later.codes()).to.deep.equal(['duplicate', DEPENDS]);
+        const [insert, dependent] = later.box.state.rejected;
+        expect(dependent?.error).to.include({ name: 'OutboxError', dependsOn: insert?.id });
+        expect(await bob.where({}).all()).to.deep.equal([THEIRS, { id: 8, name: 'Ann' }]);
+      }));
+
+    it(`is rejected if another row has taken the place of its row: ${name}`, () =>
+      offline([{ id: 7, name: 'Ann' }], async ({ ann, bob, reconnect }) => {
+        const shown = drawings(ann.seats.where({ id: 7 }));
+        await edit(ann);
+        await Promise.all([bob.delete(7), bob.insert(THEIRS)]);
+        await reconnect();
+        expect(ann.codes()).to.deep.equal([DEPENDS]);
+        expect(ann.box.state.rejected[0]?.error.dependsOn).to.equal(null);
+        expect([await bob.get(7), shown.at(-1)]).to.deep.equal([THEIRS, [THEIRS]]);
+      }));
+  }
+
+  it('applies to its row after others have changed, replaced, moved and restored it', () =>
+    Household.withHost(async (household, host) => {
+      const bob = collection(host, 'seats', { row: SEAT });
+      await bob.insert({ id: 7, name: 'Ann' });
+      const ann = appOf((await household.open('ann', { role: 'guest' }))[1]);
+      await ann.seats.localRows();
+      household.cut(ann.ring);
+      await ann.seats.update(7, { meal: 'beans' });
+      await bob.update(7, { name: 'a' });
+      await bob.put({ id: 7, name: 'b' });
+      await bob.insertAll([{ id: 7, name: 'c' }], { replace: true });
+      await bob.rebuild();
+      const undo = new UndoManager(host);
+      await undo.transaction(tx => bob.in(tx).delete(7));
+      await undo.undo();
+      household.sim.heal();
+      await ann.box.flush();
+      expect(await bob.get(7)).to.deep.equal({ id: 7, name: 'c', meal: 'beans' });
+    }));
+
+  it('applies to the row that an earlier put has replaced instead of creating it', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert(THEIRS);
+      await ann.seats.put({ id: 7, name: 'Ann' });
+      await ann.seats.update(7, { meal: 'beans' });
+      await reconnect();
+      expect(await bob.get(7)).to.deep.equal({ id: 7, name: 'Ann', meal: 'beans' });
+    }));
+
+  it('is independent if it would create the row that it reads', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert(THEIRS);
+      ann.calls.book(7);
+      await ann.calls.tally(7).saved;
+      await reconnect();
+      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([['duplicate'], 'Bob|']);
+    }));
+
+  it('is rejected with an action of another tab, also after that is dismissed', () =>
+    offline([], async ({ household, browser, ann, bob, reconnect }) => {
+      household.sim.heal();
+      const other = appOf(await browser.open(undefined, { role: 'guest' }));
+      household.cut(ann.ring, other.ring);
+      await ann.seats.insert({ id: 7, name: 'Ann' });
+      await household.until(() => other.box.state.pending.length === 1);
+      // No page knows this action later, so it holds the edit back.
+      await actions(ann.ring, 'gone', { wait() {} }).wait().saved;
+      await other.seats.put({ id: 7, name: 'Ann', meal: 'beans' });
+      const [insert, blocker] = other.box.state.pending;
+      await bob.insert(THEIRS);
+      browser.crash(ann.ring);
+      household.sim.heal();
+      await household.until(() => other.codes().length === 1);
+      await Promise.all([other.box.dismiss(insert!.id), bob.delete(7)]);
+      await other.box.cancel(blocker!.id);
+      await reconnect(other);
+      expect([other.codes(), await bob.get(7)]).to.deep.equal([['cancelled', DEPENDS], undefined]);
+    }));
+
+  it('is rejected with the undo that would have restored its row', () =>
+    offline([{ id: 7, name: 'Ann' }], async ({ household, ann, bob, reconnect }) => {
+      const undo = new UndoManager(ann.ring);
+      await undo.action(ann.calls.move(8));
+      await reconnect();
+      household.cut(ann.ring);
+      await bob.insert(THEIRS);
+      await undo.undo();
+      await ann.seats.update(7, { meal: 'beans' });
+      await reconnect();
+      const [undone, edit] = ann.box.state.rejected;
+      expect([edit?.error.dependsOn, await bob.get(7)]).to.deep.equal([undone!.id, THEIRS]);
+    }));
+
+  it('applies to a new row that its tab has read or written before the copy has it', () =>
+    offline([{ id: 7, name: 'Ann' }], async ({ ann, bob, reconnect }) => {
+      await reconnect();
+      const replace = (seats: App['seats'], name: string) =>
+        ann.ring.transaction(async tx => {
+          await seats.in(tx).delete(7);
+          await seats.in(tx).insert({ id: 7, name });
+        });
+      await replace(ann.seats, 'written');
+      expect(await ann.seats.update(7, { meal: 'a' })).to.include({ name: 'written' });
+      await ann.box.flush();
+      await Promise.all([bob.delete(7), bob.insert({ id: 7, name: 'read' })]);
+      expect(await ann.seats.get(7)).to.include({ name: 'read' });
+      expect(await ann.seats.update(7, { meal: 'b' })).to.include({ name: 'read' });
+      await ann.box.flush();
+      expect(ann.codes()).to.deep.equal([]);
+    }));
+});
+
+describe('a retry', () => {
+  it('queues an action and its dependents once, and never applies them to another row', () =>
+    offline([], async ({ household, browser, ann, bob, reconnect }) => {
+      await bob.insertAll([THEIRS, { id: 1, name: 'Bob' }]);
+      ann.calls.book(7);
+      ann.calls.book(1);
+      await ann.calls.move(9).saved;
+      await ann.seats.update(9, { meal: 'beans' });
+      await reconnect();
+      expect(ann.codes()).to.deep.equal(['duplicate', 'duplicate', DEPENDS, DEPENDS]);
+
+      await ann.box.retry(ann.box.state.rejected[0]!.id);
+      await ann.box.flush();
+      const [unrelated, booking, move, update] = ann.box.state.rejected;
+      expect([unrelated?.args, move?.error.dependsOn, update?.error.dependsOn]).to.deep.equal([
+        1,
+        booking!.id,
+        move!.id,
+      ]);
+      expect(await bob.get(7)).to.deep.equal(THEIRS);
+
+      await bob.delete(7);
+      const other = appOf(await browser.open(undefined, { role: 'guest' }));
+      household.cut(ann.ring, other.ring);
+      await Promise.all([ann.box.retry(booking!.id), other.box.retry(booking!.id)]);
+      expect([ann.box.state.pending.length, ann.codes()]).to.deep.equal([3, ['duplicate']]);
+      await reconnect();
+      expect([await bob.where({}).all(), ann.codes()]).to.deep.equal([
+        [
+          { id: 1, name: 'Bob' },
+          { id: 9, name: 'Ann', meal: 'beans' },
+        ],
+        ['duplicate'],
+      ]);
+    }));
+
+  it('includes the dependents that are still pending', () =>
+    offline([], async ({ household, ann, bob }) => {
+      await bob.insert(THEIRS);
+      const { committed } = ann.calls.book(7);
+      for (const meal of ['a', 'b', 'c', 'd', 'e']) await ann.seats.update(7, { meal });
+      household.sim.heal();
+      await codeOf(committed);
+      expect(ann.box.state.pending).to.have.length(5);
+      await Promise.all([ann.box.retry(ann.box.state.rejected[0]!.id), bob.delete(7)]);
+      await ann.box.flush();
+      expect([await bob.get(7), ann.codes()]).to.deep.equal([
+        { id: 7, name: 'Ann', meal: 'e' },
+        [],
+      ]);
+    }));
+
+  it('loses nothing on a full disk, and refuses what is no id', () =>
+    offline([], async ({ browser, ann, bob, reconnect }) => {
+      await bob.insert(THEIRS);
+      await ann.calls.book(7).saved;
+      await reconnect();
+      const [rejected] = ann.box.state.rejected;
+      expect(await codeOf(ann.box.retry(rejected as never))).to.equal('invalid-argument');
+      browser.isFull = true;
+      expect(await codeOf(ann.box.retry(rejected!.id))).to.equal('store-full');
+      expect([ann.box.state.pending, ann.codes()]).to.deep.equal([[], ['duplicate']]);
+    }));
+});
