@@ -16,6 +16,8 @@ const ABSENT_MS = 60_000;
 const VOTERS_MAX = 16;
 /** After so many unanswered requests in a row, nothing waits for that tab. */
 const FAILURES_MAX = 3;
+/** A shorter sleep cannot be told from the error of a measurement. */
+const SLEEP_MS_MIN = 500;
 
 /** How a request fails at a tab of an earlier release, and at an adopted peer, which has no handlers. */
 const REFUSALS = new Set<unknown>(['noHandler', 'handler', 'absent']);
@@ -31,7 +33,7 @@ type Asked = { isOpen: boolean; failures: number; notBeforeMs: number };
 export interface PollPorts {
   readonly source: ClockSource;
   readonly environment: Environment;
-  /** Called before an answer is used. May call `forget`. */
+  /** Called before an answer is used. May call `onJump`. */
   checkClock(): void;
   /** A request has ended. `vote` is its result; `former` is the vote that it replaces. */
   onAnswer(vote?: Vote, former?: Vote): void;
@@ -45,6 +47,8 @@ export interface PollPorts {
 export class Poll {
   readonly #ports: PollPorts;
   readonly #votes = new Map<string, Measured>();
+  /** The votes from before the wall clock jumped, as they stand if no time was skipped. */
+  readonly #doubted = new Map<string, Measured>();
   #asked = new Map<string, Asked>();
   /** The tabs of each browser that is asked. */
   #voters = new Map<string, Card[]>();
@@ -70,8 +74,12 @@ export class Poll {
     return [...this.#asked.values()].some(one => one.isOpen && one.failures < FAILURES_MAX);
   }
 
-  /** Drops all votes and open requests: they were measured against a wall clock that has jumped since. */
-  forget(): void {
+  /** The wall clock has jumped: sets all votes aside, and drops the open requests. */
+  onJump(jumpMs: number): void {
+    const all = new Map([...this.#doubted, ...this.#votes]);
+    for (const [browser, vote] of all) {
+      this.#doubted.set(browser, { ...vote, offsetMs: vote.offsetMs - jumpMs });
+    }
     this.#votes.clear();
     this.#asked = new Map();
   }
@@ -154,7 +162,17 @@ export class Poll {
     const offsetMs = [0, former?.offsetMs ?? 0].find(fits) ?? foundMs;
     const vote = voteOf(tab, offsetMs, answer.steadyMs + halfMs - nowMs);
     this.#votes.set(vote.browser, { ...vote, measuredMs: nowMs, absentMs: null });
-    this.#ports.onAnswer(vote, former);
+    const doubted = this.#doubted.get(vote.browser);
+    if (doubted) this.#endDoubt(Math.abs(doubted.offsetMs - foundMs) <= halfMs + SLEEP_MS_MIN);
+    this.#ports.onAnswer(vote, former ?? doubted);
+  }
+
+  /** If one browser shows that this clock was only set, the votes of the others still hold. After sleep they do not. */
+  #endDoubt(wasSet: boolean): void {
+    for (const [browser, vote] of wasSet ? this.#doubted : []) {
+      if (!this.#votes.has(browser)) this.#votes.set(browser, vote);
+    }
+    this.#doubted.clear();
   }
 
   async #request(peer: PeerId): Promise<v.InferOutput<typeof answerSchema> | 'refused' | 'failed'> {

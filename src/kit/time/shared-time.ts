@@ -93,13 +93,7 @@ class RingTime implements SharedTime {
       checkClock: () => void this.now(),
       onAnswer: (vote, former) => this.#onAnswer(vote, former),
     });
-    ring.on('ringchange', () => void this.now());
-    ring.on('statuschange', ({ status }) => {
-      if (status === 'joined') this.#bePatient();
-      if (status === 'left') this.#cancelTick();
-      this.#reviewed = null;
-      this.#note();
-    });
+    if (ring.status !== 'left') this.#follow(ring);
     this.#bePatient();
     this.#tick();
   }
@@ -110,7 +104,7 @@ class RingTime implements SharedTime {
     this.#anchorMs += jumpMs;
     if (Math.abs(jumpMs) > JUMP_MS) {
       this.#offsetMs -= Math.round(jumpMs);
-      this.#poll.forget();
+      this.#poll.onJump(Math.round(jumpMs));
       this.#bePatient();
     }
     const [peer, last] = [this.#peer, this.#reviewed];
@@ -141,6 +135,16 @@ class RingTime implements SharedTime {
   on(type: 'step', listener: () => void): () => void {
     if (type !== 'step') throw checks.refusal('type', "'step'", type);
     return this.#listeners.add(checks.type('listener', listener, 'function'));
+  }
+
+  #follow(ring: Tabring): void {
+    const stopChanges = ring.on('ringchange', () => void this.now());
+    const stopStatus = ring.on('statuschange', ({ status }) => {
+      if (status === 'joined') this.#bePatient();
+      this.#reviewed = null;
+      this.#note();
+      if (status === 'left') for (const stop of [stopChanges, stopStatus, this.#cancelTick]) stop();
+    });
   }
 
   /** The tab's peer while it is on a ring. */

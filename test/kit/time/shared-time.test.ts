@@ -113,6 +113,17 @@ describe('the shared time', () => {
       }
     }));
 
+  it('keeps the votes of unreachable browsers when the oldest sets its clock', () =>
+    inWorld(async world => {
+      const [a, b, c] = await world.joinAll(3);
+      await world.sim.sleep(500);
+      await world.errors(a, b, c);
+      await world.sim.sleep(500);
+      world.cut(c);
+      world.sim.setClockOffset(a, YEAR_MS);
+      expect(await world.errors(a)).to.deep.equal([0]);
+    }));
+
   it('catches up after a sleep that the monotonic clock has missed, and reports the step', () =>
     inWorld(async world => {
       const rings = await world.joinAll(3);
