@@ -28,12 +28,7 @@ export type CommitPath = {
 const SITUATIONS = [
   { what: 'all owners agree', clients: 1, count: COST_COUNT, isSilent: false },
   { what: 'the same, 8 clients in the tab', clients: 8, count: COST_COUNT, isSilent: false },
-  {
-    what: 'the same, 64 clients, which wait in line',
-    clients: 64,
-    count: COST_COUNT,
-    isSilent: false,
-  },
+  { what: 'the same, 64 clients in the tab', clients: 64, count: COST_COUNT, isSilent: false },
   // Only the first write: the owner is soon suspected, and then replaced.
   { what: 'one owner is silent, and not suspected yet', clients: 1, count: 1, isSilent: true },
 ] as const;

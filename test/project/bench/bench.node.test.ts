@@ -117,11 +117,12 @@ describe('what commits cost', () => {
     assert.ok(one && five && one.messages < 17 && five.messages < 17);
   });
 
-  long(it)('is one strict write, and no more messages under load than alone', () => {
-    const [alone, few, many] = measurePaths({ nodes: 8, seed: 1 });
-    for (const { messages, strictWrites } of [alone!, few!, many!]) {
-      assert.deepEqual([Math.round(messages), strictWrites], [16, 1]);
-      assert.ok(messages <= alone!.messages, `${messages} messages`);
+  long(it)('is 16 messages and one strict write, which the clients of one tab share', () => {
+    const paths = measurePaths({ nodes: 8, seed: 1 });
+    for (const [i, clients] of [1, 8, 64].entries()) {
+      const { messages, strictWrites } = paths[i]!;
+      assert.deepEqual([Math.round(messages * clients), strictWrites * clients], [16, 1]);
+      assert.ok(messages <= paths[0]!.messages, `${messages} messages`);
     }
   });
 
