@@ -15,6 +15,9 @@ and --count the number of seeds (1). The layers and their options:
   objects           calls, posts, alarms and transactions
   queues            two queues in a row and a topic
     --thousands N   no faults, but 10 to 5,000 thousand messages through one lane; prints the memory
+  snapshots         backups of a bank, with none, one or three always-on peers
+    --without STEP  the controls: leave out fence, drain or former-items, so that seeds fail
+    --explore       seeds 1 to 720 are the cases of one goodbye, view change, crash or pause at each message
   month             a team's month, in which the always-on peer and the signaling server restart
     --no-mark       the control: the server does not know of the always-on peer, so every seed fails
     --log           print each arrival, departure, restart and failed call
@@ -27,8 +30,8 @@ The exit code is 1 after a violation, and 2 for a wrong option.`;
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const COMMON = { seed: text, count: text, help: flag };
-const FLAGS = { ring: flag, 'no-mark': flag, log: flag, short: flag, verbose: flag };
-const OPTIONS = { ...COMMON, ...FLAGS, rows: text, thousands: text };
+const FLAGS = { ring: flag, 'no-mark': flag, log: flag, short: flag, verbose: flag, explore: flag };
+const OPTIONS = { ...COMMON, ...FLAGS, rows: text, thousands: text, without: text };
 
 type Values = ReturnType<typeof parseArguments<{ options: typeof OPTIONS }>>['values'];
 
@@ -60,6 +63,17 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     options: ['thousands'],
     run: async seed => (await import('./services/queues/simulated/storm.ts')).runStorm(seed),
   },
+  snapshots: {
+    options: ['without', 'explore'],
+    async run(seed, values) {
+      const { CONTROLS, without } = await import('./snapshots/controls.ts');
+      const run = values.explore
+        ? (await import('./snapshots/explorer.ts')).explore
+        : (await import('./snapshots/storm.ts')).runStorm;
+      if (values.without === undefined) return run(seed);
+      return without(named('--without', CONTROLS, values.without), () => run(seed));
+    },
+  },
   month: {
     options: ['no-mark', 'log'],
     async run(seed, { 'no-mark': hasNoMark, log }) {
@@ -80,6 +94,7 @@ async function runSeeds(name: string, layer: Layer, values: Values): Promise<voi
   const first = integer('seed', values.seed, [0, 2 ** 31]) ?? 1;
   const runs = integer('count', values.count, [1, 1_000_000]) ?? 1;
   const flags = Object.keys(FLAGS).flatMap(option => (option in values ? `--${option}` : []));
+  if (values.without !== undefined) flags.push('--without', values.without);
   const failedSeeds: number[] = [];
   const sums: Record<string, number> = {};
   for (let seed = first; seed < first + runs; seed++) {

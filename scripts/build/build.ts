@@ -53,6 +53,7 @@ const ENTRIES = {
   'sites-elements': 'src/apps/sites/elements/index.ts',
   cache: 'src/apps/cache/index.ts',
   grants: 'src/apps/grants/index.ts',
+  snapshots: 'src/snapshots/index.ts',
 };
 
 /** The parts that are loaded before `join` resolves: see `src/runtime/load-to-join.ts`. */

@@ -1,5 +1,6 @@
 import { remember, type PeerId } from '../core/kernel/machine.ts';
 import type { PeerEvent } from '../core/peer/contract.ts';
+import { nameOf } from '../core/replication/lineage/lineage-tag.ts';
 import { refusePipe } from '../runtime/link/pipe-link.ts';
 import { writeOfflineMark } from '../runtime/store/offline-store.ts';
 import { CALL_TIMEOUT_MS, encodePayload } from './arguments.ts';
@@ -82,9 +83,12 @@ export class RingParts implements ClockSource {
         this.services.onReady();
         this.observations.onReady();
         const terms = supervisor.session?.driver?.peer.ring.state.terms;
+        const { isKnown } = this.lineage;
         const change = terms && this.lineage.onReady(terms);
         if (change && this.isOfflineEnabled) this.enableOffline();
-        if (change) dispatch(change);
+        if (change && isKnown) dispatch(change);
+        // A restore was found during `join`, and listeners are added after that has resolved.
+        else if (change) environment.after(0, () => dispatch(change));
       },
       onInterrupted: () => {
         this.services.onInterrupted();
@@ -161,7 +165,10 @@ export class RingParts implements ClockSource {
     if (event.type === 'version.outdated') {
       this.ring?.dispatchEvent(new OutdatedEvent(event.version));
     }
-    if (event.type === 'lineage.over') this.observations.onOtherNetwork();
+    if (event.type === 'lineage.over') {
+      this.observations.onOtherNetwork();
+      if (event.retired) this.lineage.retiredId = nameOf(event.retired);
+    }
     if (event.type === 'detector.alive') {
       const count = (this.#wrongSuspicions.get(event.peer) ?? 0) + 1;
       remember(this.#wrongSuspicions, event.peer, count, SUSPECT_COUNT_MAX);

@@ -45,6 +45,9 @@ const portablePart = new Part(() => import('./lifecycle/portable.ts'));
 
 let joinWith: (platform: Platform, options: JoinOptions) => Promise<Tabring>;
 
+/** The parts behind each ring, for `tabring/snapshots`. */
+export const partsOfRings = new WeakMap<object, RingParts>();
+
 /** `Tabring.join` with the clock, randomness, store and links of another platform than the page: a simulation. */
 export function joinOn(platform: Platform, options: JoinOptions): Promise<Tabring> {
   return joinWith(platform, options);
@@ -66,7 +69,7 @@ export interface TabringEventMap {
   adoption: AdoptionEvent;
   /** Two networks of one name are being merged, and both have a value for the same key. */
   lineageconflict: LineageConflictEvent;
-  /** This tab has moved to another lineage: its network was merged into another, or continues without a majority. */
+  /** This tab has moved to another lineage: its network was merged into another, continues without a majority, or was restored. */
   lineagechange: LineageChangeEvent;
   /** Most tabs run a later version of the page. */
   outdated: OutdatedEvent;
@@ -183,6 +186,7 @@ export class Tabring extends RingMessaging {
     this.environment = parts.environment;
     this.#parts = parts;
     parts.ring = this;
+    partsOfRings.set(this, parts);
   }
 
   /** The name of the network, as given to `join`. */

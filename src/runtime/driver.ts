@@ -140,6 +140,7 @@ export class PeerDriver {
       ...found,
       ...(isOnDemand(store) && {
         onDisk: { largeBytes: store.largeBytes, cacheBytes: CACHE_BYTES },
+        canSetAside: true,
       }),
       now: () => clock.now(),
       wallMs,

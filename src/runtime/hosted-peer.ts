@@ -9,6 +9,7 @@ import { PeerDriver, type DriverOptions } from './driver.ts';
 import { LifeLocks } from './lifecycle/life-locks.ts';
 import { LocalLinks } from './link/local-links.ts';
 import type { PagePeers } from './page-peers.ts';
+import { retire } from './store/set-aside.ts';
 
 export type HostedPeerOptions = Omit<DriverOptions, 'negotiate' | 'life' | 'onStoreLost'> & {
   /** The peers of this page: links among them need no connection. */
@@ -193,7 +194,8 @@ export class HostedPeer {
     this.#options.onEvent(event);
     // Its store is being emptied: the next read comes after that.
     if (event.type === 'lineage.over') {
-      const why = 'its network was merged into another one of the same name';
+      if (event.isSetAside) retire(this.#options.network, this.id);
+      const why = 'another network of the same name has taken the place of its own';
       queueMicrotask(() => !this.isStopped && this.#options.onRestart(why, null)); // After the step.
     }
   }

@@ -21,7 +21,10 @@ const OUTER = [
   'src/react',
 ];
 
-const SOURCES = [...INNER, ...OUTER];
+/** It may import any file of the others. */
+const SNAPSHOTS = 'src/snapshots';
+
+const SOURCES = [...INNER, ...OUTER, SNAPSHOTS];
 
 /** The other folders, and what each may import. */
 const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
@@ -52,7 +55,7 @@ function expectRule(from: string, target: string, isAllowed: boolean): void {
 describe('the import order', () => {
   it('refuses every import against the layers, and no other', () => {
     for (const from of [...SOURCES, ...Object.keys(OUTSIDE)]) {
-      const inner = INNER.includes(from) ? INNER.slice(0, INNER.indexOf(from)) : ['src/kit'];
+      const inner = OUTER.includes(from) ? ['src/kit'] : SOURCES.slice(0, SOURCES.indexOf(from));
       for (const to of [...SOURCES, ...Object.keys(OUTSIDE), 'test']) {
         if (to !== from) {
           expectRule(from, `${to}/internal.ts`, (OUTSIDE[from] ?? inner).includes(to));

@@ -27,10 +27,13 @@ export class LineageChangeEvent extends Event {
   readonly lineage: Lineage;
   /** The id of the lineage that the tab has left. */
   readonly previousId: string;
-  constructor(lineage: Lineage, previousId: string) {
+  /** `'restored'`: a snapshot has replaced the previous lineage, so writes since the backup are gone. Otherwise null. */
+  readonly reason: 'restored' | null;
+  constructor(lineage: Lineage, previousId: string, reason: 'restored' | null = null) {
     super('lineagechange');
     this.lineage = lineage;
     this.previousId = previousId;
+    this.reason = reason;
   }
 }
 
@@ -44,9 +47,15 @@ export function lineageIdOf({ foundedAtMs, founder }: RingTerms): string {
 export class LineageWatch {
   readonly #calls: Pick<SetPorts, 'read'>;
   #current: Lineage | null = null;
+  /** The lineage that a restore has retired, until the peer is in another one. */
+  retiredId: string | null = null;
 
   constructor(calls: Pick<SetPorts, 'read'>) {
     this.#calls = calls;
+  }
+
+  get isKnown(): boolean {
+    return this.#current !== null;
   }
 
   get current(): Lineage {
@@ -61,14 +70,16 @@ export class LineageWatch {
 
   /** Sets the current lineage. Returns the event to fire if that is a change. */
   set({ id, isContinuation }: Omit<Lineage, 'hasMerged'>): LineageChangeEvent | null {
-    const previous = this.#current;
-    if (id === previous?.id) return null;
+    const previousId = this.#current?.id ?? this.retiredId;
+    if (id === this.#current?.id) return null;
+    const reason = this.retiredId === null ? null : 'restored';
+    this.retiredId = null;
     this.#current = {
       id,
       isContinuation,
       hasMerged: (other, options = {}) => this.#hasMerged(other, options),
     };
-    return previous && new LineageChangeEvent(this.#current, previous.id);
+    return previousId === null ? null : new LineageChangeEvent(this.#current, previousId, reason);
   }
 
   async #hasMerged(id: string, options: CallOptions): Promise<boolean> {

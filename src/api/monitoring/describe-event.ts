@@ -51,7 +51,9 @@ export function describeEvent(event: PeerEvent): Line | null {
       return line(
         event,
         'store',
-        'all data is in the other network; restarts as a peer of that network',
+        event.retired
+          ? 'a restored network has replaced this one; restarts as a peer of that network'
+          : 'all data is in the other network; restarts as a peer of that network',
       );
     case 'lineage.conflict':
       return line(

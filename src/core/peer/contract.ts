@@ -1,5 +1,13 @@
 import type { Id } from '../kernel/identifier.ts';
-import type { Change, Durability, Hold, PeerId, PeerRef, SessionId } from '../kernel/machine.ts';
+import type {
+  Change,
+  Durability,
+  Hold,
+  Outbox,
+  PeerId,
+  PeerRef,
+  SessionId,
+} from '../kernel/machine.ts';
 import type { Budget } from '../messaging/budgets.ts';
 import type { MessagingConfig } from '../messaging/messaging.ts';
 import type {
@@ -24,6 +32,7 @@ import type {
   ReplicaConfig,
   ReplicaEvent,
 } from '../replication/replica-contract.ts';
+import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { DetectorConfig, DetectorEvent, Evidence } from '../ring/failure-detector.ts';
 import type { LinkConfig, LinkEvent, LinkKind } from '../ring/link-table.ts';
 import type { MergeConfig } from '../ring/merger.ts';
@@ -102,6 +111,11 @@ export type PeerOp =
   | { readonly type: 'inspect'; readonly key: string }
   /** Copies all reachable data, for a network that continues this one: if slots are blocked, or to end a continuation. */
   | { readonly type: 'gather'; readonly isForGood?: boolean }
+  /** Runs code of another entry within a step, so that only pages that use it load it. It ends by calling `done`. */
+  | {
+      readonly type: 'withReplicas';
+      run(keeper: ReplicaKeeper, out: Outbox<PeerMessage, PeerEvent>, done: () => void): void;
+    }
   | ObserveOp
   | { readonly type: 'lookup'; readonly key: Id; readonly needsHandlers?: boolean }
   | { readonly type: 'resolve'; readonly peer: PeerId }
@@ -271,6 +285,8 @@ export type PeerEnvironment = StoredContent & {
   readonly profile?: Profile;
   /** Set if the store leaves large values on disk. */
   readonly onDisk?: Omit<ValueDisk, 'read'>;
+  /** Whether the driver can keep the store of a retired network, and continue with another one. */
+  readonly canSetAside?: boolean;
   /** The records as `readRecords` returns them, if the driver has parsed them already. */
   readonly parsed?: StoredRecords;
   /** The modules that keep replicas; first requested when the peer has its place. */

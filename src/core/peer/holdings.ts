@@ -36,7 +36,7 @@ export class Holdings {
   /** Null until the peer has a place and knows the terms of its ring. */
   keeper: ReplicaKeeper | null = null;
   transactions: Transactions | null = null;
-  /** Whether the peer's network has ended: then its store is empty, and must stay so. */
+  /** Whether the peer's network has ended: then nothing more may be written to its store. */
   isWiped = false;
   readonly #environment: PeerEnvironment;
   readonly #parts: Parts;
@@ -103,8 +103,14 @@ export class Holdings {
     else keeper.joined(out);
   }
 
-  /** Deletes everything in the store but the peer's identity, in one write. */
-  wipe(): void {
+  /**
+   * Deletes everything in the store but the peer's identity, in one write. Returns false if it has left the store as it
+   * is instead, for the driver to set it aside.
+   */
+  wipe(mayLoseData: boolean): boolean {
+    this.isWiped = true;
+    const hasData = this.keeper ? this.keeper.items.size > 0 : this.isAny;
+    if (mayLoseData && hasData && this.#environment.canSetAside) return false;
     const { items, slots, damagedKeys, damagedSlots } = this.#records.replicas;
     const kept = [...(this.keeper?.items.all() ?? [])].map(({ item }) => item);
     const changes = deletionOf(
@@ -122,6 +128,6 @@ export class Holdings {
       changes.push({ table: 'transactions', key, value: undefined });
     }
     this.#out.persist(changes, 'strict');
-    this.isWiped = true;
+    return true;
   }
 }

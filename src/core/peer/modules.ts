@@ -227,7 +227,7 @@ export class PeerModules {
       greet: peer => this.ring.greet(peer, out),
       join: () => this.ring.join({ position: this.formerPlace?.position ?? null }, out),
       foundAgain: terms => this.ring.found(terms, out),
-      wipe: () => this.holdings.wipe(),
+      wipe: mayLoseData => this.holdings.wipe(mayLoseData),
     });
   }
 }

@@ -199,6 +199,7 @@ export class PeerCalls {
       case 'outcome':
       case 'inspect':
       case 'gather':
+      case 'withReplicas':
       case 'observe':
       case 'observeRange':
       case 'observeRead':
@@ -269,6 +270,8 @@ export class PeerCalls {
         return register.inspect(op.key, timeoutMs, out, done);
       case 'gather':
         return keeper.gatherer.start(op.isForGood === true, done, out);
+      case 'withReplicas':
+        return op.run(keeper, out, () => done({ type: 'nothing' }));
       case 'observe': {
         const { observation, key, after } = op;
         const isAccepted = observing.observe(observation, key, after, out);

@@ -95,6 +95,12 @@ export function handleDelivery(
       return servers.absences.onBlocked(payload, out);
     case 'lineage.report':
       return servers.reports.onReport(payload, out);
+    case 'snapshot.fence':
+      return parts.fences.onFence(payload, delivery, out);
+    case 'snapshot.release':
+      return parts.fences.onRelease(payload, delivery, out);
+    case 'snapshot.read':
+      return parts.fences.onRead(payload, delivery, out);
     case 'observe.subscribe':
       return servers.observed.onSubscribe(payload, delivery, out);
     case 'observe.recall':

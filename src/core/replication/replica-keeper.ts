@@ -49,6 +49,7 @@ import { handleDelivery, type ReplicaServers } from './replica-handlers.ts';
 import type { ReplicaRouted } from './replica-message.ts';
 import type { KeeperPorts, ReplicaParts } from './replica-parts.ts';
 import type { ReplicaRecords } from './replica-records.ts';
+import { Fences } from './snapshot/fences.ts';
 import { Retainer } from './views/retainer.ts';
 import { deletionOf } from './views/slot-records.ts';
 import { PartitionReader } from './content/partition-reader.ts';
@@ -166,6 +167,7 @@ export class ReplicaKeeper {
       post,
       config,
       locks,
+      fences: new Fences(() => this.parts),
       apply: (items, durability, out) => this.#stored.apply(items, durability, out),
       confirm: (item, out) => this.observed.onConfirmed(item, out),
       together: (items, out) => this.observed.onDecided(items, out),
@@ -428,6 +430,8 @@ export class ReplicaKeeper {
         return this.#wake(out);
       case 'replica.absence':
         return this.absences.onTimer(out);
+      case 'replica.snapshot':
+        return this.parts.fences.onTimer(out);
       case 'register.retry':
         return this.#quorums.onTimer(out);
       case 'observe.tick':

@@ -10,6 +10,7 @@ import {
   type ObserveChange,
 } from './observation/observe-message.ts';
 import { pending, transactionId } from './locks/plan.ts';
+import { snapshotAnswers, snapshotRequests } from './snapshot/snapshot-message.ts';
 import { viewConfirm, viewConfirmOk } from './views/confirmation-message.ts';
 import { lastWords, type LastWordsMessage } from './views/last-words-message.ts';
 import { groups, slotRuns } from './views/slot-runs.ts';
@@ -397,6 +398,7 @@ const replicaRequests = [
   collectSync,
   ...lineageRequests,
   ...observeRequests,
+  ...snapshotRequests,
 ] as const;
 
 const replicaAnswers = [
@@ -420,6 +422,7 @@ const replicaAnswers = [
   collectSyncOk,
   ...lineageAnswers,
   ...observeAnswers,
+  ...snapshotAnswers,
 ] as const;
 
 export const replicaRoutedSchemas = [...replicaRequests, ...replicaAnswers] as const;
@@ -473,6 +476,8 @@ const UNPROMISED: ReadonlySet<string> = new Set([
   'observe.gone',
   'observe.recallOk',
   'observe.changesOk',
+  'snapshot.cells',
+  'snapshot.readOk',
 ] satisfies ReplicaRouted['type'][]);
 
 /** What a message waits for before it leaves. */
@@ -493,6 +498,6 @@ export const REPLICA_MESSAGES: MessageFamily<LastWordsMessage, ReplicaRouted> = 
   routed: replicaRoutedSchemas,
   periodic: ['replica.pull'],
   // These carry the content of slots, and no read or write waits for them.
-  bulk: ['replica.pullOk', 'replica.fetchOk'],
+  bulk: ['replica.pullOk', 'replica.fetchOk', 'snapshot.readOk'],
   hold: replicaHold,
 };

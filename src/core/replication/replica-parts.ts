@@ -11,6 +11,7 @@ import type { OwnerPost } from './views/owner-post.ts';
 import type { Cell, Placement } from './views/placement.ts';
 import type { ItemWriter, ReplicaConfig, ReplicaOut, ReplicaRouter } from './replica-contract.ts';
 import type { Item, ReplicaAnswer, ReplicaRequest, ReplicaRouted } from './replica-message.ts';
+import type { Fences } from './snapshot/fences.ts';
 import { SlotGroups, slotsOf, type SlotRuns } from './views/slot-runs.ts';
 import type { SlotTable } from './views/slot-table.ts';
 import type { View } from './views/view.ts';
@@ -27,6 +28,7 @@ export type ReplicaParts = {
   readonly router: ReplicaRouter;
   readonly post: OwnerPost<ReplicaRequest, ReplicaRouted>;
   readonly locks: LockTable;
+  readonly fences: Fences;
   readonly config: ReplicaConfig;
   /** Stores the items that are newer than those here. */
   apply(items: readonly Item[], durability: 'strict' | 'relaxed', out: ReplicaOut): void;

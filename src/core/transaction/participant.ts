@@ -236,6 +236,7 @@ export class Participant {
     const { locks, items } = this.#parts.replicas;
     const item = plan.items[number];
     if (!item) return null;
+    if (!this.#parts.replicas.fences.admits(item, out.now)) return { counter: null };
     const counter = counterOf(this.#parts.replicas, item.key);
     // Cells of one peer that vote later vote like the earlier ones, or refuse.
     const [earlier] = locks.get(id)?.votes.get(number)?.values() ?? [];

@@ -10,6 +10,7 @@ import type { PagePeerOptions } from '../driver.ts';
 import { HostedPeer } from '../hosted-peer.ts';
 import { refusePipe } from '../link/pipe-link.ts';
 import type { PagePeers } from '../page-peers.ts';
+import { isRetired } from '../store/set-aside.ts';
 import type { LockedStoreClaim } from '../store/store-claims.ts';
 
 /** Pause before a failed attempt is repeated; doubles with each further failure. */
@@ -242,6 +243,7 @@ export class AdoptedPeer {
   #again(run: HostedPeer, why: string): void {
     if (this.hasEnded || run !== this.#run || run.isStopped) return;
     run.stopWithGoodbye();
+    if (isRetired(this.#options.network, this.id)) return this.#fail('a restore has retired it');
     // `#start` itself repeats a run that fails while it starts.
     if (this.#status === 'starting') return;
     this.#options.onTrace(`${shortId(this.id)} restarts: ${why}`);

@@ -10,7 +10,7 @@ import {
 import { IndexedDbStore } from './indexeddb-store.ts';
 import { MemoryDisk, MemoryStore } from './memory-store.ts';
 import type { PeerStore, StoreRecord } from './peer-store.ts';
-import { setAside } from './set-aside.ts';
+import { isRetired, setAside } from './set-aside.ts';
 import { createPeerId, isPeerIdOfStore } from './store-name.ts';
 
 export type OwnStoreOptions = {
@@ -59,7 +59,8 @@ export class OwnStore {
    * `store-failed` or `store-full`.
    */
   async acquire(seek: NonNullable<ClaimStoreOptions['seek']>): Promise<Claim> {
-    if (this.#claim?.lost.aborted) this.giveUp();
+    const { lost, peer } = this.#claim ?? {};
+    if (lost?.aborted || (peer && isRetired(this.#options.network, peer))) this.giveUp();
     this.#claim ??= await this.#take(seek);
     return this.#claim;
   }

@@ -14,6 +14,20 @@ export function isSetAside(network: string, peer: PeerId): boolean {
   return tryStorage(() => localStorage.getItem(nameOf(network, peer))) !== null;
 }
 
+/** The stores that this page has retired, in case the browser refuses to keep the mark. */
+const retired = new Set<string>();
+
+/** Marks a store whose network a restore has replaced. No page runs its peer again, but it can be exported. */
+export function retire(network: string, peer: PeerId): void {
+  retired.add(nameOf(network, peer));
+  tryStorage(() => localStorage.setItem(nameOf(network, peer), 'retired'));
+}
+
+export function isRetired(network: string, peer: PeerId): boolean {
+  const name = nameOf(network, peer);
+  return retired.has(name) || tryStorage(() => localStorage.getItem(name)) === 'retired';
+}
+
 /** Removes the mark, because the store is gone or belongs to the pages' network again. */
 export function takeBack(network: string, peer: PeerId): void {
   tryStorage(() => localStorage.removeItem(nameOf(network, peer)));

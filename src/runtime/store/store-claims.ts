@@ -7,7 +7,7 @@ import { IndexedDbStore } from './indexeddb-store.ts';
 import { storeError } from './peer-database.ts';
 import type { StoreClaim } from './peer-store.ts';
 import { persistSilently } from './persistence.ts';
-import { isSetAside } from './set-aside.ts';
+import { isRetired, isSetAside } from './set-aside.ts';
 import { createPeerId, peerOfStoreName, storeNameOf } from './store-name.ts';
 
 /** A claim of a store on disk, guarded by a Web Lock. */
@@ -192,6 +192,7 @@ async function heldNames(locks: LockManager): Promise<ReadonlySet<string> | unde
 
 /** Whether the peer of a store has a place. Does not take over the store, which another tab may be using. */
 async function isPlaced(network: string, peer: PeerId): Promise<boolean> {
+  if (isRetired(network, peer)) return false;
   const store = new IndexedDbStore({ network, peer });
   try {
     return (await store.connect({ mayCreate: false, isLook: true })) && (await store.hasPlace());
@@ -217,8 +218,8 @@ async function takeOver(from: Source, peer: PeerId | null): Promise<LockedStoreC
 }
 
 /**
- * Opens a store whose lock this page has. Null, with the lock released, if there is no store or it cannot be opened,
- * because it is damaged or of a later version. Such a store is unchanged, and must not prevent the page from
+ * Opens a store whose lock this page has. Null, with the lock released, if there is no store, it is retired, or it
+ * cannot be opened because it is damaged or of a later version. Such a store is unchanged, and must not prevent the page from
  * starting.
  */
 async function openLocked(
@@ -226,7 +227,10 @@ async function openLocked(
   peer: PeerId,
   lock: StoreLock | null,
 ): Promise<LockedStoreClaim | null> {
-  if (lock === null) return null;
+  if (lock === null || isRetired(network, peer)) {
+    lock?.release();
+    return null;
+  }
   const store = new IndexedDbStore({ network, peer });
   try {
     // The last holder of the lock may have deleted the store: its identity must not return without data.

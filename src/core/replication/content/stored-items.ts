@@ -32,6 +32,7 @@ export class StoredItems {
     for (const item of items) {
       // It may have been deleted since it was requested.
       if (isForgotten(this.#parts, item)) continue;
+      this.#parts.fences.beforeChange(item.key);
       if (!this.#parts.values.store(item, held => this.#parts.items.put(held, out.now))) continue;
       changes.push({ table: 'items', key: item.key, value: item });
       applied.push(item);
@@ -55,6 +56,7 @@ export class StoredItems {
   drop(keys: readonly string[], out: ReplicaOut): void {
     const changes: Change[] = [];
     for (const key of keys) {
+      this.#parts.fences.beforeChange(key);
       if (this.#parts.items.remove(key)) changes.push({ table: 'items', key, value: undefined });
     }
     if (changes.length === 0) return;

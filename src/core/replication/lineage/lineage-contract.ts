@@ -13,7 +13,14 @@ export type LineageEvent =
    * The network of this peer's store is over, and all its data is in another one. The store is empty once the deletion
    * is written: the peer has to restart as a new one.
    */
-  | { readonly type: 'lineage.over'; readonly lineage: Lineage }
+  | {
+      readonly type: 'lineage.over';
+      readonly lineage: Lineage;
+      /** The peer's network, if it was not merged but retired by a restore. */
+      readonly retired?: Lineage;
+      /** The store was left as it is, because the other network may lack its data. No peer may run it again. */
+      readonly isSetAside?: true;
+    }
   /**
    * This peer's network is blocked, so it cannot merge into the one that has continued it for good. The tab has to
    * continue, too. Repeated until it does.
@@ -40,6 +47,6 @@ export interface LineageParts {
   join(): void;
   /** Founds a ring of one peer for the network of the store. */
   foundAgain(terms: RingTerms): void;
-  /** Deletes all that the store holds. */
-  wipe(): void;
+  /** Deletes all that the store holds. With `mayLoseData` it keeps the store instead, if it can, and returns false. */
+  wipe(mayLoseData: boolean): boolean;
 }

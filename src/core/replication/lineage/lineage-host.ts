@@ -8,6 +8,7 @@ import {
   overKey,
   RECOVERED_KEY,
   replacedKey,
+  RETIRED,
   staysKey,
   tagOf,
 } from './lineage-tag.ts';
@@ -63,9 +64,15 @@ export class LineageHost {
     this.#write = write;
   }
 
-  /** Whether all data of the lineage has been put back here; null if that cannot be known now. */
-  isOver(of: Lineage, onAnswer: (isOver: boolean | null) => void, out: ReplicaOut): void {
-    this.#has(overKey(of), onAnswer, out);
+  /** Whether all data of the lineage has been put back here, or a restore has retired it; null if that cannot be known now. */
+  isOver(
+    of: Lineage,
+    onAnswer: (isOver: boolean | null, isRetired: boolean) => void,
+    out: ReplicaOut,
+  ): void {
+    this.#read(overKey(of), out, found =>
+      onAnswer(found && found.value !== null, found?.value?.[0] === RETIRED),
+    );
   }
 
   /** Whether this network has continued the lineage for good; null if that cannot be known now. */

@@ -16,6 +16,9 @@ const heir = v.object({
   contact: v.nullable(v.object({ peer: peerId, way: path })),
 });
 
+/** With `isOver`: whether a restore has retired the network. Missing if a peer of release 0.3.0 has passed the news on. */
+const isRetired = v.exactOptional(v.boolean());
+
 // Over links, between peers of one network or of two.
 
 /** Our network `of` merges into `heir`. `isOver`: all its data is there now. */
@@ -24,6 +27,7 @@ export const lineageMet = v.object({
   of: lineage,
   heir,
   isOver: v.boolean(),
+  isRetired,
 });
 
 /** Our network `of` cannot decide anything now, and another one of its name can: new peers are better off there. */
@@ -63,6 +67,7 @@ export const lineageAskOk = v.object({
   /** The network of the answering peer. */
   own: lineage,
   isOver: v.nullable(v.boolean()),
+  isRetired,
   /** Whether this network is the one that stays; null if that is not known yet. */
   isStaying: v.nullable(v.boolean()),
   heir: v.nullable(heir),

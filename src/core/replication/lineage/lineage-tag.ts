@@ -27,6 +27,9 @@ export function overKey(lineage: Lineage): string {
   return `${RESERVED_KEY_PREFIX}lineage/${nameOf(lineage)}`;
 }
 
+/** The one byte of an `overKey` if a restore has retired the lineage: its later data was not put back. Otherwise 1. */
+export const RETIRED = 2;
+
 /**
  * Key in a network that has continued this lineage for good. Applications treat the lineage as merged, but unlike
  * after `overKey` its peers keep their stores.

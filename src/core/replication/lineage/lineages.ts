@@ -71,6 +71,9 @@ type Foreign = {
   isPlaced: boolean;
 };
 
+/** How a network has ended. */
+type End = Pick<LineageMet, 'isRetired'>;
+
 /** State of a peer without a place: the member that refused it, and until when it looks for its own network. */
 type Refused = { readonly contact: PeerId; readonly untilMs: number; kin: PeerId | null };
 
@@ -299,7 +302,7 @@ export class Lineages {
     this.#heir = found;
     this.#heirMs = out.now;
     out.emit({ type: 'lineage.heir', lineage: found.lineage });
-    this.#spread(own, found, this.#neighbours(), false, out);
+    this.#spread(own, found, this.#neighbours(), null, out);
     this.#wake(out);
   }
 
@@ -308,12 +311,12 @@ export class Lineages {
     own: Lineage,
     { lineage, contact }: Heir,
     peers: Iterable<PeerId>,
-    isOver: boolean,
+    end: End | null,
     out: Out,
   ): void {
     const heir = { lineage, contact: prepend(this.#parts.ring.self.peer, contact) };
     for (const peer of peers) {
-      out.send(peer, { type: 'lineage.met', of: own, heir, isOver });
+      out.send(peer, { type: 'lineage.met', of: own, heir, isOver: end !== null, ...end });
     }
   }
 
@@ -342,7 +345,7 @@ export class Lineages {
       this.#remindedMs = out.now;
       // The successor may have joined meanwhile, or have been away.
       const next = [ring.succ.peer].filter(peer => this.#neighbours().has(peer));
-      this.#spread(own, heir, next, false, out);
+      this.#spread(own, heir, next, null, out);
     }
     // A network with an heir takes in no other one, so it must not wait for it for ever.
     if (out.now - this.#heirMs >= HEIR_MS) this.#heir = null;
@@ -411,12 +414,13 @@ export class Lineages {
     };
   }
 
-  #onMet({ of, heir, isOver }: LineageMet, out: Out): void {
+  #onMet(message: LineageMet, out: Out): void {
+    const { of, heir, isOver } = message;
     const { own } = this;
     if (!own || !isSameLineage(of, own)) return out.count('lineage.strangeNews');
     this.#consider(own, heir, out);
     const isKnown = this.#heir !== null && isSameLineage(this.#heir.lineage, heir.lineage);
-    if (isOver && isKnown) this.#end(heir.lineage, out);
+    if (isOver && isKnown) this.#end(heir.lineage, message, out);
   }
 
   /** Another network can serve new peers; a neighbour that it has asked cannot. */
@@ -452,7 +456,7 @@ export class Lineages {
     const answer = (
       isOver: boolean | null,
       isStaying: boolean | null,
-      isReplaced = false,
+      more: Pick<LineageAskOk, 'isReplaced' | 'isRetired'> = {},
     ): void => {
       const { self, terms } = this.#parts.ring;
       const next = this.#heir ?? (isStaying === null ? this.#another(of) : null);
@@ -471,7 +475,7 @@ export class Lineages {
         heir,
         kin,
         continues,
-        ...(isReplaced && { isReplaced }),
+        ...more,
       });
     };
     const keeper = this.#parts.keeper();
@@ -481,9 +485,11 @@ export class Lineages {
     const answerAsStaying = (): void =>
       keeper.host.isOver(
         of,
-        isOver => {
-          if (isOver !== false) return answer(isOver, isOver);
-          keeper.host.hasReplaced(of, isReplaced => answer(false, true, isReplaced === true), out);
+        (isOver, isRetired) => {
+          if (isOver !== false) return answer(isOver, isOver, { isRetired });
+          const onKnown = (isReplaced: boolean | null): void =>
+            answer(false, true, isReplaced ? { isReplaced } : {});
+          keeper.host.hasReplaced(of, onKnown, out);
         },
         out,
       );
@@ -543,7 +549,7 @@ export class Lineages {
     const isOurs = ours !== null && isSameLineage(of, lineageOf(ours));
     if (!isOurs || isSameLineage(theirs, of)) return out.count('lineage.strangeAnswer');
     this.#meet(from, theirs, out.now);
-    if (isOver) return this.#end(theirs, out);
+    if (isOver) return this.#end(theirs, answer, out);
     if (this.#refused) return this.#seekKin(this.#refused, from, kin, out);
     if (!this.own) return;
     const foreign = this.#foreign.get(from);
@@ -560,7 +566,7 @@ export class Lineages {
     if (heir && compareLineages(heir.lineage, of) < 0) this.#consider(of, heir, out);
     const isHeir = this.#heir !== null && isSameLineage(this.#heir.lineage, theirs);
     // A peer without data has nothing to put back.
-    if (isHeir && !this.#parts.keeper()) return this.#end(theirs, out);
+    if (isHeir && !this.#parts.keeper()) return this.#end(theirs, { isRetired: false }, out);
     // A network that merges into another one itself takes no more data.
     if (foreign && isOver === false && isStaying && !heir) foreign.readyMs = out.now;
     this.#wake(out);
@@ -588,21 +594,29 @@ export class Lineages {
     keeper.host.settle(settle, onDone, out);
   }
 
-  /** All data of our network is in `lineage`: empties the store, and tells the neighbours. */
-  #end(lineage: Lineage, out: Out): void {
+  /** All data of our network is in `lineage`, or a restore has retired it: ends this peer, and tells the neighbours. */
+  #end(lineage: Lineage, { isRetired }: End, out: Out): void {
     if (this.#isOver) return;
     const { own } = this;
     const contact = this.#heir?.contact ?? null;
-    if (own) this.#spread(own, { lineage, contact }, this.#neighbours(), true, out);
-    this.#restart(lineage, out);
+    const end = isRetired === undefined ? {} : { isRetired };
+    if (own) this.#spread(own, { lineage, contact }, this.#neighbours(), end, out);
+    this.#restart(lineage, out, end);
   }
 
   /** Empties the store, so that the peer starts again as a new one. */
-  #restart(lineage: Lineage, out: Out): void {
+  #restart(lineage: Lineage, out: Out, { isRetired }: End = { isRetired: false }): void {
     this.#isOver = true;
     this.#post.clear();
-    this.#parts.wipe();
-    out.emit({ type: 'lineage.over', lineage });
+    // A peer of an earlier release does not say why the network is over. Only a merge closes its slots.
+    const isWiped = this.#parts.wipe(isRetired ?? !this.#parts.keeper()?.isClosing);
+    const terms = this.#parts.ring.terms ?? this.#parts.ring.former;
+    out.emit({
+      type: 'lineage.over',
+      lineage,
+      ...(isRetired && terms && { retired: lineageOf(terms) }),
+      ...(!isWiped && { isSetAside: true }),
+    });
   }
 
   #isUsable(peer: PeerId): boolean {

@@ -1,7 +1,7 @@
 import { encode } from '../../kernel/codec.ts';
 import { partitionKey, toElement } from '../content/sort-key.ts';
 import type { Lineage } from '../views/view.ts';
-import { nameOf, overKey, RECOVERED_KEY, replacedKey, staysKey } from './lineage-tag.ts';
+import { nameOf, overKey, RECOVERED_KEY, replacedKey, RETIRED, staysKey } from './lineage-tag.ts';
 
 /*
  * A recovery founds a lineage that takes the place of former ones: a restore, or `continueWithout({ forGood: true })`.
@@ -15,7 +15,7 @@ const YEAR_MS = 365 * DAY_MS;
 
 export type Recovery = {
   /**
-   * `'restored'`: peers of the former lineages empty their stores when they return. `'continued'`: they merge their
+   * `'restored'`: peers of the former lineages give up their stores when they return. `'continued'`: they merge their
    * data into the new lineage.
    */
   readonly reason: 'restored' | 'continued';
@@ -48,14 +48,15 @@ export function recoveryItems({
   former,
   atMs,
 }: Recovery): { readonly key: string; readonly value: Uint8Array }[] {
+  const mark = (key: string, byte = 1) => ({ key, value: Uint8Array.of(byte) });
   const marks = former.flatMap(one => [
-    staysKey(lineage, one),
-    reason === 'restored' ? overKey(one) : replacedKey(one),
+    mark(staysKey(lineage, one)),
+    reason === 'restored' ? mark(overKey(one), RETIRED) : mark(replacedKey(one)),
   ]);
-  if (reason === 'continued') marks.push(RECOVERED_KEY);
+  if (reason === 'continued') marks.push(mark(RECOVERED_KEY));
   const record = {
     key: partitionKey(RECOVERIES) + toElement(nameOf(lineage)),
     value: encode({ reason, atMs, former: former.map(nameOf) }),
   };
-  return [record, ...marks.map(key => ({ key, value: Uint8Array.of(1) }))];
+  return [record, ...marks];
 }

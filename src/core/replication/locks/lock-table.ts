@@ -206,6 +206,11 @@ export class LockTable {
     );
   }
 
+  /** One of the keys that have a write lock in the slot. */
+  writtenKeyIn(slot: number): string | undefined {
+    return this.keysIn(slot).find(key => this.isWriteLocked(key));
+  }
+
   /** Whether a batch is locked in the slot. Release 0.2.0 cannot take over such a lock. */
   hasBatch(slot: number): boolean {
     return [...(this.#bySlot.get(slot) ?? [])].some(([{ rowKeys }, numbers]) =>

@@ -1,6 +1,7 @@
 import type { PeerId } from '../../../core/kernel/machine.ts';
 import { ItemTable } from '../../../core/replication/content/item-table.ts';
 import { LargeValues } from '../../../core/replication/content/large-values.ts';
+import { Fences } from '../../../core/replication/snapshot/fences.ts';
 import { Confirmations } from '../../../core/replication/views/confirmations.ts';
 import { LastWords } from '../../../core/replication/views/last-words.ts';
 import { LockTable } from '../../../core/replication/locks/lock-table.ts';
@@ -73,6 +74,7 @@ export class ExploredWriter implements ExploredNode {
       placement,
       lastWords: new LastWords({ ring, slots, placement }, null, () => undefined),
       confirmations: new Confirmations(() => parts),
+      fences: new Fences(() => parts),
       items: new ItemTable(placement),
       values: new LargeValues(),
       slots,

@@ -1,0 +1,166 @@
+import { aborted } from '../api/calls/give-up.ts';
+import { lineageIdOf } from '../api/lifecycle/lineage.ts';
+import type { RingParts } from '../api/ring-parts.ts';
+import { partsOfRings, type Tabring } from '../api/tabring.ts';
+import { assert } from '../core/kernel/machine.ts';
+import { RELEASE } from '../core/kernel/release.ts';
+import { Deferred, onAbort } from '../kit/waiting.ts';
+import type { Files } from '../services/files/types.ts';
+import { BlockWriter } from './block-writer.ts';
+import { CutReader } from './cut-reader.ts';
+import { takeCut } from './cut.ts';
+import { checks } from './errors.ts';
+import { BLOCK_BYTES, networkIdOf, type Block, type StoredItem } from './format.ts';
+import { Owners } from './owners.ts';
+import { blocksOfFiles, PinnedFiles } from './pinned-files.ts';
+import { Tally } from './tally.ts';
+import type { SnapshotOptions, SnapshotProgress, SnapshotSummary } from './types.ts';
+import { checkOptions } from './verify.ts';
+
+const TIMEOUT_MS = 30_000;
+
+/** Options of `backUp`. */
+export interface BackUpOptions extends SnapshotOptions {
+  /** The result of `openFiles`. With it, the snapshot also contains the files that are pinned in it. */
+  readonly files?: Files | undefined;
+  /** How long the backup may wait for the replicas, at its start and for each page of items. Default 30,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The bytes of a snapshot. */
+export interface SnapshotStream extends ReadableStream<Uint8Array<ArrayBuffer>> {
+  /** Resolves when the stream has been read to its end. Rejects as the stream does, or with `aborted`. */
+  readonly summary: Promise<SnapshotSummary>;
+}
+
+/** A block, and how far the backup has come with it. */
+type Step = Omit<SnapshotProgress, 'bytes'> & { readonly block: Block };
+
+/**
+ * Streams a snapshot of the whole network at one instant. It contains every write that was confirmed before the call,
+ * and no transaction in part. Writes pause for a moment when the stream is first read. Works in any tab, also in a guest.
+ *
+ * The stream fails with TabringError `no-majority`; `busy` in a continuation, during a merge of networks, or when peers
+ * lose their part of the snapshot before it is read; `other-release` when peers of an earlier release hold half of a
+ * key's replicas; `aborted`, `left`.
+ *
+ * @throws TabringError `invalid-argument`.
+ */
+export function backUp(ring: Tabring, options: BackUpOptions = {}): SnapshotStream {
+  const parts = partsOf(ring);
+  const { files, signal: given, onProgress } = checkOptions(options);
+  if (files !== undefined && checks.files(files).ring !== ring) {
+    throw checks.refusal('files', 'opened on the same ring', files);
+  }
+  const controller = new AbortController();
+  const { signal } = controller;
+  const steps = stepsOf(parts, { ...options, signal });
+  const [writer, tally] = [new BlockWriter(), new Tally()];
+  const summary = new Deferred<SnapshotSummary>();
+  let stopListening = (): void => {};
+
+  /** Frees the captures, also while the stream is not being read. */
+  const fail = (error: unknown): void => {
+    stopListening();
+    summary.fail(error);
+    controller.abort();
+    void steps.return();
+  };
+
+  const pull = async (stream: ReadableStreamDefaultController): Promise<void> => {
+    const { done, value: step } = await steps.next();
+    if (signal.aborted) return;
+    const { itemCount, fileCount } = done ? tally.summary(0) : { itemCount: 0, fileCount: 0 };
+    const block: Block = done ? { kind: 'trailer', body: { itemCount, fileCount } } : step.block;
+    assert(tally.add(block), 'the blocks of a snapshot are written in order');
+    const bytes = writer.write(block);
+    if (!done) onProgress?.({ phase: step.phase, share: step.share, bytes: writer.bytes });
+    if (signal.aborted) return;
+    stream.enqueue(bytes);
+    if (!done) return;
+    stopListening();
+    stream.close();
+    summary.reach(tally.summary(writer.bytes));
+  };
+
+  const source: UnderlyingDefaultSource<Uint8Array<ArrayBuffer>> = {
+    start(stream) {
+      stopListening = onAbort(given, () => {
+        const error = aborted(given);
+        fail(error);
+        stream.error(error);
+      });
+    },
+    pull: stream =>
+      pull(stream).catch((error: unknown) => {
+        fail(error);
+        throw error;
+      }),
+    cancel: () => fail(aborted(undefined)),
+  };
+  const stream = new ReadableStream(source, { highWaterMark: 0 });
+  return Object.assign(stream, { summary: summary.reached });
+}
+
+export function partsOf(ring: Tabring): RingParts {
+  const parts = partsOfRings.get(checks.ring(ring));
+  if (parts) return parts;
+  throw checks.refusal('ring', 'joined with the same copy of tabring as tabring/snapshots', ring);
+}
+
+/** All blocks but the trailer. */
+async function* stepsOf(
+  parts: RingParts,
+  { files, signal, timeoutMs = TIMEOUT_MS }: BackUpOptions & { readonly signal: AbortSignal },
+): AsyncGenerator<Step, void> {
+  const { environment, network, tab } = parts;
+  const ports = { owners: new Owners(parts, signal), environment, signal, timeoutMs };
+  const cut = await takeCut(ports);
+  const { terms, takenAtMs } = cut;
+  const reader = new CutReader(cut, ports);
+  const pinned = new PinnedFiles(takenAtMs);
+  try {
+    const header = {
+      network,
+      networkId: networkIdOf(tab.network),
+      lineage: lineageIdOf(terms),
+      takenAtMs,
+      release: RELEASE,
+      replicationDegree: terms.degree,
+      slotCount: terms.slotCount,
+      hasFiles: files !== undefined,
+    };
+    yield { phase: 'items', share: 0, block: { kind: 'header', body: header } };
+    for (let items = await reader.next(); items; items = await reader.next()) {
+      if (files) for (const item of items) pinned.note(item);
+      for (const body of inBlocks(items)) {
+        yield { phase: 'items', share: reader.share, block: { kind: 'items', body } };
+      }
+    }
+  } finally {
+    reader.close();
+  }
+  if (!files) return;
+  const { heads } = pinned;
+  const totalBytes = heads.reduce((sum, { size }) => sum + size, 0);
+  let [doneBytes, endBytes] = [0, 0];
+  for await (const block of blocksOfFiles(files, heads, signal)) {
+    if (block.kind === 'file') endBytes += block.body.size;
+    if (block.kind === 'data') doneBytes += block.body.length;
+    if (block.kind === 'missing') doneBytes = endBytes;
+    yield { phase: 'files', share: doneBytes / totalBytes, block };
+  }
+}
+
+/** The pages of several sources together may exceed the size of a block. */
+function* inBlocks(items: readonly StoredItem[]): Iterable<StoredItem[]> {
+  let [block, bytes]: [StoredItem[], number] = [[], 0];
+  for (const item of items) {
+    block.push(item);
+    bytes += item[0].length + item[1].length;
+    if (bytes < BLOCK_BYTES) continue;
+    yield block;
+    [block, bytes] = [[], 0];
+  }
+  if (block.length > 0) yield block;
+}

@@ -1,0 +1,187 @@
+import { checkNetwork, checkSecret, invalid } from '../api/arguments.ts';
+import { closedNetworkOf } from '../api/platform/page-platform.ts';
+import { TabringError } from '../core/kernel/errors.ts';
+import { idOf } from '../core/kernel/identifier.ts';
+import { assert, type Change, type PeerId } from '../core/kernel/machine.ts';
+import { PLACE_KEY } from '../core/peer/place.ts';
+import { nameOf } from '../core/replication/lineage/lineage-tag.ts';
+import { recordsOf, type SlotRecord } from '../core/replication/views/slot-records.ts';
+import { firstView, type Lineage } from '../core/replication/views/view.ts';
+import { pageLocks } from '../runtime/page-locks.ts';
+import type { PeerStore } from '../runtime/store/peer-store.ts';
+import { isAnyPlaced, makeStoreOf } from '../runtime/store/store-claims.ts';
+import { createPeerId } from '../runtime/store/store-name.ts';
+import { reopen } from './block-reader.ts';
+import { checks, SnapshotError } from './errors.ts';
+import { networkIdOf, type StoredItem } from './format.ts';
+import { History, isOfLineage } from './history.ts';
+import { parseLineage } from './lineage-id.ts';
+import type { SnapshotOptions, SnapshotSource, SnapshotSummary } from './types.ts';
+import { checkOptions, scan } from './verify.ts';
+
+/** Options of `restore`. */
+export interface RestoreOptions extends SnapshotOptions {
+  /** The name of the network to restore into, as it will be given to `join`. */
+  readonly network: string;
+  /** Its secret, if it is a closed network. It need not be that of the snapshot. */
+  readonly secret?: string | Uint8Array | undefined;
+  /**
+   * Allows a restore under the name and secret of the snapshot. Browsers of the former network then give up their
+   * data when they return, so all writes since the backup are discarded. Default false.
+   */
+  readonly replace?: boolean | undefined;
+  /** With `replace`: the ids of further lineages to discard, such as that of an earlier restore. */
+  readonly retire?: readonly string[] | undefined;
+  /** An empty store of the application, which is then given to `join`. Default: a new store in IndexedDB. */
+  readonly store?: PeerStore | undefined;
+}
+
+/** The result of `restore`. */
+export interface Restored {
+  /** The peer whose store has the data. */
+  readonly peer: PeerId;
+  /** The id of the new lineage. */
+  readonly lineage: string;
+  readonly snapshot: SnapshotSummary;
+}
+
+/** A snapshot that has been verified, and may be restored. */
+type Plan = Pick<RestoreOptions, 'signal' | 'onProgress'> & {
+  readonly source: SnapshotSource;
+  readonly snapshot: SnapshotSummary;
+  readonly history: History;
+};
+
+/**
+ * Creates the store of the first peer of a new lineage from a snapshot. It contacts no other peer: call `Tabring.join`
+ * afterwards, and `restoreFiles` if the snapshot has files. The whole file is verified before anything is written, and
+ * a store that could not be completed is removed.
+ *
+ * @throws SnapshotError `exists` when this browser has data of the network; `same-network` without `replace`;
+ *   `not-a-snapshot`, `later-format`, `truncated`, `damaged`. TabringError `invalid-argument`, `unsupported`,
+ *   `store-full`, `store-failed`, `aborted`. Errors of the source.
+ */
+export async function restore(source: SnapshotSource, options: RestoreOptions): Promise<Restored> {
+  const { store, replace = false } = checkOptions(options);
+  const history = historyOf(options);
+  const name = checkNetwork(options.network);
+  const network = (await closedNetworkOf(name, checkSecret(options.secret)))?.network ?? name;
+  if (store === undefined) await checkBrowser(network);
+  else checks.type('store.open', checks.object('store', store).open, 'function');
+  const snapshot = await scan(source, options, item => history.note(item));
+  const networkId = networkIdOf(network);
+  if (!replace && (networkId === snapshot.networkId || history.isFrom(networkId))) {
+    const text = `the snapshot has the data of this network: restore it under another name or secret, or set replace to discard all writes since the backup`;
+    throw new SnapshotError('same-network', text);
+  }
+  const lineage = parseLineage(snapshot.lineage);
+  assert(lineage, 'a verified snapshot names its lineage');
+  history.retire(lineage);
+  const plan = { ...options, source, snapshot, history };
+  return store ? fill(store, plan) : fillNewStore(network, plan);
+}
+
+function historyOf({ replace, retire = [] }: RestoreOptions): History {
+  checks.optional('boolean', { replace });
+  if (!Array.isArray(retire)) throw checks.refusal('retire', 'an array of lineage ids', retire);
+  if (retire.length > 0 && !replace) {
+    throw invalid('retire discards data, so it needs replace: true');
+  }
+  const history = new History();
+  for (const id of retire as readonly unknown[]) {
+    const lineage = typeof id === 'string' ? parseLineage(id) : null;
+    if (!lineage) throw checks.refusal('each of retire', 'the id of a lineage', id);
+    history.retire(lineage);
+  }
+  return history;
+}
+
+async function checkBrowser(network: string): Promise<void> {
+  if (typeof indexedDB === 'undefined' || pageLocks() === null) {
+    const text = 'restore needs a page on https or localhost, or the option store';
+    throw new TabringError('unsupported', text);
+  }
+  if (!(await isAnyPlaced(network))) return;
+  const text = `this browser has data of the network: restore under another name, or call Tabring.forget first`;
+  throw new SnapshotError('exists', text);
+}
+
+async function fillNewStore(network: string, plan: Plan): Promise<Restored> {
+  await checkBrowser(network); // A tab may have joined while the file was verified.
+  let restored: Restored | undefined;
+  await makeStoreOf({
+    network,
+    peer: createPeerId(),
+    make: async store => {
+      try {
+        restored = await fill(store, plan);
+      } finally {
+        await store.close();
+      }
+    },
+  });
+  assert(restored, 'a store that was made has been filled');
+  return restored;
+}
+
+/**
+ * Writes the cells first and the place last. If the page ends in between, the store belongs to no network, and a peer
+ * that finds it deletes the items, because the cells are of another lineage than its own.
+ */
+async function fill(store: PeerStore, plan: Plan): Promise<Restored> {
+  const { snapshot, history } = plan;
+  const { peer, records, damaged } = await store.open();
+  if (records.length + damaged.length > 0) {
+    throw new SnapshotError('exists', 'the store has data: restore needs an empty one');
+  }
+  const { lineage, items } = history.found(peer, { ...snapshot, nowMs: Date.now() });
+  const { replicationDegree: degree, slotCount } = snapshot;
+  const terms = { foundedAtMs: lineage.foundedAtMs, founder: peer, degree, slotCount };
+  const place: Change = { table: 'meta', key: PLACE_KEY, value: { position: idOf(peer), terms } };
+  try {
+    await store.write(cellsOf(lineage, snapshot), 'strict');
+    await copyItems(store, peer, plan);
+    await store.write([...changesOf(items, peer), place], 'strict');
+  } catch (error) {
+    await store.destroy().catch(() => {}); // The first error says more, and what is left is harmless.
+    throw error;
+  }
+  return { peer, lineage: nameOf(lineage), snapshot };
+}
+
+async function copyItems(store: PeerStore, peer: PeerId, plan: Plan): Promise<void> {
+  const { source, snapshot, signal, onProgress } = plan;
+  const reader = await reopen(source, snapshot, signal);
+  try {
+    for (let block = await reader.next(); block?.kind === 'items'; block = await reader.next()) {
+      const items = block.body.filter(([key]) => !isOfLineage(key));
+      await store.write(changesOf(items, peer), 'relaxed');
+      const { itemCount, bytes } = reader.summary;
+      onProgress?.({ phase: 'items', share: itemCount / snapshot.itemCount, bytes });
+    }
+  } finally {
+    reader.close();
+  }
+}
+
+/** Versions are valid within one lineage only, so all items begin anew. */
+function changesOf(items: readonly StoredItem[], writer: PeerId): Change[] {
+  const version = { counter: 1, writer, incarnation: 0 };
+  return items.map(([key, value]) => ({ table: 'items', key, value: { key, version, value } }));
+}
+
+/** The founder owns all cells. */
+function cellsOf(lineage: Lineage, { replicationDegree, slotCount }: SnapshotSummary): Change[] {
+  const view = firstView(lineage, lineage.id, replicationDegree);
+  const cells = view.owners.map((_, replica) => ({ replica, state: 'holding' as const }));
+  const rest = { before: null, promised: null, accepted: null, retained: null };
+  const recordOf = (slot: number): SlotRecord => ({
+    slot,
+    view,
+    cells,
+    ...rest,
+    collected: 0,
+    raised: 0,
+  });
+  return recordsOf(Array.from({ length: slotCount }, (_, slot) => recordOf(slot)));
+}
