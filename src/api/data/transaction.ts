@@ -26,6 +26,7 @@ import { checkKeyVersion, versionOf, type Base, type KeyVersion } from './key-ve
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
 import { TransactionBatches } from './transaction-batches.ts';
+import { transactionChecks } from './transaction-checks.ts';
 import type {
   Commit,
   Transaction,
@@ -218,6 +219,7 @@ class TransactionRun implements Transaction {
       }
       const value = await frames[FRAME](running);
       if (this.#aborted) return this.#aborted;
+      transactionChecks.get(this)?.();
       if (this.#openCount > 0) {
         throw invalid('a transaction must await all its reads before it returns');
       }

@@ -1,4 +1,5 @@
 import type { Transaction } from '../../../index.ts';
+import { checkAwaited } from '../../../kit/unawaited.ts';
 import { CollectionError } from '../errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -78,6 +79,7 @@ export class DraftRun implements Draft {
     drafts.set(tx, this);
     try {
       this.result = await runAsDraft(() => work(tx));
+      checkAwaited(tx);
     } catch (error) {
       this.failure ??= { error };
     }

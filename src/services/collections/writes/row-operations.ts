@@ -1,4 +1,5 @@
 import { kindOf } from '../../../kit/checks.ts';
+import { partOf } from '../../../kit/unawaited.ts';
 import { CollectionError, invalid } from '../errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -188,7 +189,9 @@ export class RowOperations<Row, Input> {
     return this.#apply(deleteStep(this.#context, id));
   }
 
-  async #apply<Result>(step: Promise<RowStep>): Promise<Result> {
-    return (await applyStep(this.#context, this.#tx, await step)) as Result;
+  #apply<Result>(step: Promise<RowStep>): Promise<Result> {
+    const apply = async (): Promise<unknown> =>
+      await applyStep(this.#context, this.#tx, await step);
+    return partOf(this.#tx, apply()) as Promise<Result>;
   }
 }

@@ -27,6 +27,24 @@ async function goOffline(household: Household, ...rings: Tabring[]): Promise<voi
 }
 
 describe('the outbox', () => {
+  it('shows and commits nothing of an action that does not await a write', () =>
+    Household.withHost(async household => {
+      const [, ring] = await household.open('ann');
+      const rows = collection(ring, 'rows', { row: v.object({ id: v.string() }), offline: true });
+      const seen = drawings(rows.where({}));
+      const { half } = actions(ring, 'careless', {
+        async half(tx) {
+          await rows.in(tx).insert({ id: 'half' });
+          void rows.in(tx).update('missing', {});
+        },
+      });
+      await goOffline(household, ring);
+      const call = half();
+      household.sim.heal();
+      expect(await codeOf(call.committed)).to.equal('not-found');
+      expect([seen.flat(), await rows.get('half')]).to.deep.equal([[], undefined]);
+    }));
+
   it('gives the last seat to one of two people, and tells the other until that is dismissed', () =>
     Household.withHost(async household => {
       const [[, annRing], [bobBrowser, bobRing]] = [
