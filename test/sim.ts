@@ -12,7 +12,7 @@ and --count the number of seeds (1). The layers and their options:
   offline           people edit offline collections, crash, and return in any order
   keeping           a month of absences, wiped disks and merges, on a model of the ring
     --ring          a few minutes with short periods instead, on the simulated ring
-  objects           calls, posts, alarms and transactions
+  objects           calls, posts, alarms and transactions, with wrong clocks and departures
   queues            two queues in a row and a topic
     --thousands N   no faults, but 10 to 5,000 thousand messages through one lane; prints the memory
   snapshots         backups of a bank, with none, one or three always-on peers

@@ -1,3 +1,4 @@
+import { partOf } from '../../kit/unawaited.ts';
 import { sharedDeadline, sleep, withSignals } from '../../kit/waiting.ts';
 import type { Transaction } from '../../index.ts';
 import { checkPage, checkWait, packArguments } from './arguments.ts';
@@ -10,7 +11,8 @@ import { readBacklog } from './store/backlogs.ts';
 import { Assembly } from './store/components.ts';
 import { isOfMethod } from './store/counted-transaction.ts';
 import { checkReaches, reaches, readObject, rowsOf } from './store/directory.ts';
-import { Execution, Nested, type Invocation } from './store/execution.ts';
+import { Execution, type Invocation } from './store/execution.ts';
+import { CallChain } from './store/nested.ts';
 import { transact, Workspace } from './store/workspace.ts';
 import { reportUnexpected, type Tab } from './tab.ts';
 import type { Placement, Ref } from './types.ts';
@@ -47,7 +49,7 @@ export function editHead(
 
 const workspaces = new WeakMap<
   Transaction,
-  { readonly workspace: Workspace; readonly calls: Nested }
+  { readonly workspace: Workspace; readonly calls: CallChain }
 >();
 
 /** Implements `Space.in`. All calls in one transaction share a workspace, and run one at a time. */
@@ -60,13 +62,16 @@ export function inTransaction(tab: Tab, tx: Transaction, ref: Ref): object {
   if (isOfMethod(tx)) throw invalid('inside a method, use this.in(ref) instead of space.in');
   const { workspace, calls } = workspaces.get(tx) ?? {
     workspace: new Workspace(tab, tx),
-    calls: new Nested(),
+    calls: new CallChain(),
   };
   workspaces.set(tx, { workspace, calls });
-  return methodProxy(ref, tab.classes.get(ref.type), async (method, args) => {
+  const call = async (method: string, args: unknown[]): Promise<unknown> => {
     const invocation = { ref, method, args: packArguments(method, args).slots };
     return calls.add(() => runAndFlush(workspace, invocation));
-  });
+  };
+  return methodProxy(ref, tab.classes.get(ref.type), (method, args) =>
+    partOf(tx, call(method, args)),
+  );
 }
 
 async function runAndFlush(workspace: Workspace, invocation: Invocation): Promise<unknown> {
@@ -157,7 +162,7 @@ export async function renewLease(tab: Tab, ref: Ref, signal: AbortSignal): Promi
       const head = await workspace.open(byName(ref));
       await checkReaches(tab, ref, head);
       if (head?.status !== 'live' || head.leaseMs === null) return null;
-      const touchedMs = environment.wallMs();
+      const touchedMs = tab.time.now();
       if (touchedMs - head.touchedMs > head.leaseMs / 4) {
         workspace.change(ref, { head: { touchedMs } });
       }

@@ -92,7 +92,7 @@ export abstract class RingObject<
     return contextOf(this).tx;
   }
 
-  /** The time in ms since the epoch, on the clock of the tab that runs the method. */
+  /** The ring's shared time, in ms since the epoch. */
   get nowMs(): number {
     return contextOf(this).nowMs;
   }
@@ -102,7 +102,7 @@ export abstract class RingObject<
     return contextOf(this).alarmMs;
   }
 
-  /** Runs methods of another object here, in this transaction. Await each call. */
+  /** Runs methods of another object here, in this transaction. A call that fails without being awaited fails this method. */
   in<T extends AnyObject>(target: Target<T>): InTransaction<T> {
     return contextOf(this).in(target) as InTransaction<T>;
   }
@@ -112,7 +112,10 @@ export abstract class RingObject<
     return contextOf(this).post(target, options) as Posts<T>;
   }
 
-  /** Runs `alarm()` once at this time, in ms since the epoch. Replaces the alarm; null removes it. */
+  /**
+   * Runs `alarm()` once at this shared time, in ms since the epoch. Replaces the alarm; null removes it. An alarm that
+   * throws is reported, and retried six times.
+   */
   setAlarm(atMs: number | null): void {
     contextOf(this).setAlarm(atMs);
   }

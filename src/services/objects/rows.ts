@@ -80,7 +80,11 @@ const head = v.object({
   /** Upper bounds for the rows with replies, and when they were last counted. */
   replies: v.object({ callers: count, ids: count, bytes: count, sweptMs: time }),
   alarmMs: v.nullable(time),
+  /** The alarm of this time is a retry, after so many failures in a row. */
+  alarmRetry: v.exactOptional(v.object({ atMs: time, failures: count })),
   leaseMs: v.nullable(time),
+  /** The lease had ended by one clock alone, so it is checked again at this time. */
+  leaseCheckMs: v.exactOptional(time),
   touchedMs: time,
   isStanding: v.boolean(),
   /** What the object's row in the `due` partition holds. */

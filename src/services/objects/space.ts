@@ -3,6 +3,7 @@ import { randomName } from '../../kit/claims/index.ts';
 import type { PeerId, Tabring, Transaction, Value } from '../../index.ts';
 import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
+import { sharedTime } from '../../kit/time/index.ts';
 import { onAbort, sharedDeadline } from '../../kit/waiting.ts';
 import { checkAttributes, checkWait, checkWhere } from './arguments.ts';
 import { Callers } from './caller/callers.ts';
@@ -93,6 +94,7 @@ class RingSpace extends Resource implements Api.Space {
     const tab: Tab = {
       ring,
       environment,
+      time: sharedTime(ring),
       run: randomName(environment),
       signal: this.#life.signal,
       classes: new Classes(),

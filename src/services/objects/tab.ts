@@ -1,5 +1,6 @@
 import { hasLeft, isTransient } from '../../kit/errors.ts';
 import type { Environment, PeerId, Tabring } from '../../index.ts';
+import type { SharedTime } from '../../kit/time/index.ts';
 import { withSignals, withTimeout, type WaitOptions } from '../../kit/waiting.ts';
 import type { Classes } from './classes.ts';
 import { hasCode, ObjectsError } from './errors.ts';
@@ -13,6 +14,7 @@ import type { Ref } from './types.ts';
 export interface Tab {
   readonly ring: Tabring;
   readonly environment: Environment;
+  readonly time: SharedTime;
   /** A random name of this space. */
   readonly run: string;
   /** Fires when the space is closed. */

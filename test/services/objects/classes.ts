@@ -116,7 +116,7 @@ export class Log extends RingObject<{ lines: string[] }> {
     this.setAlarm(afterMs === null ? null : this.nowMs + afterMs);
   }
 
-  alarm(): void {
+  alarm(): void | Promise<void> {
     this.write(this.state.lines.includes('spoiled') ? 'bad' : 'alarm');
   }
 }

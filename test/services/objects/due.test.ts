@@ -125,15 +125,8 @@ describe('posts', () => {
 describe('alarms', () => {
   it('ring once, at the time that was set last', () =>
     inWorld([HOSTING], async ([space], { sim }) => {
-      const [moved, removed, spoiled] = ['moved', 'removed', 'spoiled'].map(name =>
-        space.get(Log, name),
-      );
-      await Promise.all([
-        moved!.remind(1_000),
-        removed!.remind(1_000),
-        spoiled!.write('spoiled'),
-        spoiled!.remind(0),
-      ]);
+      const [moved, removed] = ['moved', 'removed'].map(name => space.get(Log, name));
+      await Promise.all([moved!.remind(1_000), removed!.remind(1_000)]);
       await Promise.all([moved!.remind(3_000), removed!.remind(null)]);
       await sim.sleep(2_500);
       expect(await moved!.lines()).to.deep.equal([]);
@@ -141,13 +134,44 @@ describe('alarms', () => {
       expect(await moved!.lines()).to.deep.equal(['alarm']);
       await sim.sleep(3_000);
       expect([await moved!.lines(), await removed!.lines()]).to.deep.equal([['alarm'], []]);
-      expect((await space.deadLetters(Log).list()).map(({ method }) => method)).to.deep.equal([
-        'alarm',
-      ]);
       expect(
         (await space.ring.partition(PLACES.due('log')).range({ prefix: 'work' })).entries,
       ).to.deep.equal([]);
     }));
+
+  it('that throw are reported, retried six times, and then become dead letters', () =>
+    inWorld([HOSTING], async ([space], world) => {
+      const [log, letters] = [space.get(Log, 'a'), space.deadLetters(Log)];
+      await Promise.all([log.write('spoiled'), log.remind(0)]);
+      await world.sim.sleep(62_000);
+      expect([world.errors.length, await letters.list()]).to.deep.equal([6, []]);
+      await world.sim.sleep(3_000);
+      const [letter] = await letters.list();
+      expect([letter!.method, (await space.inspect(log)).alarmMs]).to.deep.equal(['alarm', null]);
+      await letters.retry(letter!.id);
+      await world.sim.sleep(3_000);
+      const messages = world.errors.splice(0).map(error => (error as Error).message);
+      expect(messages).to.deep.equal(Array.from({ length: 8 }, () => 'a bad line'));
+    }));
+
+  it('go on repeating after they have thrown or timed out', () => {
+    let runs = 0;
+    class Ticker extends Log {
+      override async alarm(): Promise<void> {
+        this.remind(500);
+        runs += 1;
+        if (runs === 2) await new Promise(() => undefined);
+        if (runs % 2 === 0) throw new Error('now and then');
+        this.write('tick');
+      }
+    }
+    return inWorld([{ classes: [Ticker] }], async ([space], world) => {
+      await space.get(Ticker, 'a').remind(0);
+      await world.until(async () => (await space.get(Ticker, 'a').lines()).length === 9, 25_000);
+      expect(world.errors.splice(0)).to.have.length(8);
+      expect(await space.deadLetters(Ticker).list()).to.deep.equal([]);
+    });
+  });
 
   it('ring late if no tab could run them', () =>
     inWorld([HOSTING, CALLING], async ([host, space], world) => {
@@ -186,7 +210,7 @@ describe('leases and tombstones', () => {
     }));
 
   it('leave no row after a week', () =>
-    inWorld([{ classes: [Counter] }], async ([space], world) => {
+    inWorld([{ classes: [Counter] }, CALLING], async ([space], world) => {
       const rowsOf = async (name: string): Promise<number> =>
         (await space.ring.partition(PLACES.object(refTo(Counter, name))).size()).rows;
       const counter = space.get(Counter, 'old');

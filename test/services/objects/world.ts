@@ -11,6 +11,7 @@ export class Spaces extends World {
   readonly errors: unknown[] = [];
   /** Added to the wall clock of all tabs. */
   skippedMs = 0;
+  readonly #clocks = new WeakMap<Tabring, () => number>();
 
   async open(options: SpaceOptions): Promise<Space> {
     return this.spaceOn(await this.join(), options);
@@ -18,7 +19,9 @@ export class Spaces extends World {
 
   spaceOn(ring: Tabring, options: SpaceOptions): Space {
     const { environment } = ring;
-    environment.wallMs = () => Math.floor(environment.now()) + this.skippedMs;
+    const wallMs = this.#clocks.get(ring) ?? environment.wallMs.bind(environment);
+    this.#clocks.set(ring, wallMs);
+    environment.wallMs = () => wallMs() + this.skippedMs;
     return objects(ring, { onError: error => this.errors.push(error), ...options });
   }
 }

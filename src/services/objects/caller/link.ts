@@ -156,6 +156,7 @@ export class Link {
     const calls = this.#queue.slice(0, end < 0 ? undefined : end);
     const snapshot = await readObject(this.#tab, this.#ref, { timeoutMs: READ_TIMEOUT_MS });
     this.route.learn(locationOf(snapshot.head));
+    await this.#tab.time.ready();
     for (const call of calls) {
       if (call.isEnded) continue;
       if (!reaches(call.ref, snapshot.head)) await checkReaches(this.#tab, call.ref, snapshot.head);

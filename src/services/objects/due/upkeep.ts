@@ -21,7 +21,8 @@ export async function purgeTombstones(tab: Tab, type: string, signal: AbortSigna
     const graves = PLACES.graves(type, shard);
     const { rows } = await tab.ring.partition(graves).size(options);
     if (rows === 0) continue;
-    const to = KEYS.grave(tab.environment.wallMs() - TOMBSTONE_MS, '');
+    await tab.time.ready();
+    const to = KEYS.grave(tab.time.cutoff(TOMBSTONE_MS), '');
     const old =
       rows > GRAVES_MAX
         ? (await tab.ring.partition(graves).range({ ...options, limit: 1_000 })).entries

@@ -11,9 +11,9 @@ const SENDERS_MAX = 32;
 const SEGMENTS_MAX = 100;
 /** A standing object is asked this often whether it still runs. */
 export const PING_MS = 15_000;
-/** The wall clock may jump, so long waits are measured again. */
+/** Timers may stand still during sleep, so long waits are measured again. */
 const WAIT_MS_MAX = 60_000;
-/** A host whose clock is behind is asked again after this time. */
+/** A host whose time is behind is asked again after this time. */
 const EARLY_MS = 1_000;
 
 type TimerRow = Timer & { notBeforeMs: number; pingMs: number; readonly stopWatching: () => void };
@@ -43,6 +43,7 @@ export class Waker {
   readonly #objects = new Map<string, Due>();
   readonly #waiting = new Set<Due>();
   readonly #stopObserving: () => void;
+  readonly #stopListening: () => void;
   #wakeCount = 0;
   #isStopped = false;
 
@@ -52,6 +53,7 @@ export class Waker {
     this.#network = network;
     this.#type = type;
     this.#isUsable = isUsable;
+    this.#stopListening = this.#tab.time.on('step', () => this.considerAll());
     const due = this.#tab.ring.partition(PLACES.due(type));
     this.#stopObserving = due.observe({ prefix: KEYS.work }, changes => {
       for (const object of new Set(changes.map(change => this.#record(change)))) {
@@ -67,6 +69,7 @@ export class Waker {
   stop(): void {
     this.#isStopped = true;
     this.#stopObserving();
+    this.#stopListening();
     this.#waiting.clear();
     for (const due of this.#objects.values()) {
       due.cancel();
@@ -136,14 +139,14 @@ export class Waker {
   }
 
   #untilDueMs(due: Due): number {
-    const [nowMs, wallMs] = [this.#tab.environment.now(), this.#tab.environment.wallMs()];
+    const [nowMs, timeMs] = [this.#tab.environment.now(), this.#tab.time.now()];
     for (const [id, isOpen] of due.segments) {
       if (isOpen && this.#isUsable(lineageOf(senderOf(id)))) return 0;
     }
     const waits = [...due.timers]
       .filter(([birth]) => this.#isUsable(lineageOf(birth)))
       .map(([, { atMs, notBeforeMs, pingMs }]) =>
-        Math.min(pingMs - nowMs, Math.max((atMs ?? Infinity) - wallMs, notBeforeMs - nowMs)),
+        Math.min(pingMs - nowMs, Math.max((atMs ?? Infinity) - timeMs, notBeforeMs - nowMs)),
       );
     return Math.min(Infinity, ...waits);
   }
@@ -166,7 +169,7 @@ export class Waker {
   async #wake(due: Due): Promise<void> {
     const { environment } = this.#tab;
     const [lists, timers] = [this.#choose(due), [...due.timers.values()]];
-    const startWallMs = environment.wallMs();
+    const startTimeMs = this.#tab.time.now();
     due.isWaking = true;
     this.#wakeCount += 1;
     try {
@@ -182,7 +185,7 @@ export class Waker {
     if (due.failures === 0) {
       for (const id of lists.flat()) if (due.segments.has(id)) due.segments.set(id, false);
       for (const timer of timers) {
-        if (timer.atMs !== null && timer.atMs <= startWallMs) timer.notBeforeMs = nowMs + EARLY_MS;
+        if (timer.atMs !== null && timer.atMs <= startTimeMs) timer.notBeforeMs = nowMs + EARLY_MS;
         if (timer.standing) timer.pingMs = nowMs + PING_MS;
       }
     }

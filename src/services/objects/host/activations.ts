@@ -61,6 +61,7 @@ export class Activations {
     let isStarted = false;
     try {
       this.#follow(ref, active);
+      await tab.time.ready();
       const { head, state } = await readObject(tab, ref, { signal });
       if (head?.epoch !== epoch || head.status !== 'live') return this.#stop(ref, active);
       const subject = { info, ref, head, state: info.stateFrom(state), isReadOnly: true };

@@ -96,7 +96,7 @@ export class BatchJob extends Job {
       method,
       reply,
       revision: visit.head.turn,
-      atMs: visit.workspace.tab.environment.wallMs(),
+      atMs: visit.workspace.tab.time.now(),
     };
     rows.put(KEYS.id(id), row);
     visit.turn.count(1, 0);

@@ -115,7 +115,7 @@ export function putCallerRow(
   fields: Pick<CallerRow, 'number' | 'replies' | 'isClosed'>,
 ): CallerRow {
   const revision = markTurn(workspace, ref);
-  const row = { ...fields, revision, atMs: workspace.tab.environment.wallMs() };
+  const row = { ...fields, revision, atMs: workspace.tab.time.now() };
   workspace.tx.partition(PLACES.object(ref)).put(KEYS.caller(session), row);
   return row;
 }

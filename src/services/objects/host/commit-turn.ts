@@ -65,6 +65,7 @@ export class TurnCommit {
       this.#hasAssumed = true;
     }
     const visits = await Promise.all(this.#group.map(hosted => this.#prepare(turn, hosted)));
+    await tab.time.ready();
     for (const { hosted, visit, jobs } of visits) await this.#serve(hosted, visit, jobs);
     return turn;
   }

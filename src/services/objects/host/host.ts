@@ -126,7 +126,7 @@ export class Host {
   async #ping(ref: Ref): Promise<Answer | null> {
     const tab = this.#tab;
     const last = this.#all.get(keyOf(ref))?.head;
-    if (!last || isTimerDue(last, tab.environment.wallMs())) return null;
+    if (!last || isTimerDue(last, tab.time.now())) return null;
     const head = await findHead(tab, ref, rowsOf(tab, ref, { priority: 'background' }));
     if (head?.stamp !== last.stamp) return null;
     if (tab.classes.runnable(ref.type)?.version !== head.hostVersion) return null;
@@ -229,7 +229,7 @@ export class Host {
   #planSweep(hosted: Hosted, head: Head): void {
     const tab = this.#tab;
     if (tab.environment.now() < hosted.sweepAfterMs) return;
-    if (!needsSweep(head, tab.environment.wallMs())) return;
+    if (!needsSweep(head, tab.time.now())) return;
     hosted.sweepAfterMs = Infinity;
     const allowAfter = (delayMs: number): void =>
       void (hosted.sweepAfterMs = tab.environment.now() + delayMs);

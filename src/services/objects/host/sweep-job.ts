@@ -29,7 +29,7 @@ type Old = { readonly kind: Kind; readonly key: string; readonly revision: numbe
 export function needsSweep({ replies }: Head, nowMs: number): boolean {
   const { callers, ids, bytes, sweptMs } = replies;
   if (callers > RULES.caller.countMax || ids > RULES.id.countMax || bytes > BYTES_MAX) return true;
-  return callers + ids > 0 && nowMs - sweptMs > HOUR_MS;
+  return callers + ids > 0 && Math.abs(nowMs - sweptMs) > HOUR_MS;
 }
 
 /** Removes old replies. Removing a caller's row raises the floor, which makes forgetting safe. */
@@ -55,12 +55,13 @@ export class SweepJob extends Job {
         const { revision = 0, atMs = 0 } = parseRow(kind, value) ?? {};
         return { key, revision, atMs, size: sizeOf(value) };
       });
+      const cutoffMs = tab.time.cutoff(ageMs);
       let bytes = 0;
       rows
         .sort((a, b) => b.revision - a.revision)
         .forEach(({ key, revision, atMs, size }, i) => {
           bytes += size;
-          if (i >= kept || bytes > keptBytes || tab.environment.wallMs() - atMs > ageMs) {
+          if (i >= kept || bytes > keptBytes || atMs < cutoffMs) {
             old.push({ kind, key, revision });
           } else {
             correction[counter] += 1;
@@ -94,7 +95,7 @@ export class SweepJob extends Job {
     turn.effects.push(() => (this.#old = later));
     if (later.length > 0) return;
     countReplies(workspace, ref, this.#correction);
-    const sweptMs = workspace.tab.environment.wallMs();
+    const sweptMs = workspace.tab.time.now();
     workspace.change(ref, { head: { replies: { ...visit.head.replies, sweptMs } } });
     visit.answer(this, { kind: 'done' });
   }

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import { ObjectsError, toErrorData } from '../errors.ts';
+import { fromErrorData, ObjectsError, toErrorData, type ErrorData } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { keyOf } from '../refs.ts';
 import {
@@ -25,6 +25,11 @@ import { Job, type Visit } from './turn.ts';
 const CRASHES_MAX = 2;
 /** A post that so many hosts have announced becomes a dead letter. */
 const ATTEMPTS_MAX = 3;
+/** An alarm that throws runs again after 1, 2, 4, … 32 s, and then becomes a dead letter. */
+const ALARM_RETRIES_MAX = 6;
+const ALARM_RETRY_MS = 1_000;
+const LEASE_CHECK_MS_MIN = 100;
+const LEASE_CHECK_MS_MAX = 3_600_000;
 
 type Stop = 'later' | 'frozen' | 'newer';
 
@@ -99,13 +104,14 @@ export class WakeJob extends Job {
   async #ring(visit: Visit): Promise<Stop | null> {
     const { workspace, ref } = visit;
     const { alarmMs, birth } = visit.head;
-    if (this.#hasRung || alarmMs === null || alarmMs > workspace.tab.environment.wallMs()) {
-      return null;
-    }
-    const post = { method: 'alarm', args: [], birth, version: 0, bind: null };
-    const reply = await this.#deliver(visit, `alarm ${alarmMs}`, post);
+    if (this.#hasRung || alarmMs === null || alarmMs > workspace.tab.time.now()) return null;
+    const key = `alarm ${alarmMs}`;
+    const invocation = { ref: { ...ref, birth }, method: 'alarm', args: [], alarm: 'due' } as const;
+    const verdict = this.#announce(visit, key);
+    const reply = verdict ?? (await visit.run(this, key, invocation));
     if (typeof reply === 'string') return reply;
-    if (reply.error) workspace.change(ref, { head: { alarmMs: null } });
+    // An alarm that ends its hosts has had its retries.
+    if (reply.error) onAlarmFailed(visit, reply.error, verdict === null);
     workspace.change(ref, { head: { timer: null } });
     visit.turn.effects.push(() => (this.#hasRung = true));
     return null;
@@ -114,8 +120,16 @@ export class WakeJob extends Job {
   /** Ends the lease, or corrects a timer that was early. Returns false if the turn has no room. */
   async #renewTimer(visit: Visit): Promise<boolean> {
     const { workspace, ref, head } = visit;
-    const nowMs = workspace.tab.environment.wallMs();
-    if (leaseEndMs(head) <= nowMs) {
+    const { time } = workspace.tab;
+    const nowMs = time.now();
+    if (head.leaseMs !== null && leaseEndMs(head) <= nowMs) {
+      const leftMs = head.touchedMs - time.cutoff(head.leaseMs);
+      if (leftMs > 0) {
+        const waitMs = Math.min(leftMs, head.leaseMs / 4, LEASE_CHECK_MS_MAX);
+        const leaseCheckMs = nowMs + Math.max(waitMs, LEASE_CHECK_MS_MIN);
+        workspace.change(ref, { head: { leaseCheckMs, timer: null } });
+        return true;
+      }
       if (!visit.admit(this, 'lease')) return false;
       await new Assembly(workspace).destroy(ref);
     } else if (isTimerDue(head, nowMs)) {
@@ -151,12 +165,15 @@ export class WakeJob extends Job {
     const { turn, workspace, ref } = visit;
     const { method, args, birth, bind } = post;
     const target = birth === null ? ref : { ...ref, birth };
-    const invocation = { ref: target, method, args, isAlarm: method === 'alarm' };
+    const alarm = method === 'alarm' ? 'deadLetter' : undefined;
+    const invocation = { ref: target, method, args, alarm } as const;
     const reply = this.#announce(visit, key) ?? (await visit.run(this, key, invocation));
     if (typeof reply === 'string') return reply;
     if (reply.error) {
       bury(workspace.tab, workspace.tx, { ref, post, error: reply.error });
       turn.count(1, sizeOf(post));
+      const { error } = reply;
+      if (alarm) turn.effects.push(() => workspace.tab.reportError(fromErrorData(error)));
     }
     if (bind !== null) {
       const error = await bindIn(workspace.tx, bind, reply);
@@ -179,4 +196,21 @@ export class WakeJob extends Job {
     visit.workspace.change(visit.ref, { head: { attempt: { key, count: count + 1, epoch } } });
     return 'later';
   }
+}
+
+/** Plans the next try of an alarm, or makes it a dead letter. Reports the error once that has committed. */
+function onAlarmFailed(visit: Visit, error: ErrorData, mayRetry: boolean): void {
+  const { turn, workspace, ref } = visit;
+  const { alarmMs, alarmRetry, birth } = visit.head;
+  const before = alarmRetry?.atMs === alarmMs ? alarmRetry.failures : 0;
+  turn.effects.push(() => workspace.tab.reportError(fromErrorData(error)));
+  if (mayRetry && before < ALARM_RETRIES_MAX) {
+    const atMs = workspace.tab.time.now() + ALARM_RETRY_MS * 2 ** before;
+    workspace.change(ref, { head: { alarmMs: atMs, alarmRetry: { atMs, failures: before + 1 } } });
+    return;
+  }
+  const post = { method: 'alarm', args: [], birth, version: 0, bind: null };
+  bury(workspace.tab, workspace.tx, { ref, post, error });
+  turn.count(1, sizeOf(post));
+  workspace.change(ref, { head: { alarmMs: null } });
 }

@@ -98,7 +98,7 @@ export class Assembly {
     const head = await this.#ifLive(part);
     if (!head) return null;
     const composites = head.composites.filter(other => keyOf(other) !== keyOf(composite));
-    const touchedMs = this.#workspace.tab.environment.wallMs();
+    const touchedMs = this.#workspace.tab.time.now();
     this.#workspace.change(part, { head: { composites, touchedMs } });
     await this.#updateHold(part);
     return composites.length;

@@ -11,12 +11,12 @@ import { writeSegment } from './write-object.ts';
 
 /** Stores a post or an alarm that has failed. */
 export function bury(
-  { environment }: Tab,
+  { environment, time }: Tab,
   tx: Transaction,
   letter: { ref: Ref; post: Post; error: ErrorData },
 ): void {
   const { ref, post, error } = letter;
-  const atMs = environment.wallMs();
+  const atMs = time.now();
   const row: DeadRow = { name: ref.name, post, error, atMs };
   tx.partition(PLACES.dead(ref.type)).put(`${padded(atMs)}-${randomName(environment)}`, row);
 }

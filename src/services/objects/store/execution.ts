@@ -1,4 +1,5 @@
 import { isTransient } from '../../../kit/errors.ts';
+import { checkAwaited } from '../../../kit/unawaited.ts';
 import { TabringError, type Transaction } from '../../../index.ts';
 import { packArguments } from '../arguments.ts';
 import type { ClassInfo } from '../classes.ts';
@@ -13,6 +14,7 @@ import { Assembly } from './components.ts';
 import { countedTransaction } from './counted-transaction.ts';
 import { checkReaches } from './directory.ts';
 import { Frame, tooSlow, withinLimit, type Reach } from './frame.ts';
+import { Nested } from './nested.ts';
 import { checkVersion, type Workspace } from './workspace.ts';
 import type { Outgoing } from './write-object.ts';
 
@@ -20,8 +22,8 @@ export interface Invocation {
   readonly ref: Ref;
   readonly method: string;
   readonly args: readonly Slot[];
-  /** Runs the hook `alarm`, which callers cannot name. */
-  readonly isAlarm?: boolean;
+  /** Runs the hook `alarm`, which callers cannot name. The retry of a dead letter leaves the object's alarm in place. */
+  readonly alarm?: 'due' | 'deadLetter' | undefined;
 }
 
 export type Outcome =
@@ -78,6 +80,7 @@ export class Execution {
       const reply = await withinLimit(this.#workspace.tab, invoke, () =>
         this.#onTimeout(invocation),
       );
+      if (this.#transaction) checkAwaited(this.#transaction);
       if (!this.#doom) return { type: 'returned', reply };
     } catch (error) {
       // A collection, for example, also uses the ring outside the transaction.
@@ -104,10 +107,10 @@ export class Execution {
   }
 
   async #invoke(invocation: Invocation, callers: Callers): Promise<Slot> {
-    const { ref, method, args, isAlarm = false } = invocation;
+    const { ref, method, args, alarm } = invocation;
     const workspace = this.#workspace;
     const info = workspace.tab.classes.get(ref.type);
-    if (!isAlarm) info.checkMethod(method);
+    if (!alarm) info.checkMethod(method);
     const isReadOnly = callers.isReadOnly || info.reads.has(method);
     const stored = await this.#read(() => this.#load(ref));
     const found = workspace.head(ref);
@@ -116,9 +119,7 @@ export class Execution {
       throw this.#doomed('frozen', new ObjectsError('frozen', `${keyOf(ref)} is frozen`));
     }
     const state = info.stateFrom(stored);
-    // The retry of a dead letter leaves a later alarm in place.
-    const isDue = (found?.alarmMs ?? Infinity) <= workspace.tab.environment.wallMs();
-    if (isAlarm && isDue) workspace.change(ref, { head: { alarmMs: null } });
+    if (alarm === 'due') workspace.change(ref, { head: { alarmMs: null } });
     const head = isReadOnly ? found : workspace.conceive(ref);
     const nested = new Nested();
     const reach = this.#reach(nested, { keys: [...callers.keys, keyOf(ref)], isReadOnly });
@@ -128,9 +129,10 @@ export class Execution {
     try {
       returned = await frame.call(method, args);
     } finally {
-      await nested.end();
+      await nested.end(workspace.tab.environment);
       this.#readOnlyDepth -= Number(isReadOnly);
     }
+    if (nested.failure) throw nested.failure.error;
     const { reply, state: changed } = frame.finish(method, returned);
     const isCurrent = stored !== null && stored.version >= info.version;
     if (!isReadOnly) {
@@ -166,17 +168,13 @@ export class Execution {
       tx: () => this.#tx(),
       onPost: outgoing => this.#countPost(outgoing),
       in: ref =>
-        methodProxy(ref, this.#workspace.tab.classes.get(ref.type), async (method, given) => {
-          const { slots } = packArguments(method, given);
-          if (callers.keys.includes(keyOf(ref))) {
-            const path = [...callers.keys, keyOf(ref)].join(' > ');
-            throw new ObjectsError(
-              'cycle',
-              `in cannot reach an object whose method is running: ${path}`,
-            );
-          }
-          return nested.add(() => this.#invokeNested({ ref, method, args: slots }, callers));
-        }),
+        methodProxy(ref, this.#workspace.tab.classes.get(ref.type), (method, given) =>
+          nested.add(() => {
+            const { slots } = packArguments(method, given);
+            checkNoCycle(callers, ref);
+            return () => this.#invokeNested({ ref, method, args: slots }, callers);
+          }),
+        ),
     };
   }
 
@@ -257,22 +255,8 @@ export class Execution {
   }
 }
 
-/** The calls that one method makes through `in`. They run one at a time, so each can be taken back. */
-export class Nested {
-  #last: Promise<unknown> = Promise.resolve();
-  #isOver = false;
-
-  add<T>(run: () => Promise<T>): Promise<T> {
-    if (this.#isOver) {
-      return Promise.reject(invalid('in cannot be used after its method has returned'));
-    }
-    const result = this.#last.then(run);
-    this.#last = result.catch(() => undefined); // The caller gets the error through `result`.
-    return result;
-  }
-
-  async end(): Promise<void> {
-    this.#isOver = true;
-    await this.#last;
-  }
+function checkNoCycle({ keys }: Callers, ref: Ref): void {
+  if (!keys.includes(keyOf(ref))) return;
+  const path = [...keys, keyOf(ref)].join(' > ');
+  throw new ObjectsError('cycle', `in cannot reach an object whose method is running: ${path}`);
 }

@@ -111,7 +111,7 @@ export class Frame implements MethodContext {
   }
 
   get nowMs(): number {
-    return this.#tab.environment.wallMs();
+    return this.#tab.time.now();
   }
 
   in(target: Target): object {

@@ -57,6 +57,8 @@ export class Workspace {
   async #read(ref: Ref, isOwn: boolean): Promise<void> {
     if (!isOwn) await this.tab.rivalry.beforeRead(ref);
     const head = await findHead(this.tab, ref, this.tx.partition(PLACES.object(ref)));
+    // After the read: a tab that was cut off can reach other clocks only now.
+    await this.tab.time.ready();
     if (!isOwn) this.tab.rivalry.afterRead(ref, head);
     this.#bases.set(keyOf(ref), { ref: byName(ref), head, state: null, events: [] });
   }
@@ -109,7 +111,7 @@ export class Workspace {
       leaseMs: info.leaseMs,
       isStanding: info.isStanding,
     };
-    const touchedMs = head.status === 'live' ? head.touchedMs : this.tab.environment.wallMs();
+    const touchedMs = head.status === 'live' ? head.touchedMs : this.tab.time.now();
     return this.change(ref, { head: { ...traits, status: 'live', touchedMs }, state });
   }
 
@@ -209,9 +211,9 @@ export const BLANK = {
 } as const satisfies Partial<Head>;
 
 /** A new birth continues the counters of a tombstone, so that its callers' rows stay valid. */
-function newHead({ ring, environment }: Tab, tombstone: Head | null): Head {
+function newHead({ ring, environment, time }: Tab, tombstone: Head | null): Head {
   const birth = `${randomName(environment)}@${ring.lineage.id}`;
-  const nowMs = environment.wallMs();
+  const nowMs = time.now();
   const counters = tombstone ?? {
     ...UNCLAIMED,
     origin: birth,

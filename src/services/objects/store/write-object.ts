@@ -49,7 +49,7 @@ export function writeObject(tab: Tab, tx: Transaction, draft: Draft, base: Head 
     tx.partition(PLACES.names(ref.type, shardOf(ref.name))).put(KEYS.name(ref.name, birth), true);
   }
   if (before?.status !== 'deleted' && status === 'deleted') {
-    const grave = KEYS.grave(tab.environment.wallMs(), ref.name);
+    const grave = KEYS.grave(tab.time.now(), ref.name);
     tx.partition(PLACES.graves(ref.type, shardOf(ref.name))).put(grave, birth);
   }
   if (state && isLive) rows.put(KEYS.state(birth), { revision, version, value: state.value });
@@ -82,8 +82,14 @@ function eraseLife(tx: Transaction, ref: Ref, { birth, timer, conflicts }: Head)
 }
 
 /** When the lease ends. A part lives as long as its composites. */
-export function leaseEndMs({ leaseMs, touchedMs, composites }: Head): number {
-  return leaseMs === null || composites.length > 0 ? Infinity : touchedMs + leaseMs;
+export function leaseEndMs({
+  leaseMs,
+  touchedMs,
+  composites,
+  leaseCheckMs = -Infinity,
+}: Head): number {
+  if (leaseMs === null || composites.length > 0) return Infinity;
+  return Math.max(touchedMs + leaseMs, leaseCheckMs);
 }
 
 /**

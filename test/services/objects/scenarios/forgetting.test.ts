@@ -43,7 +43,7 @@ async function sleepAfterCommit(
 describe('a caller that sleeps until its row is removed', () => {
   it('gets outcome-unknown for a call under way, and the calls behind it do not run', () =>
     scenario(async world => {
-      const tabs = await world.openFour();
+      const tabs = await world.openFour('member');
       const [host, caller, other] = tabs;
       const { call } = await sleepAfterCommit(world, host, caller);
       const behind = codeOf(caller.space.with(LOG, { timeoutMs: 120_000 }).add('behind'));
@@ -61,7 +61,7 @@ describe('a caller that sleeps until its row is removed', () => {
 
   it('notices nothing if it had no call under way', () =>
     scenario(async world => {
-      const tabs = await world.openFour();
+      const tabs = await world.openFour('member');
       const [, caller, other] = tabs;
       await caller.log.add('a');
       skipTime(tabs, 2 * HOUR_MS);

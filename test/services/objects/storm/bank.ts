@@ -16,7 +16,7 @@ export type AccountState = {
   /** The number of the last post to each account, and from each account. */
   sent: Record<string, number>;
   received: Record<string, number>;
-  /** Posts that came twice or out of order, and alarms that had nothing to do. */
+  /** Posts that came twice or out of order, alarms that had nothing to do, and wrong times. */
   flaws: string[];
   /** The operations that took effect, in order. */
   journal: string[];
@@ -42,7 +42,7 @@ export interface Bank {
 }
 
 /** The classes of one tab. Each operation returns its position in the account's journal. */
-export function bankOf(ring: Tabring): Bank {
+export function bankOf(ring: Tabring, isRightTime: (timeMs: number) => boolean = () => true): Bank {
   const savings = collection(ring, 'savings', { row });
 
   class Stationary extends RingObject<AccountState> implements Account {
@@ -58,6 +58,7 @@ export function bankOf(ring: Tabring): Bank {
     }
 
     note(operation: string): number {
+      if (!isRightTime(this.nowMs)) this.state.flaws.push(`${operation} saw a wrong time`);
       return this.state.journal.push(operation);
     }
 
@@ -102,6 +103,7 @@ export function bankOf(ring: Tabring): Bank {
 
     alarm(): void {
       if (this.state.held === 0) this.state.flaws.push('an alarm rang twice');
+      if (!isRightTime(this.nowMs)) this.state.flaws.push('an alarm saw a wrong time');
       this.state.balance += this.state.held;
       this.state.held = 0;
     }

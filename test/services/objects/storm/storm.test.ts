@@ -9,6 +9,7 @@ describe('objects under all faults', () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.deep.equal([]);
       expect(counts['faults']).to.be.above(0);
+      expect(counts['wrongClocks']).to.be.above(1);
       expect(counts['applied']).to.be.above(0);
     });
   }

@@ -1,7 +1,7 @@
 import type { Tabring } from '../../../../src/index.ts';
 import { objects } from '../../../../src/services/objects/index.ts';
 import { HEAL_MS_MAX, type SimulatedPeer } from '../../../../src/simulation/index.ts';
-import { Storm, type StormReport } from '../../../support/storm.ts';
+import { EPOCH_MS, Storm, type StormReport } from '../../../support/storm.ts';
 import { until, untilWhole } from '../../../support/world.ts';
 import { bankOf } from './bank.ts';
 import { ACCOUNTS, Work, type Page } from './work.ts';
@@ -13,10 +13,12 @@ const AIMED_SHARE = 0.03;
 const SKIPPED_MS = 2 * 3_600_000;
 /** After the ring has healed, posts and alarms must have run within this time. */
 const REST_MS_MAX = 60_000;
+/** Above the drift of right clocks, and below the error of a wrong one. */
+const TIME_ERROR_MS_MAX = 90_000;
 
-/** Pages move money between objects, in every way there is, under all faults of the simulator. */
+/** Pages move money between objects, in every way there is, under all faults of the simulator, with wrong clocks and departures. */
 export async function runStorm(seed: number): Promise<StormReport> {
-  const storm = new Storm(seed, { degree: 3 + (seed % 2), hasOneNetwork: true });
+  const storm = new Storm(seed, { degree: 3 + (seed % 2), hasOneNetwork: true, epochMs: EPOCH_MS });
   const { sim } = storm;
   const work = new Work(sim, storm.report);
   const pages = new Map<Tabring, Page>();
@@ -24,10 +26,15 @@ export async function runStorm(seed: number): Promise<StormReport> {
     storm.activeRings.filter(({ status }) => status !== 'paused').map(ring => pages.get(ring)!);
   let skippedMs = 0;
 
+  /** A method that runs across the skip may still see the time before it. */
+  const isRightTime = (timeMs: number): boolean =>
+    [0, skippedMs].some(ms => Math.abs(timeMs - storm.trueMs - ms) < TIME_ERROR_MS_MAX);
+
   function load(ring: Tabring, tab: SimulatedPeer): void {
     const { environment } = ring;
-    environment.wallMs = () => Math.floor(environment.now()) + skippedMs;
-    const bank = bankOf(ring);
+    const wallMs = environment.wallMs.bind(environment);
+    environment.wallMs = () => wallMs() + skippedMs;
+    const bank = bankOf(ring, isRightTime);
     const space = objects(ring, { classes: bank.classes, host: tab.number % 4 !== 3 });
     pages.set(ring, { number: pages.size, space, bank });
   }
@@ -35,6 +42,8 @@ export async function runStorm(seed: number): Promise<StormReport> {
   async function act(): Promise<void> {
     const random = sim.random.fork();
     storm.startFaults(STORM_MS);
+    storm.startWrongClocks({ everyMs: STORM_MS / 3 });
+    storm.startDepartures({ everyMs: STORM_MS / 3 });
     storm.aimCrashes(random, AIMED_SHARE);
     const skipMs = random.between(0, 2 * STORM_MS);
     await storm.repeat({ forMs: STORM_MS, everyMs: 150 }, async atMs => {
