@@ -3,7 +3,8 @@ import type { Environment, PeerId } from '../../index.ts';
 import { codeOf } from '../../kit/errors.ts';
 import type { Reporter } from '../../kit/listeners.ts';
 import { Semaphore } from '../../kit/semaphore.ts';
-import { sleep, withSignals } from '../../kit/waiting.ts';
+import { sharedTime, type SharedTime } from '../../kit/time/index.ts';
+import { sleep, unlessAborted, withSignals } from '../../kit/waiting.ts';
 import { Slot, type Entry, type Stored } from './directory.ts';
 import { matchesIntegrity } from './integrity.ts';
 import { Patience } from './patience.ts';
@@ -60,6 +61,7 @@ export class SharedCache {
   readonly metrics = { fromDisk: 0, fromPeers: 0, fromOrigin: 0, failures: 0 };
   readonly #files: Files;
   readonly #environment: Environment;
+  readonly #time: SharedTime;
   readonly #patience: Patience;
   readonly #settings: CacheSettings;
   readonly #claiming: Semaphore;
@@ -67,6 +69,7 @@ export class SharedCache {
   constructor(files: Files, settings: CacheSettings) {
     this.#files = files;
     this.#environment = files.ring.environment;
+    this.#time = sharedTime(files.ring);
     this.#patience = new Patience(files);
     this.#settings = settings;
     this.#claiming = new Semaphore(CLAIMING_COUNT_MAX, () => this.#environment.random());
@@ -93,7 +96,9 @@ export class SharedCache {
       this.#patience.run(factor * this.#settings.patienceMs, wanted.signal, work);
     const read = (factor: number, entry: Entry | undefined): Promise<Response | null> =>
       run(factor, signal => this.#read(slot, entry, { ...wanted, signal }));
-    const first = await run(1, signal => slot.read({ signal }));
+    const [first] = await run(1, signal =>
+      Promise.all([slot.read({ signal }), unlessAborted(this.#time.ready(), signal)]),
+    );
     if (first?.type !== 'claim' && this.#isFresh(first)) return read(1, first);
     const claimMs = CLAIM_FACTOR * this.#settings.patienceMs;
     const entry = this.#isFresh(first)
@@ -131,7 +136,7 @@ export class SharedCache {
     if (!holders.includes(files.ring.id)) {
       this.#enterLater(slot, entry.id).catch((error: unknown) => this.#onFailure(error));
     }
-    const age = String(Math.max(0, Math.floor((this.#environment.wallMs() - entry.bornAt) / 1000)));
+    const age = String(Math.max(0, Math.floor((this.#time.now() - entry.bornAt) / 1000)));
     const headers = sharedHeaders(Object.entries(entry.headers));
     return new Response(body, {
       headers: { ...headers, age, 'content-length': String(body.size) },
@@ -139,7 +144,8 @@ export class SharedCache {
   }
 
   async #fromOrigin(slot: Slot, { url, integrity, signal, token }: Wanted): Promise<Response> {
-    const requestedAt = this.#environment.wallMs();
+    // A response that is stamped by a clock that is ahead would be fresh at a later time.
+    const requestedAt = this.#time.isReady ? this.#time.now() : null;
     let response: Response | undefined;
     try {
       signal.throwIfAborted();
@@ -161,8 +167,8 @@ export class SharedCache {
   }
 
   /** Enters the response, or else that there is none to share: that ends the wait of others. */
-  async #store(slot: Slot, response: Response, requestedAt: number): Promise<void> {
-    const freshness = freshnessOf(response, requestedAt);
+  async #store(slot: Slot, response: Response, requestedAt: number | null): Promise<void> {
+    const freshness = requestedAt === null ? null : freshnessOf(response, requestedAt);
     const body = freshness && response.clone().body;
     const added =
       body &&
@@ -207,11 +213,11 @@ export class SharedCache {
   }
 
   #isFresh(entry: Entry | undefined): boolean {
-    return entry !== undefined && isFresh(entry, this.#environment.wallMs());
+    return entry !== undefined && isFresh(entry, this.#time.now());
   }
 
   #lasting(durationMs: number): { bornAt: number; expiresAt: number } {
-    const bornAt = this.#environment.wallMs();
+    const bornAt = this.#time.now();
     return { bornAt, expiresAt: bornAt + durationMs };
   }
 

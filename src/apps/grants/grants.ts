@@ -1,10 +1,11 @@
 import { type Closing, Resource } from '../../kit/closing.ts';
+import { sharedTime, type SharedTime } from '../../kit/time/index.ts';
 import { withTimeout, type WaitOptions } from '../../kit/waiting.ts';
 import type { BackgroundOptions, StoreCallOptions } from '../../services/collections/index.ts';
 import { base64url } from 'jose';
 import * as v from 'valibot';
 import type { Challenge, FileId, SharingOptions } from '../../services/files/index.ts';
-import type { Tabring } from '../../index.ts';
+import { TabringError, type Tabring } from '../../index.ts';
 import { GrantStore, toGrant } from './grant-store.ts';
 import { checks, GrantError } from './errors.ts';
 import { storedKeys } from './keys.ts';
@@ -95,7 +96,7 @@ export class Grants extends Resource {
   /** Signs and stores a grant. Rejects with `not-allowed` if `check` would not accept it. */
   async issue(terms: GrantTerms, options: StoreCallOptions = {}): Promise<Grant> {
     const { environment } = this.#ring;
-    const claims = claimsOf(terms, environment.wallMs());
+    const claims = claimsOf(terms, (await this.#readyTime(options)).now());
     // Without a random `jti`, equal terms would repeat the id of a revoked grant.
     const jti = base64url.encode(environment.randomBytes(new Uint8Array(12)));
     const signing = this.#tokens.sign('tabring-grant', { ...claims, jti });
@@ -198,7 +199,8 @@ export class Grants extends Resource {
 
   /** Deletes the grants that expired more than a day ago, and returns their number. */
   async prune(options: StoreCallOptions = {}): Promise<number> {
-    return this.#store.prune(this.#ring.environment.wallMs() - EXPIRED_KEPT_MS, options);
+    const cutoffMs = (await this.#readyTime(options)).cutoff(EXPIRED_KEPT_MS);
+    return this.#store.prune(Math.max(cutoffMs, Number.MIN_SAFE_INTEGER), options);
   }
 
   /** Stops background work. A later call starts it again, as with a collection. */
@@ -206,12 +208,18 @@ export class Grants extends Resource {
     return this.#store.close();
   }
 
+  async #readyTime(options: StoreCallOptions): Promise<SharedTime> {
+    const [{ environment }, time] = [this.#ring, sharedTime(this.#ring)];
+    await withTimeout(environment, checks.wait(options), TabringError, () => time.ready());
+    return time;
+  }
+
   async #judge(
     grant: Grant,
     options: StoreCallOptions,
   ): Promise<Exclude<Decision, { status: 'unknown' }>> {
     const chain = await this.#store.chainOf(grant, options);
-    const fault = faultOf(chain, this.#ring.environment.wallMs());
+    const fault = faultOf(chain, (await this.#readyTime(options)).now());
     if (fault) return { status: 'denied', reason: fault };
     const isRevoked = await this.#store.hasRevoked(chain, options);
     return isRevoked ? { status: 'denied', reason: 'revoked' } : { status: 'allowed', chain };

@@ -1,9 +1,10 @@
 import type { FileId, Files } from '../../services/files/index.ts';
 import type { Transaction } from '../../index.ts';
 import { randomHex } from '../../kit/bytes.ts';
+import { sharedTime } from '../../kit/time/index.ts';
 import { codeOf, retryReasonOf } from '../../kit/errors.ts';
 import type { Reporter } from '../../kit/listeners.ts';
-import type { Wait } from '../../kit/waiting.ts';
+import { unlessAborted, type Wait } from '../../kit/waiting.ts';
 import { SitesError } from './errors.ts';
 import { addFolder, readIndex, type SiteIndex } from './site-index.ts';
 import { keyOf, NAMES_KEY, recordOf, versionOf } from './site-record.ts';
@@ -43,7 +44,9 @@ export class Publisher {
     const options = { ...this.#wait, ...(onProgress && { onProgress }) };
     const { index, indexId, size } = await addFolder(this.#files, folder, options);
     const id = randomHex(environment, 12);
-    const publishedAt = environment.wallMs();
+    const time = sharedTime(this.#files.ring);
+    await unlessAborted(time.ready(), this.#wait.signal);
+    const publishedAt = time.now();
     const publication = { id, index: indexId, publishedAt, fileCount: index.size, size };
     await this.#update(async (record, tx) => {
       await this.#files.in(tx).pin(indexId, `site/${id}/index`);
@@ -91,9 +94,8 @@ export class Publisher {
   #switchTo(record: SiteRecord, publication: Publication): SiteRecord {
     this.#checkPending(record, publication.id);
     const others = without(record.pending, publication.id);
-    const abandoned = others.filter(
-      each => each.publishedAt < publication.publishedAt - PENDING_MS_MAX,
-    );
+    const cutoffMs = sharedTime(this.#files.ring).cutoff(PENDING_MS_MAX);
+    const abandoned = others.filter(each => each.publishedAt < cutoffMs);
     const all = [publication, ...record.versions];
     return {
       current: publication.id,

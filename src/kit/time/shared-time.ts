@@ -29,6 +29,8 @@ export interface SharedTime {
    * after sleep and after the clock was set. It waits at most 15 s for a browser that does not answer. Never rejects.
    */
   ready(): Promise<void>;
+  /** Whether `ready` would resolve at once. */
+  readonly isReady: boolean;
   /** Whether the clocks of at least two browsers are within a minute of `now`. */
   readonly isConfirmed: boolean;
   /**
@@ -116,6 +118,11 @@ class RingTime implements SharedTime {
   ready(): Promise<void> {
     this.now();
     return this.#doubt?.reached ?? Promise.resolve();
+  }
+
+  get isReady(): boolean {
+    this.now();
+    return this.#doubt === null;
   }
 
   get isConfirmed(): boolean {

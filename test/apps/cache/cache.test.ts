@@ -52,6 +52,17 @@ describe('the web cache (simulated)', () => {
       expect(asked).to.have.length(3);
     }));
 
+  it('shares responses with a browser whose clock is wrong, in both directions', () =>
+    simulateFiles(3, async world => {
+      const [a, b] = cachesOf(world).caches;
+      world.simulation.setClockOffset(world.rings[0]!, 86_400_000);
+      expect([await text(world, a!), await text(world, b!)]).to.deep.equal(['1', '1']);
+      expect([await text(world, b!, {}, 'b'), await text(world, a!, {}, 'b')]).to.deep.equal([
+        '2',
+        '2',
+      ]);
+    }));
+
   it('counts the age from the first fetch, and asks the origin when it is stale or its holder is dead', () =>
     simulateFiles(4, async world => {
       const [a, b, c] = cachesOf(world, { ...PUBLIC, age: '20' }).caches;

@@ -135,10 +135,22 @@ describe('grants', () => {
       await sim.sleep(3_000);
       expect(await verdict(cat.key)).to.equal('expired');
       expect(await ann.grants.prune()).to.equal(0);
-      const wallMs = ring.environment.wallMs() + 24 * HOUR_MS;
-      Object.assign(ring.environment, { wallMs: () => wallMs });
+      sim.setClockOffset(ring, 24 * HOUR_MS);
+      expect(await ann.grants.prune(), 'by one clock alone').to.equal(0);
+      await sim.join({ network: ring.network }, { clockOffsetMs: 24 * HOUR_MS });
+      await sim.sleep(500);
       expect(await ann.grants.prune()).to.equal(1);
       expect(await verdict(cat.key)).to.equal('no-grant');
+    }),
+  );
+
+  it(
+    'do not expire by a clock that is ahead',
+    scenario(async ({ ring, sim, bob, verdict }) => {
+      for (let i = 0; i < 2; i++) await sim.join({ network: ring.network });
+      await sim.sleep(500);
+      sim.setClockOffset(ring, 24 * HOUR_MS);
+      expect(await verdict(bob.key)).to.equal('allowed');
     }),
   );
 

@@ -86,7 +86,7 @@ describe('sites (simulated)', () => {
     }));
 
   it('pins the files of five versions, and leaves no pin of a failed or removed one', () =>
-    simulateFiles(1, async ({ files: [files] }) => {
+    simulateFiles(1, async ({ files: [files], simulation }) => {
       const pins = watchPins(files!);
       const sites = openSites(files!);
       const folder = Object.fromEntries(Array.from({ length: 130 }, (_, i) => [`${i}`, `${i}`]));
@@ -98,9 +98,11 @@ describe('sites (simulated)', () => {
       );
       expect(await sites.list()).to.deep.equal([]);
 
-      const { environment } = files!.ring;
-      const wallMs = environment.wallMs.bind(environment);
-      environment.wallMs = () => wallMs() + 25 * HOUR_MS;
+      simulation.setClockOffset(files!.ring, 25 * HOUR_MS);
+      await sites.publish('a', { same: 'same' });
+      expect(pins.size, 'one clock alone ends no publication').to.be.above(50);
+      await simulation.join({ network: files!.ring.network }, { clockOffsetMs: 25 * HOUR_MS });
+      await simulation.sleep(500);
       for (let i = 0; i < 7; i++) await sites.publish('a', { same: 'same', other: `${i}` });
       expect(await sites.versions('a')).to.have.length(5);
       expect(pins.size).to.equal(5 * 3);

@@ -4,6 +4,8 @@ import type { PointerMessage } from './pointer-sender.ts';
 
 /** As many as a group of the ring has. */
 const MEMBERS_MAX = 1_024;
+/** Positions are numbered by their sender's clock. One that is further behind was sent after that clock was set back. */
+const OVERTAKEN_MS_MAX = 60_000;
 
 /** The default type of a pointer position. */
 export interface Point {
@@ -72,7 +74,7 @@ export class Members {
   /** Positions of those that are not known are left out, and those that a later one has overtaken. */
   point(peer: PeerId, { number, pointer }: PointerMessage): void {
     const known = this.#known.get(peer);
-    if (!known || number <= known.number) return;
+    if (!known || (number <= known.number && known.number - number < OVERTAKEN_MS_MAX)) return;
     const isSame = isSameValue(known.member.pointer, pointer);
     const member = isSame ? known.member : { ...known.member, pointer };
     this.#known.set(peer, { member, number, heardMs: this.#environment.now() });

@@ -122,7 +122,9 @@ export async function makeRoomIn(
 function claim({ store, directory, name }: Place): Promise<boolean> {
   return store.transaction(async tx => {
     const claims = tx.partition(claimsOf(directory));
-    if (Number(await claims.get(name)) > environmentOf(store).wallMs()) return false;
+    const leftMs = Number(await claims.get(name)) - environmentOf(store).wallMs();
+    // A claim that ends much later comes from another clock. Ignoring it costs at most a conflict.
+    if (leftMs > 0 && leftMs <= 2 * CLAIM_MS) return false;
     claims.put(name, environmentOf(store).wallMs() + CLAIM_MS);
     return true;
   });
