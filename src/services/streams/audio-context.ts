@@ -4,9 +4,18 @@ import { StreamError } from './errors.ts';
 /** The events after which a browser lets a page play sound. */
 const GESTURES = ['click', 'keydown'];
 
-/** Opens a context that runs as soon as the browser allows it, and closes when `signal` fires. */
-export function openAudioContext(signal: AbortSignal): AudioContext {
-  const context = new AudioContext({ sampleRate: SAMPLE_RATE, latencyHint: 'balanced' });
+/**
+ * Opens a context that runs as soon as the browser allows it, and closes when `signal` fires. A
+ * `sampleRate` of null selects the browser's default.
+ */
+export function openAudioContext(
+  signal: AbortSignal,
+  sampleRate: number | null = SAMPLE_RATE,
+): AudioContext {
+  const context = new AudioContext({
+    ...(sampleRate !== null && { sampleRate }),
+    latencyHint: 'balanced',
+  });
   const resume = (): void => {
     // `resume` rejects only if the context closes meanwhile.
     if (context.state !== 'running') context.resume().catch(() => {});

@@ -4,6 +4,7 @@ export type { BackgroundOptions } from './change-target.ts';
 export { StreamError, type StreamErrorCode } from './errors.ts';
 export { publish, type Broadcast, type PublishOptions } from './publish.ts';
 export { testPicture } from './test-picture.ts';
+export type { Tracks, TrackState } from './tracks.ts';
 export type { Level, SourceStats, TreeNode, ViewerState, ViewerStats } from './tree/contract.ts';
 export { readTree } from './tree/read-tree.ts';
 export { watch } from './watch.ts';

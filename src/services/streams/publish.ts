@@ -11,6 +11,7 @@ import {
 } from './capture/transmission.ts';
 import { ChangeTarget, type BackgroundOptions } from './change-target.ts';
 import { checks, type StreamError } from './errors.ts';
+import { endedTracks, type Tracks } from './tracks.ts';
 
 /** `signal` and `timeoutMs` end the call. They have no effect on a running broadcast. */
 export interface PublishOptions extends BroadcastSettings, WaitOptions, BackgroundOptions {}
@@ -23,7 +24,8 @@ const running = new Set<Shared>();
 /**
  * Broadcasts the first video track and the first audio track of `media` under a name. Either track
  * may be absent. Rejects with `taken` if the name is in use, and with `unsupported` if this browser
- * cannot encode the tracks. A second call for the same `media` shares the first one's broadcast and settings.
+ * cannot encode the video, or the sound of media without video. A second call for the same `media`
+ * shares the first one's broadcast and settings.
  */
 export async function publish(
   ring: Tabring,
@@ -61,12 +63,13 @@ function start(origin: Origin, settings: BroadcastSettings): Shared {
   return shared;
 }
 
-/** A running broadcast, from `publish`. It fires `change` when `state` or `error` changes. */
+/** A running broadcast, from `publish`. It fires `change` when `state`, `error` or `tracks` changes. */
 export class Broadcast extends ChangeTarget {
   readonly #ring: Tabring;
   readonly #transmission: Transmission;
   readonly #stops: (() => void)[];
   #isClosed = false;
+  #lastTracks: Tracks | null = null;
 
   /** @internal */
   constructor(
@@ -78,7 +81,9 @@ export class Broadcast extends ChangeTarget {
     super(ring, options);
     this.#ring = ring;
     this.#transmission = transmission;
-    this.#stops = [transmission.changes.add(() => this.fireChange()), release];
+    // A track may have failed before this handle existed.
+    const cancel = ring.environment.after(0, () => this.error && this.fireChange());
+    this.#stops = [transmission.changes.add(() => this.fireChange()), cancel, release];
   }
 
   /** `ended` after `close`, or after another tab has taken the name, or when the ring was left. */
@@ -89,6 +94,11 @@ export class Broadcast extends ChangeTarget {
   /** Why the broadcast has ended by itself, or why a track is not being sent. Otherwise null. */
   get error(): StreamError | null {
     return this.#isClosed ? null : this.#transmission.error;
+  }
+
+  /** Whether each track is live, muted, ended or absent. A change shows within 100 ms. */
+  get tracks(): Tracks {
+    return this.#lastTracks ?? this.#transmission.tracks;
   }
 
   /** The current figures. Reading them sends no message. */
@@ -110,6 +120,7 @@ export class Broadcast extends ChangeTarget {
   close(): Closing {
     if (this.state === 'live') {
       this.#isClosed = true;
+      this.#lastTracks = endedTracks(this.tracks);
       for (const stop of this.#stops) stop();
       this.fireChange();
     }

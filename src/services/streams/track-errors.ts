@@ -15,6 +15,10 @@ export class TrackErrors {
     return this.#errors.video ?? this.#errors.audio;
   }
 
+  get(kind: TrackKind): StreamError | null {
+    return this.#errors[kind];
+  }
+
   set(kind: TrackKind, error: StreamError | null): void {
     if (error?.message === this.#errors[kind]?.message) return;
     this.#errors[kind] = error;

@@ -8,6 +8,7 @@ import { checks, StreamError } from './errors.ts';
 import { openPictureTrack } from './picture-track.ts';
 import { BUFFER_MS_MIN } from './playout/playout-buffer.ts';
 import { Playout } from './playout/playout.ts';
+import { areSameTracks, NO_TRACKS, type Tracks, type TrackState } from './tracks.ts';
 import type { StreamViewer, ViewerState, ViewerStats } from './tree/contract.ts';
 import { openViewer, UPLOAD_KBPS } from './tree/open-viewer.ts';
 
@@ -62,6 +63,7 @@ export class Player extends ChangeTarget {
   #uploadKbps: number;
   #isMuted = true;
   #volume = 1;
+  #guessedTracks = NO_TRACKS;
 
   /** @internal */
   constructor(ring: Tabring, name: string, options: WatchOptions & BackgroundOptions) {
@@ -97,14 +99,30 @@ export class Player extends ChangeTarget {
     return this.#viewer.error ?? this.#playout.errors.first;
   }
 
-  /** Whether pictures have arrived in the last seconds of the stream. */
-  get hasVideo(): boolean {
-    return this.#playout.hasVideo;
+  /**
+   * Whether each track of the sender is live, muted, ended or absent. Behind a sender or relay of an
+   * earlier release, a track is `live` while its frames arrive.
+   */
+  get tracks(): Tracks {
+    if (this.#viewer.tracks) return this.#viewer.tracks;
+    const arrived: TrackState = this.state === 'ended' ? 'ended' : 'live';
+    const { hasVideo, hasAudio } = this.#playout;
+    const guess: Tracks = {
+      video: hasVideo ? arrived : 'absent',
+      audio: hasAudio ? arrived : 'absent',
+    };
+    if (!areSameTracks(guess, this.#guessedTracks)) this.#guessedTracks = guess;
+    return this.#guessedTracks;
   }
 
-  /** Whether sound has arrived in the last seconds of the stream. */
+  /** Whether pictures have arrived in the last seconds of the stream, and their track has not ended. */
+  get hasVideo(): boolean {
+    return this.#playout.hasVideo && this.tracks.video !== 'ended';
+  }
+
+  /** Whether sound has arrived in the last seconds of the stream, and its track has not ended. */
   get hasAudio(): boolean {
-    return this.#playout.hasAudio;
+    return this.#playout.hasAudio && this.tracks.audio !== 'ended';
   }
 
   /** A player starts muted. Browsers allow sound only after the user has clicked on the page. */

@@ -60,8 +60,11 @@ async function captureByElement(track: MediaStreamTrack, options: CaptureOptions
   video.muted = true;
   video.playsInline = true;
   video.srcObject = new MediaStream([track]);
-  // A hidden page gets no frame callbacks, so the timer takes every picture there.
-  const idle = new IdleTimer(environment, () => (document.hidden ? intervalMs() : REPEAT_MS));
+  // Without frame callbacks, as in a hidden page or before Firefox 132, the timer takes every picture.
+  const hasCallbacks = typeof video.requestVideoFrameCallback === 'function';
+  const idle = new IdleTimer(environment, () =>
+    hasCallbacks && !document.hidden ? REPEAT_MS : intervalMs(),
+  );
   const take = (): void => {
     if (track.readyState === 'ended') return idle.stop();
     if (video.readyState < video.HAVE_CURRENT_DATA || video.videoWidth === 0) return;
@@ -79,7 +82,7 @@ async function captureByElement(track: MediaStreamTrack, options: CaptureOptions
     idle.reset();
     take();
   };
-  video.requestVideoFrameCallback(onFrame);
+  if (hasCallbacks) video.requestVideoFrameCallback(onFrame);
   idle.start(take);
   signal.addEventListener('abort', () => {
     idle.stop();

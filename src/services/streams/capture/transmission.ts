@@ -4,9 +4,11 @@ import type { Tabring } from '../../../index.ts';
 import { codecError, requireClass } from '../codecs.ts';
 import { checks, StreamError } from '../errors.ts';
 import { TrackErrors, type TrackKind } from '../track-errors.ts';
+import { areSameTracks, endedTracks, NO_TRACKS, type Tracks } from '../tracks.ts';
 import type { SourceStats } from '../tree/contract.ts';
 import { DEFAULT_KBPS, openSource, type StreamSource } from '../tree/open-source.ts';
 import { AudioSender, requireAudioEncoder } from './audio-sender.ts';
+import { stateOf } from './track-state.ts';
 import { VideoSender, type SenderOptions } from './video-sender.ts';
 import {
   changeSettings,
@@ -14,6 +16,9 @@ import {
   requireVideoEncoder,
   type VideoSettings,
 } from './video-settings.ts';
+
+/** Disabling or stopping a track fires no event, so its state is read at this interval. */
+const CHECK_MS = 100;
 
 /** The settings of a broadcast. All of them can change while it runs. */
 export interface BroadcastSettings extends Partial<VideoSettings> {
@@ -46,20 +51,23 @@ export class Transmission {
   readonly changes: Listeners;
   /** Resolves when the name is free. Null until the transmission has ended. */
   done: Promise<void> | null = null;
+  tracks = NO_TRACKS;
   readonly #origin: Origin;
+  readonly #inputs: Partial<Record<TrackKind, MediaStreamTrack>> = {};
   readonly #source: StreamSource;
   readonly #errors = new TrackErrors(() => this.changes.emit());
   readonly #video: VideoSender;
   #audio: AudioSender | null = null;
   #kbps: number;
-  #hasVideo = false;
+  #cancelCheck = (): void => {};
 
   static async open(origin: Origin, options: BroadcastSettings): Promise<Transmission> {
     const { ring, name, media, ends } = origin;
     const settings = changeSettings(DEFAULT_SETTINGS, options);
     const kbps = checkKbps(options.kbps ?? DEFAULT_KBPS);
-    const { video, audio } = liveTracks(media);
-    await Promise.all([video && requireVideoEncoder(settings), audio && requireAudioEncoder()]);
+    const { video } = liveTracks(media);
+    // With video, a missing audio codec only becomes the broadcast's `error`.
+    await (video ? requireVideoEncoder(settings) : requireAudioEncoder());
     const source = await openSource(ring, name, {
       ...options,
       kbps: video ? kbps : 0,
@@ -70,7 +78,7 @@ export class Transmission {
     try {
       if (ends.signal.aborted) throw opened.error ?? ended();
       // A track may have ended while the name was claimed.
-      for (const track of Object.values(liveTracks(media))) if (track) opened.replaceTrack(track);
+      opened.#start(liveTracks(media));
     } catch (error) {
       ends.abort(null);
       await opened.done;
@@ -86,6 +94,8 @@ export class Transmission {
     this.#kbps = kbps;
     this.#video = new VideoSender(settings, this.#senderOptions('video'));
     onAbort(origin.ends.signal, () => {
+      this.#cancelCheck();
+      this.tracks = endedTracks(this.tracks);
       this.#video.stop();
       this.#audio?.stop();
       this.done = source.stop();
@@ -106,19 +116,37 @@ export class Transmission {
     if (!(track instanceof MediaStreamTrack) || track.readyState !== 'live') {
       throw new StreamError('invalid-argument', 'track must be a live MediaStreamTrack');
     }
-    if (track.kind === 'audio') return this.#setAudioTrack(track);
-    requireClass('VideoEncoder');
-    if (!this.#hasVideo) this.#source.configure({ kbps: this.#kbps });
-    this.#hasVideo = true;
-    this.#video.setTrack(track);
+    if (track.kind === 'audio') this.#setAudioTrack(track);
+    else this.#setVideoTrack(track);
+    this.#check();
   }
 
   configure(changes: BroadcastSettings): void {
     const settings = changeSettings(this.#video.settings, changes);
     const kbps = checkKbps(changes.kbps ?? this.#kbps);
-    this.#source.configure({ ...changes, kbps: this.#hasVideo ? kbps : 0 });
+    this.#source.configure({ ...changes, kbps: this.#inputs.video ? kbps : 0 });
     this.#kbps = kbps;
     this.#video.settings = settings;
+  }
+
+  #start({ video, audio }: Record<TrackKind, MediaStreamTrack | undefined>): void {
+    if (video) this.#setVideoTrack(video);
+    try {
+      if (audio) this.#setAudioTrack(audio);
+    } catch (error) {
+      if (!video || !(error instanceof StreamError)) throw error;
+      this.#errors.set('audio', error);
+    }
+    this.#check();
+  }
+
+  #setVideoTrack(track: MediaStreamTrack): void {
+    requireClass('VideoEncoder');
+    if (!this.#inputs.video) this.#source.configure({ kbps: this.#kbps });
+    // The new track may be slow to deliver a picture that replaces that of a disabled one.
+    if (stateOf(this.#inputs.video) === 'muted') this.#video.update('muted');
+    this.#inputs.video = track;
+    this.#video.setTrack(track);
   }
 
   #setAudioTrack(track: MediaStreamTrack): void {
@@ -128,6 +156,23 @@ export class Transmission {
     } catch (error) {
       throw codecError('capture the audio track', error);
     }
+    this.#inputs.audio = track;
+  }
+
+  /** Tells the tree, the video sender and the page the states of the tracks. */
+  #check(): void {
+    this.#cancelCheck();
+    this.#cancelCheck = this.#origin.ring.environment.after(CHECK_MS, () => this.#check());
+    const canSendAudio = this.#errors.get('audio')?.code !== 'unsupported';
+    const { video, audio } = this.#inputs;
+    const tracks: Tracks = {
+      video: stateOf(video),
+      audio: canSendAudio ? stateOf(audio) : 'absent',
+    };
+    const isChanged = !areSameTracks(tracks, this.tracks);
+    if (isChanged) this.#source.setTracks((this.tracks = tracks));
+    this.#video.update(tracks.video);
+    if (isChanged) this.changes.emit();
   }
 
   #senderOptions(kind: TrackKind): SenderOptions {

@@ -2,9 +2,11 @@ import type { Environment } from '../../../index.ts';
 import { bytesOf, closeCodec, codecError } from '../codecs.ts';
 import type { StreamError } from '../errors.ts';
 import type { Layer, VideoConfig } from '../frame.ts';
+import { isBlank, type TrackState } from '../tracks.ts';
 import type { StreamSource } from '../tree/open-source.ts';
 import { BitrateCorrection } from './bitrate-correction.ts';
 import { captureVideo } from './capture-video.ts';
+import { stateOf } from './track-state.ts';
 import { encodedSize, encoderConfig, type Size, type VideoSettings } from './video-settings.ts';
 
 const GROUP_MS = 2_000;
@@ -13,6 +15,8 @@ const PENDING_MAX = 3;
 /** An encoder may drop a picture without notice. */
 const PENDING_MS_MAX = 1_000;
 const RETRY_MS = 1_000;
+/** After the end of the track, black pictures are sent for three key frames, in case one is dropped. */
+const ENDED_BLANK_MS = 2.5 * GROUP_MS;
 
 export interface SenderOptions {
   readonly environment: Environment;
@@ -40,6 +44,11 @@ export class VideoSender {
   #nextMs = -Infinity;
   #nextKeyMs = -Infinity;
   #upright: OffscreenCanvas | null = null;
+  /** The size of the track's latest picture. */
+  #trackSize: Size = { width: 640, height: 360 };
+  /** The black picture that replaces a muted or ended track. */
+  #blank: VideoFrame | null = null;
+  #blankUntilMs = Infinity;
 
   constructor(settings: VideoSettings, options: SenderOptions) {
     this.#settings = settings;
@@ -67,15 +76,42 @@ export class VideoSender {
       environment: this.#options.environment,
       signal,
       intervalMs: () => 1_000 / this.#settings.frameRate,
-      onPicture: (picture, captureMs) => this.#onPicture(picture, captureMs),
+      onPicture: (picture, captureMs) => {
+        // The capture repeats its last picture, also after the track was disabled.
+        if (this.#blank || stateOf(track) !== 'live') return;
+        this.#trackSize = { width: picture.displayWidth, height: picture.displayHeight };
+        this.#onPicture(picture, captureMs);
+      },
     }).catch((error: unknown) => {
       if (!signal.aborted) this.#options.onError(codecError('capture the video track', error));
     });
   }
 
+  /**
+   * Call it regularly with the state of the track. Each call sends a black picture if the track is
+   * muted or has just ended: viewers of any release would otherwise keep its last picture.
+   */
+  update(state: TrackState): void {
+    const nowMs = this.#options.environment.now();
+    if (isBlank(state) !== (this.#blank !== null)) this.#setBlank(isBlank(state));
+    this.#blankUntilMs =
+      state === 'ended' ? Math.min(this.#blankUntilMs, nowMs + ENDED_BLANK_MS) : Infinity;
+    if (this.#blank && nowMs < this.#blankUntilMs) this.#onPicture(this.#blank, nowMs);
+  }
+
   stop(): void {
     this.#capture?.abort();
+    this.#blank?.close();
     closeCodec(this.#encoder);
+  }
+
+  /** Starts with a key frame, because new viewers get all pictures since the last one. */
+  #setBlank(isOn: boolean): void {
+    this.#blank?.close();
+    this.#blank = isOn ? blackPicture(encodedSize(this.#trackSize, this.#settings)) : null;
+    this.#nextMs = this.#nextKeyMs = -Infinity;
+    // The encoder may still hold pictures of the track.
+    if (isOn) this.#closeEncoder();
   }
 
   #onPicture(picture: VideoFrame, captureMs: number): void {
@@ -158,11 +194,22 @@ export class VideoSender {
     this.#options.onError(null);
   }
 
-  #fail(error: unknown): void {
+  #closeEncoder(): void {
     closeCodec(this.#encoder);
     this.#encoder = null;
     this.#config = null;
+    this.#pending = [];
+  }
+
+  #fail(error: unknown): void {
+    this.#closeEncoder();
     this.#nextMs = this.#options.environment.now() + RETRY_MS;
     this.#options.onError(codecError(`encode ${this.#settings.codec} video`, error));
   }
+}
+
+function blackPicture({ width, height }: Size): VideoFrame {
+  const canvas = new OffscreenCanvas(width, height);
+  canvas.getContext('2d')?.fillRect(0, 0, width, height);
+  return new VideoFrame(canvas, { timestamp: 0 });
 }

@@ -53,7 +53,8 @@ export const playerStyles = css`
     place-content: center;
     margin: 0;
     padding: 1rem;
-    background: rgb(16 22 31 / 0.93);
+    /* Opaque, so that it hides the last picture. */
+    background: #10161f;
     text-align: center;
     text-wrap: balance;
   }

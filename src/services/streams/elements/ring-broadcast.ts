@@ -6,7 +6,15 @@ import { publish, type Broadcast, type BroadcastSettings } from '../index.ts';
 import { openMedia, type MediaSourceName } from './open-media.ts';
 import { errorStyles, playerStyles } from './player.styles.ts';
 import { StreamElement } from './stream-element.ts';
-import { countViewers, given, inKbps, renderError, withoutRing } from './words.ts';
+import {
+  countViewers,
+  explainPicture,
+  given,
+  inKbps,
+  noteSound,
+  renderError,
+  withoutRing,
+} from './words.ts';
 
 const LABELS: Readonly<Record<MediaSourceName, string>> = {
   camera: 'Camera',
@@ -171,7 +179,7 @@ export class RingBroadcast extends StreamElement {
 
   #status(): string {
     if (!this.ring) return withoutRing(this.source);
-    if (this.#live) return this.#live.media.getVideoTracks().length > 0 ? '' : 'Sound only';
+    if (this.#live) return explainPicture(this.#live.broadcast.tracks);
     return this.#starting ? 'Starting…' : 'Choose what to share.';
   }
 
@@ -210,6 +218,7 @@ export class RingBroadcast extends StreamElement {
       countViewers(viewers),
       waiting > 0 && `${waiting} waiting`,
       width > 0 && `${width} × ${height}`,
+      ...noteSound(this.broadcast.tracks),
       `uploading ${inKbps(uploadKbps)}`,
     ];
     return html`<b>Live</b> · ${figures.filter(Boolean).join(' · ')}`;

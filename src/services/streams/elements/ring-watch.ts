@@ -7,7 +7,15 @@ import { UPLOAD_KBPS } from '../tree/open-viewer.ts';
 import { isSavingData, watch, type Player, type WatchOptions } from '../watch.ts';
 import { errorStyles, playerStyles } from './player.styles.ts';
 import { StreamElement } from './stream-element.ts';
-import { countViewers, inKbps, LEVEL_WORDS, renderError, withoutRing } from './words.ts';
+import {
+  countViewers,
+  explainPicture,
+  inKbps,
+  LEVEL_WORDS,
+  noteSound,
+  renderError,
+  withoutRing,
+} from './words.ts';
 
 const STATE_WORDS: Readonly<Record<ViewerState, string>> = {
   waiting: 'Waiting for the broadcast to start…',
@@ -130,7 +138,11 @@ export class RingWatch extends StreamElement {
     if (!this.ring) return withoutRing(this.source);
     if (!player) return 'The stream cannot be played.';
     if (player.waitingFor === 'place') return 'The broadcast is full. Waiting for a free place…';
+    // A player stays `joining` while no frame arrives.
+    const hasEnded = player.state === 'joining' && Object.values(player.tracks).includes('ended');
+    if (hasEnded) return explainPicture(player.tracks);
     if (player.state !== 'playing') return STATE_WORDS[player.state];
+    if (player.tracks.video !== 'live') return explainPicture(player.tracks);
     if (!player.hasVideo) return 'Sound only';
     return player.error && player.stats.pictures === 0 ? 'The picture cannot be shown.' : '';
   }
@@ -141,7 +153,7 @@ export class RingWatch extends StreamElement {
     const upload =
       children > 0 ? `uploading ${inKbps(uploadKbps)} to ${countViewers(children)}` : 'no upload';
     const delay = delayMs === null ? [] : [`${Math.round(delayMs / 10) * 10} ms behind`];
-    return [...delay, LEVEL_WORDS[level], upload].join(' · ');
+    return [...delay, LEVEL_WORDS[level], ...noteSound(this.#player.tracks), upload].join(' · ');
   }
 }
 

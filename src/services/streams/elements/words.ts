@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { explainError, type ErrorText, type RingController } from '../../../elements/index.ts';
-import { StreamError, type Level, type StreamErrorCode } from '../index.ts';
+import { StreamError, type Level, type StreamErrorCode, type Tracks } from '../index.ts';
 
 export const LEVEL_WORDS: Readonly<Record<Level, string>> = {
   full: 'full quality',
@@ -51,6 +51,21 @@ export function renderError(error: unknown): TemplateResult | typeof nothing {
 export function withoutRing({ joinState }: RingController): string {
   if (joinState === undefined) return 'This element needs a <tab-ring> around it.';
   return joinState === 'joining' ? 'Joining the network…' : 'This tab is not on the network.';
+}
+
+/** Why there is no picture; empty if the video track is live. */
+export function explainPicture({ video, audio }: Tracks): string {
+  if (video === 'live') return '';
+  if (video === 'muted') return 'The picture is paused.';
+  return audio === 'live' || audio === 'muted'
+    ? 'Sound only'
+    : 'No picture or sound is being sent.';
+}
+
+/** A note on the sound, as a list that is empty while there is nothing to say. */
+export function noteSound({ audio }: Tracks): string[] {
+  if (audio === 'muted') return ['sound is muted at the source'];
+  return audio === 'ended' ? ['sound has ended'] : [];
 }
 
 export function countViewers(count: number): string {

@@ -49,6 +49,10 @@ export class Cache {
       .map(packet => ({ ...packet, audio: [] }));
   }
 
+  dropPictures(): void {
+    this.#keep(this.#packets.map(packet => ({ ...packet, video: null })));
+  }
+
   #keep(packets: Packet[]): void {
     this.#packets = packets;
     this.#bytes = packets.reduce((sum, packet) => sum + packetBytes(packet), 0);

@@ -1,6 +1,7 @@
 import type { PeerId } from '../../../index.ts';
 import type { StreamError } from '../errors.ts';
 import type { EncodedAudio, EncodedVideo, Frame } from '../frame.ts';
+import type { Tracks } from '../tracks.ts';
 
 /** The quality levels, best first: all frames, half, a quarter, key frames only, audio only. */
 export const LEVELS = ['full', 'half', 'quarter', 'key-frames', 'audio'] as const;
@@ -74,7 +75,7 @@ export interface ViewerOptions {
    * join or a change of parent, frames of the last seconds come in a burst. Epochs only grow.
    */
   readonly onFrame: (frame: Frame) => void;
-  /** Called when `state` or `waitingFor` has changed; never before `openViewer` returns. */
+  /** Called when `state`, `waitingFor` or `tracks` has changed; never before `openViewer` returns. */
   readonly onChange?: () => void;
 }
 
@@ -108,6 +109,8 @@ export interface StreamViewer {
   readonly waitingFor: 'source' | 'place' | null;
   /** Why the state is `unreachable`; null in other states. */
   readonly error: StreamError | null;
+  /** The states of the source's tracks. Null until a parent tells them; one of an earlier release never does. */
+  readonly tracks: Tracks | null;
   readonly stats: ViewerStats;
   /** An estimate of the source's clock, to compare with `captureMs`. Known before the first frame. */
   sourceNow(): number | null;

@@ -1,4 +1,5 @@
 import { packetBytes, type EncodedVideo, type Packet } from '../frame.ts';
+import { areSameTracks, isBlank } from '../tracks.ts';
 import { Hold } from './hold.ts';
 import { includes, KEY_FRAMES, LevelLoop } from './level-loop.ts';
 import { TICK_MS } from './limits.ts';
@@ -125,7 +126,7 @@ export class Edge implements Caller {
 
   /** Sends a status if it has changed, or is due. */
   tellStatus(position: Position, nowMs: number): void {
-    const { path, kbps, clockOffsetMs, depthGoal } = position;
+    const { path, kbps, tracks, clockOffsetMs, depthGoal } = position;
     const last = this.#status;
     const edgeLevel = this.level;
     const level = Math.max(position.level, edgeLevel);
@@ -133,14 +134,15 @@ export class Edge implements Caller {
       last?.path === path &&
       last.level === level &&
       last.edgeLevel === edgeLevel &&
-      last.kbps === kbps;
+      last.kbps === kbps &&
+      areSameTracks(last.tracks ?? null, tracks);
     const queuedMs = this.#hold.queuedMs(nowMs);
     const isQueued = queuedMs > QUEUED.ms;
     const periodMs = isQueued || this.#wasQueued ? QUEUED.statusMs : STATUS_MS;
     if (queuedMs > QUEUE_MS_MAX || (isSame && nowMs - this.#statusAtMs < periodMs)) return;
     // The child measures the queue by this time, and the held packets are part of that queue.
     const sentMs = nowMs - this.#hold.blockedMs(nowMs);
-    const stream = { kbps, depthGoal, sentMs, clockOffsetMs };
+    const stream = { kbps, depthGoal, sentMs, clockOffsetMs, ...(tracks && { tracks }) };
     this.#status = { type: 'status', path, level, edgeLevel, isLocal: this.isLocal, ...stream };
     this.#statusAtMs = nowMs;
     this.#wasQueued = isQueued;
@@ -173,6 +175,11 @@ export class Edge implements Caller {
     this.#savedAtMs = nowMs;
     const { video } = packet;
     if (!video) return this.#send(packet, bytes, nowMs) || !canWait;
+    if (video.config && isBlank(this.#status?.tracks?.video)) {
+      // A black key frame is small. It passes at every level, or a slow child would keep its last picture.
+      this.#trickle.cancel();
+      return this.#send(packet, bytes, nowMs) || !canWait;
+    }
     const isTaken = this.#takes(video, bytes, nowMs);
     if (isTaken && this.level === KEY_FRAMES) this.#trickle.add(packet, nowMs);
     else if (isTaken) {

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { Packet } from '../frame.ts';
+import { TRACK_STATES } from '../tracks.ts';
 import { LEVELS } from './contract.ts';
 import { PATH_LENGTH_MAX, PLACES_MAX } from './limits.ts';
 
@@ -59,6 +60,9 @@ const profile = v.object({
 });
 export type Profile = v.InferOutput<typeof profile>;
 
+const trackState = v.picklist(TRACK_STATES);
+const tracks = v.object({ video: trackState, audio: trackState });
+
 /** The messages of a pipe other than packets and pieces. The viewer that opened the pipe sends the first four. */
 export const control = v.variant('type', [
   /** Opens every pipe. The answer is `info`. */
@@ -115,6 +119,8 @@ export const control = v.variant('type', [
     sentMs: amount,
     clockOffsetMs: amount,
     depthGoal: count,
+    /** Absent if the source or a relay on the path is of an earlier release. */
+    tracks: v.optional(tracks),
   }),
   /** Possible spares: the child's siblings with places, and relays outside the sender's subtree. */
   v.object({ type: v.literal('relays'), siblings: addresses, uncles: addresses }),

@@ -1,6 +1,7 @@
 import { guarded } from '../../../kit/listeners.ts';
 import { TabringError, type Tabring } from '../../../index.ts';
 import { StreamError } from '../errors.ts';
+import type { Tracks } from '../tracks.ts';
 import { checkAudio, checkKbps, checkUpload, checkVideo } from './check-input.ts';
 import { keyOf, nextEpoch, parseClaim, replaceClaim, taken } from './claim.ts';
 import type {
@@ -120,6 +121,11 @@ export class StreamSource {
   pushAudio(frame: AudioInput): void {
     checkAudio(frame);
     if (!this.#isClosed) this.#node.pushAudio(frame);
+  }
+
+  /** Tells the viewers the states of the tracks. Call it before the first black picture. */
+  setTracks(tracks: Tracks): void {
+    if (!this.#isClosed) this.#node.setTracks(tracks);
   }
 
   configure(changes: SourceRates): void {

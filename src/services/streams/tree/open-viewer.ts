@@ -39,6 +39,9 @@ export function openViewer(ring: Tabring, name: string, options: ViewerOptions):
     get error() {
       return node.state === 'unreachable' ? unreachable : null;
     },
+    get tracks() {
+      return node.tracks;
+    },
     get stats() {
       return node.stats;
     },

@@ -1,3 +1,4 @@
+import type { Tracks } from '../tracks.ts';
 import { PATH_LENGTH_MAX, STARVED_MS } from './limits.ts';
 import type { Address } from './messages.ts';
 
@@ -24,6 +25,8 @@ export class Position {
   isLocal = false;
   /** The video bitrate of the stream. */
   kbps = 0;
+  /** The states of the source's tracks; null if the parent does not tell them. */
+  tracks: Tracks | null = null;
   /** The source knows free places well above this depth, so deeper viewers should move up. */
   depthGoal = PATH_LENGTH_MAX;
   /** The hops from this node to the end of its subtree. */

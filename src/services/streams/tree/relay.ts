@@ -1,4 +1,5 @@
 import { packetBytes, type Packet } from '../frame.ts';
+import { isBlank } from '../tracks.ts';
 import { Cache } from './cache.ts';
 import { Edge, type Caller, type Upload } from './edge.ts';
 import {
@@ -64,6 +65,7 @@ export class Relay implements LobbyHost {
   /** The children in other browsers, which take places. */
   #remote: readonly Edge[] = [];
   #knownPlaces = 0;
+  #wasBlank = false;
   /** The upload budget. A lowered one takes effect when the surplus children have gone. */
   #budgetKbps = 0;
   #overBudgetSinceMs: number | null = null;
@@ -112,6 +114,10 @@ export class Relay implements LobbyHost {
   /** Tells the children at once that the position has changed. */
   announce(): void {
     const nowMs = this.#network.now();
+    // A child that comes before the first black key frame must not get the track's last pictures.
+    const isNowBlank = isBlank(this.position.tracks?.video);
+    if (isNowBlank && !this.#wasBlank) this.#cache.dropPictures();
+    this.#wasBlank = isNowBlank;
     for (const child of this.#children) child.tellStatus(this.position, nowMs);
     if (this.places !== this.#knownPlaces) this.#rebalance(nowMs);
   }

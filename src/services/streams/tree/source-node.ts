@@ -1,5 +1,6 @@
 import { AUDIO_COUNT_MAX, packetBytes } from '../frame.ts';
 import type { EncodedAudio, EncodedVideo, Packet } from '../frame.ts';
+import type { Tracks } from '../tracks.ts';
 import { BitrateLoop } from './bitrate-loop.ts';
 import { LEVELS, type AudioInput, type SourceStats, type VideoInput } from './contract.ts';
 import { PlaceDirectory } from './place-directory.ts';
@@ -95,6 +96,11 @@ export class SourceNode {
   setKbps(kbps: number): void {
     this.#bitrateLoop.reset(kbps);
     this.#applyBitrate();
+  }
+
+  setTracks(tracks: Tracks): void {
+    this.#position.tracks = tracks;
+    this.#relay.announce();
   }
 
   setUpload(uploadKbps: number): void {

@@ -237,6 +237,7 @@ export class Upstream implements ProbeListener, SearchHost {
     position.edgeLevel = edgeLevel;
     position.isLocal = isLocal;
     position.kbps = kbps;
+    position.tracks = status.tracks ?? null;
     position.depthGoal = status.depthGoal;
     this.#host.onPosition(isNewParent);
   }

@@ -1,4 +1,5 @@
 import type { Frame } from '../frame.ts';
+import { areSameTracks, endedTracks, type Tracks } from '../tracks.ts';
 import { peerOf } from './address.ts';
 import { LEVELS, type ViewerState, type ViewerStats } from './contract.ts';
 import { Member } from './member.ts';
@@ -26,6 +27,7 @@ export interface ViewerNodeOptions {
 export class ViewerNode {
   state: ViewerState = 'waiting';
   waitingFor: 'source' | 'place' | null = 'source';
+  tracks: Tracks | null = null;
   readonly #network: Network;
   readonly #options: ViewerNodeOptions;
   readonly #placeLoop: PlaceLoop;
@@ -109,7 +111,12 @@ export class ViewerNode {
   #updateState(): void {
     const state = this.#currentState();
     const waitingFor = state !== 'waiting' ? null : this.#member ? 'place' : 'source';
-    if (state === this.state && waitingFor === this.waitingFor) return;
+    const tracks = this.#member
+      ? this.#member.position.tracks
+      : this.tracks && endedTracks(this.tracks);
+    const hasSameTracks = areSameTracks(tracks, this.tracks);
+    if (state === this.state && waitingFor === this.waitingFor && hasSameTracks) return;
+    if (!hasSameTracks) this.tracks = tracks;
     this.state = state;
     this.waitingFor = waitingFor;
     this.#options.onChange();

@@ -10,6 +10,7 @@ import {
   readTree,
   testPicture,
   watch,
+  type Broadcast,
   type Player,
   type StreamError,
 } from '../../../../src/services/streams/index.ts';
@@ -50,6 +51,40 @@ function picturesOf(player: Player): Picture[] {
   const pictures: Picture[] = [];
   player.onPicture(picture => void readPicture(picture, true).then(read => pictures.push(read)));
   return pictures;
+}
+
+/** A canvas that is drawn once, in red. */
+function slide(): MediaStream {
+  const canvas = Object.assign(document.createElement('canvas'), { width: 320, height: 180 });
+  const pen = canvas.getContext('2d')!;
+  const stream = canvas.captureStream();
+  pen.fillStyle = 'red';
+  pen.fillRect(0, 0, 320, 180);
+  undo.push(
+    () => stream.getTracks().forEach(track => track.stop()),
+    () => canvas.remove(),
+  );
+  return stream;
+}
+
+function coloursOf(player: Player): ('red' | 'black')[] {
+  const colours: ('red' | 'black')[] = [];
+  const pen = new OffscreenCanvas(1, 1).getContext('2d', { willReadFrequently: true })!;
+  player.onPicture(picture => {
+    pen.drawImage(picture, 0, 0, 1, 1);
+    colours.push(pen.getImageData(0, 0, 1, 1).data[0]! > 32 ? 'red' : 'black');
+  });
+  return colours;
+}
+
+/** The values of `tracks` at the `change` events, as `video audio`, without repeats. */
+function tracksOf(target: Broadcast | Player): string[] {
+  const seen: string[] = [];
+  target.on('change', () => {
+    const text = `${target.tracks.video} ${target.tracks.audio}`;
+    if (text !== seen.at(-1)) seen.push(text);
+  });
+  return seen;
 }
 
 function mount<T extends HTMLElement>(element: T, properties: Partial<T> = {}): T {
@@ -125,6 +160,92 @@ describe('streams in one page', () => {
     await until(() => sizes.length >= 3);
     expect(new Set(sizes)).to.deep.equal(new Set(['180 × 320']));
   });
+
+  for (const how of ['a track processor', 'a video element without frame callbacks']) {
+    it(`replaces a disabled still picture by black, also for a later viewer, with ${how}`, async () => {
+      if (how !== 'a track processor') {
+        override(globalThis, 'MediaStreamTrackProcessor', undefined);
+        override(HTMLVideoElement.prototype, 'requestVideoFrameCallback', undefined);
+      }
+      const source = slide();
+      const [track] = source.getTracks() as [MediaStreamTrack];
+      override(track, 'muted', true); // As Chromium does for a picture that stands still.
+      const live = await publish(ring, 'talk', source, SMALL);
+      const early = coloursOf(watch(ring, 'talk'));
+      await until(() => early.at(-1) === 'red');
+      track.enabled = false;
+      await until(() => live.tracks.video === 'muted');
+      const late = coloursOf(watch(ring, 'talk'));
+      await until(() => early.at(-1) === 'black' && late.length >= 2);
+      expect(late).not.to.include('red');
+      live.replaceTrack(slide().getTracks()[0]!);
+      await until(() => early.at(-1) === 'red' && late.at(-1) === 'red');
+      // This track never delivers a picture.
+      live.replaceTrack(Object.assign(openPictureTrack().track, { enabled: false }));
+      await until(() => early.at(-1) === 'black');
+    });
+  }
+
+  it('tells both sides of muted and ended tracks, and goes on with a new track', async () => {
+    const source = new MediaStream([...slide().getTracks(), ...media().getAudioTracks()]);
+    const [video, audio] = [source.getVideoTracks()[0]!, source.getAudioTracks()[0]!];
+    const live = await publish(ring, 'talk', source, SMALL);
+    const element = mount(new RingWatch());
+    await until(() => element.player);
+    const player = element.player!;
+    const [sent, received, colours] = [tracksOf(live), tracksOf(player), coloursOf(player)];
+    await until(() => colours.at(-1) === 'red');
+    const step = async (change: () => unknown, expected: string, status: string): Promise<void> => {
+      change();
+      await until(() => sent.at(-1) === expected && received.at(-1) === expected);
+      await until(() => textOf(element, 'status') === status);
+    };
+    await step(() => (audio.enabled = false), 'live muted', '');
+    expect(textOf(element, 'figures')).to.include('sound is muted at the source');
+    await step(() => (audio.enabled = true), 'live live', '');
+    override(video, 'getSettings', () => ({ groupId: 'a camera' }));
+    await step(() => override(video, 'muted', true), 'muted live', 'The picture is paused.');
+    await step(() => override(video, 'muted', false), 'live live', '');
+    await until(() => colours.at(-1) === 'red');
+    await step(() => video.stop(), 'ended live', 'Sound only');
+    await until(() => colours.at(-1) === 'black');
+    await step(() => audio.stop(), 'ended ended', 'No picture or sound is being sent.');
+    expect([live.state, player.hasVideo, player.hasAudio]).to.deep.equal(['live', false, false]);
+    await step(() => live.replaceTrack(slide().getTracks()[0]!), 'live ended', '');
+    await until(() => colours.at(-1) === 'red');
+    await step(() => live.close(), 'ended ended', 'The broadcast has ended.');
+  });
+
+  const lacks: Record<string, () => void> = {
+    'the classes for audio': () => {
+      for (const name of ['AudioEncoder', 'AudioDecoder']) {
+        override(globalThis, name, undefined);
+        Reflect.deleteProperty(globalThis, name);
+      }
+    },
+    Opus: () => override(AudioEncoder, 'isConfigSupported', async () => ({ supported: false })),
+    'a context for the microphone': () =>
+      override(AudioContext.prototype, 'createMediaStreamSource', () => {
+        throw new DOMException('refused', 'NotSupportedError');
+      }),
+  };
+  for (const [what, remove] of Object.entries(lacks)) {
+    it(`sends and plays the picture in a browser that lacks ${what}`, async () => {
+      const sound = media().getAudioTracks();
+      remove();
+      const codes: string[] = [];
+      const source = new MediaStream([...slide().getTracks(), ...sound]);
+      const live = await publish(ring, 'talk', source, { onError: ({ code }) => codes.push(code) });
+      const player = watch(ring, 'talk', { onError: () => {} });
+      player.muted = false;
+      const colours = coloursOf(player);
+      await until(() => colours.includes('red') && player.tracks.audio === 'absent');
+      expect([codes, live.state]).to.deep.equal([['unsupported'], 'live']);
+      expect(await codeOf(() => publish(ring, 'radio', new MediaStream(sound)))).to.equal(
+        'unsupported',
+      );
+    });
+  }
 
   it('decodes the whole burst of sound after a stall, although its first packet becomes late', async () => {
     let nowMs = 0;

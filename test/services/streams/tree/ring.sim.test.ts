@@ -60,6 +60,28 @@ describe('a stream on simulated rings', () => {
       }
     }));
 
+  it('tells the states of the tracks to viewers behind a relay, and to those that come later', () =>
+    simulate(4, async ({ simulation, rings: [first, second, third, fourth] }) => {
+      const source = await broadcast(first!, { kbps: 150, uploadKbps: 220 });
+      const watchers = [second!, third!].map(ring => watchOn(simulation, ring));
+      const tracksOf = () => watchers.map(({ viewer }) => viewer.tracks);
+      await simulation.sleep(3_000);
+      expect(watchers.map(({ viewer }) => viewer.stats.depth)).to.have.members([1, 2]);
+      expect(tracksOf()).to.eql([null, null]);
+      const tracks = { video: 'muted', audio: 'absent' } as const;
+      const counts = watchers.map(({ states }) => states.length + 1);
+      source.setTracks(tracks);
+      await simulation.sleep(250);
+      expect(tracksOf()).to.eql([tracks, tracks]);
+      expect(watchers.map(({ states }) => states.length)).to.eql(counts);
+      watchers.push(watchOn(simulation, fourth!));
+      await simulation.sleep(2_000);
+      expect(tracksOf()).to.eql([tracks, tracks, tracks]);
+      await source.stop();
+      await simulation.sleep(250);
+      for (const last of tracksOf()) expect(last).to.eql({ video: 'ended', audio: 'absent' });
+    }));
+
   it('gives a name to one source, and to the next when that one reloads or stops', () =>
     simulate(4, async ({ simulation, rings }) => {
       const results = await Promise.all(
