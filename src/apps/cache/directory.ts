@@ -35,15 +35,19 @@ function bucketOf(value: unknown): Map<string, Entry> {
   return new Map(v.is(BUCKET, value) ? value : []);
 }
 
-/** The ring's entry for one URL. The ring sees only a hash of the URL. */
+/**
+ * The ring's entry for one URL and one value of `Accept`. The ring sees only a hash of them. `Accept` counts even
+ * without `Vary`, because CORS may hide that header.
+ */
 export class Slot {
   readonly #ring: Tabring;
   readonly #key: string;
   readonly #hash: string;
 
-  constructor(ring: Tabring, url: string) {
+  constructor(ring: Tabring, url: string, accept: string | null) {
     this.#ring = ring;
-    this.#hash = bytesToHex(sha256(utf8ToBytes(url))).slice(0, 32);
+    const name = accept === null ? url : `${url}\n${accept}`;
+    this.#hash = bytesToHex(sha256(utf8ToBytes(name))).slice(0, 32);
     this.#key = `cache/${this.#hash.slice(0, BUCKET_DIGITS)}`;
   }
 

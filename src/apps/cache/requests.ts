@@ -1,6 +1,7 @@
+import { parseUrl } from '../../kit/urls.ts';
 import { checks } from './errors.ts';
 
-/** Headers that the browser adds, or that do not select another response. A request with any other is not shared. */
+/** `Accept`, and the headers that the browser adds. A request with any other is not shared. */
 const PLAIN_HEADER = /^(accept|origin|user-agent|sec-.*)$/;
 
 /** Destinations that never run what they load. */
@@ -13,11 +14,16 @@ export function checkPrefixes(prefixes: readonly string[]): string[] {
   }
   const base = globalThis.location?.href;
   return prefixes.map((prefix: unknown) => {
-    const url =
-      typeof prefix === 'string' && URL.canParse(prefix, base) ? new URL(prefix, base) : null;
+    const url = typeof prefix === 'string' ? parseUrl(prefix, base) : null;
     if (url?.protocol === 'https:' || url?.protocol === 'http:') return url.href;
     throw checks.refusal('a prefix', 'an http or https URL', prefix);
   });
+}
+
+/** The request's `Accept` header; null if it is the one that `fetch` sends by default. */
+export function acceptOf({ headers }: Request): string | null {
+  const accept = headers.get('accept');
+  return accept === '*/*' ? null : accept;
 }
 
 /** Whether the request would send cookies. */

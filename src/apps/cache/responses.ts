@@ -12,8 +12,11 @@ const SHARED_HEADERS = new Set([
 ]);
 const HEADER_LENGTH_MAX = 256;
 
-/** A decoded body does not depend on the first, and all browsers of a ring send the same second. */
-const HARMLESS_VARY = new Set(['', 'accept-encoding', 'origin']);
+/**
+ * Each value of `Accept` has its own entry. A decoded body does not depend on `Accept-Encoding`, and all browsers of a
+ * ring send the same `Origin`.
+ */
+const HARMLESS_VARY = new Set(['', 'accept', 'accept-encoding', 'origin']);
 
 /** Types that a page may run or render as code. A response without a type could be any of them. */
 const ACTIVE_TYPE = /script|css|html|xml|wasm|pdf|^\s*$/i;

@@ -21,8 +21,8 @@ export function respondFromCache(event: WorkerFetchEvent, prefixes: readonly str
 export function answerRoute(
   get: (url: string, init: RequestInit) => Promise<Response>,
 ): () => void {
-  return answerWorker(TOPIC, async ({ url, integrity }, signal) => {
-    const response = await get(url, { integrity, signal });
+  return answerWorker(TOPIC, async ({ url, accept, integrity }, signal) => {
+    const response = await get(url, { headers: accept ? { accept } : {}, integrity, signal });
     const body = await response.blob();
     // The body has been decoded.
     const { 'content-encoding': _, ...headers } = Object.fromEntries(response.headers);

@@ -44,6 +44,8 @@ interface Wanted {
   /** Identifies the request's claim. */
   readonly token: number;
   readonly url: string;
+  /** The `Accept` header; null for the default. */
+  readonly accept: string | null;
   readonly integrity: string;
   readonly signal: AbortSignal;
 }
@@ -81,7 +83,7 @@ export class SharedCache {
       url: given.url.replace(/#.*/s, ''),
       token: this.#environment.random(),
     };
-    const slot = new Slot(this.#files.ring, wanted.url);
+    const slot = new Slot(this.#files.ring, wanted.url, wanted.accept);
     const shared = await withSignals([wanted.signal, this.#settings.closed], signal =>
       this.#share(slot, { ...wanted, signal }).catch((error: unknown) =>
         signal.aborted ? null : this.#onFailure(error),
@@ -143,7 +145,8 @@ export class SharedCache {
     });
   }
 
-  async #fromOrigin(slot: Slot, { url, integrity, signal, token }: Wanted): Promise<Response> {
+  async #fromOrigin(slot: Slot, wanted: Wanted): Promise<Response> {
+    const { url, accept, integrity, signal, token } = wanted;
     // A response that is stamped by a clock that is ahead would be fresh at a later time.
     const requestedAt = this.#time.isReady ? this.#time.now() : null;
     let response: Response | undefined;
@@ -154,6 +157,7 @@ export class SharedCache {
       response = await this.#settings.fetch.call(undefined, url, {
         credentials: 'omit',
         cache: 'no-cache',
+        ...(accept !== null && { headers: { accept } }),
         integrity,
         signal,
       });

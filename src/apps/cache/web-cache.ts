@@ -3,7 +3,7 @@ import { reporterOf } from '../../kit/listeners.ts';
 import { onAbort } from '../../kit/waiting.ts';
 import type { Files } from '../../services/files/index.ts';
 import { checks } from './errors.ts';
-import { checkPrefixes, isShareable } from './requests.ts';
+import { acceptOf, checkPrefixes, isShareable } from './requests.ts';
 import { answerRoute } from './route.ts';
 import { SharedCache, type CacheMetrics } from './shared-cache.ts';
 
@@ -42,7 +42,8 @@ export function webCache(files: Files, options: WebCacheOptions): CachedFetch {
   const cachedFetch = async (input: RequestInfo | URL, init?: RequestInit): Promise<Response> => {
     const request = new Request(input, init);
     if (closed.aborted || !isShareable(request, prefixes)) return fetchOrigin(request);
-    return cache.get({ url: request.url, integrity: request.integrity, signal: request.signal });
+    const { url, integrity, signal } = request;
+    return cache.get({ url, accept: acceptOf(request), integrity, signal });
   };
   const stopAnswering = answerRoute((url, init) => {
     // A URL outside this tab's prefixes must not come back through the service worker.

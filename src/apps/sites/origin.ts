@@ -1,4 +1,5 @@
 import type { Tabring } from '../../index.ts';
+import { parseUrl } from '../../kit/urls.ts';
 import { invalid } from './errors.ts';
 import { hashOf, labelOf } from './host/protocol.ts';
 
@@ -15,10 +16,10 @@ export function localSitesHost(): string {
 
 /** Throws `invalid-argument` unless sites may run on the subdomains of this host. */
 export function checkHost(host: string, applicationHostname: string): URL {
-  const url = URL.canParse(host) ? new URL(host) : null;
+  const url = parseUrl(host);
   const isSecure =
     url?.protocol === 'https:' || (url?.protocol === 'http:' && url.hostname === 'localhost');
-  const isOrigin = url && url.href === `${url.origin}/` && URL.canParse(`https://a.${url.host}`);
+  const isOrigin = url && url.href === `${url.origin}/` && parseUrl(`https://a.${url.host}`);
   if (!isOrigin || !isSecure) {
     const example = 'an origin such as https://sites.example.net or http://localhost:8080';
     throw invalid(`host must be ${example}, got ${JSON.stringify(host)}`);

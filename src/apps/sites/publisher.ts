@@ -6,6 +6,7 @@ import { codeOf, retryReasonOf } from '../../kit/errors.ts';
 import type { Reporter } from '../../kit/listeners.ts';
 import { unlessAborted, type Wait } from '../../kit/waiting.ts';
 import { SitesError } from './errors.ts';
+import { checkPath } from './paths.ts';
 import { addFolder, readIndex, type SiteIndex } from './site-index.ts';
 import { keyOf, NAMES_KEY, recordOf, versionOf } from './site-record.ts';
 import type { Publication, SiteRecord } from './site-record.ts';
@@ -38,16 +39,24 @@ export class Publisher {
 
   async publish(
     folder: SiteFolder,
-    onProgress: PublishOptions['onProgress'],
+    { onProgress, fallback: given }: PublishOptions,
   ): Promise<SiteVersion> {
     const { environment } = this.#files.ring;
-    const options = { ...this.#wait, ...(onProgress && { onProgress }) };
+    const fallback = given === undefined ? undefined : checkPath(given);
+    const options = { ...this.#wait, fallback, ...(onProgress && { onProgress }) };
     const { index, indexId, size } = await addFolder(this.#files, folder, options);
     const id = randomHex(environment, 12);
     const time = sharedTime(this.#files.ring);
     await unlessAborted(time.ready(), this.#wait.signal);
     const publishedAt = time.now();
-    const publication = { id, index: indexId, publishedAt, fileCount: index.size, size };
+    const publication = {
+      id,
+      index: indexId,
+      publishedAt,
+      fileCount: index.size,
+      size,
+      ...(fallback && { fallback }),
+    };
     await this.#update(async (record, tx) => {
       await this.#files.in(tx).pin(indexId, `site/${id}/index`);
       return { ...record, pending: [...record.pending, publication] };

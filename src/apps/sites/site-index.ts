@@ -36,7 +36,10 @@ function filesOf(folder: SiteFolder): Iterable<SiteFile> | AsyncIterable<SiteFil
 }
 
 /** The folder's files with their checked paths, a few at a time. */
-async function* batchesOf(folder: SiteFolder): AsyncGenerator<[string, SiteFile][]> {
+async function* batchesOf(
+  folder: SiteFolder,
+  fallback: string | undefined,
+): AsyncGenerator<[string, SiteFile][]> {
   const paths = new Set<string>();
   const batch: [string, SiteFile][] = [];
   for await (const file of filesOf(folder)) {
@@ -46,6 +49,9 @@ async function* batchesOf(folder: SiteFolder): AsyncGenerator<[string, SiteFile]
       throw new SitesError('too-large', `a site can have at most ${FILES_MAX} files`);
     }
     if (batch.push([path, file]) === CONCURRENT_FILES) yield batch.splice(0);
+  }
+  if (fallback !== undefined && !paths.has(fallback)) {
+    throw invalid(`fallback must be the path of a file of the folder, got "${fallback}"`);
   }
   yield batch;
 }
@@ -60,7 +66,7 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
 export async function addFolder(
   files: Files,
   folder: SiteFolder,
-  { onProgress, ...options }: PublishOptions,
+  { onProgress, fallback, ...options }: PublishOptions,
 ): Promise<{ index: SiteIndex; indexId: FileId; size: number }> {
   // Visitors do not need the table of types.
   const { default: mime } = await files.ring.environment.external(import('mime/lite'));
@@ -78,7 +84,7 @@ export async function addFolder(
     onProgress?.(index.size);
   };
   // A folder that is known as a whole is refused before any file is added.
-  const batches = batchesOf(folder);
+  const batches = batchesOf(folder, fallback);
   for await (const batch of Symbol.asyncIterator in Object(folder)
     ? batches
     : await collect(batches)) {

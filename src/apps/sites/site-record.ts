@@ -9,6 +9,7 @@ const PUBLICATION = v.object({
   publishedAt: v.number(),
   fileCount: v.number(),
   size: v.number(),
+  fallback: v.exactOptional(v.string()),
 });
 
 const RECORD = v.object({
@@ -41,6 +42,13 @@ export function recordOf(name: string, value: unknown): SiteRecord {
 }
 
 export function versionOf(publication: Publication, current: string | null): SiteVersion {
-  const { id, publishedAt, fileCount, size } = publication;
-  return { id, publishedAt, fileCount, size, isCurrent: id === current };
+  const { id, publishedAt, fileCount, size, fallback } = publication;
+  return {
+    id,
+    publishedAt,
+    fileCount,
+    size,
+    ...(fallback && { fallback }),
+    isCurrent: id === current,
+  };
 }

@@ -22,7 +22,7 @@ export function openSites(files: Files, { onError }: SitesOptions = {}): Sites {
     recordOf(name, await ring.get(keyOf(checkName(name)), wait));
   return {
     publish: (name, folder, options) =>
-      call(options, wait => publisherOf(name, wait).publish(folder, options?.onProgress)),
+      call(options, wait => publisherOf(name, wait).publish(folder, options ?? {})),
     rollback: (name, id, options) => call(options, wait => publisherOf(name, wait).rollback(id)),
     remove: (name, options) => call(options, wait => publisherOf(name, wait).remove()),
     async versions(name, options) {

@@ -22,6 +22,8 @@ export interface SiteVersion {
   readonly fileCount: number;
   /** The size of all files, in bytes. */
   readonly size: number;
+  /** The page for navigations to unknown paths, if `publish` has named one. */
+  readonly fallback?: string;
   /** Whether new visits get this version. */
   readonly isCurrent: boolean;
 }
@@ -34,6 +36,11 @@ export interface SitesOptions {
 
 /** Options of `Sites.publish`. */
 export interface PublishOptions extends WaitOptions {
+  /**
+   * The path of the page that a navigation to an unknown path gets, with status 200. By default that is `index.html`,
+   * unless the site has a `404.html`.
+   */
+  readonly fallback?: string | undefined;
   /** Called with the number of files added so far. */
   readonly onProgress?: (fileCount: number) => void;
 }
@@ -41,7 +48,7 @@ export interface PublishOptions extends WaitOptions {
 /** Read access to one version of one site. */
 export interface Visit {
   readonly version: SiteVersion;
-  /** Reads a path as a web server would, with `index.html` and `404.html`. It does not follow redirects. */
+  /** Reads a path as a script of the site would, so it never gets the fallback page. It does not follow redirects. */
   fetch(path: string, options?: WaitOptions): Promise<Response>;
   /** The same for a request that a service worker has relayed. */
   answer(request: RelayedRequest, signal: AbortSignal): Promise<Answer>;

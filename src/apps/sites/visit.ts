@@ -19,19 +19,33 @@ const HEADERS = {
   'cache-control': 'no-store',
 };
 
+/** The destinations of navigations. A missing script or image must fail, and never gets the fallback page. */
+const NAVIGATIONS = new Set(['document', 'frame', 'iframe']);
+
+/** A request of the application itself. With the destination `iframe` it is a navigation. */
+export function requestFor(path: string, destination: '' | 'iframe'): RelayedRequest {
+  const url = `https://site.invalid/${path.replace(/^\//, '')}`;
+  return { url, method: 'GET', destination, integrity: '', range: null };
+}
+
 /** A visit reads the files of its index, and no others, whatever the request says. */
 export function openVisit(files: Files, version: SiteVersion, index: SiteIndex): Visit {
+  // An application with history routes needs its page at every path.
+  const fallback = version.fallback ?? (index.has('404.html') ? null : 'index.html');
+
   async function answer(request: RelayedRequest, signal: AbortSignal): Promise<Answer> {
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       return textAnswer(405, 'A site answers only GET and HEAD.');
     }
     const url = new URL(request.url);
     const path = pathOfUrl(url.pathname);
-    const found = path === null ? undefined : index.get(path);
-    if (!found && path !== null && index.has(`${path}/index.html`)) {
+    const exact = path === null ? undefined : index.get(path);
+    if (!exact && path !== null && index.has(`${path}/index.html`)) {
       url.pathname += '/';
       return { status: 302, headers: { location: url.href }, body: null };
     }
+    const usesFallback = fallback !== null && NAVIGATIONS.has(request.destination);
+    const found = exact ?? (usesFallback ? index.get(fallback) : undefined);
     const file = found ?? index.get('404.html');
     if (!file) return textAnswer(404, 'This site has no such page.');
     const served = { id: file.id, headers: { ...HEADERS, 'content-type': file.type } };
@@ -50,10 +64,8 @@ export function openVisit(files: Files, version: SiteVersion, index: SiteIndex):
     async fetch(path, options = {}) {
       // The caller's signal also ends the body, after the call has resolved.
       const { signal = new AbortController().signal } = checks.wait(options);
-      const url = `https://site.invalid/${path.replace(/^\//, '')}`;
-      const request = { url, method: 'GET', destination: '', integrity: '', range: null };
       const { body, ...head } = await withTimeout(files.ring.environment, options, SitesError, () =>
-        answer(request, signal),
+        answer(requestFor(path, ''), signal),
       );
       return new Response(body?.(0), head);
     },

@@ -117,6 +117,29 @@ describe('the web cache (simulated)', () => {
       expect(() => webCache(world.files[0]!, { prefixes: ['data:,'] })).to.throw(CacheError);
     }));
 
+  it('passes `Accept` on, and shares a response only among requests with the same value', () =>
+    simulateFiles(2, async world => {
+      const asked: (string | null)[] = [];
+      // Another origin may hide its `Vary`.
+      for (const [path, vary] of [
+        ['varies', { vary: 'Accept' }],
+        ['hides', {}],
+      ] as const) {
+        const origin: typeof fetch = async (input, init) => {
+          asked.push(new Request(input, init).headers.get('accept'));
+          return new Response(asked.at(-1) ?? '*/*', { headers: { ...PUBLIC, ...vary } });
+        };
+        for (const files of world.files) {
+          const cache = webCache(files, { prefixes: [PREFIX], fetch: origin });
+          expect(await text(world, cache, {}, path)).to.equal('*/*');
+          for (const accept of ['application/json', 'text/csv', '*/*']) {
+            expect(await text(world, cache, { headers: { accept } }, path)).to.equal(accept);
+          }
+        }
+        expect(asked.splice(0)).to.deep.equal([null, 'application/json', 'text/csv']);
+      }
+    }));
+
   it('takes a script from a peer only if it has the expected hash', () =>
     simulateFiles(2, async world => {
       const [a, b] = cachesOf(world, { ...PUBLIC, 'content-type': 'text/javascript' }).caches;
@@ -150,7 +173,7 @@ describe('the lifetime of a response', () => {
     const controls = ['private', 'Private', 'no-store', 'no-cache', 'private="x"', 's-maxage=0'];
     const refused = [
       ...controls.map(control => ({ 'cache-control': `max-age=60, ${control}` })),
-      ...['*', 'cookie', 'origin, accept'].map(vary => ({ ...PUBLIC, vary })),
+      ...['*', 'cookie', 'accept, accept-language'].map(vary => ({ ...PUBLIC, vary })),
       ...[{ 'last-modified': date(-1e6) }, { 'cache-control': 'immutable' }, { expires: '0' }],
       { ...PUBLIC, age: '60' },
     ];

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Files } from '../../../src/services/files/index.ts';
 import { openSites, type Visit } from '../../../src/apps/sites/index.ts';
+import { requestFor } from '../../../src/apps/sites/visit.ts';
 import { simulateFiles } from '../../services/files/world.ts';
 import { codeOf } from '../../support/errors.ts';
 
@@ -61,6 +62,34 @@ describe('sites (simulated)', () => {
       await reader.remove('caf\u00e9');
       expect([await author.list(), await author.versions('caf\u00e9')]).to.deep.equal([[], []]);
       expect(await codeOf(author.visit('caf\u00e9'))).to.equal('not-found');
+    }));
+
+  it('answers a navigation to an unknown path with the fallback page, and no other request', () =>
+    simulateFiles(1, async ({ files: [files] }) => {
+      const sites = openSites(files!);
+      const answers = async (): Promise<string[]> => {
+        const visit = await sites.visit('app');
+        const request = requestFor('/users/7.1', 'iframe');
+        const { body, status } = await visit.answer(request, new AbortController().signal);
+        return [
+          `${status} ${await new Response(body?.(0)).text()}`,
+          await read(visit, '/users/7.1'),
+        ];
+      };
+      const folder = { 'index.html': 'index', 'app.html': 'app' };
+      await sites.publish('app', folder);
+      expect(await answers()).to.deep.equal(['200 index', '404 This site has no such page.']);
+      await sites.publish('app', { ...folder, '404.html': 'missing' }, { fallback: 'app.html' });
+      expect(await answers()).to.deep.equal(['200 app', '404 missing']);
+      await sites.publish('app', { ...folder, '404.html': 'missing' });
+      expect(await answers()).to.deep.equal(['404 missing', '404 missing']);
+      expect((await sites.rollback('app')).fallback).to.equal('app.html');
+      const onProgress = (): void => expect.fail('a file was added');
+      for (const fallback of ['none.html', '/app.html', '', 1 as never]) {
+        const publishing = sites.publish('app', folder, { fallback, onProgress });
+        expect(await codeOf(publishing)).to.equal('invalid-argument');
+      }
+      expect(await answers()).to.deep.equal(['200 app', '404 missing']);
     }));
 
   it('keeps the published version if a folder is refused', () =>

@@ -1,6 +1,7 @@
 import { answerOn, isOffer } from '../../../services/files/worker/index.ts';
 import { BOOT_PAGE, READY, type BootReport, type Welcome } from '../host/protocol.ts';
 import type { Visit } from '../types.ts';
+import { requestFor } from '../visit.ts';
 
 /** The boot page reports while it loads, so this only allows for the message's delivery. */
 const READY_MS = 3_000;
@@ -54,7 +55,8 @@ export async function singlePageFrame(
   path: string,
   signal: AbortSignal,
 ): Promise<HTMLIFrameElement> {
-  const response = await visit.fetch(path, { signal });
+  const { body, ...head } = await visit.answer(requestFor(path, 'iframe'), signal);
+  const response = new Response(body?.(0), head);
   if (!response.headers.get('content-type')?.startsWith('text/html')) {
     throw new Error(response.ok ? `${path} is not an HTML page` : await response.text());
   }

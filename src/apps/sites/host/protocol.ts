@@ -1,4 +1,5 @@
 import { toHex } from '../../../kit/bytes.ts';
+import { parseUrl } from '../../../kit/urls.ts';
 
 /** The two files of a host. A site cannot have files of these names in its root. */
 export const BOOT_PAGE = 'tabring-site.html';
@@ -36,6 +37,6 @@ export function labelOf(applicationOrigin: string, key: string): Promise<string>
 
 /** The version that the URL of a boot page names; null for any other URL. */
 export function versionOfBootPage(url: string): string | null {
-  const parsed = URL.canParse(url) ? new URL(url) : null;
+  const parsed = parseUrl(url);
   return parsed?.pathname === `/${BOOT_PAGE}` ? parsed.searchParams.get('version') : null;
 }

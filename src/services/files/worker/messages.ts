@@ -6,6 +6,8 @@ export interface RelayedRequest {
   readonly integrity: string;
   /** The `Range` header. */
   readonly range: string | null;
+  /** The `Accept` header. The worker of an earlier release does not send it. */
+  readonly accept?: string | null;
 }
 
 /** The status and headers of a response. */

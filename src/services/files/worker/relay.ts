@@ -27,7 +27,8 @@ export async function relay(
   options: RelayOptions,
 ): Promise<Response | null> {
   const { url, method, destination, integrity, headers } = event.request;
-  const request = { url, method, destination, integrity, range: headers.get('range') };
+  const [range, accept] = [headers.get('range'), headers.get('accept')];
+  const request = { url, method, destination, integrity, range, accept };
   const { topic, tabs = () => requesterFirst(event.clientId), acceptMs = ACCEPT_MS } = options;
   const offer: Offer = { type: 'tabring.request', topic, request };
   const transfer = new Transfer(async () => TabLine.open(await tabs(), offer, acceptMs));

@@ -28,7 +28,7 @@ export function testCache(shared: World): void {
 
   /** The patience is long, so that the results do not depend on the speed of the machine. */
   function withCaches(
-    resourceOf: (path: string) => Resource,
+    resourceOf: Parameters<typeof withOrigin>[0],
     test: (origin: Origin) => Promise<void>,
   ) {
     return withOrigin(resourceOf, async origin => {
@@ -71,12 +71,15 @@ export function testCache(shared: World): void {
     });
   });
 
-  it('answers the service worker, for a script only with its integrity', () => {
+  it('answers the service worker, for a script only with its integrity, and by `Accept`', () => {
     const body = `document.title += '!'`;
     const headers = { 'content-type': 'text/javascript', 'cache-control': 'max-age=600' };
     const integrity = `sha384-${createHash('sha384').update(body).digest('base64')}`;
     return withCaches(
-      () => ({ body, headers }),
+      (path, { accept = '' }) =>
+        path === '/table'
+          ? { body: accept, headers: { ...headers, 'content-type': 'text/plain' } }
+          : { body, headers },
       async origin => {
         const load = async ([prefix = '', hash = '']: string[]): Promise<string> => {
           const worker = `${window.served.cacheWorkerUrl}?${new URLSearchParams({ prefix })}`;
@@ -98,6 +101,13 @@ export function testCache(shared: World): void {
           assert.equal(await tab.evaluate(load, [origin.url, integrity]), '!!');
         }
         assert.deepEqual(origin.requests, ['/checked', '/unchecked', '/unchecked']);
+        const ask = async ([url = '', accept = '']: string[]): Promise<string> =>
+          (await fetch(`${url}table`, { headers: { accept } })).text();
+        for (const accept of ['text/csv', 'application/json']) {
+          for (const tab of tabs)
+            assert.equal(await tab.evaluate(ask, [origin.url, accept]), accept);
+        }
+        assert.deepEqual(origin.requests.slice(3), ['/table', '/table']);
       },
     );
   });

@@ -95,6 +95,14 @@ async function checkIsolation(inTab: InTab): Promise<void> {
   });
 }
 
+async function checkRoutes(inTab: InTab): Promise<void> {
+  const reload = `history.pushState(null, '', '/users/7'), location.reload(), new Promise(() => {})`;
+  const report = `[location.pathname, (await fetch('/none.js')).status]`;
+  const page = reporting(`location.pathname === '/' ? await (${reload}) : ${report}`);
+  await inTab(publish, ['routes', { 'index.html': page }]);
+  assert.deepEqual(await inTab(show, 'routes'), ['/users/7', 404]);
+}
+
 /** Both visits are in one page, and share the site's service worker as two tabs would. */
 async function checkVersions(inTab: InTab): Promise<void> {
   await inTab(publish, ['news', edition('old')]);
@@ -128,6 +136,8 @@ export function testSites(shared: World): void {
 
   it("reads neither the application's storage nor another site's", () => checkIsolation(inVisitor));
 
+  it('gets its page after a reload at a history route', () => checkRoutes(inVisitor));
+
   it('stays with its version, and offers the new one', async () => {
     await checkVersions(inVisitor);
     const reloaded = visitor.evaluate(() => window.served.nextReport());
@@ -156,5 +166,6 @@ export function testSites(shared: World): void {
 export async function checkSites(inTab: InTab): Promise<void> {
   await checkModules(inTab);
   await checkIsolation(inTab);
+  await checkRoutes(inTab);
   await checkVersions(inTab);
 }
