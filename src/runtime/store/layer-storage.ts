@@ -7,6 +7,9 @@ import { withinDeadline } from './deadline.ts';
 const REMOVE_ATTEMPTS = 70;
 const REMOVE_PAUSE_MS = 100;
 
+/** The databases of the package's own layers, for Firefox before 126, which cannot list databases. */
+const LAYERS = ['files', 'grants', 'offline'];
+
 /** See `Tabring.storagePrefix`. A hash, because the network's name need not be a valid file name. */
 export function storagePrefixOf(network: string): string {
   return `tabring-${bytesToHex(sha256(utf8ToBytes(network))).slice(0, 32)}-`;
@@ -15,7 +18,8 @@ export function storagePrefixOf(network: string): string {
 /** Deletes the databases first: that tells their users to close their files. */
 export async function deleteLayerStorage(network: string): Promise<void> {
   const prefix = storagePrefixOf(network);
-  const databases = (await indexedDB.databases?.()) ?? [];
+  const databases =
+    (await indexedDB.databases?.()) ?? LAYERS.map(name => ({ name: prefix + name }));
   for (const { name = '' } of databases) {
     if (name.startsWith(prefix)) await withinDeadline('deleting a database', deleteDB(name));
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { SearchIndex } from '../../../src/services/collections/search/search-index.ts';
+import { restoredStubs } from '../../support/stubs.ts';
 
 function search(query: string, titles: readonly string[]): string[] {
   const index = new SearchIndex(['title']);
@@ -32,6 +33,14 @@ const CASES: readonly [string, string[], string[]][] = [
 ];
 
 describe('a search index', () => {
+  const stubs = restoredStubs();
+
+  it('needs spaces between Japanese words in a browser without Intl.Segmenter', () => {
+    stubs.replace(Intl, 'Segmenter', undefined);
+    const found = ['東京買い物', '東京 買い物'].map(query => search(query, ['東京で買い物をする']));
+    assert.deepEqual(found, [[], ['東京で買い物をする']]);
+  });
+
   for (const [query, found, others] of CASES) {
     it(`finds ${found.join(', ') || 'nothing'} for ${query.slice(0, 20)}`, () => {
       assert.deepEqual(search(query, [...others, ...found]), found);

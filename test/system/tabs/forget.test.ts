@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { long } from '../../support/scale.ts';
 import { OLD, withRelease } from '../releases/page.ts';
 import { withBrowser, withLab, type Tab } from './harness.ts';
+import type {} from './pages/drive.ts';
 import type {} from './pages/ring.ts';
 import {
   get,
@@ -121,6 +122,20 @@ describe('Tabring.forget', () => {
       await frozen.resume();
       await frozen.waitFor(() => window.ring?.status === 'left');
     }));
+
+  long(it)('removes the databases of all layers in a browser that cannot list databases', () =>
+    withBrowser({}, async browser => {
+      const tab = await browser.openTab('/test/system/tabs/pages/drive.html');
+      await tab.evaluate(async () => {
+        Object.assign(indexedDB, { databases: undefined });
+        await window.openDrive({ network: 'test', space: 1 });
+        const { ring } = window.opened.files;
+        await (ring.constructor as typeof window.Tabring).forget({ network: 'test' });
+        Reflect.deleteProperty(indexedDB, 'databases');
+      });
+      assert.deepEqual(await kept(tab), []);
+    }),
+  );
 
   long(it)('takes the store from a tab of a release without forget', () =>
     withRelease('9cdab27', {}, async browser => {

@@ -64,8 +64,9 @@ export function queryTerms(query: string): QueryTerm[] {
   return [...terms.values()];
 }
 
-/** Inserts spaces between the words of scripts that are written without them. */
+/** Inserts spaces between the words of scripts that are written without them. Firefox before 125 cannot. */
 export function withSpaces(query: string): string {
+  if (typeof Intl.Segmenter !== 'function') return query;
   return query.replaceAll(UNSPACED_RUN, run => {
     const segments = new Intl.Segmenter(undefined, { granularity: 'word' }).segment(run);
     return Array.from(segments, ({ segment }) => segment).join(' ');
