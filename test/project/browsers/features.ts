@@ -56,10 +56,12 @@ export function featuresNewerThan(minimum: Versions): Map<string, Versions> {
     const below = path.endsWith('Event')
       ? known
       : known.map((version, i) => Math.max(version, versions[i]!));
-    for (const [name, child] of Object.entries(children))
-      visit(`${path}.${name}`, child as Identifier, below);
+    for (const [name, child] of Object.entries(children)) {
+      visit(`${path}.${name}`, child, below);
+    }
   };
-  for (const area of ['api', 'css', 'html', 'javascript'] as const)
+  for (const area of ['api', 'css', 'html', 'javascript'] as const) {
     visit(area, data[area], minimum);
+  }
   return features;
 }

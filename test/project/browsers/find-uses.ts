@@ -75,8 +75,9 @@ class Finder {
     if (is.isCallExpression(node) && node.expression.kind === SyntaxKind.ImportKeyword) {
       this.#imports.push(literalText(node.arguments[0]!));
     } else if (is.isObjectBindingPattern(node)) {
-      for (const element of node.elements)
+      for (const element of node.elements) {
         this.#onBinding((element.propertyName ?? element.name)!, node);
+      }
     } else if (is.isForOfStatement(node) && node.awaitModifier) {
       this.#addMember(node.expression, '@@asyncIterator');
     } else if (is.isTaggedTemplateExpression(node)) {
@@ -89,8 +90,9 @@ class Finder {
   #onIdentifier(node: Identifier): void {
     const { text, parent } = node;
     if (!globalPaths(text).some(path => this.#wanted.has(path))) return;
-    if ('name' in parent && parent.name === node && !is.isShorthandPropertyAssignment(parent))
+    if ('name' in parent && parent.name === node && !is.isShorthandPropertyAssignment(parent)) {
       return;
+    }
     const declaration = this.#checker.resolveName(text, SymbolFlags.Value, node)?.valueDeclaration;
     const isDeclared = node.getSourceFile().text.includes(`declare const ${text}:`);
     if (isDeclared || declaration?.path.endsWith('.d.ts')) this.#add(globalPaths(text));
@@ -132,8 +134,9 @@ class Finder {
   #namesOf(given: Type | undefined): string[] {
     const type = given && this.#checker.getApparentType(given);
     if (!type) return [];
-    if (type.isUnionType() || type.isIntersectionType())
-      return type.getTypes()!.flatMap(part => this.#namesOf(part));
+    if (type.isUnionType() || type.isIntersectionType()) {
+      return type.getTypes().flatMap(part => this.#namesOf(part));
+    }
     const symbol = type.getSymbol();
     const declared = type.isTypeReference() ? type.getTarget() : type;
     const bases = declared.isClassOrInterface() ? this.#checker.getBaseTypes(declared) : [];

@@ -14,8 +14,9 @@ export class TextFeatures {
   *inString(text: string): Generator<string> {
     if (text === '') return;
     yield `api.SubtleCrypto.generateKey.${text.toLowerCase()}`;
-    for (const [, name = ''] of text.matchAll(/(?<![\w.-])([a-z-]+)\(/g))
+    for (const [, name = ''] of text.matchAll(/(?<![\w.-])([a-z-]+)\(/g)) {
       yield this.#functions.get(name) ?? '';
+    }
   }
 
   inMarkup(tag: string, text: string): Iterable<string> {

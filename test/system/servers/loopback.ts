@@ -58,8 +58,9 @@ export class Loopback {
     const line = new RegExp(`:${port.toString(16).padStart(4, '0')} 0+:0000 0A`, 'i');
     const isListening = (): boolean =>
       line.test(readFileSync(`/proc/${this.#holder.pid}/net/tcp`, 'utf8'));
-    if (!(await untilTrue(isListening, Boolean, 30_000)))
+    if (!(await untilTrue(isListening, Boolean, 30_000))) {
       throw new Error(`nothing listens on port ${port}`);
+    }
   }
 
   /** On SIGTERM, nginx also ends its workers. */

@@ -38,8 +38,9 @@ class Stage {
     this.pictures.set(address, []);
     const send = (message: Message): void => {
       types.push(message.type);
-      if (message.type === 'packet' && message.video)
+      if (message.type === 'packet' && message.video) {
         this.pictures.get(address)!.push(message.video.number);
+      }
     };
     const close = (): void => void types.push('close');
     const link = { listener: null, isLocal: false, queuedMs: 0, send, close };

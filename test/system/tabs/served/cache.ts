@@ -104,8 +104,9 @@ export function testCache(shared: World): void {
         const ask = async ([url = '', accept = '']: string[]): Promise<string> =>
           (await fetch(`${url}table`, { headers: { accept } })).text();
         for (const accept of ['text/csv', 'application/json']) {
-          for (const tab of tabs)
+          for (const tab of tabs) {
             assert.equal(await tab.evaluate(ask, [origin.url, accept]), accept);
+          }
         }
         assert.deepEqual(origin.requests.slice(3), ['/table', '/table']);
       },
