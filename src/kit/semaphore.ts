@@ -20,10 +20,21 @@ export class Semaphore {
     try {
       return await work(didWait);
     } finally {
-      const [next] = this.#waiting.splice(Math.floor(this.#random() * this.#waiting.length), 1);
-      if (next) next();
-      else this.#freeCount++;
+      this.release();
     }
+  }
+
+  /** Takes a place until `release`, for work that is no single call. Rejects as `run` does. */
+  async acquire(signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
+    if (this.#freeCount === 0) await this.#turn(signal);
+    else this.#freeCount--;
+  }
+
+  release(): void {
+    const [next] = this.#waiting.splice(Math.floor(this.#random() * this.#waiting.length), 1);
+    if (next) next();
+    else this.#freeCount++;
   }
 
   #turn(signal: AbortSignal | undefined): Promise<void> {

@@ -23,6 +23,7 @@ import {
 import type { Calls } from '../calls/calls.ts';
 import { checkCall, giveUpAfter, type GivingUp } from '../calls/give-up.ts';
 import { checkKeyVersion, versionOf, type Base, type KeyVersion } from './key-version.ts';
+import { lastSteps } from './last-steps.ts';
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
 import { TransactionBatches } from './transaction-batches.ts';
@@ -218,6 +219,7 @@ class TransactionRun implements Transaction {
         isInside = false;
       }
       const value = await frames[FRAME](running);
+      for (const step of lastSteps.get(this) ?? []) await step();
       if (this.#aborted) return this.#aborted;
       transactionChecks.get(this)?.();
       if (this.#openCount > 0) {
