@@ -1,4 +1,5 @@
 import { randomName } from '../../kit/claims/index.ts';
+import { sharedTime } from '../../kit/time/index.ts';
 import { ProblemEvent, TabringError, type Tabring, type Value } from '../../index.ts';
 import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded, Listeners } from '../../kit/listeners.ts';
@@ -78,6 +79,7 @@ export class TabManager extends Resource implements Manager {
     const runtime = (this.#runtime = {
       ...reporter,
       environment,
+      time: sharedTime(ring),
       signal,
       gate: new DomainGate(environment),
       hasWatchdog: !unsafeWithoutRules.includes('watchdog'),
@@ -244,7 +246,7 @@ export class TabManager extends Resource implements Manager {
     this.#runtime.onFailure(error);
     const loop = this.#loops.find(name);
     if (!loop) return;
-    const [id, atMs] = [randomName(environment), environment.wallMs()];
+    const [id, atMs] = [randomName(environment), this.#runtime.time.now()];
     const text = clip(`the action failed: ${messageOf(error)}`);
     const value = loop.samples.at(-1)?.value ?? 0;
     const entry = { id, loop: name, kind: 'failure', atMs, value, text, tab } as const;

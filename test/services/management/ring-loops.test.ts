@@ -68,6 +68,17 @@ describe('a ring loop', () => {
       expect(calls[1]!.epoch).to.be.above(calls[0]!.epoch);
     }));
 
+  it('dates its actions and the policy by the shared time', () =>
+    onRing(3, async ({ simulation, host }) => {
+      const trueMs = host.ring.environment.wallMs();
+      simulation.setClockOffset(host.ring, 2 * 86_400_000);
+      const decisions = decisionsOf(host);
+      new Knob().add(host, { scope: 'ring' });
+      await until(simulation, () => decisions.length > 0);
+      const { atMs } = await host.policy.update({});
+      expect(Math.max(decisions[0]!.atMs, atMs) - trueMs).to.be.within(0, 60_000);
+    }));
+
   long(it)('stays suspended when its host closes its manager', () =>
     onRing(3, async ({ simulation, managers, host, others }) => {
       const knob = new Knob(({ setting }) => 20 + setting);

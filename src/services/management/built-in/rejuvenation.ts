@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { sharedTime } from '../../../kit/time/index.ts';
 import type { PeerId, Value } from '../../../index.ts';
 import { hasActivity } from '../../../kit/activity.ts';
 import { compareVersions } from '../../../kit/versions.ts';
@@ -79,14 +80,14 @@ export function startRejuvenation(kit: Kit, parts: Parts): void {
     goal: { max: 0 },
     query: QUERY,
     report: newest => tab.report(newest),
-    detect: context => detect(context, kit.ring.environment.wallMs()),
+    detect: context => detect(context, sharedTime(kit.ring).now()),
     analyse,
     actuator: { name: 'restart', settleMs: 3_000, apply: () => tab.restart() },
   });
   kit.attributes(() => ({ isWorn: tab.wear() ? 1 : 0, mayRestart: tab.mayRestart() ? 1 : 0 }));
 }
 
-async function detect(context: DetectContext, wallMs: number): Promise<Sample<Detail>> {
+async function detect(context: DetectContext, nowMs: number): Promise<Sample<Detail>> {
   const { rows } = context.result;
   const sum = (column: string, of = rows): number => sumOf(of, row => numberIn(row, column));
   const versions = rows.flatMap(({ version }) => (typeof version === 'string' ? [version] : []));
@@ -95,7 +96,7 @@ async function detect(context: DetectContext, wallMs: number): Promise<Sample<De
   const current = rows.filter(row => !outdated.includes(row));
   const value = sum('tabs', outdated) + sum('worn', current);
   const last: Memory = v.is(MEMORY, context.memory) ? context.memory : NO_MEMORY;
-  const isAwaited = sum('tabs') < last.tabCount && Math.abs(wallMs - last.atMs) < RETURN_MS_MAX;
+  const isAwaited = sum('tabs') < last.tabCount && Math.abs(nowMs - last.atMs) < RETURN_MS_MAX;
   if (value === 0 || sum('able') === 0 || sum('unsettled') > 0 || isAwaited) {
     return { value, detail: null };
   }
@@ -108,7 +109,7 @@ async function detect(context: DetectContext, wallMs: number): Promise<Sample<De
     version: newest,
     tried: [...tried, shortId(oldest.peer)].slice(-TRIED_COUNT_MAX),
     tabCount: sum('tabs'),
-    atMs: wallMs,
+    atMs: nowMs,
   };
   return { value, detail: { peer: oldest.peer, reason: oldest.reason, memory } };
 }

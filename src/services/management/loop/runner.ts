@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { randomName } from '../../../kit/claims/index.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
+import type { SharedTime } from '../../../kit/time/index.ts';
 import { sleep, withTimeout } from '../../../kit/waiting.ts';
 import { TabringError, type Environment, type PeerId } from '../../../index.ts';
 import { ManagementError, messageOf } from '../errors.ts';
@@ -32,6 +33,7 @@ const sampleSchema = v.object({ value: finiteSchema });
 /** What all loops of a manager share. */
 export interface Runtime extends Reporter {
   readonly environment: Environment;
+  readonly time: SharedTime;
   /** Fires when the manager is closed. */
   readonly signal: AbortSignal;
   readonly gate: DomainGate;
@@ -93,6 +95,12 @@ export class Runner {
   }
 
   async #turn(): Promise<void> {
+    const { time } = this.#runtime;
+    // The record of a ring loop has times that other tabs have written, or will read.
+    if (this.#loop.definition.of.scope === 'ring' && !time.isReady) {
+      await time.ready();
+      this.#signal.throwIfAborted();
+    }
     if (!this.#isLoaded) await this.#load();
     if (this.#loop.mode === 'off') return this.#forget();
     if (this.#record.pending) await this.#resume();
@@ -111,8 +119,8 @@ export class Runner {
     this.#record = await this.#site.load();
     this.#isLoaded = true;
     const { sinceMs = 0, forMs = 0 } = this.#record.pause ?? {};
-    // The pause began on another tab's clock.
-    const leftMs = clamp(sinceMs + forMs - environment.wallMs(), 0, forMs);
+    // The shared time may have stepped since the pause began.
+    const leftMs = clamp(sinceMs + forMs - this.#runtime.time.now(), 0, forMs);
     this.#pausedUntilMs = environment.now() + leftMs;
   }
 
@@ -126,7 +134,6 @@ export class Runner {
 
   /** Returns a sample, or what is wrong with the data; an empty text if there is no data. */
   async #sample(sinceMs: number): Promise<Sample<unknown> | string> {
-    const { environment } = this.#runtime;
     const senses = await this.#site.sense({ isUrgent: this.#isUrgent, sinceMs });
     this.#signal.throwIfAborted();
     const { result, collect } = senses;
@@ -139,7 +146,7 @@ export class Runner {
     }
     const sample = typeof detected === 'object' ? detected : { value: detected, detail: undefined };
     checkArgument('the result of detect', sampleSchema, sample);
-    this.#loop.addSample({ atMs: environment.wallMs(), value: sample.value });
+    this.#loop.addSample({ atMs: this.#runtime.time.now(), value: sample.value });
     this.#isUrgent = !this.#isStuck && distanceOf(sample.value, this.#loop.goal) > 0;
     return senses.flaw ?? sample;
   }
@@ -235,7 +242,7 @@ export class Runner {
 
   /** Finishes the action of an earlier host, or one whose commit had an unknown outcome. */
   async #resume(): Promise<void> {
-    const ageMs = this.#runtime.environment.wallMs() - (this.#record.pending?.atMs ?? 0);
+    const ageMs = this.#runtime.time.now() - (this.#record.pending?.atMs ?? 0);
     if (ageMs > PENDING_MS_MAX || this.#loop.mode !== 'on') {
       return this.#commit({ pending: null }, null);
     }
@@ -261,7 +268,7 @@ export class Runner {
     this.#isUrgent = pause.state === 'settling';
     this.#isStuck = !this.#isUrgent;
     this.#pausedUntilMs = environment.now() + pause.forMs;
-    const sinceMs = environment.wallMs();
+    const sinceMs = this.#runtime.time.now();
     this.#show(pause.state, pause.reason);
     await Promise.all([
       this.#site.settle(this.#loop.definition.of.actuator.settleMs),
@@ -284,7 +291,7 @@ export class Runner {
 
   #entry(kind: JournalEntry['kind'], text: string, tab: PeerId | null): JournalEntry {
     const { environment } = this.#runtime;
-    const [id, atMs] = [randomName(environment), environment.wallMs()];
+    const [id, atMs] = [randomName(environment), this.#runtime.time.now()];
     return { id, loop: this.#loop.name, kind, atMs, value: this.#value, text: clip(text), tab };
   }
 

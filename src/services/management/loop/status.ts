@@ -20,7 +20,7 @@ export type JournalEntry = {
   readonly id: string;
   readonly loop: string;
   readonly kind: (typeof ENTRY_KINDS)[number];
-  /** Milliseconds since the epoch, on the clock of the tab that decided. */
+  /** Milliseconds since the epoch, on the ring's shared time. */
   readonly atMs: number;
   /** The smoothed value that led to the decision. */
   readonly value: number;

@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { peerSchema } from '../../../kit/claims/index.ts';
 import { Listeners, type Reporter } from '../../../kit/listeners.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
+import { sharedTime } from '../../../kit/time/index.ts';
 import type { CallOptions, PeerId, Tabring, Value } from '../../../index.ts';
 import { checks, isExpected, ManagementError } from '../errors.ts';
 import { quantitySchema, finiteSchema } from '../schemas.ts';
@@ -16,7 +17,7 @@ const BYTES_MAX = 32 * 1024;
 export type PolicyVersion = {
   /** Counts from 1. */
   readonly version: number;
-  /** When it was written: milliseconds since the epoch, on the writer's clock. */
+  /** When it was written: milliseconds since the epoch, on the ring's shared time. */
   readonly atMs: number;
   /** The tab that wrote it. */
   readonly by: PeerId;
@@ -118,7 +119,7 @@ export class StoredPolicy implements PolicyOf<unknown> {
         throw new ManagementError('limit', 'the policy must not exceed 32 KiB');
       }
       const version = (old?.version ?? 0) + 1;
-      const next = { version, atMs: ring.environment.wallMs(), by: ring.id, value };
+      const next = { version, atMs: sharedTime(ring).now(), by: ring.id, value };
       tx.put(POLICY_KEY, next);
       tx.put(historyKey(version), next);
       return next;

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { sharedTime } from '../../../../kit/time/index.ts';
 import { idOf, type PeerId } from '../../../../index.ts';
 import type { Space } from '../../../objects/index.ts';
 import type { Kit } from '../../kit.ts';
@@ -123,7 +124,7 @@ class Detector {
     if (due.length > 0 && faults.length === 0) this.#soundMs = ring.environment.now();
     return {
       value: faults.length,
-      detail: { faults, mechanics: new Map(this.#mechanics), nowMs: ring.environment.wallMs() },
+      detail: { faults, mechanics: new Map(this.#mechanics), nowMs: sharedTime(ring).now() },
     };
   }
 

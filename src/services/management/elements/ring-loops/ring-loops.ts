@@ -8,6 +8,7 @@ import {
   RingController,
   theme,
 } from '../../../../elements/index.ts';
+import { sharedTime } from '../../../../kit/time/index.ts';
 import type { Tabring } from '../../../../index.ts';
 import { messageOf } from '../../errors.ts';
 import type { JournalEntry } from '../../loop/status.ts';
@@ -75,7 +76,7 @@ export class RingLoops extends LitElement {
       return html`<p class="muted">${text}</p>`;
     }
     const loops = manager.loops();
-    const nowMs = manager.ring.environment.wallMs();
+    const nowMs = sharedTime(manager.ring).now();
     const peers = manager.ring.snapshot().links.map(({ peer }) => peer);
     const rows = repeat(
       loops,
