@@ -1,6 +1,6 @@
 import { utf8Length } from '../../kit/bytes.ts';
 import { sizeOf } from '../../kit/value-size.ts';
-import type { CallOptions, Environment, Transaction } from '../../index.ts';
+import type { CallOptions, Tabring, Transaction } from '../../index.ts';
 import { checks, invalid } from './errors.ts';
 import {
   BODY_BYTES_MAX,
@@ -9,15 +9,14 @@ import {
   LANE_COUNT_MAX,
   NAME_BYTES_MAX,
 } from './limits.ts';
-import type { StoredMessage } from './rows.ts';
+import { stamp, type Stamped } from './stamps.ts';
 import type { MessageOptions, QueueOptions } from './types.ts';
 import { copyBody } from './values.ts';
 
 const YEAR_MS = 365 * 24 * 3_600_000;
 
 /** A checked message that has not been stored yet. */
-export interface Outgoing {
-  readonly message: StoredMessage;
+export interface Outgoing extends Stamped {
   readonly bytes: number;
   readonly isDroppable: boolean;
 }
@@ -61,7 +60,7 @@ export function checkQueueOptions(options: QueueOptions): void {
 
 /** Checks and copies a message, so that later changes by the caller have no effect. */
 export function prepareMessage(
-  environment: Environment,
+  ring: Tabring,
   content: { readonly body: unknown; readonly subject?: string },
   options: MessageOptions,
 ): Outgoing {
@@ -75,7 +74,7 @@ export function prepareMessage(
   if (bodyBytes > BODY_BYTES_MAX) {
     throw invalid(`a message must be at most 32 KiB, got ${bodyBytes} bytes`);
   }
-  const atMs = Math.round(environment.wallMs());
+  const { atMs, guessedMs } = stamp(ring);
   const envelope = {
     atMs,
     ...(key !== '' && { key: checkName('key', key) }),
@@ -85,5 +84,5 @@ export function prepareMessage(
     ...(expiresMs !== undefined && { endMs: atMs + expiresMs }),
   };
   const bytes = sizeOf(envelope) + sizeOf('body') + bodyBytes;
-  return { message: { ...envelope, body }, bytes, isDroppable };
+  return { message: { ...envelope, body }, bytes, isDroppable, guessedMs };
 }

@@ -29,5 +29,10 @@ export const SESSION_IDLE_MS: number = 24 * 3_600_000;
 export const PENDING_COUNT_MAX = 10_000;
 export const SUBSCRIPTION_COUNT_MAX = 32;
 
+/** Repeating jobs of a queue. Every consumer holds them in memory. */
+export const JOB_COUNT_MAX = 100;
+/** Finding one missed occurrence takes a quarter of a millisecond. */
+export const CATCH_UP_MAX = 100;
+
 /** How often a sender looks again at a full lane. */
 export const FULL_WAIT_MS = 250;

@@ -10,8 +10,11 @@ import {
   addCounts,
   countBits,
   fillOf,
+  hasBit,
   headSchema,
+  isSendersId,
   NEW_HEAD,
+  UNLISTED_KEY,
   type Head,
   type Size,
 } from './rows.ts';
@@ -23,6 +26,21 @@ export function messageCountOf(value: Value | undefined): number {
   const { messages, parked } = (value ?? {}) as { messages?: unknown; parked?: unknown };
   const list = messages ?? parked;
   return Array.isArray(list) ? list.length : 0;
+}
+
+/** A message with a sender's id, and its position in its row. */
+type Named = { readonly id: string; readonly endMs: number; readonly index: number };
+
+/** The messages with a sender's id in a segment or a bin; undefined if there are none. The row may be damaged. */
+function namedIn(value: Value | undefined): Named[] | undefined {
+  const { messages, parked } = (value ?? {}) as { messages?: unknown; parked?: unknown };
+  const list: unknown = Array.isArray(parked) ? parked.map(one => one?.[4]) : messages;
+  const named: Named[] = [];
+  for (const [index, message] of Array.isArray(list) ? list.entries() : []) {
+    const { id, endMs = Infinity } = (message ?? {}) as Partial<Named>;
+    if (isSendersId(id)) named.push({ id, endMs, index });
+  }
+  return named.length > 0 ? named : undefined;
 }
 
 /** The time in an `id/` or `p/` row; 0 if it has none. */
@@ -44,6 +62,7 @@ export class Mirror {
   /** The times of the `id/` rows and of the `p/` rows. */
   readonly ids = new Map<string, number>();
   readonly sessions = new Map<string, number>();
+  readonly #named = new Map<string, Named[]>();
   readonly #bytes = new Map<string, number>();
   #allBytes = 0;
   #messageBytes = 0;
@@ -76,6 +95,22 @@ export class Mirror {
     return this.#bytes.has('paused');
   }
 
+  get hasUnlisted(): boolean {
+    return this.#bytes.has(UNLISTED_KEY);
+  }
+
+  /** The senders' ids of the messages that have neither ended nor expired. */
+  waitingIds(nowMs: number): Set<string> {
+    const ids = new Set<string>();
+    for (const [sortKey, named] of this.#named) {
+      const bits = this.#takenOf(sortKey);
+      for (const { id, endMs, index } of named) {
+        if (endMs > nowMs && !hasBit(bits, index)) ids.add(id);
+      }
+    }
+    return ids;
+  }
+
   /** The size of the rows that hold no messages. */
   get overhead(): Size {
     const rows = this.#bytes.size - this.messageRows.size;
@@ -97,6 +132,7 @@ export class Mirror {
       if (holdsMessages(sortKey)) {
         this.#messageBytes += growth;
         record(this.messageRows, sortKey, messageCountOf(value));
+        record(this.#named, sortKey, namedIn(value));
       } else if (sortKey.startsWith('head/')) {
         record(this.heads, sortKey.slice(5), v.is(headSchema, value) ? value : undefined);
       } else if (sortKey.startsWith('id/')) record(this.ids, sortKey, timeOf(value));
@@ -109,10 +145,14 @@ export class Mirror {
     const heads = [...this.heads.values()];
     let waiting = 0;
     for (const [sortKey, count] of this.messageRows) {
-      const bits = heads.find(({ taken }) => taken[sortKey])?.taken[sortKey];
-      waiting += Math.max(0, count - countBits(bits));
+      waiting += Math.max(0, count - countBits(this.#takenOf(sortKey)));
     }
     const counts = heads.reduce((sum, head) => addCounts(sum, head.counts), NEW_HEAD.counts);
     return { ...counts, waiting, fill: this.fill(capacity), isPaused: this.isPaused };
+  }
+
+  #takenOf(sortKey: string): Uint8Array | undefined {
+    for (const { taken } of this.heads.values()) if (taken[sortKey]) return taken[sortKey];
+    return undefined;
   }
 }

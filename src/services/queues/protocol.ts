@@ -20,6 +20,8 @@ const question = v.variant('type', [
   v.object({ type: v.literal('store'), segment, hasDroppable: v.boolean() }),
   /** Does the lane still run? The tab that asks consumes `load` lanes, and could take it. */
   v.object({ type: v.literal('check'), load: countSchema }),
+  /** Which of these ids belong to messages that still wait? Earlier releases answer `absent`. */
+  v.object({ type: v.literal('find'), ids: listSchema(v.string()) }),
   /** Catch up with all commits so far, and describe the lane. */
   v.object({ type: v.literal('sync') }),
   /** Leave the lane alone for this time, so that a purge does not conflict with it. */
@@ -43,6 +45,7 @@ export type LaneSummary = Valid<typeof summary>;
 const replySchema = v.variant('type', [
   v.object({ type: v.literal('stored'), duplicates: listSchema(countSchema), fill: v.number() }),
   v.object({ type: v.literal('refused'), fill: v.number() }),
+  v.object({ type: v.literal('found'), ids: listSchema(v.string()) }),
   v.object({ type: v.literal('summary'), summary }),
   /** `no-session`: the sender's row is gone. `yielding`: the lane will go to the tab that asks. */
   v.object({ type: v.picklist(['no-session', 'running', 'yielding']) }),

@@ -1,5 +1,7 @@
 import { leaveSignal } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
+import { Semaphore } from '../../kit/semaphore.ts';
+import { sharedTime } from '../../kit/time/index.ts';
 import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
 import { Administration } from './administration.ts';
 import {
@@ -13,9 +15,9 @@ import { QueueConsumer } from './consuming/queue-consumer.ts';
 import type { Settings } from './consuming/settings.ts';
 import { QueueDeadLetters } from './dead-letters.ts';
 import { checks } from './errors.ts';
+import { QueueJobs } from './repeating/queue-jobs.ts';
 import { senderOf, type Sender } from './sending/sender.ts';
 import { TransactionSends } from './sending/transaction-sends.ts';
-import { Semaphore } from './support/semaphore.ts';
 import type {
   ConsumeOptions,
   Consumer,
@@ -24,6 +26,7 @@ import type {
   Queue,
   QueueOptions,
   QueueStats,
+  RepeatingJobs,
   SendOptions,
   SendResult,
   TransactHandler,
@@ -44,6 +47,7 @@ export function queue<T = Value>(
   checks.ring(ring);
   checkQueueName(name);
   checkQueueOptions(options);
+  sharedTime(ring); // The first message need not wait for the measurement then.
   const sender = senderOf(ring, name, options);
   sender.definition.prefetch();
   return new RingQueue(sender, options) as unknown as Queue<T>;
@@ -53,6 +57,7 @@ export function queue<T = Value>(
 export class RingQueue implements Queue {
   readonly name: string;
   readonly dead: DeadLetters;
+  readonly repeating: RepeatingJobs;
   readonly #ring: Tabring;
   readonly #sender: Sender;
   readonly #options: QueueOptions;
@@ -60,6 +65,7 @@ export class RingQueue implements Queue {
   constructor(sender: Sender, options: QueueOptions) {
     this.name = sender.definition.name;
     this.dead = new QueueDeadLetters(sender);
+    this.repeating = new QueueJobs(sender.definition);
     this.#ring = sender.definition.ring;
     this.#sender = sender;
     this.#options = { ...options };
@@ -71,13 +77,13 @@ export class RingQueue implements Queue {
   }
 
   async send(body: Value, options: SendOptions = {}): Promise<SendResult> {
-    return this.#sender.send(prepareMessage(this.#ring.environment, { body }, options), options);
+    return this.#sender.send(prepareMessage(this.#ring, { body }, options), options);
   }
 
   in(tx: Transaction): TransactionQueue {
     const sends = TransactionSends.of(this.#ring, checkTransaction(tx));
     const send = (body: Value, options: MessageOptions = {}): SendResult | Promise<SendResult> => {
-      const outgoing = prepareMessage(this.#ring.environment, { body }, options);
+      const outgoing = prepareMessage(this.#ring, { body }, options);
       if (options.id === undefined) return sends.add(this.#sender, outgoing);
       const results = sends.addAll([{ sender: this.#sender, outgoing }]);
       return results.then(([result = 'stored']) => result);
@@ -130,6 +136,8 @@ export class RingQueue implements Queue {
     checks.optional('function', { onFailure, onError });
     const settings: Settings = {
       ring,
+      time: sharedTime(ring),
+      sender: this.#sender,
       definition: this.#sender.definition,
       attempts: this.#options.attempts ?? 5,
       retryDelayMs: this.#options.retryDelayMs ?? 1_000,

@@ -6,6 +6,7 @@
  *   p/<session>           the number of that sender's last segment
  *   w/<name>              a bin: parked messages, which are delayed or wait for a retry
  *   id/<id>               the time at which a message with this id was stored
+ *   unlisted              a flag: some waiting messages have an id but no `id/` row
  *   paused, probe         the flag of `pause`, and a barrier for the consumer's observer
  *
  * Heads and sessions belong to one lineage, so no row collides when two networks merge.
@@ -21,11 +22,17 @@ import {
   UNCLAIMED,
   type Valid,
 } from '../../kit/claims/index.ts';
+import { errorDataSchema, fromErrorData, toErrorData } from '../../kit/error-data.ts';
 import type { Tabring, Value } from '../../index.ts';
 import { QueueError } from './errors.ts';
 import { LANE_SEGMENTS_MAX, SEGMENT_MESSAGES_MAX } from './limits.ts';
-import type { EndCounts, Message } from './types.ts';
+import type { DeadLetterError, EndCounts, Message } from './types.ts';
 import { copyBody } from './values.ts';
+
+export const UNLISTED_KEY = 'unlisted';
+
+/** The rows of repeating jobs in the control partition start with this. */
+export const JOB_PREFIX = 'job/';
 
 const messageSchema = v.object({
   body: v.custom<Value>(body => body !== undefined),
@@ -98,7 +105,7 @@ export type Size = Head['overhead'];
 export const deadSchema = v.object({
   message: messageSchema,
   attempts: countSchema,
-  error: v.object({ name: v.string(), message: v.string(), code: v.nullable(v.string()) }),
+  error: errorDataSchema,
   atMs: v.number(),
 });
 export type DeadRow = Valid<typeof deadSchema>;
@@ -151,6 +158,11 @@ export function parseSegmentKey(sortKey: string): SegmentName | null {
 /** The first letter of a session whose transactions may commit out of the order of their numbers. */
 export const OVERLAPPING = 't';
 
+/** Whether a sender has chosen the id. A consumer names other messages by their session, segment and index. */
+export function isSendersId(id: string | undefined): id is string {
+  return id !== undefined && !/^[stl][\da-f]{24}-\d+-\d+$/.test(id);
+}
+
 /** The lane of a message with a key or an id; null if any lane will do. Stored data depends on it. */
 export function laneOf({ key, id }: StoredMessage, laneCount: number): number | null {
   const name = key ?? id;
@@ -177,6 +189,24 @@ export function countBits(bits: Uint8Array | undefined): number {
 export function addCounts(a: EndCounts, b: Partial<EndCounts>): Head['counts'] {
   const sum = (end: keyof EndCounts): number => a[end] + (b[end] ?? 0);
   return { done: sum('done'), dead: sum('dead'), expired: sum('expired'), purged: sum('purged') };
+}
+
+/** What a dead letter keeps of a thrown value. Earlier releases cannot read a letter whose code is a number. */
+export function describeError(thrown: unknown): DeadRow['error'] {
+  const data = toErrorData(thrown);
+  return { ...data, code: data.code === null ? null : String(data.code) };
+}
+
+/** A dead letter's error as the application sees it: a plain object, whose `stack` and `cause` are not enumerable. */
+export function toLetterError(data: DeadRow['error']): DeadLetterError {
+  const { name, message, stack } = data;
+  const restored = fromErrorData(data);
+  const code = data.code === null ? null : String(data.code);
+  const error = { ...Object.fromEntries(Object.entries(restored)), name, message, code };
+  return Object.defineProperties(error, {
+    stack: { value: stack, writable: true },
+    cause: { value: restored.cause, writable: true },
+  });
 }
 
 /** The message as the application sees it. */

@@ -1,3 +1,4 @@
+import { sharedTime } from '../../kit/time/index.ts';
 import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
 import { checkMajority } from './administration.ts';
 import {
@@ -39,6 +40,7 @@ const topics = new WeakMap<Tabring, Map<string, RingTopic>>();
 export function topic<T = Value>(ring: Tabring, name: string): Topic<T> {
   checks.ring(ring);
   checkName('name', name);
+  sharedTime(ring); // The first message need not wait for the measurement then.
   const all = topics.get(ring) ?? new Map<string, RingTopic>();
   const found = all.get(name) ?? new RingTopic(ring, name);
   topics.set(ring, all.set(name, found));
@@ -82,7 +84,7 @@ class RingTopic implements Topic {
   }
 
   async publish(subject: string, body: Value, options: SendOptions = {}): Promise<PublishResult> {
-    const outgoing = prepareMessage(this.#ring.environment, { subject, body }, options);
+    const outgoing = prepareMessage(this.#ring, { subject, body }, options);
     return this.#publisher.publish(outgoing, options);
   }
 
@@ -90,7 +92,7 @@ class RingTopic implements Topic {
     checkTransaction(tx);
     return {
       publish: async (subject, body, options = {}) => {
-        const outgoing = prepareMessage(this.#ring.environment, { subject, body }, options);
+        const outgoing = prepareMessage(this.#ring, { subject, body }, options);
         return this.#subscriptions.publish(tx, await this.#subscriptions.read(tx), outgoing);
       },
     };

@@ -20,7 +20,7 @@ export interface QueueOptions {
 export interface MessageOptions {
   /** Messages with the same key are handled one at a time, in their sender's order. `''` is no key. */
   readonly key?: string;
-  /** A second message with this id is not stored, for ten minutes. */
+  /** A second message with this id is not stored while the first waits, and for at least ten minutes. */
   readonly id?: string;
   /** The message is not handled before this time has passed. */
   readonly delayMs?: number;
@@ -44,9 +44,9 @@ export interface Message<T = Value> {
   readonly id: string;
   /** The sender's `key`; the empty string if there is none. */
   readonly key: string;
-  /** The subject of a publication; the empty string for a message that was sent directly. */
+  /** The subject of a publication, or the name of a repeating job; the empty string for a message that was sent directly. */
   readonly subject: string;
-  /** The time of sending by the sender's clock, in ms since the epoch. */
+  /** The time of sending, or of a repeating job's occurrence, in ms since the epoch on the shared time. */
   readonly sentAtMs: number;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
@@ -56,6 +56,11 @@ export interface Message<T = Value> {
 export interface WorkContext {
   /** Fires when `timeoutMs` has passed, or when this tab has lost the lane. */
   readonly signal: AbortSignal;
+  /**
+   * Gives the handler at least this much time from now; by default the consumer's `timeoutMs`. It has no effect once
+   * `signal` has fired.
+   */
+  readonly extend: (timeoutMs?: number) => void;
 }
 
 /** Handles a message outside a transaction. Throw to fail the attempt. */
@@ -66,7 +71,10 @@ export type TransactHandler<T = Value> = (message: Message<T>, tx: Transaction) 
 
 /** Options of `transact` and `work`. */
 export interface ConsumeOptions<T = Value> {
-  /** A handler that runs longer has failed. Default 30,000. */
+  /**
+   * A handler that runs longer has failed. It keeps its key and its slot until it ends: at most for ten times this
+   * long, within one minute and one hour. Default 30,000.
+   */
   readonly timeoutMs?: number;
   /** The priority of the consumer's transactions. Default `'background'`. */
   readonly priority?: Priority;
@@ -143,14 +151,29 @@ export interface QueueStats extends EndCounts {
   readonly lanes: readonly LaneStats[];
 }
 
+/** What a handler has thrown, as a plain object. It also has the error's own properties that are values. */
+export interface DeadLetterError {
+  /** The name of the error; `'Error'` if it had none. */
+  readonly name: string;
+  /** The message of the error. */
+  readonly message: string;
+  /** The code of the error as text; null if it had none. */
+  readonly code: string | null;
+  /** The stack in the tab that threw the error. Not enumerable. */
+  readonly stack?: string;
+  /** The cause of the error, if that was an error or a value. Not enumerable. */
+  readonly cause?: unknown;
+  readonly [field: string]: unknown;
+}
+
 /** A message that has failed on every attempt. */
 export interface DeadLetter<T = Value> {
   /** Identifies the letter for `retry` and `discard`. */
   readonly id: string;
   /** The message, with the number of its last attempt. */
   readonly message: Message<T>;
-  /** The error of the last attempt. `code` is null unless the error had a string code. */
-  readonly error: { readonly name: string; readonly message: string; readonly code: string | null };
+  /** The error of the last attempt. */
+  readonly error: DeadLetterError;
   /** The time of the last attempt, in ms since the epoch. */
   readonly failedAtMs: number;
 }
@@ -169,8 +192,42 @@ export interface DeadLetters<T = Value> {
   list(options?: ListOptions): Promise<DeadLetter<T>[]>;
   /** Moves a letter to the end of the queue, with new attempts. False if there is no such letter. */
   retry(id: string, options?: CallOptions): Promise<boolean>;
+  /** Retries all letters that exist now, oldest first, and resolves to their number. Repeat it after an error. */
+  retryAll(options?: CallOptions): Promise<number>;
   /** Removes a letter. False if there is no such letter. */
   discard(id: string, options?: CallOptions): Promise<boolean>;
+}
+
+/** Options of `repeating.set`. */
+export interface JobOptions<T = Value> extends CallOptions {
+  /** A cron expression of five fields, or of six with seconds first, such as `'0 9 * * MON-FRI'`. */
+  readonly cron: string;
+  /** The body of each message. */
+  readonly body: T;
+  /** An IANA time zone, such as `'Europe/Berlin'`. Default `'UTC'`. */
+  readonly timeZone?: string;
+  /** The key of each message. Default: the job's name, so that its messages are handled one at a time. */
+  readonly key?: string;
+  /** After a time without a consumer, this many of the latest occurrences are still sent: 0 to 100. Default 1. */
+  readonly catchUp?: number;
+}
+
+/** A job as `repeating.list` returns it. */
+export interface RepeatingJob<T = Value> extends Required<Omit<JobOptions<T>, keyof CallOptions>> {
+  /** The name that was given to `set`. */
+  readonly name: string;
+  /** The first occurrence that has not been sent, in ms since the epoch; null if there is none. */
+  readonly nextAtMs: number | null;
+}
+
+/** The repeating jobs of a queue. Its consumers send one message for each occurrence. */
+export interface RepeatingJobs<T = Value> {
+  /** Creates or replaces a job. Every tab may set the same job: that neither repeats nor skips an occurrence. */
+  set(name: string, options: JobOptions<T & Storable<T>>): Promise<void>;
+  /** Lists the jobs by name. */
+  list(options?: CallOptions): Promise<RepeatingJob<T>[]>;
+  /** Removes a job. Messages that it has sent stay. False if there is no such job. */
+  remove(name: string, options?: CallOptions): Promise<boolean>;
 }
 
 /** A durable queue of messages; see `queue`. */
@@ -179,6 +236,8 @@ export interface Queue<T = Value> {
   readonly name: string;
   /** The messages that have failed on every attempt. */
   readonly dead: DeadLetters<T>;
+  /** The jobs that send messages on a schedule. */
+  readonly repeating: RepeatingJobs<T>;
   /** Resolves when the queue exists. Other calls wait for this by themselves. */
   ready(options?: CallOptions): Promise<void>;
   /** Stores a message at most once, and resolves when it is durable. Waits while its lane is full. */
@@ -197,7 +256,7 @@ export interface Queue<T = Value> {
   resume(options?: CallOptions): Promise<void>;
   /** Removes all waiting messages, and resolves to their number. Dead letters stay. */
   purge(options?: CallOptions): Promise<number>;
-  /** Removes the queue with its messages and dead letters, and stops its consumers in all tabs. */
+  /** Removes the queue with its messages, dead letters and jobs, and stops its consumers in all tabs. */
   delete(options?: CallOptions): Promise<void>;
 }
 

@@ -98,8 +98,9 @@ describe('the build', () => {
     expect(Object.keys({ ...dependencies, ...peerDependencies })).to.include.members([...names]);
   });
 
-  it('needs no new entry in the import map of a page that loads collections', () => {
-    const files = new Set(['collections.js']);
+  /** The packages that a page loads with this entry. */
+  function packagesOf(entry: string): string[] {
+    const files = new Set([entry]);
     const names = new Set<string>();
     for (const file of files) {
       const code = readFileSync(join(DIST, file), 'utf8');
@@ -108,7 +109,15 @@ describe('the build', () => {
         else names.add(from);
       }
     }
-    expect([...names]).to.deep.equal(['valibot']);
+    return [...names];
+  }
+
+  it('needs no new entry in the import map of a page that loads collections', () => {
+    expect(packagesOf('collections.js')).to.deep.equal(['valibot']);
+  });
+
+  it('loads the library for cron expressions only on demand', () => {
+    expect(packagesOf('queues.js')).to.include('valibot').and.not.to.include('croner');
   });
 
   describe('the package', () => {

@@ -9,17 +9,7 @@ import {
 } from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
 import { long } from '../../support/scale.ts';
-import {
-  append,
-  codeOf,
-  consuming,
-  drained,
-  forever,
-  ignore,
-  range,
-  until,
-  withTabs,
-} from './world.ts';
+import { append, codeOf, consuming, drained, ignore, range, until, withTabs } from './world.ts';
 
 /** What both kinds of consumer must do alike. */
 for (const kind of ['work', 'transact'] as const) {
@@ -81,16 +71,6 @@ for (const kind of ['work', 'transact'] as const) {
         await drained(sim, jobs);
         await next.close();
         expect(next.lanes).to.deep.equal([]);
-      }));
-
-    it('fails a handler that hangs, and no other', () =>
-      withTabs(1, async ([ring], sim) => {
-        const jobs = queue<number>(ring, 'jobs', { attempts: 1 });
-        await Promise.all(range(8).map(i => jobs.send(i)));
-        consume(jobs, ({ body }) => body === 5 && forever(), { timeoutMs: 500 });
-        expect(await drained(sim, jobs)).to.include({ done: 7, dead: 1 });
-        const [letter] = await jobs.dead.list();
-        expect([letter!.message.body, letter!.error.code]).to.deep.equal([5, 'timeout']);
       }));
 
     it('delays and expires messages, also across a change of consumer', () =>

@@ -131,7 +131,7 @@ describe('sending to a queue', () => {
   );
 
   it('continues under a new name when its row has been removed', () =>
-    withTabs(1, async ([ring], sim) => {
+    withTabs(2, async ([ring], sim) => {
       const jobs = queue(ring, 'jobs');
       await consuming(sim, jobs.work(ignore));
       await jobs.send(1);

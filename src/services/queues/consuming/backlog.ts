@@ -1,8 +1,14 @@
 import { QueueError } from '../errors.ts';
-import { toMessage, type Parked, type ParkState } from '../rows.ts';
+import {
+  describeError,
+  toMessage,
+  type Parked,
+  type ParkState,
+  type StoredMessage,
+} from '../rows.ts';
 import { Fifo } from '../support/fifo.ts';
 import type { Inbox } from './inbox.ts';
-import { describeError, newItem, type Item, type Outcome } from './item.ts';
+import { newItem, type Item, type Outcome } from './item.ts';
 import type { Bins, Plan } from './plan.ts';
 import { Schedule } from './schedule.ts';
 import type { Settings } from './settings.ts';
@@ -12,6 +18,8 @@ export const WINDOW_COUNT = 4_096;
 /** Parked messages are larger than sent ones. This many still fit into the partition. */
 const PARKED_COUNT_MAX = 50_000;
 const RETRY_MS_MAX = 3_600_000;
+/** Right clocks differ by less than this. */
+const SKEW_MS_MAX = 60_000;
 
 type Retry = Pick<Item, 'attempts' | 'dueMs'>;
 
@@ -34,6 +42,7 @@ export class Backlog {
     this.#onChange = onChange;
     this.#schedule = new Schedule({
       environment: settings.ring.environment,
+      time: settings.time,
       isBatching: settings.concurrency === null,
       park: (item, state) => this.#park(item, state),
       onDue: onChange,
@@ -46,13 +55,21 @@ export class Backlog {
     for (const [bin, list] of bins) this.bins.rows.set(bin, list);
     this.bins.messageCount = all.length;
     for (const { bin, parked } of all.sort((a, b) => a.parked[0] - b.parked[0])) {
-      const [order, state, attempts, dueMs, message] = parked;
+      const [order, state, attempts, storedMs, message] = parked;
+      const waitMs = state === 'delayed' ? storedMs - message.atMs : this.#retryWaitMs(attempts, 1);
+      const dueMs = this.#atMost(storedMs, waitMs);
       const isSuspect = state === 'suspect';
       const item = { ...newItem(message, { bin, order }), order, attempts, dueMs, isSuspect };
       this.#nextOrder = order + 1;
       if (state === 'delayed') this.#schedule.delay(item);
       else this.#schedule.add(item);
     }
+  }
+
+  /** The messages that are in bins, or on their way there. */
+  *parked(): Generator<StoredMessage> {
+    for (const list of this.bins.rows.values()) for (const parked of list) yield parked[4];
+    for (const [{ message }, { type }] of this.outcomes) if (type === 'parked') yield message;
   }
 
   /** The next message to handle; null if there is none now. */
@@ -66,12 +83,12 @@ export class Backlog {
 
   /** Ends a message that has expired, or whose last attempt ended with its tab. */
   endIfOver(item: Item): boolean {
-    const { ring, attempts } = this.#settings;
+    const { time, attempts } = this.#settings;
     if (item.isSuspect && item.attempts >= attempts) {
       const error = new QueueError('crashed', 'the tab stopped while it handled this message');
       this.end(item, { type: 'dead', error: describeError(error) });
       this.#settings.onFailure(error, toMessage(item.message, item.attempts));
-    } else if (ring.environment.wallMs() >= (item.message.endMs ?? Infinity)) {
+    } else if (time.now() >= (item.message.endMs ?? Infinity)) {
       this.end(item, { type: 'expired' });
     }
     return item.hasEnded;
@@ -122,10 +139,10 @@ export class Backlog {
     const item = this.#inbox.next();
     if (!item) return false;
     this.#openCount += 1;
-    const { dueMs = 0, endMs = Infinity } = item.message;
-    if (dueMs <= this.#settings.ring.environment.wallMs()) this.#schedule.add(item);
+    const { atMs, dueMs = -Infinity, endMs = Infinity } = item.message;
+    if (dueMs <= this.#settings.time.now()) this.#schedule.add(item);
     else {
-      item.dueMs = Math.min(dueMs, endMs);
+      item.dueMs = this.#atMost(Math.min(dueMs, endMs), dueMs - atMs);
       this.#park(item, 'delayed');
       this.#schedule.delay(item);
     }
@@ -144,8 +161,19 @@ export class Backlog {
   }
 
   #retryAtMs(attempts: number): number {
-    const { ring, retryDelayMs } = this.#settings;
-    const waitMs = Math.min(retryDelayMs * 2 ** Math.min(attempts - 1, 32), RETRY_MS_MAX);
-    return Math.round(ring.environment.wallMs() + waitMs * (1 + ring.environment.random() / 4));
+    const { ring, time } = this.#settings;
+    return Math.round(time.now() + this.#retryWaitMs(attempts, ring.environment.random()));
+  }
+
+  #retryWaitMs(attempts: number, jitter: number): number {
+    const waitMs = this.#settings.retryDelayMs * 2 ** Math.min(attempts - 1, 32);
+    return Math.min(waitMs, RETRY_MS_MAX) * (1 + jitter / 4);
+  }
+
+  /** A time that a wrong clock has put far ahead must not make a message wait for longer than its whole wait. */
+  #atMost(dueMs: number, waitMs: number): number {
+    const { time } = this.#settings;
+    const latestMs = Math.ceil(time.now() + waitMs);
+    return dueMs > latestMs + SKEW_MS_MAX && time.isConfirmed ? latestMs : dueMs;
   }
 }

@@ -5,6 +5,7 @@ import { DROP_FILL, SESSION_COUNT_MAX } from '../limits.ts';
 import type { Reply, Segment } from '../protocol.ts';
 import type { SessionRow } from '../rows.ts';
 import { keyCountOf, storeSegments, type Receipt } from '../sending/store-segments.ts';
+import type { FindWaiting } from '../sending/used-ids.ts';
 import type { Inbox } from './inbox.ts';
 
 const KEY_COUNT_MAX = 250;
@@ -16,6 +17,7 @@ export interface IntakePorts {
   readonly ring: Tabring;
   readonly partition: string;
   readonly inbox: Inbox;
+  readonly findWaiting: FindWaiting;
   fill(): number;
   spawn(task: Promise<void>): void;
 }
@@ -109,7 +111,7 @@ export class Intake {
   }
 
   async #commit(segments: readonly Segment[]): Promise<Receipt[]> {
-    const { ring, partition } = this.#ports;
+    const { ring, partition, findWaiting } = this.#ports;
     const cached = new Map(segments.map(({ session }) => [session, this.#sessions.get(session)]));
     for (const session of cached.keys()) this.#sessions.delete(session);
     const { result, versionOf } = await ring.commit(
@@ -119,7 +121,7 @@ export class Intake {
           if (known) tx.partition(partition).assume(`p/${session}`, known.version);
           return known?.row;
         };
-        return storeSegments(ring, tx, { partition, segments, assume });
+        return storeSegments(ring, tx, { partition, segments, findWaiting, assume });
       },
       { timeoutMs: TIMEOUT_MS },
     );

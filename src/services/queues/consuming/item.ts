@@ -1,5 +1,4 @@
-import type { Parked, SegmentName, StoredMessage } from '../rows.ts';
-import type { DeadLetter } from '../types.ts';
+import type { DeadRow, Parked, SegmentName, StoredMessage } from '../rows.ts';
 
 /** A segment that the consumer holds in memory. */
 export type HeldSegment = SegmentName & {
@@ -33,22 +32,9 @@ export interface Item {
 /** A change of a message that has to be committed. */
 export type Outcome =
   | { readonly type: 'done' | 'expired' }
-  | { readonly type: 'dead'; readonly error: DeadLetter['error'] }
+  | { readonly type: 'dead'; readonly error: DeadRow['error'] }
   | { readonly type: 'parked'; readonly parked: Parked };
 
 export function newItem(message: StoredMessage, place: Place): Item {
   return { message, place, order: null, attempts: 0, dueMs: 0, isSuspect: false, hasEnded: false };
-}
-
-/** What a dead letter keeps of a thrown value. */
-export function describeError(thrown: unknown): DeadLetter['error'] {
-  const fields = Object(thrown) === thrown ? thrown : { message: String(thrown) };
-  const { name, message, code } = fields as Record<string, unknown>;
-  const text = (value: unknown, length: number): string | null =>
-    typeof value === 'string' ? value.slice(0, length).toWellFormed() : null;
-  return {
-    name: text(name, 100) ?? 'Error',
-    message: text(message, 1_000) ?? '',
-    code: text(code, 100),
-  };
 }

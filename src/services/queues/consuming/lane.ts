@@ -1,13 +1,20 @@
 import * as v from 'valibot';
 import { randomName, type Known } from '../../../kit/claims/index.ts';
 import { codeOf } from '../../../kit/errors.ts';
+import { Semaphore } from '../../../kit/semaphore.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import type { CallOptions, ObservedRowChange, Transaction, Value } from '../../../index.ts';
 import { QueueError } from '../errors.ts';
 import { Mirror } from '../mirror.ts';
 import type { LaneSummary } from '../protocol.ts';
-import { binSchema, damaged, parseSegmentKey, type Head, type Parked } from '../rows.ts';
-import { Semaphore } from '../support/semaphore.ts';
+import {
+  binSchema,
+  damaged,
+  isSendersId,
+  parseSegmentKey,
+  type Head,
+  type Parked,
+} from '../rows.ts';
 import { Wakeup } from '../support/wakeup.ts';
 import { Backlog } from './backlog.ts';
 import { Inbox } from './inbox.ts';
@@ -40,6 +47,7 @@ export class Lane {
   #careful: number;
   #probe: Value | undefined;
   #isObserving = false;
+  #isAwaitingTime = false;
   /** A commit was refused because the dead letters are full. */
   #isBlocked = false;
 
@@ -62,9 +70,15 @@ export class Lane {
     this.settings = settings;
     this.tenure = tenure;
     this.backlog = new Backlog(settings, inbox, onChange);
-    this.intake = new Intake({ ring, partition, inbox, fill, spawn });
+    const findWaiting = async (ids: readonly string[]): Promise<string[]> => this.findWaiting(ids);
+    this.intake = new Intake({ ring, partition, inbox, findWaiting, fill, spawn });
     this.#inbox = inbox;
-    this.#janitor = new Janitor(ring, partition, this.#mirror);
+    this.#janitor = new Janitor({
+      ring,
+      partition,
+      mirror: this.#mirror,
+      waitingIds: () => this.#waitingIds(),
+    });
     this.#careful = stalls < STALL_COUNT ? careful : CAREFUL_COUNT + (concurrency ?? 0);
     onAbort(tenure.signal, () => {
       this.backlog.close();
@@ -78,7 +92,8 @@ export class Lane {
   }
 
   get mayStart(): boolean {
-    return this.isOpen && !this.tenure.isEnding && !this.#mirror.isPaused && !this.#isBlocked;
+    const isRunning = this.isOpen && !this.tenure.isEnding && !this.#mirror.isPaused;
+    return isRunning && !this.#isBlocked && this.#knowsTime();
   }
 
   async load(): Promise<void> {
@@ -89,11 +104,18 @@ export class Lane {
       if (!v.is(binSchema, value)) this.settings.onError(damaged(sortKey));
       else if (tenure.admits(value.lineage)) bins.set(sortKey, value.parked);
     }
+    while (!this.#knowsTime() && !tenure.isEnding) await this.wakeup.wait();
     this.backlog.restore(bins);
     const partition = this.settings.ring.partition(tenure.place.partition);
     partition.observe({}, changes => this.#onRows(changes), { signal: tenure.signal });
     while (!this.#isObserving && !tenure.isEnding) await this.wakeup.wait();
     tenure.spawn(this.#janitor.run(tenure.callOptions));
+  }
+
+  /** Those of the ids whose messages still wait. */
+  findWaiting(ids: readonly string[]): string[] {
+    const waiting = this.#waitingIds();
+    return ids.filter(id => waiting.has(id));
   }
 
   /** Whether the message must run alone, with its attempt committed first. */
@@ -129,11 +151,19 @@ export class Lane {
   }
 
   newPlan(rowCountMax: number): Plan {
-    const { ring, definition } = this.settings;
+    const { ring, time, definition } = this.settings;
     const { place, head } = this.tenure;
     const { bins } = this.backlog;
     const { environment } = ring;
-    return new Plan({ ...place, environment, queue: definition.name, head, bins, rowCountMax });
+    return new Plan({
+      ...place,
+      environment,
+      time,
+      queue: definition.name,
+      head,
+      bins,
+      rowCountMax,
+    });
   }
 
   /** Commits the plan that `work` has written. If it rejects, nothing was written or the lane has ended. */
@@ -159,6 +189,29 @@ export class Lane {
       if (this.#probe !== probe) return null;
       return { ...this.#mirror.summarize(definition.shape.capacity), isBlocked: this.#isBlocked };
     });
+  }
+
+  /** Delays and expiry need the shared time. If it is not known, the lane is woken when it is. */
+  #knowsTime(): boolean {
+    const { time } = this.settings;
+    if (time.isReady) return true;
+    if (this.#isAwaitingTime) return false;
+    this.#isAwaitingTime = true;
+    void time.ready().then(() => {
+      this.#isAwaitingTime = false;
+      this.wakeup.notify();
+    });
+    return false;
+  }
+
+  /** The observer may report that a message has left its segment before it reports the bin. */
+  #waitingIds(): Set<string> {
+    const nowMs = this.settings.time.now();
+    const ids = this.#mirror.waitingIds(nowMs);
+    for (const { id, endMs = Infinity } of this.backlog.parked()) {
+      if (isSendersId(id) && endMs > nowMs) ids.add(id);
+    }
+    return ids;
   }
 
   /** Commits the first outcomes, as many as fit, and resolves to their number. */

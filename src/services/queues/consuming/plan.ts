@@ -1,4 +1,5 @@
 import { randomName } from '../../../kit/claims/index.ts';
+import type { SharedTime } from '../../../kit/time/index.ts';
 import type { Environment, Transaction } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import {
@@ -28,6 +29,7 @@ export interface Bins {
 
 export interface PlanContext extends LanePlace {
   readonly environment: Environment;
+  readonly time: SharedTime;
   readonly queue: string;
   readonly head: Head;
   readonly bins: Bins;
@@ -36,6 +38,10 @@ export interface PlanContext extends LanePlace {
 }
 
 type BinDraft = { readonly parked: Map<number, Parked>; bytes: number };
+
+function padded(number: number, length: number): string {
+  return String(number).padStart(length, '0');
+}
 
 /** The writes of one commit of a lane. It changes nothing in memory until `apply`. */
 export class Plan {
@@ -82,10 +88,12 @@ export class Plan {
     if (outcome.type === 'parked') return this.#park(item, outcome.parked, place);
     this.#counts[outcome.type] += 1;
     if (outcome.type !== 'dead') return;
-    const { environment } = this.#context;
-    const atMs = Math.round(environment.wallMs());
+    const { environment, time, head } = this.#context;
+    const atMs = Math.round(time.now());
     const row = { message: item.message, attempts: item.attempts, error: outcome.error, atMs };
-    this.#dead.set(`${String(atMs).padStart(15, '0')}-${randomName(environment)}`, row);
+    // Letters of one millisecond sort by commit and position, so `retryAll` keeps the order of a key.
+    const order = [padded(atMs, 15), padded(head.revision, 12), padded(this.#dead.size, 3)];
+    this.#dead.set([...order, randomName(environment)].join('-'), row);
     this.#bytes += sizeOf(row);
   }
 

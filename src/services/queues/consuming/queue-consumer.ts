@@ -1,12 +1,14 @@
 import * as v from 'valibot';
 import { closing, onLeave, Resource, type Closing } from '../../../kit/closing.ts';
 import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { Semaphore } from '../../../kit/semaphore.ts';
 import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { HandlerContext, ObservedRowChange, PeerId } from '../../../index.ts';
 import { SHAPE_KEY, shapeSchema, usedLaneCount } from '../definition.ts';
 import { invalid } from '../errors.ts';
 import { askHolder, type Reply, type Request } from '../protocol.ts';
-import { Semaphore } from '../support/semaphore.ts';
+import { runJobs } from '../repeating/queue-jobs.ts';
+import { JOB_PREFIX } from '../rows.ts';
 import type { Consumer, Message, TransactHandler, WorkHandler } from '../types.ts';
 import type { Lane } from './lane.ts';
 import { addRoute, findRoute, type Route } from './router.ts';
@@ -42,6 +44,7 @@ export class QueueConsumer extends Resource implements Consumer, Route {
   /** The consumer before this one, until it has stopped. */
   #previous: QueueConsumer | undefined;
   #runningCount = 0;
+  #hasJobs = false;
 
   /** Starts a consumer, or returns the tab's running one if that has the same handler. */
   static open(settings: Settings, handler: Handler, signal?: AbortSignal): QueueConsumer {
@@ -139,7 +142,7 @@ export class QueueConsumer extends Resource implements Consumer, Route {
         this.#runningCount -= 1;
       }
     };
-    if (this.#slots) return new WorkRunner(lane, handler, this.#slots).run();
+    if (this.#slots) return new WorkRunner(lane, handler, this.#slots, this.#stopping.signal).run();
     return new TransactRunner(lane, handler).run();
   }
 
@@ -159,6 +162,17 @@ export class QueueConsumer extends Resource implements Consumer, Route {
     const written = changes.flatMap(({ sortKey, value }) => (value === undefined ? [] : sortKey));
     if (written.includes(RELEASED_KEY)) for (const seat of this.#seats) seat.onNews();
     this.#addSeats(usedLaneCount(written));
+    if (written.some(sortKey => sortKey.startsWith(JOB_PREFIX))) this.#startJobs();
+  }
+
+  #startJobs(): void {
+    if (this.#hasJobs) return;
+    this.#hasJobs = true;
+    const { sender, priority, onError } = this.#settings;
+    const { signal } = this.#stopping;
+    const isFirst = (): boolean => this.lanes.includes(0);
+    const running = runJobs({ sender, signal, priority, isFirst, onError });
+    this.#runs.push(running.catch((error: unknown) => this.#onFatal(error)));
   }
 
   /** The queue was deleted, unless this tab is moving to a lineage that does not have it yet. */
@@ -194,6 +208,7 @@ export class QueueConsumer extends Resource implements Consumer, Route {
     }
     if (!seat.lane) return { type: 'absent' };
     if (request.type === 'store') return seat.lane.intake.offer(request, context.deadlineMs);
+    if (request.type === 'find') return { type: 'found', ids: seat.lane.findWaiting(request.ids) };
     const summary = await seat.lane.summarize(context.signal);
     return summary ? { type: 'summary', summary } : { type: 'absent' };
   }

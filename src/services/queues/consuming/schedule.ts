@@ -1,14 +1,16 @@
+import type { SharedTime } from '../../../kit/time/index.ts';
 import type { Environment } from '../../../index.ts';
 import type { ParkState } from '../rows.ts';
 import { Fifo } from '../support/fifo.ts';
 import { Heap } from '../support/heap.ts';
 import type { Item } from './item.ts';
 
-/** The wall clock can jump, so a long wait is checked at this interval. */
+/** Timers stand still while a device sleeps, so a long wait is checked at this interval. */
 const TIMER_MS_MAX = 60_000;
 
 export interface SchedulePorts {
   readonly environment: Environment;
+  readonly time: SharedTime;
   /** Whether the caller takes several messages of one key at once, and runs them in order. */
   readonly isBatching: boolean;
   /** The message must be moved to a bin, or be updated there. */
@@ -42,10 +44,15 @@ export class Schedule {
   readonly #waiting = new Heap<{ readonly item: Item; readonly blocked: Line | null }>(
     (a, b) => a.item.dueMs - b.item.dueMs || (a.item.order ?? 0) - (b.item.order ?? 0),
   );
+  readonly #stopListening: () => void;
   #timer: { readonly dueMs: number; readonly cancel: () => void } | null = null;
 
   constructor(ports: SchedulePorts) {
     this.#ports = ports;
+    this.#stopListening = ports.time.on('step', () => {
+      this.#clearTimer();
+      ports.onDue();
+    });
   }
 
   add(item: Item): void {
@@ -69,7 +76,7 @@ export class Schedule {
 
   /** The next message that may run; null if there is none now. */
   take(): Item | null {
-    const nowMs = this.#ports.environment.wallMs();
+    const nowMs = this.#ports.time.now();
     this.#releaseDue(nowMs);
     for (let line = this.#ready.shift(); line; line = this.#ready.shift()) {
       line.isReady = false;
@@ -109,7 +116,13 @@ export class Schedule {
   }
 
   close(): void {
+    this.#stopListening();
+    this.#clearTimer();
+  }
+
+  #clearTimer(): void {
     this.#timer?.cancel();
+    this.#timer = null;
   }
 
   #block(line: Line, first: Item): void {

@@ -1,11 +1,15 @@
+import type { Semaphore } from '../../../kit/semaphore.ts';
+import type { SharedTime } from '../../../kit/time/index.ts';
 import type { Priority, Tabring } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
-import type { Semaphore } from '../support/semaphore.ts';
+import type { Sender } from '../sending/sender.ts';
 import type { Message } from '../types.ts';
 
 /** What the lanes of one consumer share. */
 export interface Settings {
   readonly ring: Tabring;
+  readonly time: SharedTime;
+  readonly sender: Sender;
   readonly definition: Definition;
   readonly attempts: number;
   readonly retryDelayMs: number;

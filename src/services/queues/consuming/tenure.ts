@@ -30,12 +30,12 @@ export class Tenure {
   readonly place: LanePlace;
   readonly #settings: Settings;
   readonly #controller = new AbortController();
+  readonly #ending = new AbortController();
   /** The lineages that were merged before this tenure read anything. */
   readonly #merged: ReadonlySet<string>;
   readonly #awaitedLineages = new Set<string>();
   readonly #onDrain: () => void;
   #known: Known<Head>;
-  #isDraining = false;
   #isFailing = false;
 
   constructor(settings: Settings, place: LanePlace, known: Known<Head>, onDrain: () => void) {
@@ -57,7 +57,12 @@ export class Tenure {
 
   /** Whether the tenure is to end. Running handlers finish first, unless `signal` has fired. */
   get isEnding(): boolean {
-    return this.#isDraining || this.signal.aborted;
+    return this.#ending.signal.aborted;
+  }
+
+  /** Fires when `isEnding` becomes true. */
+  get endingSignal(): AbortSignal {
+    return this.#ending.signal;
   }
 
   /** Whether the last call to the ring has failed. */
@@ -70,12 +75,13 @@ export class Tenure {
   }
 
   drain(): void {
-    this.#isDraining = true;
+    this.#ending.abort();
     this.#onDrain();
   }
 
   /** Ends the tenure at once. Outcomes that are not committed are lost. */
   abort(reason: unknown = new LaneLost()): void {
+    this.#ending.abort();
     this.#controller.abort(reason);
   }
 
@@ -102,7 +108,8 @@ export class Tenure {
   async backOff(failureCount: number): Promise<void> {
     const { environment } = this.#settings.ring;
     this.#isFailing = true;
-    if (this.#isDraining && failureCount > 0) throw new LaneLost();
+    this.signal.throwIfAborted();
+    if (this.isEnding && failureCount > 0) throw new LaneLost();
     await sleep(environment, backoffMs(environment, failureCount), this.signal);
     this.signal.throwIfAborted();
   }

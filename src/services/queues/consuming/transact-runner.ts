@@ -6,6 +6,7 @@ import { FULL_WAIT_MS } from '../limits.ts';
 import { toMessage } from '../rows.ts';
 import { TransactionSends } from '../sending/transaction-sends.ts';
 import type { TransactHandler } from '../types.ts';
+import { handlerTimeout, overrunMsOf } from './attempt.ts';
 import type { Item } from './item.ts';
 import type { Lane } from './lane.ts';
 import type { Plan } from './plan.ts';
@@ -29,6 +30,8 @@ type Run = {
   /** The position of the handler that is running or has thrown; null before and after all. */
   index: number | null;
   isInHandler: boolean;
+  /** The transaction has failed, so no further handler may start. */
+  isOver: boolean;
   tookMs: number;
 };
 
@@ -96,7 +99,13 @@ export class TransactRunner {
       for (const item of batch.slice(0, this.#size)) {
         if (plan.hasRoom) plan.add(item, { type: 'done' });
       }
-      const run: Run = { count: plan.items.length, index: null, isInHandler: false, tookMs: 0 };
+      const run: Run = {
+        count: plan.items.length,
+        index: null,
+        isInHandler: false,
+        isOver: false,
+        tookMs: 0,
+      };
       runs.push(run);
       return this.#runHandlers(tx, plan.write(tx), run);
     };
@@ -105,6 +114,7 @@ export class TransactRunner {
       const plan = await lane.commit(work, { ...lane.tenure.callOptions, timeoutMs });
       for (const item of plan.items) lane.backlog.endCommitted(item);
     } catch (error) {
+      for (const run of runs) run.isOver = true;
       if (lane.tenure.signal.aborted || hasLeft(error)) throw error;
       return this.#onError(error, batch, runs.at(-1));
     }
@@ -128,7 +138,9 @@ export class TransactRunner {
             await this.#handler(toMessage(item.message, item.attempts + 1), tx);
           } finally {
             run.isInHandler = false;
+            if (run.isOver) this.#lane.wakeup.notify();
           }
+          if (run.isOver) return plan;
         }
         run.index = null;
         run.tookMs = ring.environment.now() - startMs;
@@ -157,7 +169,8 @@ export class TransactRunner {
     const { count, index } = run;
     // A handler that waits for a read ends with the transaction. One that hangs does not.
     if (run.isInHandler) await sleep(environment, 0);
-    const hangs = run.isInHandler && run.index === index;
+    const hangs = run.isInHandler;
+    if (hangs) await this.#untilHandlerEnds(run);
     const isTooLarge = count > 1 && codeOf(error) === 'invalid-argument';
     if (isTransient(error) && !hangs) {
       this.#size = Math.ceil(count / 2);
@@ -170,10 +183,18 @@ export class TransactRunner {
     } else if (index) this.#cut = index;
     else if (error instanceof QueueError && error.code === 'busy') {
       await sleep(environment, FULL_WAIT_MS, tenure.signal); // The next queue is full.
-    } else {
-      const text = `the handler did not finish within ${settings.timeoutMs} ms`;
-      this.#fail(first, hangs ? new QueueError('timeout', text) : error);
+    } else this.#fail(first, hangs ? handlerTimeout(settings.timeoutMs) : error);
+  }
+
+  /** A handler that has outlasted its transaction must not overlap with the lane's next one. */
+  async #untilHandlerEnds(run: Run): Promise<void> {
+    const { settings, tenure, wakeup } = this.#lane;
+    const { environment } = settings.ring;
+    const endMs = environment.now() + overrunMsOf(settings.timeoutMs);
+    while (run.isInHandler && !tenure.signal.aborted && environment.now() < endMs) {
+      await wakeup.waitAtMost(environment, Math.ceil(endMs - environment.now()));
     }
+    tenure.signal.throwIfAborted();
   }
 
   #fail(item: Item, error: unknown): void {

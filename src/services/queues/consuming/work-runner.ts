@@ -1,8 +1,8 @@
+import type { Semaphore } from '../../../kit/semaphore.ts';
 import { onAbort, sleep } from '../../../kit/waiting.ts';
-import { QueueError } from '../errors.ts';
 import { toMessage } from '../rows.ts';
-import type { Semaphore } from '../support/semaphore.ts';
 import type { WorkHandler } from '../types.ts';
+import { Attempt } from './attempt.ts';
 import { WINDOW_COUNT } from './backlog.ts';
 import type { Item } from './item.ts';
 import type { Lane } from './lane.ts';
@@ -18,18 +18,20 @@ export class WorkRunner {
   readonly #handler: WorkHandler;
   /** Limits the handlers of all lanes in this tab. */
   readonly #slots: Semaphore;
-  /** Ends each running attempt. */
-  readonly #running = new Set<(reason: unknown) => void>();
+  /** Fires when the consumer is told to stop. */
+  readonly #stopped: AbortSignal;
+  readonly #running = new Set<Attempt>();
   /**
    * The most messages that may be started and not committed. It starts low and doubles, so that a
    * message that kills its tab is among the first few of some consumer.
    */
   #allowance: number;
 
-  constructor(lane: Lane, handler: WorkHandler, slots: Semaphore) {
+  constructor(lane: Lane, handler: WorkHandler, slots: Semaphore, stopped: AbortSignal) {
     this.#lane = lane;
     this.#handler = handler;
     this.#slots = slots;
+    this.#stopped = stopped;
     this.#allowance = lane.settings.concurrency ?? 1;
   }
 
@@ -38,9 +40,7 @@ export class WorkRunner {
     const lane = this.#lane;
     const { tenure } = lane;
     const { environment } = lane.settings.ring;
-    onAbort(tenure.signal, () => {
-      for (const interrupt of this.#running) interrupt(tenure.signal.reason);
-    });
+    onAbort(tenure.signal, () => void this.#outlast());
     tenure.spawn(this.#acknowledge());
     for (let sliceMs = environment.now(); !tenure.isEnding;) {
       if (await this.#startNext()) {
@@ -56,55 +56,61 @@ export class WorkRunner {
   /** Starts a handler if it can. Otherwise it waits for a change, and resolves to false. */
   async #startNext(): Promise<boolean> {
     const lane = this.#lane;
-    await this.#slots.acquire();
+    try {
+      await this.#slots.acquire(lane.tenure.endingSignal);
+    } catch {
+      return false; // The lane is ending, and need not wait for the handlers of other lanes.
+    }
     const openCount = this.#running.size + lane.backlog.outcomes.size;
     const item = lane.mayStart && openCount < this.#allowance ? lane.backlog.take() : null;
     if (item && !lane.isRisky(item)) {
-      lane.tenure.spawn(this.#attempt(item).finally(() => this.#slots.release()));
+      lane.tenure.spawn(this.#attempt(item));
       return true;
     }
     this.#slots.release();
     if (item) {
       await this.#untilNoneRuns();
-      await lane.runAlone(item, () => this.#slots.run(() => this.#attempt(item)));
+      await lane.runAlone(item, async () => {
+        await this.#slots.acquire(lane.tenure.signal);
+        lane.tenure.spawn(this.#attempt(item));
+        await this.#untilNoneRuns();
+      });
     } else if (!lane.tenure.isEnding) await (openCount === 0 ? lane.idle() : lane.wakeup.wait());
     return false;
   }
 
   async #untilNoneRuns(): Promise<void> {
-    while (this.#running.size > 0) await this.#lane.wakeup.wait();
+    const { tenure, wakeup } = this.#lane;
+    while (this.#running.size > 0 && !tenure.signal.aborted) await wakeup.wait();
   }
 
+  /** Runs the handler in a slot that has been acquired, and releases the slot when the attempt ends. */
   async #attempt(item: Item): Promise<void> {
     const { settings, backlog, tenure, wakeup } = this.#lane;
-    const { ring, timeoutMs } = settings;
-    const controller = new AbortController();
-    let interrupt = (_reason: unknown): void => undefined;
-    const cancel = ring.environment.after(timeoutMs, () =>
-      interrupt(new QueueError('timeout', `the handler did not finish within ${timeoutMs} ms`)),
-    );
+    const attempt = new Attempt(settings.ring.environment, settings.timeoutMs);
+    this.#running.add(attempt);
     try {
       tenure.signal.throwIfAborted();
-      await new Promise((resolve, reject) => {
-        interrupt = reason => {
-          reject(reason);
-          controller.abort(reason);
-        };
-        this.#running.add(interrupt);
-        const message = toMessage(item.message, item.attempts + 1);
-        Promise.resolve(this.#handler(message, { signal: controller.signal })).then(
-          resolve,
-          reject,
-        );
-      });
-      backlog.end(item, { type: 'done' });
-    } catch (error) {
-      if (!tenure.signal.aborted) backlog.fail(item, error);
+      const failure = await attempt.run(async context =>
+        this.#handler(toMessage(item.message, item.attempts + 1), context),
+      );
+      if (tenure.signal.aborted) return;
+      if (failure) backlog.fail(item, failure.error);
+      else backlog.end(item, { type: 'done' });
     } finally {
-      cancel();
-      this.#running.delete(interrupt);
+      this.#running.delete(attempt);
+      this.#slots.release();
       wakeup.notify();
     }
+  }
+
+  /** The handlers of a lost lane keep their slots, for as long as the consumer could use these. */
+  async #outlast(): Promise<void> {
+    const { tenure, wakeup } = this.#lane;
+    for (const attempt of this.#running) attempt.interrupt(tenure.signal.reason);
+    const stop = onAbort(this.#stopped, () => this.#running.forEach(one => one.abandon()));
+    while (this.#running.size > 0) await wakeup.wait();
+    stop();
   }
 
   async #acknowledge(): Promise<void> {

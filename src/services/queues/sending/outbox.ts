@@ -1,6 +1,7 @@
 import { randomName } from '../../../kit/claims/index.ts';
 import { leaveSignal } from '../../../kit/closing.ts';
 import { isTransient, mayTakeEffect } from '../../../kit/errors.ts';
+import { sharedTime } from '../../../kit/time/index.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
@@ -13,10 +14,12 @@ import {
 } from '../limits.ts';
 import { askHolder, type Segment } from '../protocol.ts';
 import type { SessionRow } from '../rows.ts';
+import { corrected, needsTime, untilTimeKnown } from '../stamps.ts';
 import type { SendResult } from '../types.ts';
 import type { Gauge } from './gauge.ts';
 import { gather, laneFull, outcomeUnknown, type Pending } from './pending.ts';
 import { storeSegments } from './store-segments.ts';
+import { searchLane } from './used-ids.ts';
 
 /** After this time without a reply from the consumer, the sender commits its segment itself. */
 const SILENCE_MS = 1_000;
@@ -110,6 +113,10 @@ export class Outbox {
       this.#openSession(),
       needsReading && gauge.refresh(this.#tryOptions),
     ]);
+    if (!sharedTime(this.#ring).isReady && this.#waiting.some(needsTime)) {
+      leaveSignal(this.#ring).throwIfAborted();
+      return untilTimeKnown(this.#ring);
+    }
     const fill = this.#knownFill;
     if (fill >= DROP_FILL) this.#shed(fill >= 1);
     if (fill >= 1) {
@@ -120,7 +127,7 @@ export class Outbox {
     if (sends.length === 0) return;
     this.#ports.onSegment();
     const { name, lineage } = session;
-    const messages = sends.map(({ message }) => message);
+    const messages = sends.map(send => corrected(this.#ring, send));
     await this.#deliver({ session: name, number: ++session.number, lineage, messages }, sends);
   }
 
@@ -135,7 +142,7 @@ export class Outbox {
     const name = `s${randomName(ring.environment)}`;
     const row: SessionRow = {
       last: 0,
-      atMs: Math.round(ring.environment.wallMs()),
+      atMs: Math.round(sharedTime(ring).now()),
       duplicates: [],
     };
     await ring.partition(this.#gauge.partition).put(`p/${name}`, row, this.#tryOptions);
@@ -205,7 +212,8 @@ export class Outbox {
   /** `wasTried`: another commit of the segment may take effect. */
   async #commit(segment: Segment, sends: readonly Send[], wasTried: boolean): Promise<void> {
     const ring = this.#ring;
-    const batch = { partition: this.#gauge.partition, segments: [segment] };
+    const findWaiting = searchLane(this.#definition, this.#gauge);
+    const batch = { partition: this.#gauge.partition, segments: [segment], findWaiting };
     let isUnsure = wasTried;
     while (sends.some(send => !send.isSettled)) {
       try {

@@ -1,13 +1,23 @@
+import { beforeCommit } from '../../../kit/before-commit.ts';
 import { randomName } from '../../../kit/claims/index.ts';
+import { sharedTime } from '../../../kit/time/index.ts';
 import type { Tabring, Transaction, Value } from '../../../index.ts';
 import type { Outgoing } from '../arguments.ts';
 import { DROP_FILL, SEGMENT_BYTES_MAX, SEGMENT_MESSAGES_MAX } from '../limits.ts';
-import { laneOf, OVERLAPPING, segmentKey, type SegmentName, type StoredMessage } from '../rows.ts';
+import {
+  isSendersId,
+  laneOf,
+  OVERLAPPING,
+  segmentKey,
+  type SegmentName,
+  type StoredMessage,
+} from '../rows.ts';
+import { corrected, needsTime, untilTimeKnown } from '../stamps.ts';
 import type { SendResult } from '../types.ts';
 import type { Gauge } from './gauge.ts';
 import { laneFull } from './pending.ts';
 import type { Sender } from './sender.ts';
-import { isRecentId } from './store-segments.ts';
+import { readUsedIds, searchLane, type FindWaiting } from './used-ids.ts';
 
 /** The sender of a transaction's messages. */
 export interface Origin {
@@ -57,6 +67,9 @@ export class TransactionSends {
   readonly #anyLanes = new Map<Sender, number>();
   /** The `id/` rows written here. Two reads that overlap do not see each other's write. */
   readonly #ids = new Set<string>();
+  readonly #searches = new Map<Gauge, FindWaiting>();
+  /** Messages with a delay or an expiry that were added before the shared time was known. */
+  readonly #guesses: { draft: Draft; index: number; outgoing: Outgoing }[] = [];
   #isBuffering = false;
 
   static of(ring: Tabring, tx: Transaction): TransactionSends {
@@ -91,24 +104,39 @@ export class TransactionSends {
     return 'stored';
   }
 
+  /** Adds a message that was stored before, so its id is in use again. Throws `busy` if its lane is full. */
+  addAgain(sender: Sender, outgoing: Outgoing): void {
+    const { id } = outgoing.message;
+    this.add(sender, outgoing);
+    if (!isSendersId(id)) return;
+    const { partition } = this.#gaugeFor(sender, outgoing.message);
+    this.#put(partition, `id/${id}`, Math.round(sharedTime(this.#ring).now()));
+  }
+
   /**
    * Adds each message to its queue, unless its id was used there. Rejects with `busy` if a lane is
    * full, and then adds none.
    */
   async addAll(copies: readonly Copy[]): Promise<SendResult[]> {
-    const nowMs = Math.round(this.#ring.environment.wallMs());
+    const time = sharedTime(this.#ring);
     const looks = copies.map(async ({ sender, outgoing }) => {
       const gauge = this.#gaugeFor(sender, outgoing.message);
       const { id } = outgoing.message;
-      const [usedAtMs] = await Promise.all([
-        id === undefined ? undefined : this.#tx.partition(gauge.partition).get(`id/${id}`),
-        gauge.isFresh || gauge.refresh(),
+      const reading = gauge.isFresh ? undefined : gauge.refresh();
+      const findWaiting: FindWaiting = async ids => {
+        await reading; // It tells which tab consumes the lane.
+        return this.#searchOf(sender, gauge)(ids);
+      };
+      const rows = this.#tx.partition(gauge.partition);
+      const [used] = await Promise.all([
+        readUsedIds(rows, id === undefined ? [] : [id], { time, findWaiting }),
+        reading,
       ]);
-      return { sender, outgoing, gauge, id, usedAtMs, row: JSON.stringify([gauge.partition, id]) };
+      return { sender, outgoing, gauge, id, used, row: JSON.stringify([gauge.partition, id]) };
     });
     const verdicts = (await Promise.all(looks)).map(look => {
-      const { sender, outgoing, gauge, usedAtMs, row } = look;
-      const isUsed = isRecentId(usedAtMs, nowMs) || this.#ids.has(row);
+      const { sender, outgoing, gauge, used, row } = look;
+      const isUsed = used.size > 0 || this.#ids.has(row);
       const admit = (): SendResult =>
         this.#admits(sender, gauge, outgoing) ? 'stored' : 'dropped';
       return { ...look, result: isUsed ? 'duplicate' : admit() };
@@ -118,9 +146,15 @@ export class TransactionSends {
       this.#append(gauge, outgoing);
       if (id === undefined) continue;
       this.#ids.add(row);
-      this.#put(gauge.partition, `id/${id}`, nowMs);
+      this.#put(gauge.partition, `id/${id}`, Math.round(time.now()));
     }
     return verdicts.map(({ result }) => result);
+  }
+
+  #searchOf({ definition }: Sender, gauge: Gauge): FindWaiting {
+    const search = this.#searches.get(gauge) ?? searchLane(definition, gauge);
+    this.#searches.set(gauge, search);
+    return search;
   }
 
   #gaugeFor(sender: Sender, message: StoredMessage): Gauge {
@@ -138,11 +172,23 @@ export class TransactionSends {
     return true;
   }
 
-  #append(gauge: Gauge, { message, bytes }: Outgoing): void {
-    const draft = this.#draftFor(gauge, bytes);
-    draft.messages.push(message);
-    draft.bytes += bytes;
+  #append(gauge: Gauge, outgoing: Outgoing): void {
+    const draft = this.#draftFor(gauge, outgoing.bytes);
+    const index = draft.messages.push(corrected(this.#ring, outgoing)) - 1;
+    draft.bytes += outgoing.bytes;
     if (!this.#isBuffering) this.#write(draft);
+    const isGuess = needsTime(outgoing) && !sharedTime(this.#ring).isReady;
+    if (isGuess && this.#guesses.push({ draft, index, outgoing }) === 1) {
+      beforeCommit(this.#tx, () => this.#correctGuesses());
+    }
+  }
+
+  async #correctGuesses(): Promise<void> {
+    await untilTimeKnown(this.#ring);
+    for (const { draft, index, outgoing } of this.#guesses) {
+      draft.messages[index] = corrected(this.#ring, outgoing);
+    }
+    for (const draft of new Set(this.#guesses.map(guess => guess.draft))) this.#putSegment(draft);
   }
 
   #draftFor(gauge: Gauge, bytes: number): Draft {
@@ -157,11 +203,15 @@ export class TransactionSends {
   }
 
   #write(draft: Draft): void {
-    const { gauge, sortKey, messages, bytes, writtenBytes } = draft;
+    const { gauge, bytes, writtenBytes } = draft;
     if (bytes === writtenBytes) return;
-    this.#put(gauge.partition, sortKey, { lineage: this.#ring.lineage.id, messages });
+    this.#putSegment(draft);
     gauge.add(bytes - writtenBytes, writtenBytes === 0 ? 1 : 0);
     draft.writtenBytes = bytes;
+  }
+
+  #putSegment({ gauge, sortKey, messages }: Draft): void {
+    this.#put(gauge.partition, sortKey, { lineage: this.#ring.lineage.id, messages });
   }
 
   /** A refused write ends the transaction, even if the caller catches it: half a send must not commit. */

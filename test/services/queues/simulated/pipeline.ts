@@ -1,15 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Tabring } from '../../../../src/index.ts';
-import {
-  queue,
-  topic,
-  type MessageOptions,
-  type Queue,
-} from '../../../../src/services/queues/index.ts';
+import { queue, topic, type Queue } from '../../../../src/services/queues/index.ts';
 import type { Random } from '../../../../src/simulation/index.ts';
 import { append, codeOf } from '../world.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
+const TICK_MS = 2_000;
+/** The fault `drift` moves right clocks by up to a second, and wrong clocks are off by two minutes at least. */
+const [DELAY_MS, EXPIRES_MS, SKEW_MS] = [3_000, 100_000, 2_000];
 const RETRIES = { attempts: 4, retryDelayMs: 20 } as const;
 
 /** Errors after which a message must not be stored, and those after which it may be. */
@@ -29,6 +27,9 @@ type Sent = Body & {
   readonly key: string;
   /** Messages with the same sender and key must keep their order. Null if no order is promised. */
   readonly sender: string | null;
+  readonly hasId: boolean;
+  /** The true time before which it must not be handled. */
+  readonly dueMs: number;
   outcome: 'stored' | 'refused' | 'unsure';
 };
 
@@ -43,17 +44,44 @@ const bills = (ring: Tabring): Queue<Body> => queue(ring, 'bills', RETRIES);
 
 /**
  * Two queues in a row and a topic. The first stage logs each order and passes it on. The second one
- * logs it again and publishes every third, which a subscription handles by `work`.
+ * logs it again and publishes every third, which a subscription handles by `work`. It also logs the ticks of a
+ * repeating job.
  */
 export class Pipeline {
-  readonly counts = { stored: 0, unsure: 0, failedAttempts: 0, repeatedWork: 0, deadLetters: 0 };
+  readonly counts = {
+    stored: 0,
+    unsure: 0,
+    failedAttempts: 0,
+    repeatedWork: 0,
+    deadLetters: 0,
+    ticks: 0,
+  };
   readonly #random: Random;
+  readonly #trueMs: () => number;
+  readonly #early = new Set<number>();
   readonly #sent: Sent[] = [];
   readonly #paged = new Set<number>();
   readonly #pages = new Map<Tabring, Page>();
+  #jobStartMs = 0;
 
-  constructor(random: Random) {
+  constructor(random: Random, trueMs: () => number) {
     this.#random = random;
+    this.#trueMs = trueMs;
+  }
+
+  async startJob(ring: Tabring): Promise<void> {
+    const body = { number: -1, kind: 'good' } as const;
+    await bills(ring).repeating.set('tick', { cron: `*/${TICK_MS / 1_000} * * * * *`, body });
+    this.#jobStartMs = this.#trueMs();
+  }
+
+  /** Sends a stored message with an id again, from any tab. */
+  async repeatId(ring: Tabring): Promise<void> {
+    const stored = this.#sent.filter(({ hasId, outcome }) => hasId && outcome === 'stored');
+    for (const { number, kind, key } of this.#random.sample(stored, 1)) {
+      // The audit finds a second copy.
+      await codeOf(orders(ring).send({ number, kind }, { key, id: `#${number}` }));
+    }
   }
 
   /** What every page runs. */
@@ -63,13 +91,15 @@ export class Pipeline {
     const onFailure = (): number => (this.counts.failedAttempts += 1);
     orders(ring).transact(
       async ({ key, body, attempt }, tx) => {
+        if (this.#trueMs() < this.#sent[body.number]!.dueMs - SKEW_MS) this.#early.add(body.number);
         await append(tx, `first ${key}`, body.number);
         bills(ring).in(tx).send(body, { key });
         if (body.kind === 'bad' || (body.kind === 'flaky' && attempt === 1)) throw new Error('bad');
       },
       { onFailure },
     );
-    bills(ring).transact(async ({ key, body }, tx) => {
+    bills(ring).transact(async ({ key, body, subject, sentAtMs }, tx) => {
+      if (subject === 'tick') return append(tx, 'ticks', sentAtMs);
       await append(tx, `second ${key}`, body.number);
       if (isAlert(body.number)) await alerts.in(tx).publish('bill', body, { key });
     });
@@ -95,14 +125,19 @@ export class Pipeline {
     const way = random.pick(['plain', 'plain', 'plain', 'id', 'delayed', 'transaction']);
     const isInTransaction = way === 'transaction' && !tab.isInTransaction;
     const sender = way === 'delayed' ? null : `${tab.name} ${isInTransaction}`;
-    const sent: Sent = { ...body, key, sender, outcome: 'unsure' };
+    const dueMs = way === 'delayed' ? this.#trueMs() + DELAY_MS : 0;
+    const sent: Sent = { ...body, key, sender, hasId: way === 'id', dueMs, outcome: 'unsure' };
     this.#sent.push(sent);
-    const options: MessageOptions = { key, ...(way === 'delayed' && { delayMs: 700 }) };
+    const options = {
+      key,
+      ...(way === 'delayed' && { delayMs: DELAY_MS }),
+      ...(random.next() < 0.5 && { expiresMs: EXPIRES_MS }),
+    };
     const send = () =>
       orders(ring).send(body, { ...options, ...(way === 'id' && { id: `#${body.number}` }) });
     tab.isInTransaction ||= isInTransaction;
     const code = await codeOf(
-      isInTransaction ? ring.transaction(tx => orders(ring).in(tx).send(body, { key })) : send(),
+      isInTransaction ? ring.transaction(tx => orders(ring).in(tx).send(body, options)) : send(),
     );
     if (isInTransaction) tab.isInTransaction = false;
     if (code === 'no error') sent.outcome = 'stored';
@@ -116,19 +151,22 @@ export class Pipeline {
   /** Compares the logs with what was sent. Null while messages wait, or the ring has not healed. */
   async auditIfEmpty(ring: Tabring): Promise<string[] | null> {
     try {
+      await bills(ring).repeating.remove('tick');
       // Stages are counted in order, so no message slips through.
       for (const stage of this.#pages.get(ring)!.stages) {
         if ((await stage.stats()).waiting > 0) return null;
       }
       return await this.#audit(ring);
     } catch (error) {
-      if (REFUSED.has((error as { code?: string }).code)) return null;
+      const { code } = error as { code?: string };
+      if (REFUSED.has(code) || code === 'outcome-unknown') return null;
       throw error;
     }
   }
 
   async #audit(ring: Tabring): Promise<string[]> {
-    const faults: string[] = [];
+    const faults = [...this.#early].map(number => `message ${number} was handled early`);
+    faults.push(...(await this.#auditTicks(ring)));
     const dead = (await orders(ring).dead.list({ limit: 1_000 })).map(
       ({ message }) => message.body.number,
     );
@@ -152,11 +190,22 @@ export class Pipeline {
         `${stats.done} done and ${stats.dead} dead are counted, not ${doneCount} and ${dead.length}`,
       );
     }
+    if (stats.expired > 0) faults.push(`${stats.expired} fresh messages have expired`);
     const { done } = await this.#pages.get(ring)!.stages.at(-1)!.stats();
     if (done !== alertCount) faults.push(`the pager has got ${done} alerts, not ${alertCount}`);
     this.counts.deadLetters = dead.length;
     for (const { outcome } of this.#sent) if (outcome !== 'refused') this.counts[outcome] += 1;
     return faults;
+  }
+
+  /** The last occurrences may not have been sent when the job was removed. */
+  async #auditTicks(ring: Tabring): Promise<string[]> {
+    const ticks = ((await ring.get<number[]>('ticks')) ?? []).sort((a, b) => a - b);
+    this.counts.ticks = ticks.length;
+    const isRight = (atMs: number, i: number): boolean =>
+      atMs === ticks[0]! + i * TICK_MS && atMs <= this.#trueMs() + SKEW_MS;
+    const isFirstRight = Math.abs((ticks[0] ?? this.#jobStartMs) - this.#jobStartMs) < 2 * TICK_MS;
+    return isFirstRight && ticks.every(isRight) ? [] : [`the job has ticked at ${ticks.join()}`];
   }
 
   #auditKey(key: string, log: readonly number[], dead: readonly number[]): string[] {

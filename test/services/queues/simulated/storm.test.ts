@@ -11,6 +11,7 @@ describe('queues on simulated tabs', () => {
       expect(report.violations).to.deep.equal([]);
       expect(report.counts['stored']).to.be.above(0);
       expect(report.counts['faults']).to.be.above(0);
+      expect(report.counts['wrongClocks']).to.be.above(0);
       if (isLong) expect(await runStorm(seed)).to.deep.equal(report);
     });
   }

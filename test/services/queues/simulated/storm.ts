@@ -5,18 +5,18 @@ import {
   HEAL_MS_MAX,
 } from '../../../../src/simulation/verify/workloads/overlay-run.ts';
 import { codeOf } from '../../../support/errors.ts';
-import { Storm, type StormReport } from '../../../support/storm.ts';
+import { EPOCH_MS, Storm, type StormReport } from '../../../support/storm.ts';
 import { untilWhole } from '../../../support/world.ts';
 import { Pipeline } from './pipeline.ts';
 
 const STORM_MS = 5_000;
 
-/** Tabs send through a pipeline of queues, and consume it, under all faults of the simulator. */
+/** Tabs send through a pipeline of queues, and consume it, under all faults of the simulator. One clock is wrong, and people leave for good. */
 export async function runStorm(seed: number): Promise<StormReport> {
   const config = { replicas: COLLECTING };
-  const storm = new Storm(seed, { degree: 3, config, hasOneNetwork: true });
+  const storm = new Storm(seed, { degree: 3, config, hasOneNetwork: true, epochMs: EPOCH_MS });
   const { sim } = storm;
-  const pipeline = new Pipeline(sim.random.fork());
+  const pipeline = new Pipeline(sim.random.fork(), () => storm.trueMs);
   const activeRings = (): Tabring[] => storm.activeRings.filter(ring => pipeline.isOpen(ring));
 
   async function load(ring: Tabring): Promise<void> {
@@ -27,12 +27,15 @@ export async function runStorm(seed: number): Promise<StormReport> {
   async function work(): Promise<void> {
     const random = sim.random.fork();
     storm.startFaults(STORM_MS);
+    storm.startWrongClocks({ everyMs: 1_500 });
+    storm.startDepartures({ everyMs: 2_500 });
     storm.aimCrashes(random, 0.05);
     await storm.repeat({ forMs: STORM_MS, everyMs: 250 }, () => {
       for (const ring of random.sample(activeRings(), 1)) {
         for (let left = 1 + random.below(4); left > 0; left--) {
           storm.track(ring, pipeline.send(ring));
         }
+        if (random.next() < 0.3) storm.track(ring, pipeline.repeatId(ring));
       }
     });
     storm.mend();
@@ -53,6 +56,7 @@ export async function runStorm(seed: number): Promise<StormReport> {
   await storm.phase(async () => {
     await storm.addTabs({ count: 4, gapMs: 300 }, load);
     await untilWhole(sim);
+    await pipeline.startJob(storm.activeRings[0]!);
     await work();
     await audit();
   }, 5 * HEAL_MS_MAX);

@@ -1,0 +1,61 @@
+import { expect } from 'chai';
+import { queue } from '../../../src/services/queues/index.ts';
+import { codeOf, drained, range, skipTime, withTabs } from './world.ts';
+
+describe('dead letters', () => {
+  it('keep the fields, the cause and the stack of an error', () =>
+    withTabs(1, async ([ring], sim) => {
+      const jobs = queue(ring, 'jobs', { attempts: 1 });
+      function explode(): never {
+        const cause = new TypeError('no route', { cause: 'offline' });
+        const fields = { code: 429, left: { seats: 3 }, retry: () => {} };
+        throw Object.assign(new RangeError('no', { cause }), fields);
+      }
+      jobs.work(explode);
+      await jobs.send(1);
+      await drained(sim, jobs);
+      const { error } = (await jobs.dead.list())[0]!;
+      const plain = { name: 'RangeError', message: 'no', code: '429', left: { seats: 3 } };
+      expect({ ...error }).to.deep.equal(plain);
+      expect(error.stack).to.include('explode');
+      expect(error.cause).to.be.instanceOf(TypeError);
+      expect(error.cause).to.include({ message: 'no route', cause: 'offline' });
+    }));
+
+  it('are all retried once by two tabs, through a lane that is smaller than they are', () =>
+    withTabs(2, async ([a, b], sim) => {
+      const jobs = queue<[number, string]>(a, 'jobs', { attempts: 1, capacity: 65_536 });
+      const seen: number[] = [];
+      let isBroken = true;
+      jobs.work(({ body: [i] }) => (isBroken || i === 7 ? Promise.reject(i) : seen.push(i)));
+      await Promise.all(range(120).map(i => jobs.send([i, 'x'.repeat(1_500)], { id: `#${i}` })));
+      expect(await drained(sim, jobs)).to.include({ deadLetters: 120 });
+      isBroken = false;
+      const counts = await Promise.all([jobs.dead.retryAll(), queue(b, 'jobs').dead.retryAll()]);
+      expect(counts[0] + counts[1]).to.equal(120);
+      expect(await drained(sim, jobs)).to.include({ done: 119, deadLetters: 1 });
+      expect(seen).to.have.members(range(120).filter(i => i !== 7));
+    }));
+
+  it('keep the order of their failures, use their ids again, and stay if there is no room', () =>
+    withTabs(2, async ([a, b], sim) => {
+      const jobs = queue<[number, string]>(a, 'jobs', { attempts: 1, capacity: 65_536 });
+      const failing = jobs.work(() => Promise.reject(new Error('no')));
+      const send = (i: number) => jobs.send([i, 'x'.repeat(10_000)], { id: `#${i}`, key: 'k' });
+      await Promise.all(range(20).map(send));
+      await drained(sim, jobs);
+      await failing.stop();
+      await skipTime(sim, [a, b], 660_000);
+      expect(await codeOf(jobs.dead.retryAll())).to.equal('busy');
+      const { waiting, deadLetters } = await jobs.stats();
+      expect([waiting + deadLetters, deadLetters > 0]).to.deep.equal([20, true]);
+
+      const seen: number[] = [];
+      jobs.work(({ body }) => seen.push(body[0]));
+      expect(await jobs.dead.retryAll()).to.equal(deadLetters);
+      expect(await send(19)).to.equal('duplicate');
+      await drained(sim, jobs);
+      expect(seen).to.deep.equal(range(20));
+      expect(await jobs.dead.retryAll()).to.equal(0);
+    }));
+});

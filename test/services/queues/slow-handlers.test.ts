@@ -1,0 +1,84 @@
+import { expect } from 'chai';
+import { queue, type WorkContext } from '../../../src/services/queues/index.ts';
+import { codeOf, drained, forever, range, until, withTabs } from './world.ts';
+
+describe('a handler that outlasts its timeout', () => {
+  for (const kind of ['work', 'transact'] as const) {
+    it(`has failed, and keeps its key until it ends (${kind})`, () =>
+      withTabs(1, async ([ring], sim) => {
+        const jobs = queue<number>(ring, 'jobs', { attempts: 2, retryDelayMs: 10 });
+        await Promise.all([0, 5_000, 0].map(ms => jobs.send(ms, { key: 'k' })));
+        let [running, most] = [0, 0];
+        const handler = async ({ body }: { body: number }): Promise<void> => {
+          most = Math.max(most, ++running);
+          await sim.sleep(body);
+          running -= 1;
+        };
+        jobs[kind](handler, { timeoutMs: 1_000, concurrency: 4 });
+        expect(await drained(sim, jobs)).to.include({ done: 2, dead: 1 });
+        expect([most, (await jobs.dead.list())[0]!.error.code]).to.deep.equal([1, 'timeout']);
+      }));
+
+    it(`is given up after the limit, and fails no other (${kind})`, () =>
+      withTabs(1, async ([ring], sim) => {
+        const jobs = queue<number>(ring, 'jobs', { attempts: 1 });
+        await Promise.all(range(8).map(i => jobs.send(i)));
+        const [startsMs, failuresMs] = [[] as number[], [] as number[]];
+        const onFailure = () => failuresMs.push(sim.nowMs);
+        const handler = ({ body }: { body: number }) =>
+          body === 5 && startsMs.push(sim.nowMs) && forever();
+        jobs[kind](handler, { timeoutMs: 500, onFailure });
+        // In a batch of transactions the handler hangs twice, because only the first of a batch is blamed.
+        await sim.sleep(kind === 'work' ? 60_000 : 120_000);
+        expect(await drained(sim, jobs)).to.include({ done: 7, dead: 1 });
+        expect(failuresMs[0]! - startsMs.at(-1)!).to.be.closeTo(60_500, 300);
+        const [letter] = await jobs.dead.list();
+        expect([letter!.message.body, letter!.error.code]).to.deep.equal([5, 'timeout']);
+      }));
+  }
+
+  it('keeps its slot, also after its lane was lost, while its signal has fired', () =>
+    withTabs(1, async ([ring], sim) => {
+      const jobs = queue<number>(ring, 'jobs', { attempts: 1 });
+      const runs: { startMs: number; signal: AbortSignal }[] = [];
+      await jobs.send(10_000);
+      jobs.work(
+        ({ body }, { signal }) => runs.push({ startMs: sim.nowMs, signal }) && sim.sleep(body),
+        { timeoutMs: 1_000 },
+      );
+      await sim.sleep(2_000);
+      expect(runs[0]!.signal.reason).to.include({ code: 'timeout' });
+      await jobs.purge();
+      await jobs.send(0);
+      await until(sim, () => runs.length === 2);
+      expect(runs[1]!.startMs - runs[0]!.startMs).to.be.within(10_000, 11_000);
+    }));
+
+  it('can extend the timeout while it has time left, and cannot shorten it', () =>
+    withTabs(1, async ([ring], sim) => {
+      const jobs = queue<string>(ring, 'jobs', { attempts: 1 });
+      const steps: Record<string, (context: WorkContext) => Promise<void>> = {
+        async often({ extend }) {
+          for (let i = 0; i < 5; i++) await sim.sleep(700).then(() => extend());
+        },
+        async once({ extend }) {
+          extend(5_000);
+          extend(1);
+          expect(await codeOf(() => extend(-1))).to.equal('invalid-argument');
+          await sim.sleep(4_000);
+        },
+        async short({ extend }) {
+          extend(2_000);
+          await sim.sleep(4_000);
+        },
+        late: ({ extend }) => sim.sleep(1_500).then(() => extend(9_000)),
+      };
+      for (const name of Object.keys(steps)) await jobs.send(name);
+      jobs.work(({ body }, context) => steps[body]!(context), { timeoutMs: 1_000 });
+      expect(await drained(sim, jobs)).to.include({ done: 2 });
+      expect((await jobs.dead.list()).map(({ error }) => error.message)).to.deep.equal([
+        'the handler did not finish within 2000 ms',
+        'the handler did not finish within 1000 ms',
+      ]);
+    }));
+});
