@@ -82,6 +82,7 @@ export { RingSet, type TransactionSet } from './api/data/sets.ts';
 export type {
   Commit,
   Transaction,
+  TransactionAttempt,
   TransactionOptions,
   TransactionPartition,
 } from './api/data/transaction-types.ts';

@@ -13,8 +13,18 @@ export interface TransactionOptions extends CallOptions {
   readonly attempts?: number;
 }
 
+/** One run of a transaction's function, with its commit. */
+export interface TransactionAttempt {
+  /** The number of earlier attempts, all of which have conflicted. */
+  readonly conflictCount: number;
+  /** Resolves when this attempt has committed, conflicted or failed. Never rejects. */
+  readonly ended: Promise<void>;
+}
+
 /** Reads and writes within a transaction; passed to the transaction's function. */
 export interface Transaction {
+  /** This run of the function. Undefined in the optimistic run of an action, and in the methods of objects. */
+  readonly attempt?: TransactionAttempt;
   /**
    * The value stored under a key, or undefined; includes this transaction's own writes. Rejects as `Tabring.get`
    * does. The type `T` is not checked.

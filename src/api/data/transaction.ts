@@ -31,6 +31,7 @@ import { transactionChecks } from './transaction-checks.ts';
 import type {
   Commit,
   Transaction,
+  TransactionAttempt,
   TransactionOptions,
   TransactionPartition,
 } from './transaction-types.ts';
@@ -96,6 +97,7 @@ export async function commitTransaction<T>(
     throw invalid(`attempts must be a positive integer, got ${describe(attempts)}`);
   }
   const patience = giveUpAfter(checkCall(options), signal, ports.environment);
+  let endAttempt = (): void => {};
   try {
     for (let attempt = 0; ; attempt++) {
       if (attempt >= attempts || (attempt > 0 && patience.leftMs <= 0)) {
@@ -105,14 +107,17 @@ export async function commitTransaction<T>(
         );
       }
       const { leftMs } = patience;
-      const run = new TransactionRun(ports, patience, priority);
+      const ended = new Promise<void>(resolve => (endAttempt = resolve));
+      const run = new TransactionRun(ports, patience, priority, { conflictCount: attempt, ended });
       const outcome = await run.run(work, attempt);
+      endAttempt();
       if (outcome.isDone) return { result: outcome.value, versionOf: run.versions() };
       await run.checkAssumptions();
       const pauseMs = conflictPauseMs({ attempt, tookMs: leftMs - patience.leftMs });
       await pause(ports.environment, ports.environment.random() * pauseMs, signal);
     }
   } finally {
+    endAttempt();
     patience.dispose();
   }
 }
@@ -121,6 +126,7 @@ export async function commitTransaction<T>(
 type Result<T> = { readonly value: T } | { readonly error: unknown };
 
 class TransactionRun implements Transaction {
+  readonly attempt: TransactionAttempt;
   readonly #ports: TransactionPorts;
   /** The timeout of all runs together, including the time that the function takes. */
   readonly #patience: GivingUp;
@@ -146,7 +152,13 @@ class TransactionRun implements Transaction {
   #isOver = false;
   #aborted: { readonly error: unknown } | null = null;
 
-  constructor(ports: TransactionPorts, patience: GivingUp, priority: Priority) {
+  constructor(
+    ports: TransactionPorts,
+    patience: GivingUp,
+    priority: Priority,
+    attempt: TransactionAttempt,
+  ) {
+    this.attempt = attempt;
     this.#ports = ports;
     this.#priority = priority;
     this.#patience = patience;
