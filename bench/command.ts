@@ -34,6 +34,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     priority: async () =>
       (await import('./imports.ts')).measurePriority(countOf('RECORDS') ?? 3_000),
     import: async () => (await import('./imports.ts')).measureBlocking(countOf('LINES') ?? 100_000),
+    queries: async () => (await import('./queries.ts')).measure(words[0], options.count),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
     'relay-tree': async () =>
       (await import('./streams/simulated/crowd-table.ts')).measureRelayTree(options),

@@ -9,6 +9,8 @@ and --count the number of seeds (1). The layers and their options:
 
   collections       rows, splits and a new index
     --rows N        no faults, but 1,000 to 1,000,000 rows, and what calls cost among them
+  queries           queries in transactions against a model, and constraints
+    --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds
   offline           people edit offline collections, crash, and return in any order
   keeping           a month of absences, wiped disks and merges, on a model of the ring
     --ring          a few minutes with short periods instead, on the simulated ring
@@ -31,7 +33,7 @@ The exit code is 1 after a violation, and 2 for a wrong option.`;
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const COMMON = { seed: text, count: text, help: flag };
 const FLAGS = { ring: flag, 'no-mark': flag, log: flag, short: flag, verbose: flag, explore: flag };
-const OPTIONS = { ...COMMON, ...FLAGS, rows: text, thousands: text, without: text };
+const OPTIONS = { ...COMMON, ...FLAGS, control: text, rows: text, thousands: text, without: text };
 
 type Values = ReturnType<typeof parseArguments<{ options: typeof OPTIONS }>>['values'];
 
@@ -44,6 +46,18 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   collections: {
     options: ['rows'],
     run: async seed => (await import('./services/collections/simulated/storm.ts')).runStorm(seed),
+  },
+  queries: {
+    options: ['control'],
+    async run(seed, { control }) {
+      const { CONTROLS } = await import('./services/collections/rules/bookings.ts');
+      const { runStorm } = await import('./services/collections/rules/storm/storm.ts');
+      const controls = Object.fromEntries(CONTROLS.map(name => [name, name]));
+      return runStorm(
+        seed,
+        control === undefined ? control : named('--control', controls, control),
+      );
+    },
   },
   offline: {
     run: async seed =>
@@ -95,6 +109,7 @@ async function runSeeds(name: string, layer: Layer, values: Values): Promise<voi
   const runs = integer('count', values.count, [1, 1_000_000]) ?? 1;
   const flags = Object.keys(FLAGS).flatMap(option => (option in values ? `--${option}` : []));
   if (values.without !== undefined) flags.push('--without', values.without);
+  if (values.control !== undefined) flags.push('--control', values.control);
   const failedSeeds: number[] = [];
   const sums: Record<string, number> = {};
   for (let seed = first; seed < first + runs; seed++) {

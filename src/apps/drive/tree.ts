@@ -53,14 +53,14 @@ export class Tree {
   }
 
   async child(parent: string, name: string, options: StoreCallOptions): Promise<Row | undefined> {
-    const row = (await this.at(parent, name).all(options)).find(isRow);
+    const row = (await this.at(parent, name).all({ ...options, outside: true })).find(isRow);
     if (row) this.remember(row);
     else this.#hints.delete(placeOf(parent, name));
     return row;
   }
 
   async children(parent: string, options: StoreCallOptions): Promise<Row[]> {
-    const rows = (await this.under(parent).all(options)).filter(isRow);
+    const rows = (await this.under(parent).all({ ...options, outside: true })).filter(isRow);
     for (const row of rows) this.remember(row);
     return rows;
   }

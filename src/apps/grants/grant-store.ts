@@ -51,7 +51,7 @@ export class GrantStore {
 
   /** The grants listed for a key. A row that is not a validly signed grant to that key gives null. */
   async listFor(key: string, options: StoreCallOptions): Promise<(Grant | null)[]> {
-    const rows = await this.#rows.where({ to: key }).all(options);
+    const rows = await this.#rows.where({ to: key }).all({ ...options, outside: true });
     const grants = await Promise.all(rows.map(row => this.#verify(row)));
     return grants.map(grant => (grant?.to === key ? grant : null));
   }

@@ -2,14 +2,28 @@ import { isRecord } from '../../kit/checks.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
 import type { BackgroundOptions } from './environment.ts';
 import { checks, invalid } from './errors.ts';
-import type { Folded } from './indexes/folded.ts';
+import type { IndexField } from './indexes/folded.ts';
 import type { IndexDeclaration } from './layout.ts';
-import type { ValueRange } from './queries/query-plan.ts';
 import type { Versioning } from './schema/row-validator.ts';
 import type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
 
 type FieldOf<Row> = keyof Row & string;
-export type IndexField<Row> = FieldOf<Row> | Folded<FieldOf<Row>>;
+
+/** A rule of the option `noOverlap`. */
+export interface NoOverlapOptions<Row> {
+  /** Only rows with the same values in these fields are compared. Default: all rows are. */
+  readonly equal?: readonly IndexField<Row>[];
+  /** The field with the start of the interval, inclusive: a number or a string. */
+  readonly from: FieldOf<Row>;
+  /** The field with its end, exclusive. */
+  readonly to: FieldOf<Row>;
+}
+
+/** A collection, as the option `references` needs it. */
+interface Referenced {
+  readonly name: string;
+  readonly row: StandardSchema;
+}
 
 /** Options of `collection`. */
 export interface CollectionOptions<Schema extends StandardSchema> extends BackgroundOptions {
@@ -23,6 +37,16 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
    * Unique indexes: no two rows may have the same values in these fields. Rows with a null or missing field are exempt.
    */
   readonly unique?: Readonly<Record<string, readonly IndexField<OutputOf<Schema>>[]>>;
+  /**
+   * Intervals that must not overlap, by names of your choice. A write that breaks a rule rejects with `overlap`. Rows
+   * with a null or missing field are exempt.
+   */
+  readonly noOverlap?: Readonly<Record<string, NoOverlapOptions<OutputOf<Schema>>>>;
+  /**
+   * Fields that hold the key of a row of another collection, or null. A write rejects with `not-found` if that row does
+   * not exist, and its deletion rejects with `referenced`.
+   */
+  readonly references?: { readonly [Field in FieldOf<OutputOf<Schema>>]?: Referenced };
   /** The version of the rows that this page stores, a non-negative integer. Default 0. */
   readonly version?: number;
   /**
@@ -54,22 +78,11 @@ export interface UntypedOptions extends Versioning, BackgroundOptions {
   readonly key?: string;
   readonly indexes?: Readonly<Record<string, readonly string[]>>;
   readonly unique?: Readonly<Record<string, readonly string[]>>;
+  readonly noOverlap?: unknown;
+  readonly references?: unknown;
   readonly search?: readonly string[];
   readonly offline?: boolean;
   readonly onConflict?: ((mine: never, theirs: never) => unknown) | undefined;
-}
-
-/** The conditions of a query: a value or a range for each field. */
-export type Conditions<Row> = {
-  readonly [Field in FieldOf<Row>]?:
-    | Extract<Row[Field], string | number | boolean | null>
-    | ValueRange;
-} & { readonly [Field in Folded<FieldOf<Row>>]?: string | null | ValueRange };
-
-/** Options of `Collection.where`. */
-export interface WhereOptions {
-  /** Reads all rows if no index serves the query, instead of rejecting with `no-index`. Default false. */
-  readonly scan?: boolean;
 }
 
 /** Options of `Collection.search`. */

@@ -5,17 +5,18 @@ import {
   checkOptions,
   declarations,
   type CollectionOptions,
-  type Conditions,
-  type IndexField,
   type ObserveSearchOptions,
   type SearchOptions,
   type SearchResult,
   type UntypedOptions,
-  type WhereOptions,
 } from './collection-options.ts';
+import { checkExistingRows, declareConstraints } from './constraints/constraint-upkeep.ts';
+import { readConstraints, withConstraints, type Declared } from './constraints/declarations.ts';
+import { findViolations, type Violation } from './constraints/violations.ts';
 import { environmentOf } from './environment.ts';
 import { checks, CollectionError, invalid } from './errors.ts';
 import { contexts } from './import-export/contexts.ts';
+import type { IndexField } from './indexes/folded.ts';
 import { rowKey, type RowId, type StoredRow } from './indexes/index-entry.ts';
 import { IndexUpkeep } from './indexes/index-upkeep.ts';
 import { Layout, type IndexDeclaration } from './layout.ts';
@@ -29,8 +30,8 @@ import { isInDraft } from './offline/drafting.ts';
 import { OfflineLink } from './offline/on-demand.ts';
 import { PendingWrites } from './writes/pending-writes.ts';
 import { Query, type QueryContext } from './queries/query.ts';
-import { readConditions } from './queries/query-plan.ts';
-import type { ReadOptions } from './queries/query-types.ts';
+import { readWhere } from './queries/query-steps.ts';
+import type { Conditions, ReadOptions, WhereOptions } from './queries/query-types.ts';
 import type { OperationContext } from './operation-context.ts';
 import { Reunion } from './merges/reunion.ts';
 import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
@@ -86,6 +87,7 @@ export class Collection<Row, Input = Row> extends Resource {
   readonly #layout: Layout;
   readonly #context: OperationContext;
   readonly #indexes: readonly IndexDeclaration[];
+  readonly #constraints: readonly Declared[];
   readonly #searchFields: readonly string[];
   readonly #searches = new Set<LiveSearch<SearchResult<Row>>>();
   readonly #upkeep: IndexUpkeep;
@@ -113,15 +115,22 @@ export class Collection<Row, Input = Row> extends Resource {
     this.key = key;
     this.#searchFields = search;
     this.#layout = new Layout(ring, name, options);
-    this.#indexes = [...declarations(unique, true), ...declarations(indexes, false)];
+    this.#constraints = readConstraints(ring, options);
+    const declared = [...declarations(unique, true), ...declarations(indexes, false)];
+    this.#indexes = withConstraints(declared, this.#constraints);
     this.#context = {
       name,
       layout: this.#layout,
       validator: new RowValidator(row, key, options),
       key,
+      indexes: this.#indexes,
       open: () => this.#open({}),
       awaitMerges: call => this.#barrier.beforeWrite(call),
       guard: (tx, reading, call) => this.#barrier.guard(tx, reading, call),
+      untilComplete: rows => this.#barrier.untilComplete(rows),
+      untilBuilt: () => this.#upkeep.build(),
+      backlogOf: index => this.#upkeep.backlogOf(index),
+      catchUp: (index, call, onRun) => this.#upkeep.catchUp(index, call, onRun),
       onWrite: written => (this.#offline ?? this.#copy)?.onWrite(written),
     };
     contexts.set(this, this.#context);
@@ -142,7 +151,7 @@ export class Collection<Row, Input = Row> extends Resource {
   /** Returns the row with this key, or undefined. */
   async get(id: RowId, options: ReadOptions = {}): Promise<Row | undefined> {
     const key = rowKey(checkId(id, this.#context.key));
-    if (!this.#hasWarned && this.#layout.store.isInTransaction) {
+    if (!this.#hasWarned && !options.outside && this.#layout.store.isInTransaction) {
       this.#hasWarned = true;
       // oxlint-disable-next-line no-console -- The read itself does no harm, so it is not refused.
       console.warn(
@@ -151,7 +160,7 @@ export class Collection<Row, Input = Row> extends Resource {
     }
     if (this.#offline || options.optimistic) {
       const query = this.where({ [this.key]: id } as Conditions<Row>);
-      return (await query.page({ ...options, size: 1 })).rows[0];
+      return (await query.page({ ...options, size: 1, outside: true })).rows[0];
     }
     await this.#open(options);
     const stored = await this.#layout.rows.get(key, callOptions(options));
@@ -205,7 +214,7 @@ export class Collection<Row, Input = Row> extends Resource {
   }
 
   /**
-   * Removes the index with these fields for all tabs, and returns whether it existed. A page that still declares the
+   * Removes the index with these fields and its constraints for all tabs, and returns whether it existed. A page that still declares the
    * index builds it again when it is loaded.
    */
   async dropIndex(
@@ -216,7 +225,7 @@ export class Collection<Row, Input = Row> extends Resource {
     return this.#maintain(options, () => this.#upkeep.drop(index));
   }
 
-  /** Returns the row operations for a transaction: `ring.transaction(tx => tasks.in(tx).insert(row))`. */
+  /** Returns the row operations and queries for a transaction: `ring.transaction(tx => tasks.in(tx).insert(row))`. */
   in(transaction: StoreTransaction): RowOperations<Row, Input> {
     if (typeof transaction?.partition !== 'function') {
       throw invalid(
@@ -230,30 +239,39 @@ export class Collection<Row, Input = Row> extends Resource {
   where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): Query<Row> {
     const context: QueryContext = {
       ...this.#context,
-      indexes: this.#indexes,
       pending: this.#pending,
       offline: this.#offline?.use,
       open: (call = {}) => this.#open(call),
-      catchUp: (index, call, onRun) => this.#upkeep.catchUp(index, call, onRun),
       inTurn: (work, call) => {
         this.#checkOutside();
         return this.#bulk(null, work, call);
       },
     };
-    const spec = readConditions(conditions);
-    return new Query(context, { ...spec, order: [], isReversed: false, isScanAllowed: scan });
+    return new Query(context, readWhere(conditions, scan));
   }
 
   /**
    * Takes over the rows of merged networks, builds the declared indexes and upgrades old rows, and resolves when that is
-   * done. Rejects with `duplicate` if existing rows violate a new unique index.
+   * done. Rejects with `duplicate` if existing rows violate a new unique index, and with the code of the first
+   * violation if they break a new constraint.
    */
   ready(options: WaitOptions = {}): Promise<void> {
     return this.#maintain(options, async () => {
       this.#barrier.suspect();
       await this.#barrier.finish();
       await this.#upkeep.ready();
+      await checkExistingRows(this.#context, this.#constraints);
     });
+  }
+
+  /**
+   * Lists the rows that break this page's `noOverlap` or `references`: rows from before the constraint, from tabs of
+   * earlier releases, or from a merged network. It reads all rows.
+   */
+  async violations(options: StoreCallOptions = {}): Promise<readonly Violation<Row>[]> {
+    await this.#openMerged(options);
+    const found = await findViolations(this.#context, this.#constraints, callOptions(options));
+    return found as Violation<Row>[];
   }
 
   /** Lists the rows that have lost a unique value in a merge of two networks, and are not resolved yet. Unordered. */
@@ -484,6 +502,7 @@ export class Collection<Row, Input = Row> extends Resource {
     }
     // If the ring was away while indexes were built, the next call goes on with them.
     await this.#upkeep.open(() => (this.#opening = undefined));
+    await declareConstraints(this.#context, this.#constraints);
     if (this.#stops.length > 0) this.#reunion.start(); // Unless it was closed meanwhile.
   }
 

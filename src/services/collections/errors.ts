@@ -8,7 +8,9 @@ import { codeOf, CodedError } from '../../kit/errors.ts';
  * - `invalid-argument`: an option, a condition or a key is not valid.
  * - `invalid-row`: the validator rejected the row, or a field cannot be indexed.
  * - `duplicate`: another row has the same key, or the same value in a unique index.
- * - `not-found`: the row to update does not exist.
+ * - `not-found`: the row to update does not exist, or the row that a field of `references` names.
+ * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
+ * - `referenced`: the row cannot be deleted, because another row refers to it.
  * - `changed`: undo or redo would overwrite a later change.
  * - `outdated`: the row was stored with a higher `version`, and this page cannot make the change.
  * - `timeout`: the call's `timeoutMs` expired while it waited for other work of this tab, such as earlier writes.
@@ -25,6 +27,8 @@ export type CollectionErrorCode =
   | 'invalid-row'
   | 'duplicate'
   | 'not-found'
+  | 'overlap'
+  | 'referenced'
   | 'changed'
   | 'outdated'
   | 'timeout'

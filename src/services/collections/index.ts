@@ -1,12 +1,12 @@
 export { collection, type Collection } from './collection.ts';
 export type {
   CollectionOptions,
-  Conditions,
+  NoOverlapOptions,
   ObserveSearchOptions,
   SearchOptions,
   SearchResult,
-  WhereOptions,
 } from './collection-options.ts';
+export type { Violation } from './constraints/violations.ts';
 export type { BackgroundOptions } from './environment.ts';
 export { CollectionError, type CollectionErrorCode } from './errors.ts';
 export type { Folded } from './indexes/folded.ts';
@@ -23,12 +23,15 @@ export type {
 export { OutboxError, type OutboxErrorCode } from './offline/errors.ts';
 export { outbox, Outbox } from './offline/outbox.ts';
 export type { Query } from './queries/query.ts';
+export type { TransactionQuery } from './queries/transaction-query.ts';
 export type {
+  Conditions,
   ObserveRowsOptions,
   Page,
   PageOptions,
   ReadOptions,
   RowsDetails,
+  WhereOptions,
 } from './queries/query-types.ts';
 export type { ValueRange } from './queries/query-plan.ts';
 export type { RowConflict } from './merges/row-conflicts.ts';

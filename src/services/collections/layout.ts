@@ -1,13 +1,21 @@
 import type { Environment, Value } from '../../index.ts';
 import { randomHex, utf8Length } from '../../kit/bytes.ts';
+import type { Constraint, Referrer } from './constraints/constraint.ts';
 import { environmentOf, type BackgroundOptions } from './environment.ts';
-import { invalid } from './errors.ts';
+import { CollectionError, invalid } from './errors.ts';
+import { Holds } from './holds.ts';
 import { isFolded } from './indexes/folded.ts';
 import type { StoredRow } from './values/stored-row.ts';
 import { isSameValue } from './values/same-value.ts';
-import { decodeKey } from './runs/sort-key.ts';
+import { BOUNDS } from './runs/run-upkeep.ts';
+import { decodeKey, KEY_END, KEY_START } from './runs/sort-key.ts';
 import { SortedMap, WHOLE } from './runs/sorted-map.ts';
-import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
+import {
+  BACKGROUND,
+  type PartitionStore,
+  type StoreCallOptions,
+  type StoreTransaction,
+} from './store.ts';
 
 /** An index as all tabs know it, whether their code declares it or not: so each can write to it. */
 export type IndexRecord = {
@@ -18,6 +26,7 @@ export type IndexRecord = {
   readonly isReady: boolean;
   /** Makes it a backlog: a list of the rows that do not have this shape. See backlog.ts. */
   readonly wants?: RowShape;
+  readonly constraints?: readonly Constraint[];
 };
 
 /** What a version of a page expects of stored rows. */
@@ -44,6 +53,8 @@ export type SchemaRecord = {
   /** The key field. Missing in collections of releases that did not record it. */
   readonly key?: string;
   readonly dropped?: readonly DroppedIndex[];
+  /** Where a deletion has to look for rows that refer to its row. The schema of that collection decides. */
+  readonly referrers?: readonly Referrer[];
 };
 
 /** The maps of a collection, as the network has them in which it was made. */
@@ -54,7 +65,7 @@ export interface Founding {
 }
 
 /** What a page's code wants of an index. */
-export type IndexDeclaration = Pick<IndexRecord, 'fields' | 'isUnique' | 'wants'>;
+export type IndexDeclaration = Pick<IndexRecord, 'fields' | 'isUnique' | 'wants' | 'constraints'>;
 
 export const SCHEMA = 'schema';
 
@@ -73,6 +84,7 @@ export class Layout {
   readonly environment: Environment;
   /** The partition with the schema. */
   readonly name: string;
+  readonly holds: Holds;
   readonly #maps = new Map<string, SortedMap>();
   #known: SchemaRecord | undefined;
 
@@ -88,11 +100,16 @@ export class Layout {
     this.store = store;
     this.environment = environmentOf(store, options);
     this.name = `collection/${name}`;
+    this.holds = Holds.of(store);
   }
 
   /** The rows, once the schema is known. */
   get rows(): SortedMap {
-    return this.#map(asSchema(this.#known).rows);
+    return this.rowsOf(asSchema(this.#known));
+  }
+
+  rowsOf(schema: Pick<SchemaRecord, 'rows'>): SortedMap {
+    return this.#map(schema.rows);
   }
 
   /** The schema with at least this number. */
@@ -106,6 +123,35 @@ export class Layout {
     const value = await this.store.partition(this.name).get(SCHEMA, options);
     this.#known = asSchema(value);
     return this.#known;
+  }
+
+  /** The schema as it will be when this transaction commits. */
+  async schemaIn(tx: StoreTransaction): Promise<SchemaRecord> {
+    const schema = asSchema(await tx.partition(this.name).get(SCHEMA));
+    // The transaction's writes use the cached schema, which must not be older.
+    if (!isSameValue(schema, this.#known)) await this.readSchema();
+    return schema;
+  }
+
+  /** Changes the stored schema. `change` returns undefined to leave it as it is. */
+  async update(change: (schema: SchemaRecord) => SchemaRecord | undefined): Promise<void> {
+    await this.store.transaction(async tx => {
+      const after = change(asSchema(await tx.partition(this.name).get(SCHEMA)));
+      if (after) tx.partition(this.name).put(SCHEMA, after);
+    });
+    await this.readSchema();
+  }
+
+  /** Writes this number into the bounds of all rows, so that no tab can write by an older schema. */
+  async require(number: number): Promise<void> {
+    for (let from = KEY_START; from !== KEY_END;) {
+      const key = from;
+      from = await this.store.transaction(async tx => {
+        const { run, bounds } = await this.rows.runOf(tx, key);
+        if (bounds.schema < number) run.put(BOUNDS, { ...bounds, schema: number });
+        return bounds.high;
+      }, BACKGROUND);
+    }
   }
 
   entries(index: Pick<IndexRecord, 'id'>): SortedMap {
@@ -157,10 +203,18 @@ export class Layout {
   #map(name: string): SortedMap {
     // Indexes need no journal: after a merge they are repaired from the rows.
     const isJournaled = !name.startsWith('index/');
+    const onRetired = (): Promise<void> => this.#checkCurrent(name);
     const map =
-      this.#maps.get(name) ?? new SortedMap(this.store, `${this.name}/${name}`, { isJournaled });
+      this.#maps.get(name) ??
+      new SortedMap(this.store, `${this.name}/${name}`, { isJournaled, onRetired });
     this.#maps.set(name, map);
     return map;
+  }
+
+  /** Throws unless the schema names this map of rows. A merge may have brought a retired map back into use. */
+  async #checkCurrent(rows: string): Promise<void> {
+    if ((await this.readSchema()).rows === rows) return;
+    throw new CollectionError('busy', `${this.name} was rebuilt during this call: try again`);
   }
 
   /**

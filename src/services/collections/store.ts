@@ -1,4 +1,11 @@
-import type { Environment, Lineage, Priority, Tabring, Value } from '../../index.ts';
+import type {
+  Environment,
+  Lineage,
+  Priority,
+  Tabring,
+  TransactionAttempt,
+  Value,
+} from '../../index.ts';
 import { leaveSignal } from '../../kit/closing.ts';
 import { onAbort, waitOf } from '../../kit/waiting.ts';
 import { checks } from './errors.ts';
@@ -67,6 +74,8 @@ export interface StoreTransactionPartition {
 
 /** The part of a transaction that collections use. */
 export interface StoreTransaction {
+  /** Without it, the transaction's queries announce no holds. */
+  readonly attempt?: TransactionAttempt;
   partition(name: string): StoreTransactionPartition;
   /** Throws `reason`; the transaction writes nothing, even if its function catches that. */
   abort(reason: unknown): never;

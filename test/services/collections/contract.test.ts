@@ -39,6 +39,7 @@ for (const offline of [false, true]) {
       exportFile: wait => exportFile(tasks, { format: 'csv', ...wait }),
       ready: wait => tasks.ready(wait),
       conflicts: wait => tasks.conflicts(wait),
+      violations: wait => tasks.violations(wait),
       resolveConflict: wait => tasks.resolveConflict('a', wait),
       dropIndex: wait => tasks.dropIndex(['title'], wait),
       rebuild: wait => tasks.rebuild(wait),

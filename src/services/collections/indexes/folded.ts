@@ -5,6 +5,9 @@ import type { StoredRow } from '../values/stored-row.ts';
 /** A field without case and accents, for use in an index, a condition or an order: `'folded(name)'`. */
 export type Folded<Field extends string> = `folded(${Field})`;
 
+/** A field of a row as an index, a condition or an order can use it. */
+export type IndexField<Row> = (keyof Row & string) | Folded<keyof Row & string>;
+
 const PREFIX = 'folded(';
 
 /** Letters that Unicode does not decompose. Stored keys depend on this table: it must not change. */

@@ -1,6 +1,4 @@
 import { asSchema, SCHEMA, type Layout } from '../layout.ts';
-import { BOUNDS } from '../runs/run-upkeep.ts';
-import { KEY_END, KEY_START } from '../runs/sort-key.ts';
 import { readDirectoryEntry } from '../runs/run-directory.ts';
 import { BACKGROUND, type StoreTransaction } from '../store.ts';
 
@@ -11,15 +9,7 @@ export async function clearDropped(layout: Layout): Promise<void> {
   const { dropped = [], number } = await layout.readSchema();
   const ids = dropped.filter(({ isCleared }) => !isCleared).map(({ id }) => id);
   if (ids.length === 0) return;
-  // With this number in the bounds of all rows, no tab can write entries by an older schema.
-  for (let from = KEY_START; from !== KEY_END;) {
-    const key = from;
-    from = await layout.store.transaction(async tx => {
-      const { run, bounds } = await layout.rows.runOf(tx, key);
-      if (bounds.schema < number) run.put(BOUNDS, { ...bounds, schema: number });
-      return bounds.high;
-    }, BACKGROUND);
-  }
+  await layout.require(number);
   for (const id of ids) {
     const { name } = layout.entries({ id });
     while (await layout.store.transaction(tx => clearSome(tx, name), BACKGROUND));

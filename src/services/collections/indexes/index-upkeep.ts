@@ -36,7 +36,7 @@ export class IndexUpkeep {
   async open(onBusy: () => void): Promise<void> {
     const schema = await this.#declare(false);
     if (isSettled(schema)) return;
-    this.#build().then(
+    this.build().then(
       async () => this.#warn(this.#refusal(await this.#context.layout.schema(1))),
       (error: unknown) =>
         isContended(error) ? onBusy() : reportLasting(this.#context.layout.environment, error),
@@ -47,7 +47,7 @@ export class IndexUpkeep {
     const { layout } = this.#context;
     let schema = await this.#declare(true);
     while (!isSettled(schema)) {
-      await this.#build();
+      await this.build();
       schema = await layout.readSchema();
     }
     const backlog = this.#backlog && findIndex(schema, this.#backlog);
@@ -65,17 +65,23 @@ export class IndexUpkeep {
     return found !== undefined;
   }
 
+  /** The backlog of the rows that may be in the wrong place of this index; null if there can be none. */
+  backlogOf({ fields }: IndexDeclaration): IndexDeclaration | null {
+    const wants = this.#backlog?.wants;
+    const isAffected =
+      wants && (wants.version > 0 || fields.some(one => wants.fields.includes(one)));
+    return isAffected ? this.#backlog : null;
+  }
+
   /** Resolves when an index has all rows where their current form belongs. */
   async catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<void> {
-    const wants = this.#backlog?.wants;
-    if (!this.#backlog || !wants) return;
-    if (wants.version === 0 && !index.fields.some(field => wants.fields.includes(field))) return;
-    const backlog = findIndex(await this.#context.layout.schema(1, options), this.#backlog);
+    const declared = this.backlogOf(index);
+    const backlog = declared && findIndex(await this.#context.layout.schema(1, options), declared);
     if (!backlog) return;
     if (!backlog.isReady) {
       // The index itself is complete, so the page has no reason to expect `index-building`: wait.
       const { timeoutMs = Infinity, signal } = options;
-      if (!(await within(this.#context.layout.environment, this.#build(), timeoutMs, signal))) {
+      if (!(await within(this.#context.layout.environment, this.build(), timeoutMs, signal))) {
         const text = `the rows of ${this.#context.name} are still being upgraded: await ready()`;
         throw new CollectionError('index-building', text);
       }
@@ -113,7 +119,8 @@ export class IndexUpkeep {
     console.warn(`tabring: some rows of ${this.#context.name} cannot be indexed: ${error.message}`);
   }
 
-  #build(): Promise<void> {
+  /** Builds the indexes that are not ready. Calls share the work. */
+  build(): Promise<void> {
     this.#building ??= buildIndexes(this.#context, this.#backlog)
       .then(() => clearDropped(this.#context.layout))
       .finally(() => (this.#building = undefined));

@@ -6,6 +6,7 @@ import { SCHEMA } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { RowConflicts } from './row-conflicts.ts';
 import { BACKGROUND, callOptions, type StoreCallOptions, type StoreTransaction } from '../store.ts';
+import type { SortedMap } from '../runs/sorted-map.ts';
 import type { TakeOver } from '../schema/take-over.ts';
 
 /**
@@ -21,11 +22,17 @@ const ATTEMPTS_MAX = 5;
 /** The tab's lineage, and the last lineage that was merged into it. */
 type History = readonly [lineage: string | null, merged: Value];
 
-/** The work for one history, which all callers share. */
-type Pass = { readonly history: string; readonly done: Promise<void>; isStale: boolean };
+/** The work for one history and one map of rows, which all callers share. */
+type Pass = {
+  readonly history: string;
+  readonly rows: SortedMap;
+  readonly done: Promise<void>;
+  isStale: boolean;
+};
 
 /**
- * Holds calls back until the collection has taken over the rows of all completed merges, and has repaired its indexes.
+ * Holds calls back until the collection has taken over the rows of all completed merges and rebuilds, and has repaired
+ * its indexes.
  *
  * An observer hears of a merge too late for this, so each call reads `merged` itself. That is one linearizable read,
  * which runs beside the call's own reads and takes no part in its commit. A call that started before the merge was
@@ -40,6 +47,8 @@ export class MergeBarrier {
   /** The read that is about to start, by priority and timeout. */
   readonly #nextReads = new Map<string, Promise<History>>();
   #pass: Pass | undefined;
+  /** The map of rows of the last pass that has succeeded. */
+  #complete: SortedMap | undefined;
 
   constructor(context: OperationContext, takeOver: TakeOver, conflicts: RowConflicts) {
     this.#context = context;
@@ -63,10 +72,10 @@ export class MergeBarrier {
   }
 
   /** The same for a write, which must not be refused for ever because of a row that cannot be taken over. */
-  async beforeWrite(options: StoreCallOptions = {}): Promise<string | null> {
+  async beforeWrite(options: StoreCallOptions = {}, rows?: SortedMap): Promise<string | null> {
     const history = await this.#readHistory(options);
     try {
-      await inTime(this.#context.layout.environment, this.#passFor(history), options);
+      await inTime(this.#context.layout.environment, this.#passFor(history, rows), options);
     } catch (error) {
       if (!this.#isLasting(error)) throw error; // Otherwise the background work reports it.
     }
@@ -84,9 +93,20 @@ export class MergeBarrier {
   ): Promise<void> {
     const check = this.#checks.get(tx) ?? this.#checkIn(tx, options);
     this.#checks.set(tx, check);
-    let [lineage] = await Promise.all([check, reading]);
+    const { layout } = this.#context;
+    const { rows } = layout;
+    const read = reading.catch((error: unknown) => {
+      if (layout.rows === rows) throw error; // Otherwise the caller reads again, in the new map.
+    });
+    let [lineage] = await Promise.all([check, read]);
     // A transaction commits only in the lineage of its reads, so it cannot outlive this check.
     while (lineage !== this.#lineage) lineage = await this.#checkIn(tx, options);
+    if (layout.rows !== rows) await this.untilComplete(layout.rows);
+  }
+
+  /** Resolves when this map has got the rows of the maps that it has replaced. */
+  async untilComplete(rows: SortedMap): Promise<void> {
+    if (rows !== this.#complete) await this.beforeWrite({}, rows);
   }
 
   /** The shared reads have their own timeout. Only the transaction's timeout may end the transaction. */
@@ -122,12 +142,20 @@ export class MergeBarrier {
     return next;
   }
 
-  #passFor(current: History): Promise<void> {
+  #passFor(current: History, rows = this.#context.layout.rows): Promise<void> {
     const [history, last] = [JSON.stringify(current), this.#pass];
-    if (last?.history === history && !last.isStale) return last.done;
+    if (last?.history === history && last.rows === rows && !last.isStale) return last.done;
     const work = (): Promise<void> => this.#workUntilDone(history);
-    const pass = { history, done: last ? last.done.then(work, work) : work(), isStale: false };
-    pass.done.catch((error: unknown) => (pass.isStale ||= !this.#isLasting(error)));
+    const pass = {
+      history,
+      rows,
+      done: last ? last.done.then(work, work) : work(),
+      isStale: false,
+    };
+    pass.done.then(
+      () => (this.#complete = rows),
+      (error: unknown) => (pass.isStale ||= !this.#isLasting(error)),
+    );
     this.#pass = pass;
     return pass.done;
   }

@@ -9,6 +9,8 @@ import { duplicateValue } from '../writes/row-writer.ts';
 import { isSameValue } from '../values/same-value.ts';
 import type { RowChange } from '../undo/row-changes.ts';
 import { rowName } from './dependencies.ts';
+import type { RowOrder, RowPage, RowWindow } from '../queries/row-order.ts';
+import { DraftQueries } from './draft-queries.ts';
 import { runAsDraft } from './drafting.ts';
 import type { SlotValue, Table } from './table.ts';
 
@@ -22,8 +24,9 @@ export class DraftRun implements Draft {
   readonly #tables: ReadonlyMap<string, Table>;
   readonly #reads: Slots = new Map();
   readonly #writes: Slots = new Map();
+  readonly #queries = new DraftQueries();
   readonly #changes: RowChange[] = [];
-  /** The names of the rows that the action has read with `get`. */
+  /** The names of the rows that the action has read with `get` or a query. */
   readonly #got = new Set<string>();
   /** False if the action has written a row without knowing the row that it replaces. */
   #isUndoable = true;
@@ -55,7 +58,7 @@ export class DraftRun implements Draft {
     for (const [table, slots] of this.#reads) {
       for (const [slot, value] of slots) if (!isSameValue(table.slot(slot), value)) return false;
     }
-    return true;
+    return this.#queries.areCurrent;
   }
 
   hasGot({ name }: OperationContext, id: RowId): boolean {
@@ -107,6 +110,14 @@ export class DraftRun implements Draft {
     const row = this.#row(this.#tableWith(context, id), id);
     this.#got.add(rowName(context.name, id));
     return row && structuredClone(visible(row));
+  }
+
+  select({ name }: OperationContext, order: RowOrder, window: RowWindow): RowPage | null {
+    const table = this.#tables.get(name);
+    if (!table?.hasCopy) return null;
+    const page = this.#queries.select(table, this.#writes.get(table), { order, window });
+    for (const row of page.rows) this.#got.add(rowName(name, order.idOf(row)));
+    return page;
   }
 
   async apply(context: OperationContext, step: RowStep): Promise<unknown> {

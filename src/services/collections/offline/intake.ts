@@ -17,7 +17,13 @@ const PENDING_COUNT_MAX = 10_000;
 const PENDING_BYTES_MAX = 32_000_000;
 
 /** These errors of a write on local rows may come from an outdated copy. */
-const DOUBTFUL_CODES = new Set<unknown>(['changed', 'duplicate', 'incomplete', 'not-found']);
+const DOUBTFUL_CODES = new Set<unknown>([
+  'changed',
+  'duplicate',
+  'incomplete',
+  'not-found',
+  'overlap',
+]);
 
 export interface Ticket {
   /** Resolves to the action's first run on local rows. */

@@ -1,10 +1,27 @@
+import type { Folded } from '../indexes/folded.ts';
 import type { RowId } from '../indexes/index-entry.ts';
 import type { StoreCallOptions } from '../store.ts';
+import type { ValueRange } from './query-plan.ts';
+
+/** The conditions of a query: a value or a range for each field. */
+export type Conditions<Row> = {
+  readonly [Field in keyof Row & string]?:
+    | Extract<Row[Field], string | number | boolean | null>
+    | ValueRange;
+} & { readonly [Field in Folded<keyof Row & string>]?: string | null | ValueRange };
+
+/** Options of `Collection.where`. */
+export interface WhereOptions {
+  /** Reads all rows if no index serves the query, instead of rejecting with `no-index`. Default false. */
+  readonly scan?: boolean;
+}
 
 /** Options of the calls that read rows. */
 export interface ReadOptions extends StoreCallOptions {
   /** Includes this tab's writes that are not committed yet, and the actions in the outbox. Default false. */
   readonly optimistic?: boolean;
+  /** Marks a read inside a transaction's function as deliberately not part of it, so that it is not reported. */
+  readonly outside?: boolean;
 }
 
 /** Options of `Query.page`. */

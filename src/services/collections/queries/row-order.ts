@@ -46,6 +46,11 @@ export class RowOrder {
     return row[this.#key] as RowId;
   }
 
+  /** Whether a row meets the conditions. Unlike `placeOf`, it keeps nothing in memory. */
+  meets(row: StoredRow): boolean {
+    return meets(withFolded(this.#fields, row), this.#spec);
+  }
+
   /** The sort key of a row; null if it does not meet the conditions. */
   placeOf(row: StoredRow): string | null {
     let place = this.#places.get(row);

@@ -226,7 +226,7 @@ async function splitAt(
   const bounds = asBounds(await run.get(BOUNDS));
   const [from] = cuts;
   tx.partition(claimsOf(directory)).delete(name);
-  if (!bounds || from === undefined || from === bounds.low) return [];
+  if (!bounds || bounds.isRetired || from === undefined || from === bounds.low) return [];
   if (!cuts.every(cut => isWithin(cut, bounds))) return [];
   const entries = await entriesOf(run, { from, to: KEY_END });
   const moved = movable(entries, cuts.length); // Others may have added some.

@@ -19,6 +19,8 @@ export interface Bounds {
   readonly schema: number;
   /** Set in a run that a continuing network has split off: the inherited run with its journal. See run-journal.ts. */
   readonly origin?: JournaledRun;
+  /** Set when the run's rows are moved to another map. See foundings.ts. */
+  readonly isRetired?: true;
 }
 
 /** A run that a continuing network has written to. */

@@ -24,7 +24,7 @@ const MANY_COUNT = 200;
 const PAGE_SIZE_MAX = 1_000;
 
 /** Runs that are read at the same time. */
-const RUNS_AT_ONCE = 8;
+export const RUNS_AT_ONCE = 8;
 
 export type MapEntry = readonly [key: string, value: Value];
 
@@ -55,6 +55,12 @@ export interface Place extends RunPlace {
   readonly value: Value | undefined;
 }
 
+interface MapOptions {
+  readonly isJournaled?: boolean;
+  /** Awaited when a transaction meets a retired run. It throws if the map must not be used any more. */
+  readonly onRetired?: () => Promise<void>;
+}
+
 /**
  * An ordered map of any size, in runs: partitions of some hundred neighbouring entries.
  *
@@ -71,8 +77,10 @@ export class SortedMap {
   readonly #looks: RunLooks;
   /** Runs that this tab is splitting, or looking at. */
   readonly #making = new Map<string, Promise<void>>();
+  readonly #onRetired: MapOptions['onRetired'];
 
-  constructor(store: PartitionStore, name: string, { isJournaled = false } = {}) {
+  constructor(store: PartitionStore, name: string, { isJournaled, onRetired }: MapOptions = {}) {
+    this.#onRetired = onRetired;
     this.journal = isJournaled ? new RunJournal(store, name) : null;
     this.#store = store;
     this.#looks = new RunLooks(environmentOf(store));
@@ -135,6 +143,33 @@ export class SortedMap {
     }
   }
 
+  /**
+   * The first entries of a range that are in one run, as part of a transaction. The run's bounds are read with them:
+   * after a split, an unchanged range would say nothing about the keys that have moved to another run.
+   */
+  async readIn(tx: StoreTransaction, range: MapRange): Promise<MapPage> {
+    const { from, to, reverse = false } = range;
+    if (compareKeys(from, to) >= 0) return { entries: [], rest: null };
+    const [start, limit] = [reverse ? to : from, Math.min(range.limit, PAGE_SIZE_MAX)];
+    return this.#untilCurrent(start, reverse, {}, async entry => {
+      const run = tx.partition(entry.name);
+      const [found, page] = await Promise.all([
+        run.get(BOUNDS),
+        run.range({ from, to, reverse, limit }),
+      ]);
+      const bounds = asBounds(found);
+      if (!bounds || !isWithin(start, bounds, reverse)) return null;
+      const entries = page.entries.filter(([key]) => isWithin(key, bounds));
+      const next = entries.length < page.entries.length ? null : page.next;
+      // This makes the transaction run again. Otherwise empty runs would use up its ranges for good.
+      if (page.entries.length === 0) await this.#dropIfCovered(entry, bounds, range);
+      const rest = reverse
+        ? { from, to: next ?? bounds.low }
+        : { from: next === null ? bounds.high : behind(next), to };
+      return { result: { entries, rest: compareKeys(rest.from, rest.to) < 0 ? rest : null } };
+    });
+  }
+
   /** The runs of a range, as the directory has them. */
   runs(from: string, to: string, options: StoreCallOptions): Promise<RunEntry[]> {
     return this.#directory.list(from, to, options);
@@ -150,6 +185,7 @@ export class SortedMap {
     return this.#untilCurrent(key, false, {}, async entry => {
       const run = tx.partition(entry.name);
       const bounds = asBounds(await run.get(BOUNDS));
+      if (bounds?.isRetired) await this.#onRetired?.();
       return bounds && isWithin(key, bounds) ? { result: { name: entry.name, run, bounds } } : null;
     });
   }
@@ -160,6 +196,7 @@ export class SortedMap {
       const run = tx.partition(entry.name);
       const [found, value] = await Promise.all([run.get(BOUNDS), run.get(key)]);
       const bounds = asBounds(found);
+      if (bounds?.isRetired) await this.#onRetired?.();
       return bounds && isWithin(key, bounds)
         ? { result: { name: entry.name, run, bounds, value } }
         : null;
@@ -224,14 +261,22 @@ export class SortedMap {
     const { low, high } = bounds;
     const entries = page.entries.filter(([key]) => compareKeys(key, high) < 0);
     const isWhole = page.next === null || entries.length < page.entries.length;
-    const isEmpty =
-      isWhole && entries.length === 0 && low !== KEY_START && !this.journal?.isInherited(bounds);
-    if (isEmpty && compareKeys(from, low) <= 0 && compareKeys(high, to) <= 0) {
-      await unlessBusy(dropIfEmpty(this.#store, this.name, entry));
-    }
+    if (isWhole && entries.length === 0) await this.#dropIfCovered(entry, bounds, { from, to });
     const next = isWhole ? null : page.next;
     if (reverse) return { result: { entries, end: next ?? greater(low, from) } };
     return { result: { entries, end: lesser(high, to) } };
+  }
+
+  /** Drops a run if all of it lies in this range, in which it has no entries. */
+  async #dropIfCovered(
+    entry: RunEntry,
+    bounds: Bounds,
+    { from, to }: Pick<MapRange, 'from' | 'to'>,
+  ): Promise<void> {
+    const { low, high } = bounds;
+    if (low === KEY_START || this.journal?.isInherited(bounds)) return;
+    if (compareKeys(from, low) > 0 || compareKeys(high, to) > 0) return;
+    await unlessBusy(dropIfEmpty(this.#store, this.name, entry));
   }
 
   /** Repeats what finds that a run is not the right one any more, with what the directory has then. */

@@ -3,7 +3,7 @@ import { withFolded } from '../indexes/folded.ts';
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
 import type { IndexRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { writeRow } from '../writes/row-writer.ts';
+import { writeRow, type RowChange } from '../writes/row-writer.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { behind, decodeKey, KEY_END, KEY_START } from '../runs/sort-key.ts';
 import type { OnRun } from '../runs/sorted-map.ts';
@@ -31,7 +31,9 @@ export async function migrateRow(
   const row = withFolded(indexes, await validator.current(value as StoredRow));
   if (isSameValue(row, value)) return;
   onWrite(key);
-  await writeRow(layout, tx, decodeKey(key)[0] as RowId, () => row);
+  // A write of the same transaction may have changed the row meanwhile.
+  const change: RowChange = found => (isSameValue(found, value) ? row : found);
+  await writeRow(layout, tx, decodeKey(key)[0] as RowId, change);
 }
 
 /** Rewrites the rows of a backlog. Returns the errors of those that an index or `upgrade` refuses; they stay listed. */

@@ -6,12 +6,12 @@ import { asSchema, SCHEMA, type Founding, type Layout } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { TWICE_BYTES_MAX, type RowConflicts } from '../merges/row-conflicts.ts';
 import { visible } from './row-validator.ts';
-import { readDirectoryEntry } from '../runs/run-directory.ts';
+import { retire, runsOf } from './foundings.ts';
 import { makeRoomFor, prepareRows, writeRow, type NewRow } from '../writes/row-writer.ts';
 import { creationsOf, withCreations } from '../values/creation.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { decodeKey, KEY_END } from '../runs/sort-key.ts';
-import { BACKGROUND, entriesOf, pagesOf, type StoreTransaction } from '../store.ts';
+import { BACKGROUND, pagesOf, type StoreTransaction } from '../store.ts';
 import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import { sizeOf } from '../values/value-size.ts';
 
@@ -46,8 +46,9 @@ export class TakeOver {
   /** Takes over the rows that have arrived; more may arrive later. Returns how many there were. */
   async moveRows(founding: Founding): Promise<number> {
     let count = 0;
+    const runs = await retire(this.#layout, founding);
     // Another order in each tab, so that they help each other instead of taking the same rows.
-    for (const run of shuffled(await this.#runsOf(founding.rows), this.#layout.environment)) {
+    for (const run of shuffled(runs, this.#layout.environment)) {
       for await (const rows of this.#rowsIn(run)) count += await this.#move(run, rows);
     }
     return count;
@@ -58,7 +59,7 @@ export class TakeOver {
     const count = await this.moveRows(founding);
     if (count > 0) return count;
     for (const id of founding.indexes) {
-      for (const run of await this.#runsOf(`index/${id}`)) await this.#clear(run);
+      for (const run of await runsOf(this.#layout, `index/${id}`)) await this.#clear(run);
     }
     return 0;
   }
@@ -68,13 +69,6 @@ export class TakeOver {
     for (const founding of await this.#layout.otherFoundings()) {
       while ((await this.run(founding)) > 0);
     }
-  }
-
-  /** The partitions of a map's runs, as far as its directory is there. */
-  async #runsOf(map: string): Promise<string[]> {
-    const { store, name } = this.#layout;
-    const entries = await entriesOf(store.partition(`${name}/${map}`), {});
-    return entries.map(entry => readDirectoryEntry(...entry).name);
   }
 
   /** Some rows at a time. */

@@ -1,7 +1,8 @@
+import { writeChecked } from '../constraints/checked-write.ts';
 import { CollectionError } from '../errors.ts';
 import { rowKey, versionOf, type StoredRow } from '../indexes/index-entry.ts';
 import { visible } from '../schema/row-validator.ts';
-import { makeRoomFor, writeRow } from '../writes/row-writer.ts';
+import { makeRoomFor } from '../writes/row-writer.ts';
 import { isSameValue } from '../values/same-value.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from '../store.ts';
 import { changedFields } from '../schema/update-fields.ts';
@@ -54,7 +55,7 @@ async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Prom
 async function applyChange(tx: StoreTransaction, change: RowChange): Promise<void> {
   const { context, id } = change;
   context.onWrite(rowKey(id));
-  await writeRow(context.layout, tx, id, stored => changedRow(change, stored));
+  await writeChecked(context, tx, id, stored => changedRow(change, stored));
 }
 
 /** What a recorded change makes of the row as it is now. Throws `changed`. */

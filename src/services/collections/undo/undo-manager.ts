@@ -22,7 +22,15 @@ import { inverse, recordChanges, type RowChange } from './row-changes.ts';
 const STEPS_MAX = 100;
 
 /** Trying again would not help: the step is given up, so that those before it can be undone. */
-const FINAL_CODES = new Set<unknown>(['changed', 'duplicate', 'invalid-argument', 'invalid-row']);
+const FINAL_CODES = new Set<unknown>([
+  'changed',
+  'duplicate',
+  'invalid-argument',
+  'invalid-row',
+  'not-found',
+  'overlap',
+  'referenced',
+]);
 
 /** Options of `UndoManager`. */
 export interface UndoOptions extends BackgroundOptions {

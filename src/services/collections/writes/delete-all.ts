@@ -1,7 +1,8 @@
 import { Batches } from './batches.ts';
+import { KEYS_PER_CHECK, prepareChecks, writeChecked } from '../constraints/checked-write.ts';
 import { rowKey, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { prepareRows, writeRow, type NewRow } from './row-writer.ts';
+import { prepareRows, type NewRow } from './row-writer.ts';
 import type { StoreCallOptions, StoreTransaction } from '../store.ts';
 
 /** Of the 256 keys of a transaction; the rest is for rows that change or move meanwhile. */
@@ -16,19 +17,25 @@ export interface Deletion {
 
 /** Deletes rows, some in each transaction. Returns how many. */
 export async function deleteInBatches(
-  { layout, onWrite }: OperationContext,
+  context: OperationContext,
   deletion: Deletion,
   options: StoreCallOptions,
 ): Promise<number> {
+  const { layout, onWrite } = context;
   const batches = new Batches(() => {});
   let count = 0;
   const remove = async (tx: StoreTransaction, rows: readonly NewRow[]): Promise<number> => {
     await prepareRows(layout, tx, rows);
+    await prepareChecks(
+      context,
+      tx,
+      rows.map(({ id }) => ({ id, row: undefined })),
+    );
     let removed = 0;
     for (const { id } of rows) {
       const { value } = await layout.rows.locate(tx, rowKey(id));
       if (value === undefined || !(await deletion.matches(value as StoredRow))) continue;
-      await writeRow(layout, tx, id, () => undefined);
+      await writeChecked(context, tx, id, () => undefined);
       removed += 1;
     }
     return removed;
@@ -37,9 +44,12 @@ export async function deleteInBatches(
     // All are read first: reading drops runs that have become empty, which would conflict with the deletions.
     const rows: NewRow[] = [];
     for await (const some of deletion.found) rows.push(...some);
-    const { indexes } = await layout.schema(1);
+    const { indexes, referrers = [] } = await layout.schema(1);
     // The row and each entry may be in a run of its own, whose bounds count as well.
-    const keysPerRow = (layout.rows.journal?.isActive ? 3 : 2) + 2 * indexes.length;
+    const keysPerRow =
+      (layout.rows.journal?.isActive ? 3 : 2) +
+      2 * indexes.length +
+      KEYS_PER_CHECK * referrers.length;
     const size = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
     for (let at = 0; at < rows.length; at += size) {
       const batch = rows.slice(at, at + size);

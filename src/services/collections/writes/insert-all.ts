@@ -1,5 +1,7 @@
 import { sleep } from '../../../kit/waiting.ts';
 import { Batches } from './batches.ts';
+import { KEYS_PER_CHECK, prepareChecks, writeChecked } from '../constraints/checked-write.ts';
+import { constraintCount } from '../constraints/constraint.ts';
 import { CollectionError } from '../errors.ts';
 import { inParts } from './in-parts.ts';
 import { rowKey } from '../indexes/index-entry.ts';
@@ -7,7 +9,7 @@ import { areScattered, inBatches, insertIfNew } from './insert-new.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
-import { prepareRows, writeRow, type NewRow } from './row-writer.ts';
+import { prepareRows, type NewRow } from './row-writer.ts';
 import { groupedByRuns } from '../runs/scattered-rows.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../store.ts';
 import { newCreation } from '../values/creation.ts';
@@ -79,7 +81,8 @@ async function begin(batches: Batches, rows: readonly PlannedRow[], job: Job): P
   const { layout, schema, options } = job;
   await makeRoomForAll(layout, rows);
   // A replaced row may give up a unique value that a later row takes.
-  const keepsOrder = options.replace && schema.indexes.some(({ isUnique }) => isUnique);
+  const keepsOrder =
+    isConstrained(job) || (options.replace && schema.indexes.some(({ isUnique }) => isUnique));
   for (const part of inParts(rows, REORDERED)) {
     const gains = !keepsOrder && part.length >= REORDERED.countMin && (await areScattered(part));
     const grouped = gains ? await groupedByRuns(part) : null;
@@ -113,6 +116,7 @@ async function addInOrder(batches: Batches, rows: readonly PlannedRow[], job: Jo
       if (keys.length > 1 && (await insertIfNew(job, schema, batch, bulkOptions(options)))) return;
       await writeEach(batch.rows, job, onProgress);
     });
+    if (isConstrained(job)) await batches.end();
   }
 }
 
@@ -126,7 +130,8 @@ async function writeEach(
   const usedCount = new Set(rows.flatMap(({ entries }) => entries.map(({ map }) => map))).size - 1;
   // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
   const copies = options.replace && layout.rows.journal?.isActive ? 2 : 1;
-  const keysPerRow = 1 + copies + usedCount * (options.replace ? 4 : 2);
+  const checkKeys = KEYS_PER_CHECK * constraintCount((await layout.schema(1)).indexes);
+  const keysPerRow = 1 + copies + usedCount * (options.replace ? 4 : 2) + checkKeys;
   const countMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
   const batches = new Batches(onProgress);
   for (const part of inParts(rows, { countMax, bytesMax: BYTES_MAX / copies })) {
@@ -135,25 +140,29 @@ async function writeEach(
       for (const key of keys) job.onWrite(key);
       return layout.store.transaction(tx => writeRows(job, tx, part), bulkOptions(options));
     });
+    if (isConstrained(job)) await batches.end();
   }
   await batches.end();
+}
+
+/** The checks of a row read its neighbours, so such rows are written in order, in one transaction after the other. */
+function isConstrained({ schema }: Job): boolean {
+  return constraintCount(schema.indexes) > 0;
 }
 
 function keysOf(rows: readonly NewRow[]): string[] {
   return rows.map(({ id }) => rowKey(id));
 }
 
-async function writeRows(
-  { layout, validator, guard, options }: Job,
-  tx: StoreTransaction,
-  rows: readonly NewRow[],
-): Promise<void> {
+async function writeRows(job: Job, tx: StoreTransaction, rows: readonly NewRow[]): Promise<void> {
+  const { layout, validator, guard, options } = job;
   const { replace = false } = options;
   const [{ id: first }] = rows as [NewRow];
   await guard(tx, layout.rows.runOf(tx, rowKey(first)), bulkOptions(options));
   await prepareRows(layout, tx, rows);
+  await prepareChecks(job, tx, rows);
   for (const { id, row } of rows) {
-    await writeRow(layout, tx, id, before => {
+    await writeChecked(job, tx, id, before => {
       if (!before || replace) return validator.replace(before, row);
       throw new CollectionError(
         'duplicate',

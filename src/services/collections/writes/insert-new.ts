@@ -1,4 +1,5 @@
 import { codeOf } from '../../../kit/errors.ts';
+import { constraintCount } from '../constraints/constraint.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { Entry, PlannedRow } from './planned-row.ts';
@@ -71,6 +72,7 @@ export async function insertIfNew(
   const isCurrent = (await layout.schema(1)).number === schema.number;
   // A network that continues another one has to note each row in its journal.
   if (isRepeated || !isCurrent || layout.rows.journal?.isActive) return false;
+  if (constraintCount(schema.indexes) > 0) return false;
   const insertRun = async (tx: StoreTransaction, entries: readonly Entry[]): Promise<void> => {
     const [first] = entries;
     if (!first) return;
@@ -84,6 +86,7 @@ export async function insertIfNew(
   };
   try {
     await layout.store.transaction(async tx => {
+      await layout.holds.admit(tx, () => [...runs.values()].flat());
       await guard(tx, Promise.all([...runs.values()].map(run => insertRun(tx, run))), options);
       // The tab has moved to a network that keeps the rows elsewhere.
       if ((await layout.schema(1)).rows !== schema.rows) tx.abort(NOT_AS_PLANNED);

@@ -1,10 +1,15 @@
 import { kindOf } from '../../../kit/checks.ts';
 import { partOf } from '../../../kit/unawaited.ts';
+import { writeChecked } from '../constraints/checked-write.ts';
+import { checkLocalOverlaps } from '../constraints/no-overlap.ts';
 import { CollectionError, invalid } from '../errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
+import { readWhere } from '../queries/query-steps.ts';
+import type { Conditions, WhereOptions } from '../queries/query-types.ts';
+import { TransactionQuery, type LocalRows } from '../queries/transaction-query.ts';
 import { checkId, visible } from '../schema/row-validator.ts';
-import { keepRoomFor, prepareRow, writeRow, type NewRow } from './row-writer.ts';
+import { keepRoomFor, prepareRow, type NewRow } from './row-writer.ts';
 import type { StoreTransaction } from '../store.ts';
 import { changesOf } from '../undo/row-changes.ts';
 import { newCreation } from '../values/creation.ts';
@@ -24,7 +29,7 @@ export interface RowStep {
 }
 
 /** Stands in for a transaction while an action runs against local rows. */
-export interface Draft {
+export interface Draft extends LocalRows {
   get(context: OperationContext, id: RowId): Promise<StoredRow | undefined>;
   /** Resolves as `applyStep` does. */
   apply(context: OperationContext, step: RowStep): Promise<unknown>;
@@ -110,7 +115,7 @@ export async function applySteps(
   const recorded = changesOf(tx);
   let results: PromiseSettledResult<unknown>[] = [];
   let before: StoredRow | undefined;
-  const after = await writeRow(layout, tx, id, async found => {
+  const after = await writeChecked(context, tx, id, async found => {
     // Undo takes back the user's change, not the upgrade that is written with it.
     before = recorded && found ? await validator.current(found) : found;
     results = [];
@@ -141,7 +146,14 @@ export async function applyStep(
 ): Promise<unknown> {
   const step = stepFilters.get(tx)?.(context, given) ?? given;
   const draft = drafts.get(tx);
-  if (draft) return draft.apply(context, step);
+  if (draft) {
+    const change: RowStep['change'] = async before => {
+      const after = await step.change(before);
+      checkLocalOverlaps(context, draft, { id: step.id, before, after });
+      return after;
+    };
+    return draft.apply(context, { ...step, change });
+  }
   const [result] = await applySteps(context, tx, [step]);
   return (result as PromiseFulfilledResult<unknown>).value;
 }
@@ -167,6 +179,12 @@ export class RowOperations<Row, Input> {
     await this.#context.guard(this.#tx, layout.rows.locate(this.#tx, key));
     const { value } = await layout.rows.locate(this.#tx, key);
     return value === undefined ? undefined : ((await validator.read(value as StoredRow)) as Row);
+  }
+
+  /** Creates a query that is part of the transaction; `{}` matches all rows. Reads nothing yet. */
+  where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): TransactionQuery<Row> {
+    const ports = { context: this.#context, tx: this.#tx, local: drafts.get(this.#tx) };
+    return new TransactionQuery(ports, readWhere(conditions, scan));
   }
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */

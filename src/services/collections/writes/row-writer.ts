@@ -11,7 +11,8 @@ import {
   type RowId,
   type StoredRow,
 } from '../indexes/index-entry.ts';
-import type { IndexDeclaration, IndexRecord, Layout } from '../layout.ts';
+import type { IndexDeclaration, IndexRecord, Layout, SchemaRecord } from '../layout.ts';
+import type { WrittenKey } from '../holds.ts';
 import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
 import { RowTurns } from './row-turns.ts';
 import { isSameValue } from '../values/same-value.ts';
@@ -33,6 +34,17 @@ export type { NewRow };
 export type RowChange = (
   before: StoredRow | undefined,
 ) => StoredRow | undefined | Promise<StoredRow | undefined>;
+
+/** A change that is about to be written, and the schema by which it is. */
+export interface PlannedChange {
+  readonly schema: SchemaRecord;
+  readonly id: RowId;
+  readonly before: StoredRow | undefined;
+  readonly after: StoredRow | undefined;
+}
+
+/** Throws to refuse a change, or returns the result of `write`. */
+export type RowGate = (planned: PlannedChange, write: () => boolean) => boolean | Promise<boolean>;
 
 /** The indexes that rows were refused by, by the error. */
 export const refusedBy = new WeakMap<object, IndexRecord>();
@@ -68,6 +80,7 @@ export async function writeRow(
   tx: StoreTransaction,
   id: RowId,
   change: RowChange,
+  gate: RowGate = (_, write) => write(),
 ): Promise<StoredRow | undefined> {
   const key = rowKey(id);
   for (let count = 0; count < TURNS_MAX; count++) {
@@ -76,7 +89,8 @@ export async function writeRow(
     const before = place.value as StoredRow | undefined;
     const changed = await change(before);
     // Another tab may have added an index that this one has not heard of.
-    const { indexes } = await layout.schema(place.bounds.schema);
+    const schema = await layout.schema(place.bounds.schema);
+    const { indexes } = schema;
     const after = changed && withFolded(indexes, changed);
     // A row is refused before the first write: a caller may catch that, and commit the rest.
     const writes = await Promise.all(
@@ -91,19 +105,34 @@ export async function writeRow(
     if (journal?.isActive && !isSameValue(before, after)) {
       writes.push(await journal.prepare(tx, place, key, after));
     }
-    if (!takeTurn([`${layout.rows.name} ${key}`, ...uniques])) continue;
-    if (after) place.run.put(key, after);
-    else if (before) place.run.delete(key);
-    try {
-      for (const write of writes) write();
-    } catch (error) {
-      tx.abort(error); // The transaction is full, and must not commit the row without its entries.
-    }
-    return after;
+    const planned = { schema, id, before, after };
+    await layout.holds.admit(tx, () => writtenKeys(layout, planned));
+    const isWritten = await gate(planned, () => {
+      if (!takeTurn([`${layout.rows.name} ${key}`, ...uniques])) return false;
+      if (after) place.run.put(key, after);
+      else if (before) place.run.delete(key);
+      try {
+        for (const write of writes) write();
+      } catch (error) {
+        tx.abort(error); // The transaction is full, and must not commit the row without its entries.
+      }
+      return true;
+    });
+    if (isWritten) return after;
   }
   throw invalid(
     `the row ${JSON.stringify(id)} keeps changing within this transaction: an update function must not write its own row`,
   );
+}
+
+/** The places of the row, before and after the change. */
+function writtenKeys(layout: Layout, { schema, id, before, after }: PlannedChange): WrittenKey[] {
+  const entries = schema.indexes.flatMap(index =>
+    [before, after].flatMap(row =>
+      row ? { map: layout.entries(index), key: indexKey(index, row, id) } : [],
+    ),
+  );
+  return [{ map: layout.rows, key: rowKey(id) }, ...entries];
 }
 
 /** Notes the index of an error in `refusedBy`. */

@@ -12,6 +12,7 @@ const REFUSALS = new Set<unknown>([
   'invalid-row',
   'not-found',
   'outdated',
+  'overlap',
 ]);
 
 /** A write of one row. */
