@@ -1,12 +1,6 @@
 import { generateKeyBetween } from 'fractional-indexing';
 import type { Tabring } from 'tabring';
-import {
-  actions,
-  collection,
-  Presence,
-  UndoManager,
-  type StoreTransaction,
-} from 'tabring/collections';
+import { actions, collection, CollectionError, Presence, UndoManager } from 'tabring/collections';
 import * as v from 'valibot';
 
 export const LISTS = ['To do', 'Doing', 'Done'];
@@ -34,35 +28,38 @@ export function openBoard(ring: Tabring, name: string) {
   const comments = collection(ring, 'comments', {
     row: COMMENT,
     indexes: { card: ['card', 'at'] },
+    references: { card: cards },
     offline: true,
   });
-  const pictures = collection(ring, 'pictures', { row: PICTURE, offline: true });
-  // An action may be committed days after it was made.
-  const checkCard = async (tx: StoreTransaction, id: string) => {
-    if (!(await cards.in(tx).get(id))) throw new Error('The card has been deleted.');
-  };
+  const pictures = collection(ring, 'pictures', {
+    row: PICTURE,
+    references: { id: cards },
+    offline: true,
+  });
   const edits = actions(ring, 'board', {
     addCard: (tx, card: Card) => cards.in(tx).insert(card),
-    async moveCard(tx, { id, list, place }: Card) {
-      await checkCard(tx, id);
-      await cards.in(tx).update(id, { list, place });
-    },
-    async deleteCard(tx, { id, commentIds }: Named & { commentIds: string[] }) {
-      for (const comment of commentIds) await comments.in(tx).delete(comment);
+    moveCard: (tx, { id, list, place }: Card) =>
+      cards.in(tx).update(id, { list, place }).catch(explain),
+    // An action may be committed days after it was made. The query also finds the comments that others have added since.
+    async deleteCard(tx, { id }: Named) {
+      const own = await comments.in(tx).where({ card: id }).all();
+      for (const comment of own) await comments.in(tx).delete(comment.id);
       await pictures.in(tx).delete(id);
       await cards.in(tx).delete(id);
     },
-    async addComment(tx, { id, card, at, text }: Comment & Pick<Card, 'title'>) {
-      await checkCard(tx, card);
-      await comments.in(tx).insert({ id, card, at, text });
-    },
-    async setPicture(tx, { id, bytes }: Named & { bytes: Uint8Array<ArrayBuffer> }) {
-      await checkCard(tx, id);
-      await pictures.in(tx).put({ id, bytes });
-    },
+    addComment: (tx, { id, card, at, text }: Comment & Pick<Card, 'title'>) =>
+      comments.in(tx).insert({ id, card, at, text }).catch(explain),
+    setPicture: (tx, { id, bytes }: Named & { bytes: Uint8Array<ArrayBuffer> }) =>
+      pictures.in(tx).put({ id, bytes }).catch(explain),
   });
   const presence = new Presence(ring, 'board', { name });
   return { ring, cards, comments, pictures, edits, undo: new UndoManager(ring), presence };
+}
+
+/** The outbox shows the message of a rejected action to the user. */
+function explain(error: unknown): never {
+  const isGone = error instanceof CollectionError && error.code === 'not-found';
+  throw isGone ? new Error('The card has been deleted.') : error;
 }
 
 /** Not `crypto.randomUUID`, which pages on plain http lack. */
@@ -95,9 +92,8 @@ export async function moveCard(data: Data, id: string, list: string, to?: number
   await data.undo.action(data.edits.moveCard({ ...card, list, place }));
 }
 
-export async function deleteCard({ comments, edits, undo }: Data, { id, title }: Card) {
-  const own = await comments.where({ card: id }).all(OPTIMISTIC);
-  await undo.action(edits.deleteCard({ id, title, commentIds: own.map(comment => comment.id) }));
+export async function deleteCard({ edits, undo }: Data, { id, title }: Card) {
+  await undo.action(edits.deleteCard({ id, title }));
 }
 
 export async function addComment({ edits, undo }: Data, { id: card, title }: Card, text: string) {

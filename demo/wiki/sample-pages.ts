@@ -1,7 +1,6 @@
 import type { Wiki } from './collections.ts';
 import { FIRST_PAGE } from './routes.ts';
 import { newSaveName, writePage } from './save.ts';
-import { idOf } from './titles.ts';
 
 export const SAMPLE_PAGES: Readonly<Record<string, string>> = {
   [FIRST_PAGE]: `This wiki is stored in the browser tabs that have it open, including this one. There is no server behind it and no account: everyone who opens this address can read and write.
@@ -51,13 +50,14 @@ The tabs that hold the [[Replicas|replicas]] vote on each transaction. If anothe
 
 /**
  * Writes the sample pages into an empty wiki, in one transaction. When several tabs do this at once, one commits; the
- * others run again, find the first page, and write nothing.
+ * others run again, find a page, and write nothing.
  */
 export async function addSamplePages(wiki: Wiki): Promise<void> {
+  // This read also works offline, from the local copy.
   const { rows } = await wiki.pages.where({}).page({ size: 1 });
   if (rows.length > 0) return;
   await wiki.ring.transaction(async tx => {
-    if ((await wiki.pages.in(tx).get(idOf(FIRST_PAGE))) !== undefined) return;
+    if (await wiki.pages.in(tx).where({}).first()) return;
     const draft = { base: 0, author: 'tabring', note: 'Sample page', save: newSaveName() };
     const pages = Object.entries(SAMPLE_PAGES);
     await Promise.all(pages.map(([title, text]) => writePage(wiki, tx, { ...draft, title, text })));
