@@ -1,5 +1,6 @@
-import { transactionChecks } from '../api/data/transaction-checks.ts';
 import { TabringError } from '../core/kernel/errors.ts';
+import type { Transaction } from '../index.ts';
+import { beforeCommit } from './before-commit.ts';
 
 type Call = { isHandled: boolean; failure: { readonly error: unknown } | null };
 
@@ -82,22 +83,21 @@ const byTransaction = new WeakMap<object, WatchedCalls>();
  * Ties a call of a layer, such as `rows.in(tx).insert(…)`, to its transaction. The transaction rejects if its function
  * returns while the call runs, or if the call has failed and was not awaited.
  */
-export function partOf<T>(tx: object, work: Promise<T>): Promise<T> {
+export function tieTo<T>(tx: object, work: Promise<T>): Promise<T> {
   const calls = byTransaction.get(tx) ?? new WatchedCalls({ isSilent: false });
   if (!byTransaction.has(tx)) {
     byTransaction.set(tx, calls);
-    transactionChecks.set(tx, () => checkAwaited(tx));
+    beforeCommit(tx as Transaction, async () => checkAwaited(tx));
   }
   return calls.add(work);
 }
 
-/** Call it when a function returns that was given a stand-in for a transaction. Throws as `partOf` describes. */
+/** For a function that gets a stand-in for a transaction, or shares one: call it when that returns. Throws as `tieTo` describes. */
 export function checkAwaited(tx: object): void {
   const calls = byTransaction.get(tx);
-  if (!calls) return;
+  if (!calls || !(calls.hasOpen || calls.failure)) return;
   calls.onReturned();
   if (calls.failure) throw calls.failure.error;
-  if (!calls.hasOpen) return;
   const text = 'a transaction must await all its calls before it returns; nothing was written';
   throw new TabringError('invalid-argument', text);
 }

@@ -27,7 +27,6 @@ import { lastSteps } from './last-steps.ts';
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
 import { TransactionBatches } from './transaction-batches.ts';
-import { transactionChecks } from './transaction-checks.ts';
 import type {
   Commit,
   Transaction,
@@ -233,7 +232,6 @@ class TransactionRun implements Transaction {
       const value = await frames[FRAME](running);
       for (const step of lastSteps.get(this) ?? []) await step();
       if (this.#aborted) return this.#aborted;
-      transactionChecks.get(this)?.();
       if (this.#openCount > 0) {
         throw invalid('a transaction must await all its reads before it returns');
       }

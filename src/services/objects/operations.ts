@@ -1,4 +1,4 @@
-import { partOf } from '../../kit/unawaited.ts';
+import { tieTo } from '../../kit/unawaited.ts';
 import { sharedDeadline, sleep, withSignals } from '../../kit/waiting.ts';
 import type { Transaction } from '../../index.ts';
 import { checkPage, checkWait, packArguments } from './arguments.ts';
@@ -70,7 +70,7 @@ export function inTransaction(tab: Tab, tx: Transaction, ref: Ref): object {
     return calls.add(() => runAndFlush(workspace, invocation));
   };
   return methodProxy(ref, tab.classes.get(ref.type), (method, args) =>
-    partOf(tx, call(method, args)),
+    tieTo(tx, call(method, args)),
   );
 }
 

@@ -1,3 +1,4 @@
+import { tieTo } from '../../kit/unawaited.ts';
 import { leaveSignal } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
 import { Semaphore } from '../../kit/semaphore.ts';
@@ -86,7 +87,10 @@ export class RingQueue implements Queue {
       const outgoing = prepareMessage(this.#ring, { body }, options);
       if (options.id === undefined) return sends.add(this.#sender, outgoing);
       const results = sends.addAll([{ sender: this.#sender, outgoing }]);
-      return results.then(([result = 'stored']) => result);
+      return tieTo(
+        tx,
+        results.then(([result = 'stored']) => result),
+      );
     };
     return { send } as TransactionQueue;
   }

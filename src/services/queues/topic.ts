@@ -1,3 +1,4 @@
+import { tieTo } from '../../kit/unawaited.ts';
 import { sharedTime } from '../../kit/time/index.ts';
 import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
 import { checkMajority } from './administration.ts';
@@ -90,12 +91,11 @@ class RingTopic implements Topic {
 
   in(tx: Transaction): TransactionTopic {
     checkTransaction(tx);
-    return {
-      publish: async (subject, body, options = {}) => {
-        const outgoing = prepareMessage(this.#ring, { subject, body }, options);
-        return this.#subscriptions.publish(tx, await this.#subscriptions.read(tx), outgoing);
-      },
+    const publish: TransactionTopic['publish'] = async (subject, body, options = {}) => {
+      const outgoing = prepareMessage(this.#ring, { subject, body }, options);
+      return this.#subscriptions.publish(tx, await this.#subscriptions.read(tx), outgoing);
     };
+    return { publish: (...values) => tieTo(tx, publish(...values)) };
   }
 
   async subscribe(name: string, options: SubscribeOptions = {}): Promise<Queue> {

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { refTo, type Ref, type Space } from '../../../src/services/objects/index.ts';
+import { queue, topic } from '../../../src/services/queues/index.ts';
 import { Counter } from './classes.ts';
 import { codeOf, failureOf, inWorld } from './world.ts';
 
@@ -81,6 +82,10 @@ describe('a call of a layer that is not awaited', () => {
       const halves = [
         ring.transaction(tx => void (tx.put('half', 1), space.in(tx, A).add(1))),
         ring.transaction(tx => void (tx.put('half', 1), rows.in(tx).insert({ id: 'a' }))),
+        ring.transaction(
+          tx => void (tx.put('half', 1), queue(ring, 'q').in(tx).send(1, { id: 'a' })),
+        ),
+        ring.transaction(tx => void (tx.put('half', 1), topic(ring, 't').in(tx).publish('s', 1))),
       ];
       for (const error of await Promise.all(halves.map(failureOf))) {
         expect(error.message).to.contain('must await all its calls');

@@ -1,5 +1,5 @@
 import { kindOf } from '../../../kit/checks.ts';
-import { partOf } from '../../../kit/unawaited.ts';
+import { tieTo } from '../../../kit/unawaited.ts';
 import { writeChecked } from '../constraints/checked-write.ts';
 import { checkLocalOverlaps } from '../constraints/no-overlap.ts';
 import { CollectionError, invalid } from '../errors.ts';
@@ -210,6 +210,6 @@ export class RowOperations<Row, Input> {
   #apply<Result>(step: Promise<RowStep>): Promise<Result> {
     const apply = async (): Promise<unknown> =>
       await applyStep(this.#context, this.#tx, await step);
-    return partOf(this.#tx, apply()) as Promise<Result>;
+    return tieTo(this.#tx, apply()) as Promise<Result>;
   }
 }

@@ -1,3 +1,4 @@
+import { checkAwaited } from '../../../kit/unawaited.ts';
 import { codeOf, hasLeft, isTransient } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { Transaction } from '../../../index.ts';
@@ -136,6 +137,7 @@ export class TransactRunner {
           run.isInHandler = true;
           try {
             await this.#handler(toMessage(item.message, item.attempts + 1), tx);
+            checkAwaited(tx);
           } finally {
             run.isInHandler = false;
             if (run.isOver) this.#lane.wakeup.notify();
