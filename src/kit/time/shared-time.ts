@@ -203,9 +203,11 @@ class RingTime implements SharedTime {
     const offsetMs = medianOf(votes);
     const agreeing = countAgreeing(votes, offsetMs);
     const hasMajority = agreeing >= 2 && 2 * agreeing > poll.voterCount;
-    const knowsVoters =
-      peer?.roster.hasCandidates || this.#patientUntilMs === 0 || this.#ring.status === 'left';
-    const isConclusive = hasMajority || (knowsVoters && !poll.isWaiting);
+    const isPatient = this.#patientUntilMs !== 0 && this.#ring.status !== 'left';
+    const knowsVoters = peer?.roster.hasCandidates || !isPatient;
+    // A roster that has just begun may lack the browsers that would settle a dispute.
+    const mayBeSettled = votes.length > 1 && agreeing < 2 && isPatient;
+    const isConclusive = hasMajority || (knowsVoters && !poll.isWaiting && !mayBeSettled);
     this.#isConfirmed = isConclusive && agreeing >= 2;
     if (!isConclusive) return void (this.#doubt ??= new Deferred());
     const [doubt, stepMs] = [this.#doubt, offsetMs - this.#offsetMs];

@@ -101,6 +101,16 @@ describe('the shared time', () => {
       }));
   }
 
+  it('waits for further browsers before it takes a tie right after a join', () =>
+    inWorld(async world => {
+      await world.open(2 * DAY_MS);
+      await world.sim.sleep(3_000);
+      const errors = world.errors(await world.open(0));
+      await world.sim.sleep(1_000);
+      await world.open(0);
+      expect(await errors).to.deep.equal([0]);
+    }));
+
   it('never follows a clock that is set while the page runs', () =>
     inWorld(async world => {
       const rings = await world.joinAll(3);
