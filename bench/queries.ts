@@ -51,7 +51,7 @@ async function inserter(root: string): Promise<() => Promise<Cost>> {
   const joinTab = () => sim.join({ network: 'inserts', role: 'member' });
   const ring = await joinTab();
   for (let i = 0; i < 3; i++) await joinTab();
-  await sim.sleep(5_000);
+  await sim.drive(() => sim.sleep(5_000));
   const tasks = collection(ring, 'tasks', { row: ROW, indexes: { agenda: ['owner', 'due'] } });
   let id = 0;
   return async () => {

@@ -73,21 +73,29 @@ export async function insertIfNew(
   // A network that continues another one has to note each row in its journal.
   if (isRepeated || !isCurrent || layout.rows.journal?.isActive) return false;
   if (constraintCount(schema.indexes) > 0) return false;
-  const insertRun = async (tx: StoreTransaction, entries: readonly Entry[]): Promise<void> => {
+  const insertRun = async (
+    tx: StoreTransaction,
+    entries: readonly Entry[],
+    used: Set<string>,
+  ): Promise<void> => {
     const [first] = entries;
     if (!first) return;
-    const { run, bounds } = await first.map.runOf(tx, first.key);
+    const { name, run, bounds } = await first.map.runOf(tx, first.key);
     const isAsPlanned =
+      !used.has(name) && // An empty run has been dropped, and its neighbour has a batch already.
       bounds.schema <= schema.number &&
       !first.map.journal?.isActive &&
       entries.every(({ key }) => isWithin(key, bounds));
     if (!isAsPlanned || !run.insertAll) return tx.abort(NOT_AS_PLANNED);
+    used.add(name);
     run.insertAll(entries.map(({ key, value }) => [key, value]));
   };
   try {
     await layout.store.transaction(async tx => {
       await layout.holds.admit(tx, () => [...runs.values()].flat());
-      await guard(tx, Promise.all([...runs.values()].map(run => insertRun(tx, run))), options);
+      const used = new Set<string>();
+      const inserts = [...runs.values()].map(run => insertRun(tx, run, used));
+      await guard(tx, Promise.all(inserts), options);
       // The tab has moved to a network that keeps the rows elsewhere.
       if ((await layout.schema(1)).rows !== schema.rows) tx.abort(NOT_AS_PLANNED);
     }, options);

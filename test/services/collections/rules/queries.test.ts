@@ -125,6 +125,14 @@ describeInLabs('a query in a transaction', (it, lab) => {
     expect(await runCount(theirs, BY_ROOM)).to.equal(2);
   });
 
+  it('lets a bulk insert go on that was planned for a run which it has removed', async () => {
+    const { store, theirs, all } = await twoTabs(lab);
+    for (const from of [21, 29]) await splitAt(theirs, BY_ROOM, ['hall', from]);
+    await store.transaction(all);
+    expect(await theirs.insertAll([booking('e', 15), booking('f', 25)])).to.equal(2);
+    expect(await store.transaction(all)).to.equal('a,e,b,f,c,d');
+  });
+
   it('does not commit against an index that was dropped after its read', async () => {
     const { store, theirs, all } = await twoTabs(lab);
     const running = interrupted(store, all, () => theirs.dropIndex(BY_ROOM));
