@@ -1,6 +1,6 @@
 import { isRetryable, type Tabring } from '../../src/index.ts';
 import type { Random } from '../../src/simulation/index.ts';
-import { backUp } from '../../src/snapshots/index.ts';
+import { backUp, readSnapshotHeader } from '../../src/snapshots/index.ts';
 import { codeOf } from '../../src/kit/errors.ts';
 import { bytesOf, keysOf } from './world.ts';
 
@@ -21,6 +21,7 @@ export class Bank {
   readonly #accountCount: number;
   readonly #random: Random;
   readonly #confirmed: number[] = [];
+  readonly #onConfirmed = new Set<(number: number) => void>();
   #begunCount = 0;
 
   constructor(accountCount: number, random: Random) {
@@ -58,13 +59,17 @@ export class Bank {
       return false;
     }
     this.#confirmed.push(number);
+    for (const listener of this.#onConfirmed) listener(number);
     this.counts.transfers += 1;
     return true;
   }
 
   /** Takes a snapshot, and rejects if it is wrong. Resolves to false if the ring refused to make one. */
   async check(ring: Tabring, timeoutMs = 30_000): Promise<boolean> {
-    const confirmed = [...this.#confirmed];
+    // By the coordinator's clock, as the instant of the snapshot is.
+    const confirmedMs = new Map(this.#confirmed.map(number => [number, -Infinity]));
+    const note = (number: number): void => void confirmedMs.set(number, ring.environment.wallMs());
+    this.#onConfirmed.add(note);
     let begunCount = Infinity;
     const onProgress = (): void => void (begunCount = Math.min(begunCount, this.#begunCount));
     let bytes: Uint8Array;
@@ -74,8 +79,12 @@ export class Bank {
       if (!isExpected(error)) throw error;
       this.counts.refusedSnapshots += 1;
       return false;
+    } finally {
+      this.#onConfirmed.delete(note);
     }
     this.counts.snapshots += 1;
+    const { takenAtMs } = await readSnapshotHeader(bytes);
+    const confirmed = [...confirmedMs].flatMap(([number, atMs]) => (atMs < takenAtMs ? number : []));
     const [fault] = this.#faultsOf(await keysOf(bytes), confirmed, begunCount);
     if (fault !== undefined) throw new Error(`a snapshot is wrong: ${fault}`);
     return true;

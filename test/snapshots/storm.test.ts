@@ -21,6 +21,6 @@ describe('snapshots of a bank', () => {
         [violation] = (await without(control, () => runStorm(seed))).violations;
       }
       expect(violation).to.include('a snapshot is wrong');
-    }).timeout(120_000);
+    });
   }
 });

@@ -4,7 +4,7 @@ import { Storm, type StormReport } from '../support/storm.ts';
 import { untilWhole } from '../support/world.ts';
 import { Bank } from './bank.ts';
 
-const STORM_MS = 6_000;
+const STORM_MS = 4_000;
 const STEP_MS = 100;
 
 /** By the seed, in turn. */
@@ -39,7 +39,7 @@ export async function runStorm(seed: number): Promise<StormReport> {
     await storm.repeat({ forMs: STORM_MS, everyMs: STEP_MS }, atMs => {
       const [writer, reader] = random.sample(storm.activeRings, 2);
       if (writer) storm.track(writer, bank.transfer(writer));
-      if (reader && atMs % (6 * STEP_MS) === 0) storm.track(reader, bank.check(reader, 3_000));
+      if (reader && atMs % (4 * STEP_MS) === 0) storm.track(reader, bank.check(reader, 3_000));
     });
     storm.mend();
     await storm.untilCallsEnd();
