@@ -4,6 +4,7 @@ import type { RingParts } from '../api/ring-parts.ts';
 import { partsOfRings, type Tabring } from '../api/tabring.ts';
 import { assert } from '../core/kernel/machine.ts';
 import { RELEASE } from '../core/kernel/release.ts';
+import { sharedTime } from '../kit/time/index.ts';
 import { Deferred, onAbort } from '../kit/waiting.ts';
 import type { Files } from '../services/files/types.ts';
 import { BlockWriter } from './block-writer.ts';
@@ -115,10 +116,12 @@ async function* stepsOf(
 ): AsyncGenerator<Step, void> {
   const { environment, network, tab } = parts;
   const ports = { owners: new Owners(parts, signal), environment, signal, timeoutMs };
+  const time = files && sharedTime(files.ring);
+  await time?.ready();
   const cut = await takeCut(ports);
   const { terms, takenAtMs } = cut;
   const reader = new CutReader(cut, ports);
-  const pinned = new PinnedFiles(takenAtMs);
+  const pinned = new PinnedFiles(time?.now() ?? takenAtMs);
   try {
     const header = {
       network,

@@ -23,12 +23,13 @@ type Reading = {
 
 /** Finds the pinned files among the items of a snapshot; see `services/files/keeping/rows.ts`. */
 export class PinnedFiles {
-  readonly #takenAtMs: number;
+  readonly #nowMs: number;
   readonly #heads = new Map<string, FileHead>();
   readonly #pinned = new Set<string>();
 
-  constructor(takenAtMs: number) {
-    this.#takenAtMs = takenAtMs;
+  /** `nowMs`: the ring's shared time, by which temporary pins end. */
+  constructor(nowMs: number) {
+    this.#nowMs = nowMs;
   }
 
   /** Those whose bytes are not among the items. */
@@ -41,7 +42,8 @@ export class PinnedFiles {
     if (partition === null || !PARTITIONS.has(partition)) return;
     const [kind, id = ''] = toSortKey(key.slice(partition.length)).split('/', 2);
     const value = decode(bytes)?.value;
-    if (kind === 'p' || (kind === 't' && Number(value) > this.#takenAtMs)) this.#pinned.add(id);
+    const hasEnded = typeof value === 'number' && value <= this.#nowMs;
+    if ((kind === 'p' || kind === 't') && !hasEnded) this.#pinned.add(id);
     const record = kind === 'r' ? parseRecord(value) : null;
     if (record && !isInline(record)) {
       this.#heads.set(id, { id, size: record.size, copies: record.copies });

@@ -84,7 +84,9 @@ export class Bank {
     }
     this.counts.snapshots += 1;
     const { takenAtMs } = await readSnapshotHeader(bytes);
-    const confirmed = [...confirmedMs].flatMap(([number, atMs]) => (atMs < takenAtMs ? number : []));
+    const confirmed = [...confirmedMs].flatMap(([number, atMs]) =>
+      atMs < takenAtMs ? number : [],
+    );
     const [fault] = this.#faultsOf(await keysOf(bytes), confirmed, begunCount);
     if (fault !== undefined) throw new Error(`a snapshot is wrong: ${fault}`);
     return true;

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { drive } from '../../src/apps/drive/index.ts';
 import type { Tabring } from '../../src/index.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
-import { collection } from '../../src/services/collections/index.ts';
+import { collection, outbox } from '../../src/services/collections/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
 import { objects, RingObject } from '../../src/services/objects/index.ts';
 import { queue } from '../../src/services/queues/index.ts';
@@ -179,6 +179,59 @@ describe('a restored network', () => {
         }));
     }
   }
+
+  it('is what an open tab shows afterwards, and commits the actions that are still pending', () =>
+    run(1, async world => {
+      const { sim } = world;
+      const server = await world.join({ role: 'always-on' });
+      const ring = await world.join();
+      const { rows, counter, mails } = await app(ring);
+      const notes = collection(ring, 'notes', { row: v.object({ id: v.string() }), offline: true });
+      const idsOfNotes = async () => (await notes.where({}).all()).map(({ id }) => id).join();
+      const untilSent = () => world.until(() => outbox(ring).state.pending.length === 0, 60_000);
+      await Promise.all([
+        rows.insert({ id: 0, name: 'before' }),
+        counter.add(),
+        mails.send('again'),
+      ]);
+      await notes.insert({ id: 'before' });
+      await untilSent();
+      const bytes = await bytesOf(backUp(server));
+      // The tab learns of runs and of an index that the snapshot does not have.
+      await rows.insertAll(Array.from({ length: 300 }, (_, i) => ({ id: i + 1, name: 'after' })));
+      const row = v.object({ id: v.number(), name: v.string() });
+      const later = collection(server, CUSTOMERS, {
+        row,
+        version: 2,
+        indexes: { plain: ['name'] },
+      });
+      await later.ready();
+      await Promise.all([rows.delete(0), counter.add(), notes.insert({ id: 'committed' })]);
+      const handled: string[] = [];
+      mails.work(({ body }) => void handled.push(body));
+      await Promise.all([untilSent(), world.until(() => handled.length === 1)]);
+      await sim.sleep(1_000);
+      sim.destroy(server);
+      await notes.insert({ id: 'pending' });
+
+      const restored = await restoredTab(sim, bytes);
+      const now = await app(await sim.join({ ...JOIN, role: 'always-on' }, restored));
+      await world.until(() => ring.lineage.id === restored.lineage, 30_000);
+      await untilSent();
+      await world.until(async () => (await idsOfNotes()) === 'before,pending');
+      await rows.insert({ id: 299, name: 'new' });
+      const wanted = [
+        { id: 0, name: 'before' },
+        { id: 299, name: 'new' },
+      ];
+      assert.deepEqual(
+        [await rows.where({}).all(), await now.rows.where({}).all()],
+        [wanted, wanted],
+      );
+      assert.deepEqual(await now.rows.where({ 'folded(name)': 'new' }).all(), [wanted[1]]);
+      assert.equal(await counter.add(), 2);
+      await world.until(() => handled.join() === 'again,again', 60_000);
+    }));
 
   it('retires an earlier restore that it names, and stays before the first lineage too', () =>
     run(1, async world => {
