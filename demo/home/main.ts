@@ -2,6 +2,7 @@ import type { Tabring } from 'tabring';
 import { explainError, peerName, RingStore, RingView } from 'tabring/elements';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
+import { offerSnapshots } from './snapshots.ts';
 import { showTogether } from './together.ts';
 
 /** A ring cannot list its keys, so the page stores the list as a value. */
@@ -16,6 +17,8 @@ const fallback = find('.fallback', HTMLElement);
 find('#signaling', HTMLElement).textContent = element.signaling
   ? `signaling server ${element.signaling}`
   : 'no signaling server, so only tabs of this browser can join';
+
+offerSnapshots(() => element.ring);
 
 store.keys = FIRST_KEYS;
 store.addEventListener('keyselect', ({ key }) => (view.key = key));
