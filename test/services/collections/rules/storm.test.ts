@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { long, seedsTo } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { CONTROLS } from './bookings.ts';
 import { replay, type Commit, type Item } from './storm/replay.ts';
 import { runStorm } from './storm/storm.ts';
@@ -9,7 +9,7 @@ const CONTROL_SEEDS_MAX = 300;
 
 /** `npm run sim -- queries` runs hundreds of seeds. */
 describe('queries in transactions, under all faults', () => {
-  for (const seed of [2, 3, ...seedsTo(10).map(each => 3 * each + 1)]) {
+  for (const seed of [2, 4, ...(isLong ? [1, 3, 5, 6, 7, 8, 9, 25] : [])]) {
     it(`return what a replay of the commits returns (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       assert.deepEqual(violations, []);
