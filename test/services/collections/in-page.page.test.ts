@@ -1,11 +1,14 @@
 import { expect } from 'chai';
 import {
+  actions,
   collection,
   exportFile,
   importFile,
   outbox,
   Presence,
 } from '../../../src/services/collections/index.ts';
+// oxlint-disable-next-line import/no-unassigned-import -- It defines the element.
+import '../../../src/services/collections/elements/index.ts';
 import { Tabring } from '../../../src/index.ts';
 import { codeOf, task, TASK, tasksOf, until } from './tasks.ts';
 
@@ -53,6 +56,40 @@ describe('two peers in a page', () => {
 });
 
 describe('the outbox in a page', () => {
+  it('retries a rejected action and its dependent edit at the press of a button', async () => {
+    const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}` });
+    const tasks = collection(ring, 'tasks', { row: TASK, offline: true });
+    let isAllowed = true;
+    const { add } = actions(ring, 'app', {
+      async add(tx) {
+        if (!isAllowed) throw new Error('not now');
+        await tasks.in(tx).insert(task('a'));
+      },
+    });
+    await tasks.localRows();
+    // While this page holds the lock, the outbox sends nothing.
+    await navigator.locks.request(`${ring.storagePrefix}offline`, async () => {
+      await add().saved;
+      await tasks.update('a', { title: 'edited' });
+      isAllowed = false;
+    });
+    await outbox(ring).flush();
+    const element = Object.assign(document.createElement('ring-outbox'), { ring });
+    document.body.append(element);
+    await element.updateComplete;
+    const buttons = [...element.shadowRoot!.querySelectorAll('button')];
+    expect(buttons.map(({ textContent }) => textContent).join()).to.equal(
+      'Try again,Dismiss,Dismiss',
+    );
+    isAllowed = true;
+    buttons[0]!.click();
+    await until(async () => (await tasks.get('a'))?.title === 'edited');
+    await outbox(ring).flush();
+    expect(outbox(ring).state.rejected).to.deep.equal([]);
+    element.remove();
+    await ring.leave();
+  });
+
   it('stops waiting for its lock when the ring is left', async () => {
     const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}` });
     const lock = `${ring.storagePrefix}offline`;
