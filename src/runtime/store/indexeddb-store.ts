@@ -29,7 +29,8 @@ import {
   type StoreImage,
 } from './peer-store.ts';
 import { loadInSlices, readAtOnce, readEach, readNow, readPages } from './read-records.ts';
-import { hasReserve, releaseReserve, RESERVE_FROM_BYTES } from './reserve.ts';
+import { Reclaimer } from './reclaim.ts';
+import { releaseReserve, Reserve } from './reserve.ts';
 import { seal, sealChanges, unseal, type SealedChange } from './sealed-record.ts';
 import { storeNameOf } from './store-name.ts';
 import { FENCED_MS, writeGroup, type Group } from './write-group.ts';
@@ -64,11 +65,10 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   /** The journal whose compaction is running: two at once would rewrite the same blocks. */
   #folding: Journal | null = null;
   #foldTimer: ReturnType<typeof setTimeout> | undefined;
-  #hasReserve = false;
+  readonly #reserve = new Reserve();
+  readonly #reclaimer = new Reclaimer(() => this.#database);
   /** Whether the write under way is that of `makeRoom`. */
   #isTight = false;
-  /** Bytes of items and transactions that were read and written: at least the size of the data. */
-  #dataBytes = 0;
   #incarnation = 0;
   /** When the last successful write began, by `Date.now()`. */
   #ownedAtMs = 0;
@@ -153,13 +153,12 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
         { journal, largeBytes: this.largeBytes, values: this.#isSuspect ? 'check' : 'skip' },
         keys => readEach(database, 'items', keys),
       );
-      this.#hasReserve = !isNew && (await hasReserve(database));
+      if (!isNew) await this.#reserve.load(database, bytes);
       // Reading took many transactions, between which a later opener may have compacted the store.
       const isLate = Math.abs(Date.now() - ownedAtMs) >= FENCED_MS;
       if (isLate && !(await this.#isOwner())) throw supersededError();
       if (this.#isClosed) throw closedError();
       this.#isSuspect = false;
-      this.#dataBytes += bytes;
       this.#journal = journal;
       this.#foldSoon();
       this.#writes = new WriteQueue((changes, durability) =>
@@ -167,6 +166,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       );
       return { peer: this.peer, incarnation, ...found };
     } catch (error) {
+      if (nameOf(error) === 'QuotaExceededError') this.#reclaimer.onRefusal();
       throw storeError(error, 'the store cannot be read');
     }
   }
@@ -186,12 +186,12 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   }
 
   async makeRoom(changes: readonly Change[]): Promise<void> {
-    this.#hasReserve = false;
     this.#isTight = true;
     try {
-      await releaseReserve(this.#connected());
+      await this.#reserve.release(this.#connected());
       await this.write(changes, 'strict');
       await this.#fold();
+      if (changes.some(({ table }) => table === 'items')) this.#reclaimer.onDeletion();
     } catch (error) {
       throw storeError(error, 'the store cannot be written');
     } finally {
@@ -319,12 +319,13 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
 
   async #commit(changed: Group): Promise<void> {
     const isTight = this.#isTight;
-    const bytes = dataBytesOf(changed.changes);
-    this.#dataBytes += bytes;
-    const needsReserve = !isTight && bytes > 0 && this.#dataBytes > RESERVE_FROM_BYTES;
-    const addsReserve = needsReserve && !this.#hasReserve;
-    await this.#writeGroup({ ...changed, addsReserve });
-    this.#hasReserve ||= addsReserve;
+    const reserve = isTight ? [] : this.#reserve.requestsBefore(changed.changes);
+    // In a transaction of its own: refused values would take room in Chromium, and a refused reserve takes none.
+    if (reserve.length > 0) {
+      await this.#writeGroup({ ...changed, changes: [], durability: 'relaxed', reserve });
+      this.#reserve.onWritten(reserve);
+    }
+    await this.#writeGroup(changed);
     if (!isTight && this.#journal?.isDue) void this.#fold();
     else this.#foldSoon();
   }
@@ -333,12 +334,14 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     const isStrict = group.durability === 'strict';
     try {
       const isFlush = isStrict && this.#isFlushDue;
-      const [ownedAtMs, beganAtMs] = [this.#ownedAtMs, Date.now()];
+      // The reserve adds no record to the journal, so only the incarnation can fence it.
+      const [ownedAtMs, beganAtMs] = [group.reserve ? 0 : this.#ownedAtMs, Date.now()];
       await withinDeadline('writing', writeGroup({ ...group, isFlush, ownedAtMs }));
       this.#ownedAtMs = beganAtMs;
       if (isStrict) this.#isFlushDue = false;
       else if (group.changes.length > 0) this.#isFlushDue = true;
     } catch (error) {
+      if (nameOf(error) === 'QuotaExceededError') this.#reclaimer.onRefusal();
       throw await this.#failure(error, 'the store cannot be written');
     }
   }
@@ -364,12 +367,6 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     writes?.fail(error);
     this.onLost?.(error);
   }
-}
-
-/** The size of the items and transactions among these changes. */
-function dataBytesOf(changes: readonly SealedChange[]): number {
-  const data = changes.filter(({ table }) => table === 'items' || table === 'transactions');
-  return data.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 }
 
 /** A full store must open, too, or its data could be neither read nor deleted. */

@@ -4,7 +4,6 @@ import type { Durability, PeerId } from '../../core/kernel/machine.ts';
 import type { Journal, StoreRequest } from './journal.ts';
 import { FLUSH_KEY, incarnationOf, nameOf, SELF_KEY, type PeerDatabase } from './peer-database.ts';
 import { supersededError } from './peer-store.ts';
-import { reserveRequest } from './reserve.ts';
 import type { SealedChange } from './sealed-record.ts';
 
 /** Browsers keep larger values as blobs, which the page may still have to deliver. */
@@ -25,8 +24,8 @@ export type Group = {
   readonly journal: Journal;
   readonly changes: readonly SealedChange[];
   readonly durability: Durability;
-  /** The changes are written only if there is room for a reserve, too. */
-  readonly addsReserve?: boolean;
+  /** The requests that add to the store's reserve. */
+  readonly reserve?: readonly StoreRequest[];
   /** Something must be written even if there are no changes: otherwise browsers flush nothing. */
   readonly isFlush?: boolean;
   /** When this opener last owned the store for certain, by `Date.now()`; unknown if missing. */
@@ -52,7 +51,7 @@ export function writeGroup(group: Group): Promise<void> {
   return new Promise((resolve, reject) => {
     const { database, peer, incarnation, journal, changes, durability, isFlush = false } = group;
     const requests = journal.write(changes);
-    if (group.addsReserve) requests.push(reserveRequest());
+    if (group.reserve) requests.push(...group.reserve);
     // All transactions share the table `self`, so they run one after the other; each further table costs some time.
     const tables = new Set(['self', ...requests.map(({ table }) => table)]);
     const transaction = unwrap(database).transaction([...tables], 'readwrite', { durability });

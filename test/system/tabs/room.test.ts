@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { long } from '../../support/scale.ts';
 import { withLab, type Lab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import { openPeer, putCode, quotaOf, untilJoined, untilPerfect, withServer } from './rings.ts';
 
 const VALUE_BYTES = 300_000;
+/** Chromium keeps such values in its database file, and frees their room only in a compaction. */
+const SMALL_BYTES = 40_000;
 const WRITE_MS = 4_000;
 
 async function openWithQuota(lab: Lab, options: Record<string, string> = {}): Promise<Tab> {
@@ -16,11 +19,11 @@ async function openWithQuota(lab: Lab, options: Record<string, string> = {}): Pr
 }
 
 /** Stores values until several in a row are refused; returns the keys of those that were stored. */
-async function fill(tab: Tab, refusedCountMax: number): Promise<string[]> {
+async function fill(tab: Tab, refusedCountMax: number, bytes = VALUE_BYTES): Promise<string[]> {
   const keys: string[] = [];
   for (let i = 0, refusedCount = 0; refusedCount < refusedCountMax; i++) {
-    assert.ok(i < 40, 'the disk becomes full');
-    if ((await putCode(tab, `value ${i}`, VALUE_BYTES, WRITE_MS)) !== 'done') refusedCount += 1;
+    assert.ok(i * bytes < 12_000_000, 'the disk becomes full');
+    if ((await putCode(tab, `value ${i}`, bytes, WRITE_MS)) !== 'done') refusedCount += 1;
     else [refusedCount] = [0, keys.push(`value ${i}`)];
   }
   return keys;
@@ -38,6 +41,17 @@ describe('deleting on a full disk', () => {
     withLab({}, async lab => {
       const tab = await openWithQuota(lab);
       await deleteAndWrite(tab, tab, await fill(tab, 3));
+    }));
+
+  it('frees the room of small values', () =>
+    withLab({}, async lab => {
+      const tab = await openWithQuota(lab);
+      const keys = await fill(tab, 2, SMALL_BYTES);
+      await tab.evaluate(all => Promise.all(all.map(key => window.ring!.delete(key))), keys);
+      const readUsage = () => tab.evaluate(async () => (await navigator.storage.estimate()).usage!);
+      const usage = await untilTrue(readUsage, bytes => bytes < 1_000_000, 20_000);
+      assert.ok(usage < 1_000_000, `${usage} bytes are still in use`);
+      assert.equal(await putCode(tab, 'afterwards', VALUE_BYTES, WRITE_MS), 'done');
     }));
 
   long(it)('works after a reload', () =>

@@ -1,0 +1,63 @@
+import { deleteDB, openDB } from 'idb';
+import { BLOCKS } from './blocks.ts';
+import { JOURNAL } from './journal.ts';
+import type { PeerDatabase } from './peer-database.ts';
+import { readNow } from './read-records.ts';
+
+/** An empty database that exists only for a moment. */
+const SCRATCH_NAME = 'tabring-reclaim';
+
+/** LevelDB compacts a file after about so many reads that have searched it in vain. */
+const MISS_COUNT = 150;
+
+/** Each round moves deletions down one level of LevelDB. */
+const ROUND_COUNT = 4;
+const ROUND_PAUSE_MS = 250;
+
+/** Without deletions, there is little new to reclaim. */
+const REST_MS = 60_000;
+
+/**
+ * Makes Chromium free the room of deleted and replaced values. It keeps small values in LevelDB, and counts them against
+ * the quota until a compaction. Only writes start one, and a full store is refused these. But deleting a database
+ * compacts the latest writes, and repeated reads of a missing key compact the older files. Other browsers are not harmed.
+ */
+export class Reclaimer {
+  readonly #database: () => PeerDatabase | null;
+  #dueCount = 0;
+  #isRunning = false;
+  #startMs = -Infinity;
+
+  /** `database` returns null while the store is not connected. */
+  constructor(database: () => PeerDatabase | null) {
+    this.#database = database;
+  }
+
+  onRefusal(): void {
+    if (performance.now() - this.#startMs > REST_MS) this.onDeletion();
+  }
+
+  /** A full store has deleted values. */
+  onDeletion(): void {
+    this.#startMs = performance.now();
+    this.#dueCount = ROUND_COUNT;
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.#run()
+      .catch(() => {}) // The store stays full, and its next write reports that.
+      .finally(() => (this.#isRunning = false));
+  }
+
+  async #run(): Promise<void> {
+    const missing = Array<number>(MISS_COUNT).fill(-1);
+    while (this.#dueCount-- > 0 && this.#database()) {
+      (await openDB(SCRATCH_NAME)).close();
+      await deleteDB(SCRATCH_NAME);
+      for (const table of [JOURNAL, BLOCKS, 'items', 'transactions'] as const) {
+        const database = this.#database();
+        if (database) await readNow(database, table, missing);
+      }
+      await new Promise(resolve => setTimeout(resolve, ROUND_PAUSE_MS));
+    }
+  }
+}
