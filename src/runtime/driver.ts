@@ -148,6 +148,7 @@ export class PeerDriver {
       ...(config && { config }),
       ...(version && { version }),
       ...(options.profile && { profile: options.profile.current }),
+      takeBackVotes: id => this.#gate.takeBackVotes(id),
       keeping: () => keepingPart.use(),
     });
     this.#carryOut(this.peer.start());

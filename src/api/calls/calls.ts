@@ -205,7 +205,7 @@ export class Calls {
     }
     if (result.type === 'full') {
       const text =
-        'the partition is full (10,000 values or 16 MiB), or the tabs that keep the key are full (500,000 values or 512 MiB in memory): delete data first';
+        'the partition is full (10,000 values or 16 MiB), or the tabs that keep the key are full (500,000 values, 512 MiB in memory, or their disks): delete data first';
       return new TabringError('busy', text);
     }
     if (result.type === 'conflict') {

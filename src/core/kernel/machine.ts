@@ -32,6 +32,8 @@ export type Change = {
   readonly value: Value | undefined;
   /** No promise of this peer depends on the change: it may as well be made after the next start. */
   readonly isTidying?: boolean;
+  /** Set on the first record of a peer's part in a transaction. */
+  readonly isFirst?: true;
 };
 
 /** The share of its delay by which a timer may fire late, so that a page at rest wakes up once for several timers. */

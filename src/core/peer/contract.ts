@@ -287,6 +287,8 @@ export type PeerEnvironment = StoredContent & {
   readonly onDisk?: Omit<ValueDisk, 'read'>;
   /** Whether the driver can keep the store of a retired network, and continue with another one. */
   readonly canSetAside?: boolean;
+  /** See `WriteGate.takeBackVotes`. Without it, a vote is never taken back. */
+  takeBackVotes?(id: TransactionId): boolean;
   /** The records as `readRecords` returns them, if the driver has parsed them already. */
   readonly parsed?: StoredRecords;
   /** The modules that keep replicas; first requested when the peer has its place. */

@@ -1,5 +1,5 @@
 import type { Change } from '../kernel/machine.ts';
-import type { PartRecord } from '../replication/locks/lock-table.ts';
+import { PART_PREFIX, type PartRecord } from '../replication/locks/lock-table.ts';
 import { textOf, type TransactionId } from '../replication/locks/plan.ts';
 import { valuesIn } from '../replication/locks/written.ts';
 import type { Item } from '../replication/replica-message.ts';
@@ -14,6 +14,9 @@ const PORTION_BYTES = 48 * 1024;
 /** The approximate size of an item in a record, without its key and value. */
 const ITEM_BYTES = 128;
 
+/** So many transactions without values may use the reserve between two deletions. They free no room. */
+const EMPTY_COUNT_MAX = 256;
+
 /** Whether a transaction with these new values deletes something, and adds next to nothing. */
 export function isDeletion(values: readonly (Uint8Array | null | undefined)[]): boolean {
   return values.includes(null) && bytesOf(values) <= SMALL_BYTES;
@@ -24,6 +27,8 @@ export function isDeletion(values: readonly (Uint8Array | null | undefined)[]): 
  * is valid on disk without the changes before it:
  * - The record of an undecided deletion is a lock and a vote. Its slots' views must be durable. The transactions before
  *   it have either no durable vote here, or a durable lock that a restart finds again.
+ * - The same holds for a record without values: read locks, a refusal, or a ballot. A deletion may have to wait for the
+ *   end of such a transaction.
  * - A tombstone is a committed version, which repair could have brought at any time. It replaces the deleted value.
  */
 export class DeletionLane {
@@ -32,8 +37,12 @@ export class DeletionLane {
   readonly #parts = new Map<string, Change>();
   /** Keys that were dropped in memory: the version on disk may be newer than a later tombstone. */
   readonly #dropped = new Set<string>();
-  /** Transactions whose latest record is on disk, by the key of the record. */
-  readonly #durable = new Map<string, string>();
+  /** The latest records of transactions, where these are on disk; by key. */
+  readonly #durable = new Map<string, PartRecord>();
+  /** The latest records of transactions of which the store has taken none; by key. */
+  readonly #unstored = new Map<string, PartRecord>();
+  /** The keys of the records without values that were admitted since the last tombstone. */
+  readonly #empty = new Set<string>();
   /** The store may not know the peer's network yet, so it must get none of its data. */
   #isClosed = false;
 
@@ -41,28 +50,37 @@ export class DeletionLane {
   note(change: Change): void {
     const { table, key, value } = change;
     if (table === 'meta' && key === PLACE_KEY) this.#isClosed = true;
-    if (table === 'transactions') {
-      this.#parts.delete(key);
-      this.#durable.delete(key);
-      const isOpen = partOf(change)?.outcome === null;
-      if (!this.#isClosed && isOpen && isDeletion(valuesOf(change))) this.#parts.set(key, change);
-    }
+    if (table === 'transactions') this.#notePart(change);
     if (table !== 'items' || this.#isClosed || this.#dropped.has(key)) return;
     if (value === undefined) this.#dropped.add(key);
     else if ((value as Item).value === null) this.#tombstones.set(key, change);
   }
 
-  /** The next changes to write, those that free room first. `hasDurableView`: of the slot of an item's key. */
-  portion(hasDurableView: (key: string) => boolean): Change[] {
+  #notePart(change: Change): void {
+    const { key, isFirst } = change;
+    const isUnstored = this.#unstored.delete(key) || isFirst;
+    this.#parts.delete(key);
+    this.#durable.delete(key);
+    const part = partOf(change);
+    if (this.#isClosed || part?.outcome !== null) return;
+    const values = valuesOf(change);
+    if (values.length === 0 && this.#empty.size < EMPTY_COUNT_MAX) this.#empty.add(key);
+    if (values.length === 0 ? this.#empty.has(key) : isDeletion(values)) {
+      this.#parts.set(key, change);
+    } else if (isUnstored && values.length > 0) this.#unstored.set(key, part);
+  }
+
+  /** The next changes to write, those that free room first. */
+  portion(hasDurableViews: (part: PartRecord) => boolean): Change[] {
     const portion: Change[] = [];
     let bytes = 0;
     for (const change of [...this.#tombstones.values(), ...this.#parts.values()]) {
       if (bytes >= PORTION_BYTES) break;
-      const keys = partOf(change)?.plan.items.map(({ key }) => key);
-      if (keys && !keys.every(hasDurableView)) continue;
+      const part = partOf(change);
+      if (part && !hasDurableViews(part)) continue;
       portion.push(change);
       bytes += bytesOf(valuesOf(change));
-      for (const key of keys ?? [change.key]) bytes += ITEM_BYTES + key.length;
+      for (const { key } of part?.plan.items ?? [change]) bytes += ITEM_BYTES + key.length;
     }
     return portion;
   }
@@ -74,12 +92,19 @@ export class DeletionLane {
       const due = part ? this.#parts : this.#tombstones;
       if (due.get(change.key) !== change) continue;
       due.delete(change.key);
-      if (part) this.#durable.set(change.key, textOf(part.id));
+      if (part) this.#durable.set(change.key, part);
+      else this.#empty.clear();
     }
   }
 
-  hasDurableVotes(id: TransactionId): boolean {
-    return [...this.#durable.values()].includes(textOf(id));
+  /** The latest record of the transaction, if it is on disk. */
+  durable(id: TransactionId): PartRecord | undefined {
+    return this.#durable.get(PART_PREFIX + textOf(id));
+  }
+
+  /** The latest record of an undecided transaction that adds values, if none of its records is on disk or in this lane. */
+  unstored(id: TransactionId): PartRecord | undefined {
+    return this.#unstored.get(PART_PREFIX + textOf(id));
   }
 }
 

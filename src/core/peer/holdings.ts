@@ -89,7 +89,14 @@ export class Holdings {
     this.keeper = keeper;
     const { parts: replicas, finder, register } = keeper;
     const transactions = new Transactions(
-      { replicas, finder, register, router: transactionRouter, whereabouts },
+      {
+        replicas,
+        finder,
+        register,
+        router: transactionRouter,
+        whereabouts,
+        takeBackVotes: id => this.#environment.takeBackVotes?.(id) ?? false,
+      },
       this.#records.transactions,
       out,
       { ...TRANSACTION_CONFIG, ...config.transactions },

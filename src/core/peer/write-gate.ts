@@ -9,6 +9,8 @@ import {
 import { parseItem } from '../replication/content/item-table.ts';
 import type { OnDisk } from '../replication/content/large-values.ts';
 import { compareVersions } from '../replication/content/version.ts';
+import type { PartRecord } from '../replication/locks/lock-table.ts';
+import { textOf, type TransactionId } from '../replication/locks/plan.ts';
 import type { Placement } from '../replication/views/placement.ts';
 import { slotsOfBlock } from '../replication/views/slot-records.ts';
 import type { SlotRuns } from '../replication/views/slot-runs.ts';
@@ -73,6 +75,7 @@ type Waiting = { readonly ticket: number; readonly go: () => void };
  *    peer sends only such promises about its replicas as are true without the refused writes.
  * 2. The durable writes are a prefix of all writes, whatever the store does: after a refusal all remaining
  *    changes are written at once. Only those of `DeletionLane` may be written ahead of them.
+ * 3. Votes are taken back only if no message has told of them. To other peers that looks like a crash before the write.
  */
 export class WriteGate {
   readonly #options: WriteGateOptions;
@@ -128,6 +131,18 @@ export class WriteGate {
     if (this.#held.length <= HELD_COUNT_MAX) return;
     this.#held.shift();
     this.#options.count('store.silent');
+  }
+
+  /**
+   * Returns true if the full store has refused every record of the transaction, so that the peer may still change its
+   * votes. The waiting messages that could tell of them are then dropped; their receivers repeat the requests.
+   */
+  takeBackVotes(id: TransactionId): boolean {
+    if (!this.#hasDurableViews(this.#lane?.unstored(id))) return false;
+    this.#held = this.#held.filter(
+      ({ message }) => textOf(transactionOf(message) ?? id) !== textOf(id),
+    );
+    return true;
   }
 
   /**
@@ -282,15 +297,21 @@ export class WriteGate {
   }
 
   #deletions(): Change[] {
+    return this.#lane?.portion(part => this.#hasDurableViews(part)) ?? [];
+  }
+
+  /** Whether no view of the slots of this transaction was refused. */
+  #hasDurableViews(part: PartRecord | undefined): boolean {
     const placement = this.#options.placement();
-    if (!this.#lane || !placement) return [];
-    return this.#lane.portion(key => !this.#refusedViews.has(placement.slotOf(key)));
+    if (!part || !placement) return false;
+    return part.plan.items.every(({ key }) => !this.#refusedViews.has(placement.slotOf(key)));
   }
 
   #writeDeletions(): void {
     const portion = this.#deletions();
     const onWritten = (): void => {
       this.#lane?.onWritten(portion);
+      if (portion.length > 0) this.#retryMs = RETRY_MS; // The room of deleted values is free soon.
       this.#release(({ message }) => this.#isTrueAnyway(message));
       if (!this.#isStopped) this.#retry();
     };
@@ -343,10 +364,8 @@ export class WriteGate {
 
   /** Whether a promise does not depend on a refused write. */
   #isTrueAnyway(message: PeerMessage): boolean {
-    const isRouted = message.type === 'route.answer' || message.type === 'route.forward';
-    if (isRouted && message.payload.type === 'transaction.vote') {
-      return this.#lane?.hasDurableVotes(message.payload.id) ?? false;
-    }
+    const id = transactionOf(message);
+    if (id) return this.#hasDurableViews(this.#lane?.durable(id));
     if (message.type !== 'route.answer') return false;
     const { payload } = message;
     switch (payload.type) {
@@ -371,4 +390,15 @@ export class WriteGate {
     }
     return false;
   }
+}
+
+/** The transaction, if the message promises only what this peer's record of it says. */
+function transactionOf(message: PeerMessage): TransactionId | undefined {
+  if (message.type !== 'route.answer' && message.type !== 'route.forward') return undefined;
+  const { payload } = message;
+  const isOfRecord =
+    payload.type === 'transaction.vote' ||
+    payload.type === 'transaction.claimOk' ||
+    payload.type === 'transaction.acceptOk';
+  return isOfRecord ? payload.id : undefined;
 }

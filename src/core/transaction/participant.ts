@@ -28,20 +28,19 @@ import type {
   TransactionPrepare,
   TransactionWithdraw,
 } from './transaction-message.ts';
+import { refuseUnstored, type VotePorts } from './unstored-votes.ts';
 
 /** Outcomes that are remembered of transactions without a part here: their prepare may still arrive. */
 const OVER_COUNT_MAX = 1_024;
 
-type Ports = {
-  /** Makes the votes durable, and sends them to the manager. */
-  voted(id: TransactionId, plan: Plan, votes: readonly Vote[]): void;
+type Ports = VotePorts & {
   /** Tells the manager which views are newer than the plan's. */
   moved(id: TransactionId, plan: Plan, newer: ViewGroups): void;
 };
 
 /**
  * The participant (TP): locks items of this peer's cells, and votes for each of these cells. A vote is durable before
- * it is sent, and changes only by a withdrawal: a transaction is decided when all agree. (After Gray and Lamport,
+ * it is sent, and then changes only by a withdrawal: a transaction is decided when all agree. (After Gray and Lamport,
  * "Consensus on transaction commit", 2006; Moser and Haridi, "Atomic commitment in transactional DHTs", 2007.)
  *
  * Invariants: 1. only cells that are active in the plan's epoch vote; 2. a lock stays until the outcome is known, also
@@ -58,6 +57,8 @@ export class Participant {
   readonly #over = new Map<string, Outcome | null>();
   /** Keys whose committed values are fetched from other owners. */
   readonly #fetching = new Set<string>();
+  /** Whether a lock has made this peer refuse a transaction since the last `refuseUnstored`. */
+  #didMeetLock = false;
 
   /** `lost`: transactions whose votes were lost. */
   constructor(parts: TransactionParts, lost: readonly TransactionId[], ports: Ports) {
@@ -99,6 +100,13 @@ export class Participant {
     locks.touch(part);
     this.#ports.voted(id, part.plan, [vote]);
     locks.wake(freed);
+  }
+
+  /** Refuses the writes that a full store has no room for, but only if locks are in the way of other work. */
+  refuseUnstored(out: TransactionOut): void {
+    if (!this.#didMeetLock && this.#parts.replicas.locks.waitingCount === 0) return;
+    this.#didMeetLock = false;
+    refuseUnstored(this.#parts, this.#ports, out);
   }
 
   /**
@@ -262,6 +270,7 @@ export class Participant {
       const mayWait = rivals.length > 0 && isFirst && !plan.isSeparate && !plan.units;
       if (mayWait && locks.wait(item.key, waiting)) return null;
       isYes = rivals.length === 0;
+      this.#didMeetLock ||= !isYes;
     }
     if (!isYes) return { counter: null };
     const part = locks.open(id, plan, out.now);

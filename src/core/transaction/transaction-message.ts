@@ -82,6 +82,8 @@ const votedCells = v.object({ epoch: count, votes });
 
 export const transactionClaimOk = v.object({
   type: v.literal('transaction.claimOk'),
+  /** Tells the sender's write gate which record the answer depends on. Receivers ignore it. */
+  id: v.exactOptional(transactionId),
   /** The highest ballot promised here: the one asked for, or a higher one. */
   promised: ballot,
   /** The votes of this peer's active cells, by epoch. */
@@ -100,6 +102,8 @@ export const transactionAccept = v.object({
 
 export const transactionAcceptOk = v.object({
   type: v.literal('transaction.acceptOk'),
+  /** As in `transaction.claimOk`. */
+  id: v.exactOptional(transactionId),
   /** Equal to the ballot of the request if the proposal was accepted. */
   promised: v.nullable(ballot),
   epoch: count,

@@ -88,6 +88,7 @@ export class Transactions {
       readonly register: RegisterClient;
       readonly router: NameRouter<TransactionRequest, TransactionRouted>;
       readonly whereabouts: Whereabouts;
+      readonly takeBackVotes?: (id: TransactionId) => boolean;
     },
     records: TransactionRecords,
     out: TransactionOut,
@@ -130,6 +131,7 @@ export class Transactions {
     });
     this.#participant = new Participant(this.#parts, records.lostParts, {
       voted: (id, plan, votes) => this.#vote(id, plan, votes),
+      takeBack: id => by.takeBackVotes?.(id) ?? false,
       moved: (id, plan, newer) => {
         const moved = { type: 'transaction.moved', id, newer: newer.toMessage() } as const;
         this.#tell(plan.by.peer, plan.by.position, moved);
@@ -336,6 +338,7 @@ export class Transactions {
   onTimer(): void {
     const out = this.#out;
     this.#alarm.reset();
+    this.#participant.refuseUnstored(out); // First, so that this step has sent no vote yet.
     const due = this.#pauses.filter(({ dueMs }) => dueMs <= out.now);
     this.#pauses = this.#pauses.filter(({ dueMs }) => dueMs > out.now);
     for (const { go } of due) go();
@@ -375,7 +378,9 @@ export class Transactions {
       (answer?.type === 'transaction.acceptOk' && answer.replicas.length === 0);
     const name = `${from.trail[0] ?? ''} ${from.request}`;
     if (isEmpty && this.#held.hold(name, request.plan, () => this.#onBallot(request, from))) return;
-    this.#answer(from, answer);
+    const isPromise =
+      answer?.type === 'transaction.claimOk' || answer?.type === 'transaction.acceptOk';
+    this.#answer(from, isPromise ? { ...answer, id: request.id } : answer);
   }
 
   /** Slots whose other owners have closed their tabs are taken over as soon as a transaction uses them. */

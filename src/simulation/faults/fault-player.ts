@@ -222,6 +222,7 @@ export class FaultPlayer {
   #disk(host: SimulatedPeer, { how, forMs }: Fault & { kind: 'disk' }): boolean {
     if (how === 'full') {
       host.store.isFull = true;
+      host.store.hasReserve = true;
       this.#later(forMs, () => (host.store.isFull = false));
       return true;
     }

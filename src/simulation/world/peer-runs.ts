@@ -68,6 +68,7 @@ export class PeerRuns {
       config: this.#configOf(owner, host),
       ...(owner?.version && { version: owner.version }),
       profile: host.profile,
+      takeBackVotes: (id): boolean => run.disk.takeBackVotes(id),
       keeping: () => keeping,
     });
     const process = this.steps.busy?.processOf(host.number) ?? null;

@@ -3,6 +3,7 @@ import type { Change, Durability, Hold, PeerId } from '../../core/kernel/machine
 import type { PeerMessage } from '../../core/peer/protocol.ts';
 import { WriteGate, type GateStore } from '../../core/peer/write-gate.ts';
 import type { OnDisk } from '../../core/replication/content/large-values.ts';
+import type { TransactionId } from '../../core/replication/locks/plan.ts';
 import type { Placement } from '../../core/replication/views/placement.ts';
 import type { Random } from './random.ts';
 import type { SimulatedStore } from './simulated-store.ts';
@@ -82,6 +83,10 @@ export class SimulatedDisk implements GateStore {
 
   send(to: PeerId, message: PeerMessage, hold: Hold): void {
     this.#gate.send(to, message, hold);
+  }
+
+  takeBackVotes(id: TransactionId): boolean {
+    return this.#gate.takeBackVotes(id);
   }
 
   readValue(of: OnDisk, onBytes: (bytes: Uint8Array) => void): void {

@@ -26,8 +26,14 @@ class SwitchedStore extends MemoryStore {
   }
 }
 
-async function setUp() {
-  const store = new SwitchedStore();
+/** Its reserve takes what `makeRoom` writes. */
+class ReservedStore extends SwitchedStore {
+  makeRoom(changes: readonly Change[]): Promise<void> {
+    return MemoryStore.prototype.write.call(this, changes, 'strict');
+  }
+}
+
+async function setUp(store = new SwitchedStore()) {
   await store.open();
   const clock = new StillClock();
   const sent: PeerMessage[] = [];
@@ -355,5 +361,63 @@ describe('WriteGate', () => {
     await turn();
     expect(sent).to.deep.equal([]);
     expect(told).to.deep.equal([]);
+  });
+});
+
+describe('the votes of a full store with a reserve', () => {
+  const id = { manager: OTHER, incarnation: 1, counter: 1 };
+  const record = (values: readonly (Uint8Array | null)[], isFirst = false): Change => ({
+    table: 'transactions',
+    key: 'part 1 1 other',
+    value: {
+      id,
+      plan: { items: [{ key: 'a' }] },
+      locked: [0],
+      values: values.map(value => ({ item: 0, value })),
+      outcome: null,
+    },
+    ...(isFirst && { isFirst }),
+  });
+  const vote = (counter: number | null): PeerMessage => {
+    const votes = [{ item: 0, replicas: [0], counter }];
+    const payload: RoutedPayload = { type: 'transaction.vote', id, votes };
+    return { type: 'route.answer', request: 1, trail: [OTHER], payload };
+  };
+  const VALUE = new Uint8Array(20_000);
+
+  /** The store has refused a committed value, so only the deletion lane can write. */
+  async function afterVote(changes: readonly Change[]) {
+    const parts = await setUp(new ReservedStore());
+    parts.store.problem = FULL;
+    parts.gate.write([change('b', 20_000), ...changes], 'strict');
+    parts.send(OTHER, vote(1));
+    expect(parts.sent).to.deep.equal([]);
+    await turn();
+    return parts;
+  }
+
+  it('never include one that was taken back, and wait for the record of the new one', async () => {
+    const { gate, send, sent } = await afterVote([record([VALUE], true)]);
+    expect(gate.takeBackVotes(id)).to.equal(true);
+    gate.write([record([])], 'strict');
+    send(OTHER, vote(null));
+    expect(sent).to.deep.equal([]);
+    await turn();
+    expect(sent).to.deep.equal([vote(null)]);
+  });
+
+  it('stay if they may have been sent, or if a view was refused', async () => {
+    const view: Change = {
+      table: 'cells',
+      key: blockKey(blockOf(placement.slotOf('a'))),
+      value: 1,
+    };
+    for (const changes of [
+      [record([VALUE])],
+      [record([null], true)],
+      [view, record([VALUE], true)],
+    ]) {
+      expect((await afterVote(changes)).gate.takeBackVotes(id)).to.equal(false);
+    }
   });
 });

@@ -117,6 +117,7 @@ describe('Acceptor', () => {
     expect(claimed().map(({ answer }) => answer)).to.deep.equal([
       {
         type: 'transaction.claimOk',
+        id: ID,
         promised: ballot,
         cells: [{ epoch: view.epoch, votes: [voteOf([0], null)] }],
         accepted: null,

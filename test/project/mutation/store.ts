@@ -63,6 +63,11 @@ const mutants = mutantsOf({
       replacement: ``,
       why: 'A value that is not on the disk yet counts as damaged.',
     },
+    'vote-taken-back-is-sent': {
+      source: `textOf(transactionOf(message) ?? id) !== textOf(id)`,
+      replacement: `message !== undefined`,
+      why: 'A manager commits on the yes of a peer that has dropped its lock and the value.',
+    },
     'any-version-from-the-disk': {
       source: ` && compareVersions(item.version, version) === 0`,
       replacement: ``,
@@ -112,6 +117,10 @@ const mutants = mutantsOf({
 /** The journal, blocks, values that stay on disk, and the limits of a tab. */
 export const storeArea: Area = {
   name: 'store',
-  tests: ['test/simulation/journal.test.ts', 'test/core/scenario/stored-values.sim.test.ts'],
+  tests: [
+    'test/core/peer/write-gate.test.ts',
+    'test/simulation/journal.test.ts',
+    'test/core/scenario/stored-values.sim.test.ts',
+  ],
   mutants,
 };

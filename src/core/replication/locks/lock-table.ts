@@ -60,6 +60,8 @@ export type Part = {
   readonly sinceMs: number;
   /** Whether this run of the peer has voted; not stored. */
   isVoted: boolean;
+  /** Whether the store has been given a record of it. */
+  hasRecord: boolean;
 };
 
 type Waiting = {
@@ -97,6 +99,7 @@ export class LockTable {
     for (const record of records) {
       const { id, plan, values, votes: cast, locked, outcome: end } = record;
       const part = this.open(id, plan, nowMs);
+      part.hasRecord = true;
       for (const { item, ...written } of values) part.values.set(item, written);
       for (const vote of cast) castVote(part.votes, vote);
       this.#lead(part, record.promised ?? null, record.accepted ?? null);
@@ -141,6 +144,7 @@ export class LockTable {
       heard: null,
       sinceMs: nowMs,
       isVoted: false,
+      hasRecord: false,
     };
     this.#parts.set(textOf(id), part);
     return part;
@@ -460,7 +464,9 @@ export class LockTable {
       const part = this.#parts.get(text);
       isPromise ||= part?.outcome === null;
       const key = PART_PREFIX + text;
-      changes.push({ table: 'transactions', key, value: part && toRecord(part) });
+      const first = part?.hasRecord === false && { isFirst: true as const };
+      changes.push({ table: 'transactions', key, value: part && toRecord(part), ...first });
+      if (part) part.hasRecord = true;
     }
     this.#dirty.clear();
     out.persist(changes, isPromise ? 'strict' : 'relaxed');

@@ -185,7 +185,10 @@ describe('LockTable', () => {
     expect(flushed(again)).to.deep.equal([]);
     again.forget(again.get(part.id)!);
     expect(flushed(again)).to.deep.equal([
-      { changes: [{ ...changes[0], value: undefined }], durability: 'relaxed' },
+      {
+        changes: [{ table: 'transactions', key: changes[0]!.key, value: undefined }],
+        durability: 'relaxed',
+      },
     ]);
   });
 });
