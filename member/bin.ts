@@ -17,8 +17,8 @@ If it is in an unusual place, set CHROME_PATH to its executable.`;
 await runCommand({
   home: process.cwd(),
   pageFolder: () => Promise.resolve(fileURLToPath(new URL(PAGE_FOLDER, import.meta.url))),
-  async findChromium() {
-    const path = await installedChromium(console.log);
+  async findChromium(report) {
+    const path = await installedChromium(report);
     if (path === undefined) throw new Error(NO_CHROMIUM);
     return path;
   },

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 /** Resolves to true when the promise has settled, either way, or to false after the timeout. */
 export async function settlesWithin(
   timeoutMs: number,
@@ -10,4 +12,9 @@ export async function settlesWithin(
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Ends early when the signal fires. */
+export async function pause(waitMs: number, signal: AbortSignal): Promise<void> {
+  await sleep(waitMs, undefined, { signal }).catch(() => {});
 }

@@ -1,7 +1,7 @@
 import { settlesWithin } from './bounded.ts';
 import { BROWSER_SESSION, type DevTools } from './devtools.ts';
 import { REPORT_NAME, type Report } from './page/report.ts';
-import { ORIGIN, type Site } from './site.ts';
+import type { Pages } from './site.ts';
 
 /** How long a tab may take to say goodbye. */
 const CLOSE_TIMEOUT_MS = 5_000;
@@ -47,14 +47,14 @@ export class BrowserTab {
   }
 
   /** Loads the site's page. `mayFound`: see `Settings`. Rejects if its server cannot be reached. */
-  async load(site: Site, mayFound: boolean, listener: TabListener): Promise<void> {
+  async load(site: Pages, mayFound: boolean, listener: TabListener): Promise<void> {
     this.#listen(site, listener);
     await Promise.all([
       this.send('Page.enable'),
       this.send('Runtime.enable'),
       this.send('Runtime.addBinding', { name: REPORT_NAME }),
       this.send('Page.addScriptToEvaluateOnNewDocument', { source: site.hostScript(mayFound) }),
-      this.send('Fetch.enable', { patterns: [{ urlPattern: `${ORIGIN}/*` }] }),
+      this.send('Fetch.enable', { patterns: [{ urlPattern: `${site.servedOrigin}/*` }] }),
     ]);
     const { errorText } = await this.send<{ errorText?: string }>('Page.navigate', {
       url: site.url,
@@ -87,11 +87,11 @@ export class BrowserTab {
     );
   }
 
-  #on<Params>(method: string, listener: (params: Params) => void): void {
+  #on<Params>(method: string, listener: (params: Params) => unknown): void {
     this.#devTools.on(this.#session, method, listener);
   }
 
-  #listen(site: Site, { onReport, onEnd }: TabListener): void {
+  #listen(site: Pages, { onReport, onEnd }: TabListener): void {
     // A command fails only when its tab or request has ended; `onEnd` reports the former.
     const tell = (method: string, params: object): void =>
       void this.send(method, params).catch(() => {});
@@ -118,8 +118,8 @@ export class BrowserTab {
     });
     this.#on<{ requestId: string; request: { url: string }; resourceType: string }>(
       'Fetch.requestPaused',
-      ({ requestId, request, resourceType }) => {
-        const file = site.read(request.url);
+      async ({ requestId, request, resourceType }) => {
+        const file = await site.read(request.url);
         if (file === null && resourceType === 'Script') {
           onReport({
             type: 'problem',

@@ -1,14 +1,17 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { messageOf } from './exit.ts';
 
 /** The browser creates this folder at its first start. */
-const PROFILE = 'Default';
+export const PROFILE = 'Default';
 
 /**
  * The permission to found a network. It is a file that a new folder has and a used one lacks, so that folders of
  * earlier releases count as used, even if a hand-over has emptied them.
  */
-const MAY_FOUND = 'may-found';
+export const MAY_FOUND = 'may-found';
+
+export const MARKS = 'marks.json';
 
 const MAY_FOUND_TEXT =
   'While this file exists, tabring-member may found an empty network. It is removed at the first join.\n';
@@ -25,13 +28,12 @@ export class DataFolder {
   constructor(path: string) {
     this.path = path;
     this.mayFoundFile = join(path, MAY_FOUND);
-    this.marksFile = join(path, 'marks.json');
+    this.marksFile = join(path, MARKS);
     try {
       mkdirSync(path, { recursive: true, mode: 0o700 });
       if (!existsSync(join(path, PROFILE))) writeFileSync(this.mayFoundFile, MAY_FOUND_TEXT);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
-      throw new Error(`Cannot create the data folder ${path}: ${why}`, { cause });
+      throw new Error(`Cannot create the data folder ${path}: ${messageOf(cause)}`, { cause });
     }
   }
 

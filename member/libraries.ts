@@ -6,4 +6,5 @@ export const LIBRARIES = [
   'streams',
   'management',
   'files',
+  'snapshots',
 ] as const;

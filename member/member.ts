@@ -1,12 +1,14 @@
 import { setMaxListeners } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { peerName } from '../src/elements/shared/names.ts';
-import { settlesWithin } from './bounded.ts';
+import { pause, settlesWithin } from './bounded.ts';
 import { BrowserTab } from './browser-tab.ts';
 import { Browser } from './browser.ts';
 import type { DataFolder } from './data-folder.ts';
-import { CONTROL_NAME, type Report } from './page/report.ts';
+import { messageOf } from './exit.ts';
+import type { Health } from './page/health.ts';
+import { CONTROL_NAME, type Control, type Report } from './page/report.ts';
 import type { Site } from './site.ts';
+import { printable } from './terminal.ts';
 
 /** Pause before a tab, or the browser, is started again; it doubles while they keep ending. */
 const RESTART_MS = 1_000;
@@ -18,6 +20,9 @@ const WELL_MS = 120_000;
 const BEGIN_TIMEOUT_MS = 60_000;
 /** How long a tab may take to answer the command, beyond the work it was asked for. */
 const ANSWER_TIMEOUT_MS = 3_000;
+
+/** How long a tab may take to ask all owners, and to try a read of the slots that look blocked. */
+const HEALTH_MS = 20_000;
 
 export interface MemberOptions {
   readonly site: Site;
@@ -56,6 +61,24 @@ export class Member {
   /** The open tabs, for tests. */
   get tabs(): readonly BrowserTab[] {
     return [...this.#tabs.values()];
+  }
+
+  /** The state of the network; null if no tab is on the ring and answers. */
+  health(): Promise<Health | null> {
+    return this.#askAny<Health>('health()', HEALTH_MS);
+  }
+
+  /** The options with which the tabs have joined, which may be the application's own. */
+  connection(): Promise<ReturnType<Control['connection']>> {
+    return this.#askAny('connection()', 0);
+  }
+
+  async #askAny<T>(call: string, workMs: number): Promise<T | null> {
+    for (const tab of this.tabs) {
+      const answer = await ask(tab, call, workMs);
+      if (answer) return answer as T;
+    }
+    return null;
   }
 
   /** Ends the browser. With `leaveMs` above 0, first hands the replicas to other members, if any are present. */
@@ -176,7 +199,7 @@ export class Member {
 
   /** The text may come from other peers: it must not control the terminal, or pass for another line. */
   #say(number: number, text: string): void {
-    const lines = text.split('\n').map(line => line.replaceAll(/\p{Cc}/gu, ' '));
+    const lines = text.split('\n').map(printable);
     this.#options.report(`tab ${number}: ${lines.join('\n    ')}`);
   }
 }
@@ -205,13 +228,14 @@ function describe(
   return report.type === 'failed' ? `could not join, retrying: ${report.text}` : report.text;
 }
 
-/** Calls a method of each tab's `Control`. A tab that fails or hangs counts as false. */
+/** Calls a method of a tab's `Control`. Null if the tab is loading, fails or hangs. */
+async function ask(tab: BrowserTab, call: string, workMs: number): Promise<unknown> {
+  const answer = tab.evaluate(`window.${CONTROL_NAME}.${call}`).catch(() => null);
+  return (await settlesWithin(workMs + ANSWER_TIMEOUT_MS, answer)) ? answer : null;
+}
+
 function askAll(tabs: readonly BrowserTab[], call: string, workMs: number): Promise<boolean[]> {
-  const ask = async (tab: BrowserTab): Promise<boolean> => {
-    const answer = tab.evaluate(`window.${CONTROL_NAME}.${call}`).catch(() => false);
-    return (await settlesWithin(workMs + ANSWER_TIMEOUT_MS, answer)) && (await answer) === true;
-  };
-  return Promise.all(tabs.map(ask));
+  return Promise.all(tabs.map(async tab => (await ask(tab, call, workMs)) === true));
 }
 
 /** Pauses that double while something keeps ending soon after its start. */
@@ -225,13 +249,4 @@ class BackOff {
     this.#startedAtMs = performance.now() + this.#waitMs;
     return this.#waitMs;
   }
-}
-
-/** Ends early when the signal fires. */
-async function pause(waitMs: number, signal: AbortSignal): Promise<void> {
-  await sleep(waitMs, undefined, { signal }).catch(() => {});
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

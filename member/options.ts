@@ -1,17 +1,25 @@
 import { statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { checkDegree, checkNetwork, checkSignaling } from '../src/api/arguments.ts';
-import { messageOf } from './member.ts';
+import { checkDegree, checkSignaling } from '../src/api/arguments.ts';
+import {
+  addressOf,
+  dataFolderOf,
+  DEFAULT_SIGNALING,
+  integer,
+  NETWORK_OPTIONS,
+  networkOf,
+  TEXT,
+  type Address,
+} from './arguments.ts';
 import type { Application } from './site.ts';
-
-/** That of `tabring-signaling` and of `npm start`, as long as its port is free. */
-export const DEFAULT_SIGNALING = 'http://127.0.0.1:9000/signaling';
+import { SCHEDULE_OPTIONS, scheduleOf, type Schedule } from './snapshots/schedule.ts';
 
 const TAB_COUNT_MAX = 64;
 const LEAVE_MS_MAX = 3_600_000;
 
 export const USAGE = `tabring-member --network NAME [--signaling URL] [OPTION …]
+tabring-member status | continue | backup | verify | dump | restore …   (each has --help)
 In a clone of the repository: npm run member -- --network NAME …
 
 Runs an always-on peer: headless tabs that keep a network's data available.
@@ -21,6 +29,8 @@ Runs an always-on peer: headless tabs that keep a network's data available.
                         runs the signaling server too, at /signaling (default host 127.0.0.1); it reads
                         the STUN and TURN variables of tabring-signaling, and makes new devices wait for
                         this peer
+  --serve-status [HOST:]PORT
+                        serves /health, and /metrics for Prometheus (default host 127.0.0.1)
   --data FOLDER         where the replicas are stored (default member-data/NAME in this folder)
   --tabs N              number of tabs, 1 to ${TAB_COUNT_MAX} (default 1); all of them are lost with this machine
   --degree N            replicas of each value, 1 to 8, if this peer founds the network (default 4)
@@ -29,19 +39,25 @@ Runs an always-on peer: headless tabs that keep a network's data available.
   --page URL|FILE       the application's own page; its Tabring.join becomes the always-on peer
   --leave-ms N          above 0: at shutdown, hands the replicas to the members that are online, within this
                         time (default 0: they stay in the folder)
+  --backups FOLDER      writes snapshots of the network into this folder
+  --backup-every TIME   their interval, such as 30m, 6h or 7d (default 24h)
+  --backup-keep N       how many are kept (default 7)
+  --backup-files        includes the pinned files
+  --recipient KEY       encrypts them for this public key of age; may be repeated
   --browser-flag=FLAG   an extra flag for the browser; may be repeated
   --help                print this help
 Environment: TABRING_SECRET, the secret of a closed network; TABRING_SIGNALING_TOKEN, the token of a separate
 signaling server; CHROME_PATH, the path of Chromium or Chrome.
 On Ctrl+C or SIGTERM it keeps its replicas, and keys wait until it is back with the same folder.`;
 
-export class UsageError extends Error {}
-
 export interface CommandOptions {
   readonly network: string;
   readonly signaling: string | undefined;
   /** Where the signaling server of this command listens; null for none. */
-  readonly serve: { readonly host: string; readonly port: number } | null;
+  readonly serve: Address | null;
+  /** Where the health route and the metrics are served; null for nowhere. */
+  readonly serveStatus: Address | null;
+  readonly schedule: Schedule | null;
   readonly data: string;
   readonly tabCount: number;
   readonly degree: number | undefined;
@@ -52,59 +68,38 @@ export interface CommandOptions {
   readonly browserFlags: readonly string[];
 }
 
-/** Null for `--help`. `home` holds the default data folder. Throws `UsageError`. */
-export function parseOptions(args: readonly string[], home: string): CommandOptions | null {
-  try {
-    return parse(args, home);
-  } catch (error) {
-    throw new UsageError(messageOf(error), { cause: error });
-  }
-}
-
-function parse(args: readonly string[], home: string): CommandOptions | null {
-  const text = { type: 'string' } as const;
+/** `home` holds the default data folder. Throws an `Error` that names the mistake. */
+export function parseOptions(args: readonly string[], home: string): CommandOptions {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      network: text,
-      signaling: text,
-      'serve-signaling': text,
-      data: text,
-      tabs: text,
-      degree: text,
-      space: text,
-      module: text,
-      page: text,
-      'leave-ms': text,
-      'browser-flag': { type: 'string', multiple: true },
-      help: { type: 'boolean', short: 'h' },
+      ...NETWORK_OPTIONS,
+      'serve-signaling': TEXT,
+      'serve-status': TEXT,
+      data: TEXT,
+      tabs: TEXT,
+      degree: TEXT,
+      space: TEXT,
+      module: TEXT,
+      page: TEXT,
+      'leave-ms': TEXT,
+      ...SCHEDULE_OPTIONS,
     },
   });
-  if (values.help === true) return null;
-  if (values.network === undefined) throw new Error('--network is required');
-  const network = checkNetwork(values.network);
-  if (values.data?.trim() === '') throw new Error('--data must not be empty');
-  const { degree, 'serve-signaling': serve } = values;
+  const { degree, 'serve-signaling': serve, 'serve-status': serveStatus } = values;
   return {
-    network,
+    network: networkOf(values),
     signaling: checkSignaling(values.signaling) ?? undefined,
-    serve: serve === undefined ? null : addressOf(serve),
-    data: resolve(values.data ?? join(home, 'member-data', folderName(network))),
+    serve: serve === undefined ? null : addressOf('--serve-signaling', serve),
+    serveStatus: serveStatus === undefined ? null : addressOf('--serve-status', serveStatus),
+    data: dataFolderOf(values, home),
+    schedule: scheduleOf(values),
     tabCount: integer('--tabs', values.tabs ?? '1', [1, TAB_COUNT_MAX]),
     degree: degree === undefined ? undefined : checkDegree(integer('--degree', degree, [1, 8])),
     space: spaceOf(values),
     application: applicationOf(values),
     leaveMs: integer('--leave-ms', values['leave-ms'] ?? '0', [0, LEAVE_MS_MAX]),
     browserFlags: values['browser-flag'] ?? [],
-  };
-}
-
-function addressOf(text: string): { host: string; port: number } {
-  const colon = text.lastIndexOf(':');
-  const host = colon > 0 ? text.slice(0, colon).replace(/^\[(.*)\]$/, '$1') : '127.0.0.1';
-  return {
-    host,
-    port: integer('the port of --serve-signaling', text.slice(colon + 1), [0, 65_535]),
   };
 }
 
@@ -119,7 +114,13 @@ function spaceOf({ space, page }: { space?: string; page?: string }): number | u
   throw new Error(`--space must be a size with K, M, G or T, such as 50G, got "${space}"`);
 }
 
-function applicationOf({ page, module }: { page?: string; module?: string }): Application | null {
+export function applicationOf({
+  page,
+  module,
+}: {
+  page?: string;
+  module?: string;
+}): Application | null {
   if (page !== undefined && module !== undefined) {
     throw new Error('--page and --module cannot be combined');
   }
@@ -145,15 +146,4 @@ function applicationOf({ page, module }: { page?: string; module?: string }): Ap
 function fileOf(name: string, path: string): string {
   if (statSync(path, { throwIfNoEntry: false })?.isFile()) return resolve(path);
   throw new Error(`${name}: file not found: ${resolve(path)}`);
-}
-
-function integer(name: string, text: string, [min, max]: readonly [number, number]): number {
-  const value = /^\d+$/.test(text) ? Number(text) : NaN;
-  if (value >= min && value <= max) return value;
-  throw new Error(`${name} must be an integer from ${min} to ${max}, got "${text}"`);
-}
-
-/** A network may have any name; a folder may not. */
-function folderName(network: string): string {
-  return encodeURIComponent(network).replaceAll('.', '%2E').replaceAll('*', '%2A');
 }

@@ -10,7 +10,7 @@ import { REPORT_NAME, SETTINGS_NAME, type Settings } from './page/report.ts';
 export const ORIGIN = 'http://member.localhost';
 
 /** The command's own files; all other paths are the application's. */
-const OWN_PATH = '/.tabring/';
+export const OWN_PATH = '/.tabring/';
 
 const IMPORTS = {
   tabring: `${OWN_PATH}tabring.js`,
@@ -41,11 +41,25 @@ export type Application =
 
 export type SiteFile = { readonly type: string; readonly body: Buffer };
 
-/** What the tabs load. Files are handed to the browser directly, so no port is opened for them. */
-export class Site {
+/** What a tab loads. Files are handed to the browser directly, so no port is opened for them. */
+export interface Pages {
   readonly url: string;
   readonly origin: string;
+  /** The origin whose requests `read` answers. */
+  readonly servedOrigin: string;
   /** Whether tabs run code of the application. */
+  readonly isApplication: boolean;
+  /** The script that runs before the page's own scripts. */
+  hostScript(mayFound: boolean): string;
+  /** The file at a URL of `servedOrigin`; null if there is none. Never rejects. */
+  read(url: string): SiteFile | null | Promise<SiteFile | null>;
+}
+
+/** The pages of the always-on peer. */
+export class Site implements Pages {
+  readonly url: string;
+  readonly origin: string;
+  readonly servedOrigin = ORIGIN;
   readonly isApplication: boolean;
   readonly #hostCode: string;
   readonly #settings: Omit<Settings, 'mayFound'>;
@@ -70,12 +84,10 @@ export class Site {
     this.#hostCode = readFileSync(join(ownFolder, 'host.js'), 'utf8');
   }
 
-  /** The script that runs before the page's own scripts. */
   hostScript(mayFound: boolean): string {
     return hostScript(this.#hostCode, this.origin, { ...this.#settings, mayFound });
   }
 
-  /** The file at a URL of `ORIGIN`; null if there is none. */
   read(url: string): SiteFile | null {
     const { pathname } = new URL(url);
     if (pathname === OWN_PATH) return { type: 'text/html', body: Buffer.from(OWN_PAGE) };
@@ -94,7 +106,7 @@ function hostScript(code: string, origin: string, settings: Settings): string {
   delete window.${REPORT_NAME};`;
 }
 
-function readBelow(folder: string | null, encodedPath: string): SiteFile | null {
+export function readBelow(folder: string | null, encodedPath: string): SiteFile | null {
   if (folder === null) return null;
   try {
     const path = join(folder, decodeURIComponent(encodedPath));

@@ -5,4 +5,8 @@ import { runCommand } from '../member/command.ts';
 
 /* The entry of `npm run member` in a clone: it builds the page from the sources, and gets a browser as `npm test` does. */
 
-await runCommand({ home: ROOT, pageFolder: cachedMemberPage, findChromium });
+await runCommand({
+  home: ROOT,
+  pageFolder: cachedMemberPage,
+  findChromium: report => findChromium({ report }),
+});

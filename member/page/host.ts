@@ -1,6 +1,15 @@
 import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/lifecycle/member-host.ts';
 import type { JoinOptions, Tabring } from '../../src/index.ts';
-import { CONTROL_NAME, REPORT_NAME, type Control, type Report, type Settings } from './report.ts';
+import { healthOf } from './health.ts';
+import {
+  CONTINUE_HANDLER,
+  CONTINUE_TIMEOUT_MS,
+  CONTROL_NAME,
+  REPORT_NAME,
+  type Control,
+  type Report,
+  type Settings,
+} from './report.ts';
 
 /*
  * Runs in each tab before the page's own scripts, and takes over its `Tabring.join`: so an application's page becomes
@@ -42,6 +51,7 @@ const report = (what: Report): void => send(JSON.stringify(what));
 const joined = new Set<Joined>();
 let joiningCount = 0;
 let hasJoined = false;
+let connection: ReturnType<Control['connection']> = null;
 
 const host: MemberHost = async (options, join) => {
   const { network, signaling, defaultSignaling, secret, signalingToken, degree } = tabringSettings;
@@ -62,6 +72,10 @@ const host: MemberHost = async (options, join) => {
     replicationDegree: degree ?? options.replicationDegree,
     // A page with an earlier release warns of options that it does not know.
     ...(signalingToken !== undefined && { signalingToken }),
+  };
+  connection = {
+    signaling: new URL(own.signaling ?? defaultSignaling, location.href).href,
+    secret: typeof options.secret === 'object' ? [...options.secret] : options.secret,
   };
   report({ type: 'began' });
   joiningCount++;
@@ -109,6 +123,7 @@ function watch(one: Joined): Tabring {
   ring.on('trace', ({ entry: { text, data } }) => {
     if (MERGE_TRACES.has(data?.type)) report({ type: 'note', text: `merge: ${text}` });
   });
+  ring.handle(CONTINUE_HANDLER, lineage => continueForGood(one, lineage));
   ring.on('memoryonly', () =>
     report({ type: 'problem', text: 'this browser cannot store data on disk' }),
   );
@@ -124,12 +139,31 @@ function watch(one: Joined): Tabring {
   return ring;
 }
 
+/** Answers before it begins, because the peer restarts. */
+function continueForGood({ ring, inspect }: Joined, lineage: unknown): null {
+  if (!inspect) {
+    throw new Error("the peer's page has a release of tabring that cannot continue for good");
+  }
+  if (lineage !== ring.lineage.id) throw new Error('the peer is in another lineage by now');
+  report({ type: 'note', text: 'continuing for good, as the operator has asked' });
+  ring.continueWithout({ forGood: true, timeoutMs: CONTINUE_TIMEOUT_MS }).then(
+    () => report({ type: 'note', text: `continues in the lineage ${ring.lineage.id}` }),
+    (error: unknown) => report({ type: 'problem', text: `could not continue: ${String(error)}` }),
+  );
+  return null;
+}
+
 const control: Control = {
   network: tabringSettings.network,
   module: tabringSettings.module,
   space: tabringSettings.space,
   report,
   hasOtherMembers: () => [...joined].some(one => one.hasOtherMembers()),
+  health() {
+    const one = [...joined].find(({ ring }) => ring.status === 'joined' || ring.status === 'alone');
+    return one ? healthOf(one) : Promise.resolve(null);
+  },
+  connection: () => connection,
   async leave(timeoutMs) {
     const signal = AbortSignal.timeout(timeoutMs);
     await Promise.all(

@@ -1,8 +1,10 @@
 import type { RingStatus } from '../../src/api/monitoring/snapshot.ts';
+import type { Health } from './health.ts';
+import type { Connection } from './tool-contract.ts';
 
 /** What a tab tells the command that has opened it. */
 export type Report =
-  /** The page has called `Tabring.join` for the network. */
+  /** The page has called `Tabring.join` for the network; or the page of the subcommands has loaded. */
   | { readonly type: 'began' }
   | { readonly type: 'status'; readonly status: RingStatus; readonly id: string }
   /** A line for the log; the peer goes on. */
@@ -41,9 +43,19 @@ export interface Control {
   report(report: Report): void;
   /** Whether another browser is present that keeps replicas and is past its probation. */
   hasOtherMembers(): boolean;
+  /** Null while the tab is not on the ring. */
+  health(): Promise<Health | null>;
+  /** The signaling server of the tab's join, and the secret that the page has given; null before the join. */
+  connection(): Omit<Connection, 'network'> | null;
   /** Hands this tab's replicas over. Resolves to false if the time ran out. */
   leave(timeoutMs: number): Promise<boolean>;
 }
+
+/** The handler by which `tabring-member continue` reaches the running peer. Its payload is the lineage to leave. */
+export const CONTINUE_HANDLER = 'tabring/member/continue/1';
+
+/** Continuing copies all data of the network. */
+export const CONTINUE_TIMEOUT_MS = 600_000;
 
 export const CONTROL_NAME = 'tabringMember';
 

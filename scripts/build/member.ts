@@ -13,6 +13,7 @@ function sourceOf(entry: keyof typeof tsconfig.compilerOptions.paths): string {
 /** `tabring` and the libraries are what an application's module imports; they share their code with `main`. */
 const ENTRIES = {
   main: join(ROOT, 'member/page/main.ts'),
+  tool: join(ROOT, 'member/page/tool.ts'),
   tabring: join(ROOT, 'src/index.ts'),
   ...Object.fromEntries(LIBRARIES.map(name => [name, join(ROOT, sourceOf(`tabring/${name}`))])),
 };

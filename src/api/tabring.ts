@@ -43,6 +43,9 @@ import type { RingMember, RingSnapshot, RingStatus } from './monitoring/snapshot
 /** Export and import of peers: rarely needed. */
 const portablePart = new Part(() => import('./lifecycle/portable.ts'));
 
+/** Only `tabring-member` needs it. */
+const inspectionPart = new Part(() => import('./monitoring/inspect-slots.ts'));
+
 let joinWith: (platform: Platform, options: JoinOptions) => Promise<Tabring>;
 
 /** The parts behind each ring, for `tabring/snapshots`. */
@@ -121,7 +124,9 @@ export class Tabring extends RingMessaging {
     return host(options, async given => {
       const ring = await Tabring.#join(PAGE_PLATFORM, given);
       const hasOthers = () => hasOtherMembers(ring.#parts.supervisor.session?.driver?.peer);
-      return { ring, hasOtherMembers: hasOthers };
+      const inspect = async (call: CallOptions) =>
+        (await inspectionPart.load()).inspectSlots(ring.#parts.supervisor, call);
+      return { ring, hasOtherMembers: hasOthers, inspect };
     });
   }
 

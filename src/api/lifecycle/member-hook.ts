@@ -1,5 +1,5 @@
 import type { Peer } from '../../core/peer/peer.ts';
-import type { JoinOptions } from '../options.ts';
+import type { CallOptions, JoinOptions } from '../options.ts';
 
 /**
  * Where `tabring-member` puts its `HostedJoin` on the page's global object. An application's page bundles its own copy
@@ -7,10 +7,22 @@ import type { JoinOptions } from '../options.ts';
  */
 export const MEMBER_HOST = Symbol.for('tabring/member');
 
+/** The state of all slots of a network, for its operator. */
+export type Inspection = {
+  /** The share of the slots that have no majority. */
+  readonly blockedShare: number;
+  /** The number of reachable browsers that have a copy, in the slot where it is lowest. */
+  readonly diskCount: number;
+  /** The always-on peers that this peer knows, including itself. */
+  readonly alwaysOn: readonly string[];
+};
+
 export interface JoinedRing<Ring> {
   readonly ring: Ring;
   /** Whether another browser is present that keeps replicas and is past its probation. */
   hasOtherMembers(): boolean;
+  /** Asks all owners for the state of their slots. Absent in releases that cannot continue for good either. */
+  readonly inspect?: (options: CallOptions) => Promise<Inspection>;
 }
 
 /** Runs in place of `Tabring.join`; `join` is the real one. */

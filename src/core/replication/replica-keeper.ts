@@ -85,6 +85,7 @@ export class ReplicaKeeper {
   readonly dissolver: Dissolver;
   readonly absences: Absences;
   readonly gatherer: Gatherer;
+  readonly rollCall: RollCall;
   /** Observes keys and ranges for this peer. */
   readonly observing: ObserveClient;
   /** Reports changes of the items kept here to their observers. */
@@ -209,6 +210,7 @@ export class ReplicaKeeper {
       onLineageConflict,
     );
     const rollCall = new RollCall(this.parts, finder);
+    this.rollCall = rollCall;
     const known = new Acquaintances(records.acquaintances ?? null);
     this.absences = new Absences(this.parts, ports, { rollCall, known, half: this.#half });
     const { absences, register } = this;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { describe, it } from 'node:test';
+import { commandOf } from '../../../member/command.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { BLOCKS, read } from './pages.ts';
 
@@ -12,14 +13,15 @@ import { BLOCKS, read } from './pages.ts';
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 
 /** Commands of other projects. */
-const FOREIGN = /^(npm (install|init|pack|ci)|npx vite|openssl|systemctl|node|cd|git)\b/;
+const FOREIGN = /^(npm (install|init|pack|ci)|npx vite|openssl|age-keygen|systemctl|node|cd|git)\b/;
 
 /** `npm run NAME`, `npm start` and `npm test`; and the package's commands, which have scripts of the same name. */
 const OURS = /^(?:npm (?:run )?|npx tabring-|ExecStart=\S+\/tabring-)([\w:-]+)(.*)$/;
 
 const usages = new Map<string, string>();
 
-function flagsOf(script: string): string[] {
+function flagsOf(script: string, rest: string): string[] {
+  if (script === 'member') usages.set(script, commandOf(rest.trim().split(' ')[0]).usage);
   const usage =
     usages.get(script) ?? execSync(`npm run ${script} -- --help`, { cwd: ROOT, encoding: 'utf8' });
   usages.set(script, usage);
@@ -45,7 +47,7 @@ describe('the commands at', () => {
         const [, script = '', rest = ''] = OURS.exec(command) ?? [];
         assert.ok(Object.hasOwn(scripts, script), `unknown command: ${command}`);
         for (const flag of rest.match(/(?<= )--[a-z][\w-]*/g) ?? []) {
-          assert.ok(flagsOf(script).includes(flag), `${script} has no flag ${flag}`);
+          assert.ok(flagsOf(script, rest).includes(flag), `${script} has no flag ${flag}`);
         }
       }
     });

@@ -380,6 +380,12 @@ describe('tabring-member', () => {
     { args: '--network a --module none.js', reason: 'file not found', code: 2 },
     { args: '--network a --module app.ts', reason: 'compile TypeScript first', code: 2 },
     { args: '--network a --page ftp://127.0.0.1/', reason: 'must be an https URL', code: 2 },
+    { args: '--network a --backup-keep 3', reason: 'needs --backups FOLDER', code: 2 },
+    { args: '--network a --backups b --backup-every 1s', reason: 'must be from 10s', code: 2 },
+    { args: 'backup --network a', reason: '--out is required', code: 2 },
+    { args: 'backup --network a --out none/a', reason: 'Cannot write the snapshot', code: 6 },
+    { args: 'restore f --network a --retire 1/a', reason: 'needs --replace', code: 2 },
+    { args: 'verify none', reason: 'Cannot read the snapshot', code: 6 },
     { args: '--network a --data package/package.json', reason: 'Cannot create the data', code: 1 },
   ];
   for (const { args, reason, code } of mistakes) {

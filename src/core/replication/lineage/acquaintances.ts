@@ -55,7 +55,10 @@ export class Acquaintances {
   /** The peer is missing. What is known already stays. */
   onMissing({ id, label, sinceMs }: MissingPeer): void {
     const known = this.#entries.get(id);
-    this.#set({ id, label: known?.label ?? label, sinceMs: known?.sinceMs ?? sinceMs });
+    // A peer that has joined later knows no label, and learns the earlier time with it.
+    const knownMs = known?.sinceMs ?? sinceMs;
+    const firstMs = known?.label === null ? Math.min(knownMs, sinceMs) : knownMs;
+    this.#set({ id, label: known?.label ?? label, sinceMs: firstMs });
   }
 
   flush(out: ReplicaOut): void {

@@ -1,0 +1,110 @@
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { checkToken } from '../../signaling/marks.ts';
+import {
+  startSignaling,
+  type SignalingOptions,
+  type SignalingServer,
+} from '../../signaling/server.ts';
+import { closedNetwork } from '../../src/runtime/closed-network.ts';
+import { DEFAULT_SIGNALING, parsing, secretOfEnvironment } from '../arguments.ts';
+import { DataFolder } from '../data-folder.ts';
+import { messageOf } from '../exit.ts';
+import { Member } from '../member.ts';
+import { parseOptions, USAGE, type CommandOptions } from '../options.ts';
+import type { Connection } from '../page/tool-contract.ts';
+import { Site } from '../site.ts';
+import { keepSchedule } from '../snapshots/schedule.ts';
+import { Monitor } from '../status/monitor.ts';
+import { serveStatus, type StatusServer } from '../status/server.ts';
+import type { Context, Subcommand } from './subcommand.ts';
+
+/** The command without a subcommand: runs the always-on peer until a signal stops it. */
+export const runPeer: Subcommand = {
+  usage: USAGE,
+  run: (args, context) =>
+    run(
+      parsing(() => parseOptions(args, context.installation.home)),
+      context,
+    ),
+};
+
+async function run(options: CommandOptions, { installation, signal }: Context): Promise<void> {
+  const { network, tabCount, data, degree, space, application } = options;
+  const secret = secretOfEnvironment();
+  const signalingToken = tokenOf(options);
+  const folder = new DataFolder(data);
+  // The name marks the network before the browser runs. The token does so if the application has the secret.
+  const name = secret === undefined ? network : (await closedNetwork(network, secret)).network;
+  // An application's page may have an earlier release, which cannot found a marked network.
+  const isFoundingPage = folder.mayFound && application !== null && application.type !== 'module';
+  const server =
+    options.serve &&
+    (await serve({
+      ...options.serve,
+      alwaysOn: isFoundingPage ? [] : [name],
+      operatorToken: signalingToken,
+      marksFile: folder.marksFile,
+    }));
+  const monitor = new Monitor(network, console.log);
+  let statusServer: StatusServer | null = null;
+  try {
+    statusServer =
+      options.serveStatus && (await serveStatus(options.serveStatus, () => monitor.status));
+    if (statusServer) console.log(`tabring status server: ${statusServer.url}`);
+    const signaling = options.signaling ?? server?.url;
+    const shown = signaling ?? `${application ? "the application's, or " : ''}${DEFAULT_SIGNALING}`;
+    console.log(`tabring member of the network "${network}"`);
+    console.log(`  tabs: ${tabCount}; signaling server: ${shown}\n  data: ${data}`);
+    const [executable, pageFolder] = await Promise.all([
+      installation.findChromium(console.log),
+      installation.pageFolder(),
+    ]);
+    const settings = { network, signaling, defaultSignaling: DEFAULT_SIGNALING, secret, degree };
+    const site = new Site(pageFolder, application, { ...settings, signalingToken, space });
+    const member = await Member.start({
+      ...options,
+      folder,
+      site,
+      executable,
+      report: console.log,
+    });
+    console.log('  press Ctrl+C to stop');
+    const connection = async (): Promise<Connection | null> => {
+      const own = monitor.status.state === 'unreachable' ? null : await member.connection();
+      return own && { network, signaling: own.signaling, secret: secret ?? own.secret };
+    };
+    const browser = { executable, pageFolder, flags: options.browserFlags, signal };
+    const work = [
+      monitor.run(() => member.health(), signal),
+      options.schedule &&
+        keepSchedule(options.schedule, { network, connection, browser, report: console.log }),
+    ];
+    if (!signal.aborted) await once(signal, 'abort');
+    console.log('shutting down');
+    await Promise.all([member.stop(), ...work]);
+  } finally {
+    await statusServer?.close();
+    await server?.close();
+  }
+  console.log('ended');
+}
+
+/** The operator's token; otherwise a random one for the command's own signaling server. */
+function tokenOf(options: CommandOptions): string | undefined {
+  const given = process.env['TABRING_SIGNALING_TOKEN'];
+  if (given) return checkToken(given);
+  return options.serve ? randomUUID() : undefined;
+}
+
+async function serve(options: SignalingOptions): Promise<SignalingServer> {
+  try {
+    const server = await startSignaling({ ...options, onError: console.error });
+    console.log(`tabring signaling server: ${server.url}`);
+    return server;
+  } catch (cause) {
+    throw new Error(`--serve-signaling: the server failed to start: ${messageOf(cause)}`, {
+      cause,
+    });
+  }
+}

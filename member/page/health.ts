@@ -1,0 +1,71 @@
+import type { Joined } from '../../src/api/lifecycle/member-host.ts';
+import type { Tabring } from '../../src/index.ts';
+
+/** The partition in which the commands note their last backup, so that every peer can tell its time. */
+const BACKUPS = 'tabring/backups';
+const LATEST = 'latest';
+
+const TIMEOUT_MS = 15_000;
+
+/** The state of a network, as one of its peers sees it. */
+export type Health = {
+  readonly lineage: string;
+  /** The share of the keys that have no majority. */
+  readonly blockedShare: number;
+  /** Whether a continuation has no copy of some keys. */
+  readonly hasUnknownKeys: boolean;
+  /** Whether objects and queues wait for a former lineage. */
+  readonly isPaused: boolean;
+  readonly missing: readonly {
+    readonly id: string;
+    readonly label: string | null;
+    readonly sinceMs: number;
+  }[];
+  /** The lowest number of reachable browsers with a copy of any key; null if the page's release cannot tell. */
+  readonly diskCount: number | null;
+  readonly alwaysOn: readonly string[];
+  /** Null if there has been no backup; absent if that cannot be read. */
+  readonly lastBackupMs?: number | null;
+};
+
+export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
+  const inspection = await inspect?.({ timeoutMs: TIMEOUT_MS });
+  const { missing, lineage } = ring;
+  const hasUnknownKeys = missing?.reason === 'no-copy';
+  const blockedShare = inspection?.blockedShare ?? (missing && !hasUnknownKeys ? 1 : 0);
+  const notes = blockedShare === 0 ? await readNotes(ring) : null;
+  return {
+    lineage: lineage.id,
+    blockedShare,
+    hasUnknownKeys,
+    isPaused: lineage.isContinuation || notes?.isAwaiting === true,
+    missing: missing?.peers ?? [],
+    diskCount: inspection?.diskCount ?? null,
+    alwaysOn: inspection?.alwaysOn ?? [],
+    ...(notes && { lastBackupMs: notes.lastBackupMs }),
+  };
+}
+
+export function noteBackup(ring: Tabring, atMs: number): Promise<void> {
+  return ring.partition(BACKUPS).put(LATEST, { atMs });
+}
+
+/** Null if a continuation has no copy of them, or their keys have just lost their majority. */
+async function readNotes(
+  ring: Tabring,
+): Promise<{ lastBackupMs: number | null; isAwaiting: boolean } | null> {
+  try {
+    const [backup, awaited] = await Promise.all([
+      ring.partition(BACKUPS).get(LATEST),
+      ring.partition('tabring/reunions').get('awaited'),
+    ]);
+    const atMs: unknown = Reflect.get(Object(backup), 'atMs');
+    return {
+      lastBackupMs: typeof atMs === 'number' ? atMs : null,
+      isAwaiting: awaited !== undefined,
+    };
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'no-majority') return null;
+    throw error;
+  }
+}

@@ -1,0 +1,47 @@
+import type { SnapshotProgress, SnapshotSummary } from '../../src/snapshots/index.ts';
+import type { Health } from './health.ts';
+
+/** How a tab reaches a network. It is passed through the browser's pipe, never in a URL or on a command line. */
+export type Connection = {
+  readonly network: string;
+  readonly signaling: string;
+  /** An application's page may have given bytes. */
+  readonly secret: string | readonly number[] | undefined;
+};
+
+export type RestoreRequest = {
+  readonly network: string;
+  readonly secret: string | undefined;
+  readonly replace: boolean;
+  /** The ids of further lineages whose peers must empty their stores. */
+  readonly retire: readonly string[];
+};
+
+export type BackupPart =
+  | { readonly base64: string; readonly progress: SnapshotProgress | null }
+  | { readonly summary: SnapshotSummary };
+
+/** What the page of the subcommands offers. Arguments and results are JSON. */
+export interface Tool {
+  /** Joins as a guest. */
+  join(connection: Connection): Promise<void>;
+  health(): Promise<Health>;
+  /** Asks an always-on peer to continue this lineage for good. Resolves when it has begun. */
+  askToContinue(peer: string, lineage: string): Promise<void>;
+  beginBackup(hasFiles: boolean): Promise<void>;
+  /** The next bytes of the backup, and at last its summary. */
+  readBackup(): Promise<BackupPart>;
+  noteBackup(atMs: number): Promise<void>;
+  /** Fills this browser's storage from the snapshot at `SNAPSHOT_PATH`. Resolves to the id of the new lineage. */
+  restore(request: RestoreRequest): Promise<string>;
+}
+
+export type ToolAnswer =
+  | { readonly value: unknown }
+  | { readonly code: string | null; readonly message: string };
+
+/** The function of the window that takes a method's name and arguments, and resolves to a `ToolAnswer`. */
+export const TOOL_NAME = 'tabringTool';
+
+/** Each request for this path gets the next bytes of the snapshot; none at its end. `?start` begins again. */
+export const SNAPSHOT_PATH = '/.tabring/snapshot';

@@ -1,0 +1,126 @@
+import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/lifecycle/member-host.ts';
+import { Tabring, type PeerId } from '../../src/index.ts';
+import { openFiles } from '../../src/services/files/index.ts';
+import {
+  backUp,
+  restore,
+  restoreFiles,
+  SnapshotError,
+  type SnapshotProgress,
+  type SnapshotStream,
+} from '../../src/snapshots/index.ts';
+import { healthOf, noteBackup } from './health.ts';
+import { CONTINUE_HANDLER, REPORT_NAME, type Report } from './report.ts';
+import { SNAPSHOT_PATH, TOOL_NAME, type Tool, type ToolAnswer } from './tool-contract.ts';
+
+/* The page of the subcommands. It does nothing until the command calls one of its methods. */
+
+/** A peer that has just joined hears within this time which peers are missing, and since when. */
+const NEWS_MS = 5_000;
+
+/** The disk of a restore has this much more space than its files need. */
+const SPARE_BYTES = 1e9;
+
+type Backup = {
+  readonly stream: SnapshotStream;
+  readonly reader: ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>;
+};
+
+let joined: Joined | null = null;
+let joinedMs = 0;
+let backup: Backup | null = null;
+let progress: SnapshotProgress | null = null;
+
+const host: MemberHost = async (options, join) => (joined = await join(options)).ring;
+
+function required<T>(value: T | null): T {
+  if (value === null) throw new Error('the methods of the page were called out of order');
+  return value;
+}
+
+const tool: Tool = {
+  async join({ secret: given, ...connection }) {
+    const secret = typeof given === 'object' ? Uint8Array.from(given) : given;
+    await Tabring.join({ ...connection, secret, role: 'guest', label: 'tabring-member' });
+    joinedMs = performance.now();
+  },
+
+  async health() {
+    const health = await healthOf(required(joined));
+    const leftMs = joinedMs + NEWS_MS - performance.now();
+    if (health.blockedShare === 0 || leftMs <= 0) return health;
+    await new Promise(resolve => setTimeout(resolve, leftMs));
+    return healthOf(required(joined));
+  },
+
+  async askToContinue(peer, lineage) {
+    await required(joined).ring.request(peer as PeerId, lineage, { handler: CONTINUE_HANDLER });
+  },
+
+  async beginBackup(hasFiles) {
+    const { ring } = required(joined);
+    const files = hasFiles ? await openFiles(ring, { space: 0 }) : undefined;
+    const stream = backUp(ring, { files, onProgress: latest => (progress = latest) });
+    backup = { stream, reader: stream.getReader() };
+  },
+
+  async readBackup() {
+    const { stream, reader } = required(backup);
+    const { done, value } = await reader.read();
+    return done ? { summary: await stream.summary } : { base64: toBase64(value), progress };
+  },
+
+  noteBackup: atMs => noteBackup(required(joined).ring, atMs),
+
+  async restore(request) {
+    const { lineage, snapshot } = await restore(snapshotBytes, request).catch((error: unknown) => {
+      if (!(error instanceof SnapshotError && error.code === 'same-network')) throw error;
+      const text = `The snapshot is of this network. Restore it under another name or secret, or pass --replace to discard all writes since the backup.`;
+      throw new SnapshotError(error.code, text);
+    });
+    if (snapshot.fileCount === 0) return lineage;
+    // Without a signaling server the peer meets no other one. It does not leave, so that its store stays.
+    const { network, secret } = request;
+    const ring = await Tabring.join({ network, secret, role: 'always-on', mayFound: false });
+    const files = await openFiles(ring, { space: 2 * snapshot.bytes + SPARE_BYTES });
+    await restoreFiles(files, snapshotBytes);
+    await files.close();
+    return lineage;
+  },
+};
+
+async function* snapshotBytes(): AsyncGenerator<Uint8Array> {
+  for (let query = '?start'; ; query = '') {
+    const response = await fetch(SNAPSHOT_PATH + query, { cache: 'no-store' });
+    if (!response.ok) throw new Error('the command could not read the snapshot');
+    const bytes = new Uint8Array(await response.arrayBuffer());
+    if (bytes.length === 0) return;
+    yield bytes;
+  }
+}
+
+function toBase64(bytes: Uint8Array): string {
+  let text = '';
+  // A function takes a limited number of arguments.
+  for (let at = 0; at < bytes.length; at += 8_192) {
+    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 8_192)) as string;
+  }
+  return btoa(text);
+}
+
+async function call(method: keyof Tool, args: unknown[]): Promise<ToolAnswer> {
+  try {
+    // oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
+    return { value: (await Reflect.apply(tool[method], tool, args)) ?? null };
+  } catch (error) {
+    const code: unknown = Reflect.get(Object(error), 'code');
+    const message = error instanceof Error ? error.message : String(error);
+    return { code: typeof code === 'string' ? code : null, message };
+  }
+}
+
+Reflect.set(window, MEMBER_HOST, host);
+Reflect.set(window, TOOL_NAME, call);
+(Reflect.get(window, REPORT_NAME) as (json: string) => void)(
+  JSON.stringify({ type: 'began' } satisfies Report),
+);

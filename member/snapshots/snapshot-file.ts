@@ -1,0 +1,106 @@
+import { createReadStream } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import { SnapshotError } from '../../src/snapshots/errors.ts';
+import type { SnapshotSummary } from '../../src/snapshots/index.ts';
+import { verifySnapshot } from '../../src/snapshots/verify.ts';
+import { TEXTS } from '../arguments.ts';
+import { CommandError, onDisk } from '../exit.ts';
+import { counted, printable, sizeText, timeText, withProgress } from '../terminal.ts';
+import { AGE_SIGNATURE, decrypted, decrypterOf } from './age.ts';
+
+export const IDENTITY_OPTION = { identity: TEXTS } as const;
+
+export const IDENTITY_USAGE =
+  '  --identity FILE       the identity of age that opens an encrypted snapshot; may be repeated';
+
+/** A snapshot on disk, encrypted or not. Its plain bytes are never written anywhere. */
+export class SnapshotFile {
+  readonly path: string;
+  /** The size on disk. */
+  readonly size: number;
+  /** Opens the plain bytes, from their start. */
+  readonly bytes: () => AsyncIterable<Uint8Array>;
+
+  static async open(path: string, identities: readonly string[] = []): Promise<SnapshotFile> {
+    const { size, start } = await onDisk('Cannot read the snapshot', () => startOf(path));
+    const plain = (): Readable => createReadStream(path, { highWaterMark: 2 ** 18 });
+    if (start !== AGE_SIGNATURE) return new SnapshotFile(path, size, plain);
+    if (identities.length === 0) {
+      throw new CommandError(
+        'badFile',
+        `${path} is encrypted with age: pass its identity with --identity FILE`,
+      );
+    }
+    const decrypter = await decrypterOf(identities);
+    // The adapter of Node counts its queue in chunks, so it would read far ahead by default.
+    const web = () =>
+      Readable.toWeb(plain(), { strategy: { highWaterMark: 1 } }) as ReadableStream<Uint8Array>;
+    return new SnapshotFile(path, size, () => decrypted(web(), decrypter));
+  }
+
+  private constructor(path: string, size: number, bytes: () => AsyncIterable<Uint8Array>) {
+    this.path = path;
+    this.size = size;
+    this.bytes = bytes;
+  }
+
+  /** Reads the whole file. Rejects with `CommandError` unless it is a complete snapshot. */
+  verify(signal: AbortSignal): Promise<SnapshotSummary> {
+    return withProgress(show =>
+      this.reading(() =>
+        verifySnapshot(this.bytes, {
+          signal,
+          onProgress: ({ bytes }) => show(`checking: ${sizeText(bytes)} of ${sizeText(this.size)}`),
+        }),
+      ),
+    );
+  }
+
+  /** Runs work that reads the file, and names the file in its refusal. */
+  async reading<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await onDisk('Cannot read the snapshot', work);
+    } catch (cause) {
+      const isBad =
+        cause instanceof SnapshotError ||
+        (cause instanceof CommandError && cause.kind === 'badFile');
+      if (!isBad) throw cause;
+      throw new CommandError('badFile', `${this.path} is refused: ${cause.message}`, { cause });
+    }
+  }
+}
+
+/** One line about a snapshot, safe for a terminal. */
+export function describeSnapshot(summary: SnapshotSummary): string {
+  const { network, takenAtMs, itemCount, hasFiles, fileCount, bytes } = summary;
+  const files = hasFiles ? counted(fileCount, 'file') : 'without files';
+  return printable(
+    `snapshot of "${network}" at ${timeText(takenAtMs)}: ${counted(itemCount, 'item')}, ${files}, ${sizeText(bytes)}`,
+  );
+}
+
+/** Throws `incomplete`, with the list of the pinned files that the snapshot lacks. */
+export function checkComplete({ missingFiles }: SnapshotSummary): void {
+  if (missingFiles.length === 0) return;
+  const lines = missingFiles.map(({ id, code }) => `  ${id} (${code})`);
+  const text = `The snapshot lacks ${counted(lines.length, 'pinned file')} that no peer could provide:`;
+  throw new CommandError('incomplete', [text, ...lines].join('\n'));
+}
+
+async function startOf(path: string): Promise<{ size: number; start: string }> {
+  const file = await open(path);
+  try {
+    const stats = await file.stat();
+    if (!stats.isFile()) {
+      throw new CommandError(
+        'disk',
+        `${path} is not a regular file; a snapshot is read more than once`,
+      );
+    }
+    const { buffer } = await file.read(Buffer.alloc(AGE_SIGNATURE.length));
+    return { size: stats.size, start: buffer.toString('latin1') };
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,42 @@
+import { pause } from '../bounded.ts';
+import type { Health } from '../page/health.ts';
+import { describeStatus, statusOf, type Status } from './status.ts';
+
+const LOOK_MS = 3_000;
+
+/** Follows the status of the running peer's network, and logs each change. */
+export class Monitor {
+  readonly #network: string;
+  readonly #report: (line: string) => void;
+  #status: Status;
+
+  constructor(network: string, report: (line: string) => void) {
+    this.#network = network;
+    this.#report = report;
+    this.#status = statusOf(network, null);
+  }
+
+  get status(): Status {
+    return this.#status;
+  }
+
+  /** Looks every few seconds until the signal fires. `look` resolves to null while no tab is on the ring. */
+  async run(look: () => Promise<Health | null>, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const health = await look();
+      if (!signal.aborted) this.update(health);
+      await pause(LOOK_MS, signal);
+    }
+  }
+
+  update(health: Health | null): void {
+    const [before, found] = [this.#status, statusOf(this.#network, health)];
+    // The time of the last backup matters most while it cannot be read.
+    const lastBackup = found.lastBackup === 'unknown' ? before.lastBackup : found.lastBackup;
+    this.#status = { ...found, lastBackup };
+    const known = describeStatus(before);
+    for (const line of describeStatus(this.#status)) {
+      if (!known.includes(line)) this.#report(`status: ${line}`);
+    }
+  }
+}

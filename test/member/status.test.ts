@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict';
+import type { Health } from '../../member/page/health.ts';
+import { metricsOf } from '../../member/status/metrics.ts';
+import { Monitor } from '../../member/status/monitor.ts';
+import { serveStatus } from '../../member/status/server.ts';
+import { describeStatus, statusOf } from '../../member/status/status.ts';
+
+const WELL: Health = {
+  lineage: '5/a',
+  blockedShare: 0,
+  hasUnknownKeys: false,
+  isPaused: false,
+  missing: [],
+  diskCount: 2,
+  alwaysOn: [],
+  lastBackupMs: 86_400_000,
+};
+const { lastBackupMs: _unread, ...UNREAD } = WELL;
+const LABEL = 'a"} 1\nfake{x="\\\u001B[2J';
+const BLOCKED: Health = {
+  ...UNREAD,
+  blockedShare: 1,
+  diskCount: 1,
+  missing: [{ id: 'p', label: LABEL, sinceMs: 1_000 }],
+};
+
+describe('the status of tabring-member', () => {
+  it('is available only if every key is', () => {
+    const cases = [
+      WELL,
+      { ...WELL, isPaused: true },
+      { ...WELL, hasUnknownKeys: true },
+      { ...WELL, blockedShare: 0.001 },
+      null,
+    ];
+    assert.deepEqual(
+      cases
+        .map(health => statusOf('shop', health))
+        .map(({ state, isAvailable }) => `${state} ${isAvailable}`),
+      ['available true', 'paused true', 'blocked false', 'blocked false', 'unreachable false'],
+    );
+  });
+
+  it("keeps another peer's label text, in metrics and in the log", () => {
+    const status = statusOf('sh"op', BLOCKED);
+    const samples = metricsOf(status)
+      .trimEnd()
+      .split('\n')
+      .filter(line => !line.startsWith('#'));
+    const label = String.raw`\w+="(?:[^"\\]|\\["\\n])*"`;
+    const sample = new RegExp(String.raw`^tabring_\w+\{${label}(?:,${label})*\} [\d.]+$`);
+    for (const line of samples) assert.match(line, sample);
+    assert.ok(samples.at(-1)!.endsWith(`label="a\\"} 1\\nfake{x=\\"\\\\\u001B[2J"} 1`));
+    for (const line of describeStatus(status)) assert.doesNotMatch(line, /\p{Cc}/u);
+  });
+
+  it('survives a time that is out of range', () => {
+    const status = statusOf('shop', {
+      ...BLOCKED,
+      missing: [{ id: 'p', label: null, sinceMs: 1e300 }],
+    });
+    assert.equal(status.missing[0]!.since, 'unknown');
+    assert.doesNotMatch(metricsOf(status), /NaN/);
+  });
+
+  it('logs each change once, and remembers the last backup while keys are blocked', () => {
+    const lines: string[] = [];
+    const monitor = new Monitor('shop', line => lines.push(line));
+    for (const health of [null, WELL, WELL]) monitor.update(health);
+    assert.equal(lines.splice(0).length, 5);
+    for (const health of [BLOCKED, BLOCKED]) monitor.update(health);
+    assert.deepEqual(
+      lines.map(line => line.split(':')[1]),
+      [' keys', ' missing peers', ' disks'],
+    );
+    assert.equal(monitor.status.lastBackup, '1970-01-02T00:00:00Z');
+  });
+
+  it('serves a health route that fails while keys are blocked, and nothing else but metrics', async () => {
+    let health = WELL;
+    const server = await serveStatus({ host: '127.0.0.1', port: 0 }, () =>
+      statusOf('shop', health),
+    );
+    const code = async (path: string, method = 'GET'): Promise<number> =>
+      (await fetch(new URL(path, server.url), { method })).status;
+    try {
+      assert.equal(await code('/health'), 200);
+      health = BLOCKED;
+      assert.deepEqual(
+        await Promise.all([
+          code('/health?a'),
+          code('/metrics'),
+          code('/'),
+          code('/health', 'POST'),
+        ]),
+        [503, 200, 404, 405],
+      );
+    } finally {
+      await server.close();
+    }
+  });
+});
