@@ -209,6 +209,25 @@ describe('continueWithout({ forGood: true })', () => {
       assert.equal(await app(ann).counter.add(), 2);
     }));
 
+  it('lets a new peer in after a second lost disk, although a store of the first network is kept', () =>
+    run(1, async world => {
+      const { ann, bob } = await loseDisk(world, ring => ring.put('key', 'old'));
+      await ann.continueWithout(FOR_GOOD);
+      const { id } = ann.lineage;
+      await untilTogether(world, [bob], id);
+      await world.sim.sleep(5_000);
+      const second = await world.join({ role: 'always-on' });
+      await world.sim.sleep(30_000);
+      world.sim.destroy(second);
+      await world.sim.sleep(15_000);
+      const third = await world.join({ role: 'always-on' });
+      assert.equal(third.lineage.id, id);
+      await world.until(() => third.missing?.canContinue);
+      await third.continueWithout(FOR_GOOD);
+      await untilTogether(world, [ann, bob], third.lineage.id);
+      assert.equal(await bob.get('key'), 'old');
+    }));
+
   it('keeps the first of two recoveries of one network', () =>
     run(1, async world => {
       const rings = await world.joinAll(4);

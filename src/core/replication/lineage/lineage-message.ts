@@ -54,6 +54,8 @@ export const lineageAsk = v.object({
   size: v.pipe(quantity, v.minValue(1)),
   /** The asker has no place, so it cannot give one to other peers of its network. */
   isUnplaced: v.exactOptional(v.literal(true)),
+  /** The asker knows that the receiver's network has continued its own for good. */
+  isReplaced: v.exactOptional(v.literal(true)),
 });
 
 /**

@@ -17,7 +17,7 @@ import type {
   LineageSettle,
   SettleOutcome,
 } from './lineage-message.ts';
-import { lineageOf } from './lineage-tag.ts';
+import { lineageOf, replacedKey } from './lineage-tag.ts';
 import type { Gate } from './put-back.ts';
 import type { ReplicaEvent } from '../replica-contract.ts';
 import { SettlePost } from './settle-post.ts';
@@ -271,7 +271,14 @@ export class Lineages {
     // The age is checked here, too, because earlier releases decide by the size alone.
     const isYielding = isContinued || !this.#parts.isSettled(of);
     const size = isYielding ? 1 : browserCount(ring, roster);
-    out.send(peer, { type: 'lineage.ask', of, size, ...(!this.own && { isUnplaced: true }) });
+    const isReplaced = asked && this.#replacement && isSameLineage(asked, this.#replacement);
+    out.send(peer, {
+      type: 'lineage.ask',
+      of,
+      size,
+      ...(!this.own && { isUnplaced: true }),
+      ...(isReplaced && { isReplaced }),
+    });
   }
 
   /** Checks all linked peers of other networks. Returns whether some still have to say which network stays. */
@@ -444,7 +451,8 @@ export class Lineages {
   }
 
   /** A question from a peer of another network, which may merge into this one. */
-  #onAsk(from: PeerId, { of, size, isUnplaced }: LineageAsk, out: Out): void {
+  #onAsk(from: PeerId, ask: LineageAsk, out: Out): void {
+    const { of, size, isUnplaced } = ask;
     const { own } = this;
     if (!own) return out.count('lineage.notMember');
     if (isSameLineage(of, own)) return out.count('lineage.sameNetwork');
@@ -500,6 +508,10 @@ export class Lineages {
       !this.#heir || this.#contactOf(this.#heir.lineage, out.now) === null;
     const onDecided = (isStaying: boolean | null): void => {
       if (isStaying) return answerAsStaying();
+      // A replaced network is no place for new peers, even while ours is blocked.
+      if (isStaying === null && (ask.isReplaced || keeper.items.get(replacedKey(of))?.value)) {
+        return answer(null, null, { isReplaced: true });
+      }
       if (isStaying === false && isFree() && this.own) {
         this.#goTo(own, { lineage: of, contact: { peer: from, way: [from] } }, out);
       }
@@ -556,6 +568,9 @@ export class Lineages {
     if (foreign) foreign.isStaying = isStaying;
     if (foreign) foreign.continues = answer.continues ?? [];
     if (answer.isReplaced) this.#replacement = theirs;
+    // The other network is blocked, too, so it is no heir yet.
+    const isWaiting = answer.isReplaced && isStaying === null;
+    if (isWaiting && this.#parts.keeper()?.awaited().share) this.#onReplaced(of, false, out);
     if (isStaying === false && this.#heir && isSameLineage(this.#heir.lineage, theirs)) {
       this.#heir = null; // The other network merges into ours.
     }
