@@ -5,6 +5,11 @@ import { GrantError } from './errors.ts';
 
 const [STORE, KEY] = ['keys', 'own'];
 
+/** The errors by which Safari's private tabs refuse to store a `CryptoKey`. */
+const REFUSALS: ReadonlySet<string> = new Set(['DataCloneError', 'UnknownError']);
+
+const unstored = new WeakMap<Tabring, CryptoKeyPair>();
+
 /** Creates an Ed25519 key pair. Scripts can sign with its private key, but cannot export it. */
 export async function generateKeys(): Promise<CryptoKeyPair> {
   try {
@@ -15,7 +20,10 @@ export async function generateKeys(): Promise<CryptoKeyPair> {
   }
 }
 
-/** This browser's key pair for a network, stored by the first call. A ring without a disk stores nothing. */
+/**
+ * This browser's key pair for a network, stored by the first call. A ring without a disk stores nothing. If the browser
+ * refuses to store a key, the pair lasts as long as the ring.
+ */
 export async function storedKeys(ring: Tabring): Promise<CryptoKeyPair> {
   const { storagePrefix } = ring;
   // A transaction of IndexedDB cannot wait for WebCrypto, so the candidate is generated first.
@@ -24,12 +32,23 @@ export async function storedKeys(ring: Tabring): Promise<CryptoKeyPair> {
   const database = await openDB(`${storagePrefix}grants`, 1, {
     upgrade: created => void created.createObjectStore(STORE),
   });
+  let isStoring = false;
   try {
     const tx = database.transaction(STORE, 'readwrite', { durability: 'strict' });
-    const stored = (await tx.store.get(KEY)) as CryptoKeyPair | undefined;
-    if (!stored) await tx.store.put(candidate, KEY);
-    await tx.done;
-    return stored ?? candidate;
+    const work = async (): Promise<CryptoKeyPair> => {
+      const stored = (await tx.store.get(KEY)) as CryptoKeyPair | undefined;
+      if (stored) return stored;
+      isStoring = true;
+      await tx.store.put(candidate, KEY);
+      return candidate;
+    };
+    const [pair] = await Promise.all([work(), tx.done]);
+    return unstored.get(ring) ?? pair;
+  } catch (error) {
+    if (!isStoring || !(error instanceof DOMException && REFUSALS.has(error.name))) throw error;
+    const pair = unstored.get(ring) ?? candidate;
+    unstored.set(ring, pair);
+    return pair;
   } finally {
     database.close();
   }

@@ -21,9 +21,6 @@ type Answer = {
 
 type Waiting = { resolve(result: unknown): void; reject(error: unknown): void };
 
-/** The blob that `probe` grows and removes again. */
-const PROBE = 'probe';
-
 /**
  * Named arrays of bytes, each a file in one folder of the origin private file system (OPFS). The calls for one blob
  * run in order. They reject with a `DOMException`.
@@ -90,11 +87,9 @@ export class BlobStore {
     await unlessMissing(this.#call({ type: 'remove', name }));
   }
 
-  /** How many more bytes the browser would store, up to `size`. The result may be too small, because Chromium grants space in large steps. */
-  async probe(size: number): Promise<number> {
-    const probing = this.#call<number>({ type: 'probe', name: PROBE, size });
-    const [freeBytes] = await Promise.all([probing, this.remove(PROBE)]);
-    return freeBytes;
+  /** Grows a new blob as far as the browser allows, up to `size`, and resolves to that size. Remove the blob afterwards. */
+  probe(name: string, size: number): Promise<number> {
+    return this.#call({ type: 'probe', name, size });
   }
 
   /** Running and later calls reject with the reason. */

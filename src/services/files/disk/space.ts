@@ -1,11 +1,14 @@
 import type { BlobStore } from './blob-store.ts';
 import type { Catalog, Entry } from './catalog.ts';
-import { noSpace } from './disk-errors.ts';
+import { isNamed, noSpace } from './disk-errors.ts';
 import type { DiskUsage } from './disk.ts';
 import { evictionOrder } from './file-state.ts';
 import type { Lifetime } from './lifetime.ts';
 import { Quota } from './quota.ts';
 import type { WebLocks } from './web-locks.ts';
+
+/** A probe needs one blob for the multiples of 128 MiB, and one for each smaller power of two down to 4 MiB. */
+const PROBE_COUNT_MAX = 6;
 
 /** What the classes of a browser's disk share. */
 export interface DiskParts {
@@ -30,7 +33,7 @@ export class Space {
 
   constructor(parts: DiskParts, cacheBytesMax: number) {
     this.#parts = parts;
-    this.#quota = new Quota(bytes => parts.blobs.probe(bytes));
+    this.#quota = new Quota(bytes => this.#probe(bytes));
     this.#cacheBytesMax = cacheBytesMax;
   }
 
@@ -89,6 +92,31 @@ export class Space {
       });
     }
     return didRemove;
+  }
+
+  /**
+   * How many more bytes the browser would store, up to `size`. Chromium rounds the size of a growing file up by as much
+   * as 128 MiB, so one blob would miss that much room. Further blobs measure what it leaves.
+   */
+  async #probe(size: number): Promise<number> {
+    const { blobs } = this.#parts;
+    const probes: NewBlob[] = [];
+    let freeBytes = 0;
+    try {
+      while (freeBytes < size && probes.length < PROBE_COUNT_MAX) {
+        const blob = await this.newBlob();
+        probes.push(blob);
+        const bytes = await blobs.probe(blob.name, size - freeBytes);
+        if (bytes === 0) break;
+        freeBytes += bytes;
+      }
+    } catch (error) {
+      // There is no room for even an empty blob.
+      if (!isNamed(error, 'QuotaExceededError')) throw error;
+    } finally {
+      await Promise.all(probes.map(blob => blobs.remove(blob.name).finally(() => blob.release())));
+    }
+    return freeBytes;
   }
 
   /** Removes cache files that no tab uses, until this many bytes are freed. Resolves to the bytes freed. */

@@ -5,11 +5,23 @@
  * Lock and keeps it for a turn: a second, or 50 ms if the worker of another tab has announced that it is waiting.
  */
 export const WORKER_SOURCE = `
-const TURN_MS = 1000, CONTESTED_TURN_MS = 50, OPEN_ATTEMPTS = 100, PROBE_STEP = 2 ** 20;
+const TURN_MS = 1000, CONTESTED_TURN_MS = 50, OPEN_ATTEMPTS = 100, PROBE_STEP = 2 ** 22;
+// The second is WebKit's name for a file whose handle is open.
+const BUSY = ['NoModificationAllowedError', 'InvalidStateError'];
 const blobs = new Map();
 let folder, channel;
 
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
+
+function canGrow(handle, size) {
+  try {
+    handle.truncate(size);
+    return true;
+  } catch (error) {
+    if (error.name !== 'QuotaExceededError') throw error;
+    return false;
+  }
+}
 
 const OPERATIONS = {
   read(handle, { at, length }) {
@@ -24,17 +36,14 @@ const OPERATIONS = {
   resize: (handle, { size }) => handle.truncate(size),
   flush: handle => handle.flush(),
   probe(handle, { size }) {
-    let fitting = 0, refused = size + 1;
-    for (let tried = size; refused - fitting > PROBE_STEP; tried = (fitting + refused) / 2) {
-      try {
-        handle.truncate(Math.floor(tried));
-        fitting = Math.floor(tried);
-      } catch (error) {
-        if (error.name !== 'QuotaExceededError') throw error;
-        refused = tried;
-      }
+    if (canGrow(handle, size)) {
+      handle.truncate(0);
+      return size;
     }
-    handle.truncate(0);
+    let fitting = 0;
+    for (let step = 2 ** Math.floor(Math.log2(size)); step >= PROBE_STEP; step /= 2) {
+      if (fitting + step < size && canGrow(handle, fitting + step)) fitting += step;
+    }
     return fitting;
   },
 };
@@ -45,7 +54,7 @@ async function whenUnlocked(attempt) {
     try {
       return await attempt();
     } catch (error) {
-      if (error.name !== 'NoModificationAllowedError' || count === OPEN_ATTEMPTS) throw error;
+      if (!BUSY.includes(error.name) || count === OPEN_ATTEMPTS) throw error;
       await sleep(50);
     }
   }
@@ -104,7 +113,10 @@ async function drain(blob) {
 }
 
 async function open(name) {
-  const root = await navigator.storage.getDirectory();
+  const root = await navigator.storage.getDirectory().catch(error => {
+    // This is how Safari refuses a private tab. From any other call, the name means that the disk has failed.
+    throw error.name === 'UnknownError' ? new DOMException(error.message, 'SecurityError') : error;
+  });
   if (!FileSystemFileHandle.prototype.createSyncAccessHandle) {
     throw new DOMException('this browser has no sync access handles', 'NotSupportedError');
   }

@@ -30,6 +30,35 @@ describe("a browser's disk", () => {
     expect((await openDisk(ring)).isDurable).to.equal(false);
   });
 
+  /** Opens a disk whose worker runs this script first. */
+  async function openWith(script: string): Promise<Disk> {
+    const createObjectURL = URL.createObjectURL.bind(URL);
+    URL.createObjectURL = source => createObjectURL(new Blob([script, source as Blob]));
+    return newProfile()().finally(() => (URL.createObjectURL = createObjectURL));
+  }
+
+  it("is in RAM if the browser refuses OPFS as Safari's private tabs do", async () => {
+    const refusal = `() => Promise.reject(new DOMException('refused', 'UnknownError'));`;
+    const disk = await openWith(`navigator.storage.getDirectory = ${refusal}`);
+    expect(disk.isDurable).to.equal(false);
+    const failing = openWith(`FileSystemDirectoryHandle.prototype.getDirectoryHandle = ${refusal}`);
+    expect(await codeOf(failing)).to.equal('disk-failed');
+  });
+
+  it('waits for a file that is busy, as WebKit reports it', async () => {
+    const disk = await openWith(`
+      const { prototype } = FileSystemFileHandle, { createSyncAccessHandle } = prototype;
+      let callCount = 0;
+      prototype.createSyncAccessHandle = function () {
+        if (callCount++ % 2) return createSyncAccessHandle.call(this);
+        return Promise.reject(new DOMException('busy', 'InvalidStateError'));
+      };`);
+    await disk.create(fileOf('f', 2 * PIECE_BYTES));
+    await disk.write('f', 0, pieceOf(1));
+    await expectPiece(disk, 'f', 0, pieceOf(1));
+    disk.close();
+  });
+
   it('evicts cache that no tab uses, the oldest first', async () => {
     const open = newProfile(4 * PIECE_BYTES);
     const [a, b] = [await open(), await open()];
