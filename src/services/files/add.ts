@@ -1,6 +1,6 @@
 import type { Tabring } from '../../index.ts';
 import { unlessAborted } from '../../kit/waiting.ts';
-import type { Disk, Draft } from './disk/disk.ts';
+import type { Disk, Draft, NewFile } from './disk/disk.ts';
 import { FilesError } from './errors.ts';
 import type { Keeping } from './keeping/keeping.ts';
 import { INLINE_BYTES } from './keeping/record.ts';
@@ -17,7 +17,7 @@ export async function addFile(
   request: Request,
   { ring: { environment }, disk, keeping }: { ring: Tabring; disk: Disk; keeping: Keeping },
 ): Promise<AddedFile> {
-  const { signal, copies, cache = false, elsewhere = false } = request;
+  const { signal, copies, cache = false, elsewhere = false, pin } = request;
   const { pieces, size: knownSize } = split(data, environment, signal);
   checkSize(knownSize ?? 0);
   const hashes: Uint8Array[] = [];
@@ -37,12 +37,26 @@ export async function addFile(
     const manifest = createManifest(size, hashes);
     const id = await idOf(manifest, environment);
     signal.throwIfAborted();
-    const commit = async (): Promise<void> =>
-      draft?.commit({ id, manifest: manifest.bytes, retention: cache ? 'cache' : 'kept' });
-    const record = { id, size, copies, elsewhere, bytes: draft ? null : inline };
+    const file = { id, manifest: manifest.bytes, retention: cache ? 'cache' : 'kept' } as const;
+    const commit = (): Promise<void> => draft?.commit(file) ?? storeInline(disk, file, inline);
+    const record = { id, size, copies, elsewhere, pin, bytes: draft ? null : inline };
     if (cache) await commit();
     else await unlessAborted(keeping.register(record, commit, { signal }), signal, why => why);
     return { id, size };
+  } finally {
+    await draft?.abort();
+  }
+}
+
+/** The ring has the bytes too, and other keepers take them from there. So a full disk does not fail the call. */
+async function storeInline(disk: Disk, file: Omit<NewFile, 'size'>, bytes: Bytes): Promise<void> {
+  let draft: Draft | undefined;
+  try {
+    draft = await disk.draft(bytes.length);
+    if (bytes.length > 0) await draft.append(bytes);
+    await draft.commit(file);
+  } catch (error) {
+    if (!(error instanceof FilesError && error.code === 'no-space')) throw error;
   } finally {
     await draft?.abort();
   }

@@ -11,7 +11,7 @@ import { CodedError } from '../../kit/errors.ts';
  * - `lost`: every disk that kept the file is lost.
  * - `denied`: every reachable holder of the file refused this reader.
  * - `damaged`: every reachable copy of a piece fails its hash.
- * - `no-space`: this browser's disk has no room for the file.
+ * - `no-space`: this browser's disk has no room for the file; for `kept`, the other browsers have none.
  * - `disk-failed`: the browser refused or failed an operation on its disk; see `cause`.
  * - `aborted`: the caller's `AbortSignal` fired.
  * - `timeout`: the caller's `timeoutMs` passed.

@@ -20,6 +20,7 @@ export type {
   FileStatus,
   Keeper,
   KeptOptions,
+  PinOptions,
   Pins,
   ReadOptions,
   SharingOptions,

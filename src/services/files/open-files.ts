@@ -12,6 +12,8 @@ import type { Files, SharingOptions } from './types.ts';
 export interface FilesOptions extends SharingOptions, WaitOptions {
   /** Files that were only read are evicted above this many bytes. Default 2e9. */
   readonly cacheBytes?: number;
+  /** Whether the page asks before it closes while it has the only copy of a file. Default true. */
+  readonly confirmClose?: boolean;
   /** A disk to use instead of the browser's, for example in a simulation. The last `close` closes it. */
   readonly disk?: Disk;
   /** Changes the delays of repair and garbage collection. */
@@ -23,12 +25,14 @@ const latest = new WeakMap<Tabring, SharedFiles>();
 /** Opens the files of the ring's network. All opens of a ring share one state, which closes with the last handle. */
 export async function openFiles(ring: Tabring, options: FilesOptions = {}): Promise<Files> {
   const { space = 1e9, copies = 3, cacheBytes = 2e9, uploadKbps, disk } = checks.wait(options);
-  const { authorize, prove, onError } = options;
+  const { authorize, prove, onError, confirmClose = true } = options;
+  checks.optional('boolean', { confirmClose });
   checks.optional('function', { authorize, prove, onError });
   const settings = {
     space: checkBytes('space', space),
     copies: checkCopies(copies),
     cacheBytes: checkBytes('cacheBytes', cacheBytes),
+    confirmClose,
     timing: checkTiming(options.timing),
     disk,
   };
@@ -49,7 +53,7 @@ export async function openFiles(ring: Tabring, options: FilesOptions = {}): Prom
 
 /** A later open may omit these settings, but it cannot change them. */
 function checkSame(used: Settings, wanted: Settings, options: FilesOptions): void {
-  for (const name of ['space', 'cacheBytes', 'timing', 'disk'] as const) {
+  for (const name of ['space', 'cacheBytes', 'confirmClose', 'timing', 'disk'] as const) {
     const shown = (of: Settings): unknown =>
       name === 'timing' ? JSON.stringify(of[name]) : of[name];
     if (options[name] === undefined || shown(wanted) === shown(used)) continue;

@@ -1,4 +1,4 @@
-import type { PeerId, Tabring } from '../../index.ts';
+import type { Tabring } from '../../index.ts';
 import { closing, onLeave, type Closing } from '../../kit/closing.ts';
 import { reporterOf } from '../../kit/listeners.ts';
 import { onAbort } from '../../kit/waiting.ts';
@@ -6,9 +6,10 @@ import type { Disk } from './disk/disk.ts';
 import { openDisk } from './disk/open-disk.ts';
 import { FilesError } from './errors.ts';
 import { Keeping } from './keeping/keeping.ts';
-import type { Transfer } from './keeping/port.ts';
+import type { Location, Transfer } from './keeping/port.ts';
 import { portOf } from './keeping/ring-port.ts';
 import type { KeepingTiming } from './keeping/timing.ts';
+import { holdPageOf } from './hold-page.ts';
 import type { Fetch } from './swarm/fetch.ts';
 import { namedHolders } from './swarm/search.ts';
 import { Swarm } from './swarm/swarm.ts';
@@ -21,6 +22,7 @@ export interface Settings {
   readonly space: number;
   readonly copies: number;
   readonly cacheBytes: number;
+  readonly confirmClose: boolean;
   readonly timing: KeepingTiming;
   readonly disk: Disk | undefined;
 }
@@ -96,10 +98,12 @@ export class SharedFiles {
     onAbort(signal, () => swarm.close(signal.reason as FilesError));
     const environment = { ...ring.environment, reportError: onError };
     const port = portOf(ring, environment, settings.timing.pollMs);
-    const keeping = new Keeping({ ...settings, disk, port, transfer: transferOf(swarm) });
+    const holdPage = settings.confirmClose ? holdPageOf(ring) : undefined;
+    const transfer = transferOf(swarm);
+    const keeping = new Keeping({ ...settings, disk, port, transfer, holdPage });
     onAbort(signal, () => keeping.close());
     const space = disk.isDurable ? settings.space : 0;
-    const parts = { ring, disk, space, swarm, keeping, signal };
+    const parts = { ring, disk, space, swarm, keeping, holdPage, signal };
     // The service worker has a handle of its own, so that its responses outlast the others.
     onAbort(signal, serveFiles(new TabFiles(parts, settings.copies, () => {})));
     return parts;
@@ -114,10 +118,10 @@ export class SharedFiles {
 }
 
 function transferOf(swarm: Swarm): Transfer {
-  const begin = (id: FileId, holders: readonly PeerId[], isRepair: boolean): Fetch =>
-    swarm.fetch(id, { origin: namedHolders(holders), wait: false, isRepair });
+  const begin = (id: FileId, { peers, bytes }: Location, isRepair: boolean): Fetch =>
+    swarm.fetch(id, { origin: namedHolders(peers, bytes), wait: false, isRepair });
   return {
-    fetch: (id, holders, signal) => begin(id, holders, true).run(f => f.store('kept'), signal),
-    verify: id => begin(id, [], false).run(fetch => fetch.verify()),
+    fetch: (id, location, signal) => begin(id, location, true).run(f => f.store('kept'), signal),
+    verify: id => begin(id, { peers: [], bytes: null }, false).run(fetch => fetch.verify()),
   };
 }

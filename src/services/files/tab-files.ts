@@ -8,10 +8,11 @@ import { checkBytes, checkCopies, checkFetchOptions, checkId } from './arguments
 import type { Disk } from './disk/disk.ts';
 import { checks, FilesError } from './errors.ts';
 import type { Keeping } from './keeping/keeping.ts';
+import { checkPinName } from './keeping/pins.ts';
 import type { Bytes } from './manifest.ts';
 import { blobOf, streamOf } from './read.ts';
 import type { Fetch } from './swarm/fetch.ts';
-import { namedHolders } from './swarm/search.ts';
+import { namedHolders, type Probe } from './swarm/search.ts';
 import type { Swarm } from './swarm/swarm.ts';
 import type * as api from './types.ts';
 import type { ByteRange } from './worker/range.ts';
@@ -24,6 +25,8 @@ export interface FilesParts {
   readonly space: number;
   readonly swarm: Swarm;
   readonly keeping: Keeping;
+  /** Makes the page ask before it closes, until the returned function is called. */
+  readonly holdPage: (() => () => void) | undefined;
   /** Fires when they are closed for all handles. */
   readonly signal: AbortSignal;
 }
@@ -55,6 +58,8 @@ export class TabFiles extends Resource implements api.Files {
     const copies = checkCopies(options.copies ?? this.copies);
     checks.optional('function', { onProgress });
     checks.optional('boolean', { cache, elsewhere });
+    if (options.pin !== undefined) checkPinName(options.pin);
+    const release = cache ? undefined : this.#parts.holdPage?.();
     let adding: Promise<api.AddedFile> | undefined;
     try {
       return await this.#transfer(
@@ -62,6 +67,7 @@ export class TabFiles extends Resource implements api.Files {
         signal => (adding = addFile(data, { ...options, copies, signal }, this.#parts)),
       );
     } finally {
+      release?.();
       await Promise.allSettled([adding]); // A call that is ended early first removes its pieces.
     }
   }
@@ -122,17 +128,28 @@ export class TabFiles extends Resource implements api.Files {
     }
     const pins = this.#parts.keeping.in(tx);
     return {
-      pin: async (id, name) => pins.pin(checkId(id), name),
+      pin: async (id, name, options) => pins.pin(checkId(id), name, options),
       unpin: async (id, name) => pins.unpin(checkId(id), name),
     };
   }
 
-  async pin(id: api.FileId, name: string, options: WaitOptions = {}): Promise<void> {
-    return this.ring.transaction(tx => this.in(tx).pin(id, name), waitOf(checks.wait(options)));
+  async pin(
+    id: api.FileId,
+    name: string,
+    options: api.PinOptions & WaitOptions = {},
+  ): Promise<void> {
+    const wait = waitOf(checks.wait(options));
+    return this.ring.transaction(tx => this.in(tx).pin(id, name, options), wait);
   }
 
   async unpin(id: api.FileId, name: string, options: WaitOptions = {}): Promise<void> {
     return this.ring.transaction(tx => this.in(tx).unpin(id, name), waitOf(checks.wait(options)));
+  }
+
+  async free(ids: readonly api.FileId[], options: WaitOptions = {}): Promise<void> {
+    if (!Array.isArray(ids)) throw checks.refusal('ids', 'an array', ids);
+    const checked = ids.map(checkId);
+    return this.#call(options, signal => this.#parts.keeping.free(checked, { signal }));
   }
 
   metrics(): api.FilesMetrics {
@@ -161,9 +178,13 @@ export class TabFiles extends Resource implements api.Files {
 
   #begin(id: api.FileId, { holders, wait = false }: api.FetchOptions): Fetch {
     const { swarm, keeping } = this.#parts;
+    const probe = async (): Promise<Probe> => {
+      const { absence, sources } = await keeping.inspect(id);
+      return { absence, peers: sources.map(({ peer }) => peer) };
+    };
     const origin = holders
       ? namedHolders(holders)
-      : { isKept: true, locate: () => keeping.locate(id), absence: () => keeping.absence(id) };
+      : { isKept: true, locate: () => keeping.locate(id), probe };
     return swarm.fetch(checkId(id), { origin, wait, isRepair: false });
   }
 

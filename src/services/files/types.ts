@@ -48,6 +48,8 @@ export interface AddOptions extends WaitOptions {
   readonly copies?: number;
   /** This browser does not count as a keeper, so all copies go to other disks. */
   readonly elsewhere?: boolean;
+  /** A name for the pin of 24 hours, so that `unpin` can end it early, and `pin` can make it last. */
+  readonly pin?: string;
   /** Stores the file as cache only: it has no record, pin or keeper, and readers must pass `holders`. */
   readonly cache?: boolean;
 }
@@ -91,10 +93,10 @@ export interface UrlOptions {
 
 /**
  * How safe a file is.
- * - `local`: only this browser has it.
+ * - `local`: only this browser's disk has it.
  * - `at-risk`: it can be read, but fewer than `copies` of its keepers are present.
- * - `kept`: at least `copies` of its keepers are present, or it lies in its record.
- * - `away`: none of its keepers is present.
+ * - `kept`: at least `copies` of its keepers are present, counting this browser.
+ * - `away`: no browser that has it is present.
  * - `lost`: all of its keepers' disks are lost.
  */
 export type FileState = 'local' | 'at-risk' | 'kept' | 'away' | 'lost';
@@ -124,10 +126,16 @@ export interface KeptOptions extends WaitOptions {
   readonly onProgress?: (status: FileStatus) => void;
 }
 
+/** Options of `pin`. */
+export interface PinOptions {
+  /** The pin ends after 24 hours, like that of `add`. A lasting pin of the same name stays. */
+  readonly temporary?: boolean;
+}
+
 /** Pins within a transaction. A file is kept while it has a pin. */
 export interface Pins {
   /** Adds a pin of this name. Rejects with `not-found` or `gone`. */
-  pin(id: FileId, name: string): Promise<void>;
+  pin(id: FileId, name: string, options?: PinOptions): Promise<void>;
   /** Removes the pin of this name, if there is one. */
   unpin(id: FileId, name: string): Promise<void>;
 }
@@ -177,9 +185,11 @@ export interface Files extends Closable {
   /** Changes pins as a part of this transaction. */
   in(tx: Transaction): Pins;
   /** Adds a pin in a transaction of its own. */
-  pin(id: FileId, name: string, options?: WaitOptions): Promise<void>;
+  pin(id: FileId, name: string, options?: PinOptions & WaitOptions): Promise<void>;
   /** Removes a pin in a transaction of its own. */
   unpin(id: FileId, name: string, options?: WaitOptions): Promise<void>;
+  /** Deletes those of the files that have no pin now, instead of a day later. The others stay. */
+  free(ids: readonly FileId[], options?: WaitOptions): Promise<void>;
   metrics(): FilesMetrics;
   /** Ends this handle's calls with `closed`. The last handle of a ring also stops serving. The files stay on the disk. */
   close(): Closing;

@@ -44,9 +44,23 @@ export const keepingArea: Area = {
     },
     'src/services/files/keeping/collector.ts': {
       'keeping-drop-trusts-scan': {
-        source: `stepsOf(await rows.all())`,
-        replacement: `stepsOf(scanned.get(id) ?? (await rows.all()))`,
+        source: `async (rows, now) => {
+    for (const step of dueSteps(await rows.all(), now)) {`,
+        replacement: `async (rows, now, file) => {
+    for (const step of dueSteps(file, now)) {`,
         why: 'A file is dropped although it was pinned after the scan.',
+      },
+      'keeping-trusts-one-clock': {
+        source: `time.cutoff(periodMs);`,
+        replacement: `time.now() - periodMs;`,
+        why: 'A clock that jumps ahead drops a file before its time.',
+      },
+    },
+    'src/services/files/keeping/free.ts': {
+      'keeping-frees-pinned': {
+        source: `record === null || isPinned(file)`,
+        replacement: `record === null`,
+        why: 'Emptying a trash deletes a file that another drive has pinned.',
       },
     },
     'src/services/files/keeping/record.ts': {

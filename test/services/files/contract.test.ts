@@ -18,6 +18,7 @@ describeService('files', {
     status: wait => files.status(id, wait),
     kept: wait => files.kept(id, wait),
     pin: wait => files.pin(id, 'post', wait),
+    free: wait => files.free([id], wait),
     unpin: wait => files.unpin(id, 'post', wait),
   }),
   immediate: ['has', 'url', 'in', 'metrics'],

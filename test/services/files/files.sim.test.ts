@@ -78,6 +78,11 @@ describe('files', () => {
         () => files.url('../x'),
         () => files.in(null as never),
         () => files.pin('abc', 'name'),
+        () => files.pin(id, 'name', { temporary: 1 as never }),
+        () => files.add('a', { pin: '' }),
+        () => files.free(id as never),
+        () => files.free(['abc']),
+        () => openFiles(files.ring, { confirmClose: 'no' as never }),
         () => openFiles(files.ring, { space: 1 }),
         () => openFiles(files.ring, { timing: { pollMs: 500 } }),
         () => files.blob(id, { timeoutMs: 0 }),
@@ -93,7 +98,8 @@ describe('files', () => {
         'aborted',
       );
       expect(await codeOf(files.blob(NO_FILE))).to.equal('not-found');
-      expect((await disk!.usage()).keptBytes).to.equal(0);
+      expect(disk!.files().map(file => file.id)).to.eql([id]);
+      expect((await disk!.usage()).keptBytes).to.equal(3);
     }));
 
   it('end running calls at an abort and at close, and can be opened again', () =>
@@ -154,6 +160,31 @@ describe('files', () => {
       expect(await codeOf(bob!.add(content))).to.equal('no-space');
       expect(await codeOf(bob!.prefetch(id))).to.equal('no-space');
       expect(isSame(await bytesOf(bob!.read(id)), content)).to.equal(true);
+    }));
+
+  it('come from a browser that has only read them, when their keeper is gone', () =>
+    simulateAlone(4, async ({ files: [alice, bob, cat, dan], crash, open }) => {
+      const content = sample(PIECE_BYTES + 1);
+      const { id } = await dan!.add(content);
+      await alice!.prefetch(id);
+      crash(dan!);
+      expect((await bob!.status(id)).state).to.equal('at-risk');
+      expect(isSame(await bytesOf(bob!.read(id)), content)).to.equal(true);
+      expect(isSame(await bytesOf(cat!.read(id, { wait: true })), content)).to.equal(true);
+      const keeper = await open({ space: 1e9 });
+      await bob!.kept(id);
+      expect(await keeper.has(id)).to.equal(true);
+    }));
+
+  it('of up to 2 KiB are added on a full disk, and are kept only when others have them', () =>
+    simulateFiles(2, async ({ files: [alice, bob], volumes, open }) => {
+      volumes[0]!.capacityBytes = 10;
+      const added = [await alice!.add(sample(100), { copies: 2 }), await bob!.add('')];
+      expect(await codeOf(alice!.kept(added[0]!.id))).to.equal('no-space');
+      expect((await alice!.status(added[1]!.id)).state).to.equal('at-risk');
+      const cat = await open();
+      for (const { id } of added) await cat.kept(id);
+      expect(volumes[2]!.files().map(({ size }) => size)).to.have.members([0, 100]);
     }));
 
   it('keep the guard of each open handle, and close with the last handle', () =>

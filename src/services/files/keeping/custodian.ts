@@ -4,11 +4,13 @@ import { diskRowIn, isLost } from './disk-row.ts';
 import { ask } from './messages.ts';
 import type { Context, KeepingDisk, RowTransaction } from './port.ts';
 import {
+  isInline,
   keeperCountMax,
   keepersOf,
   mayKeep,
   newRecord,
   revived,
+  stamped,
   withHolder,
   withoutHolders,
   type FileRecord,
@@ -18,6 +20,7 @@ import type { Recruiter } from './recruiter.ts';
 import type { Roster } from './roster.ts';
 import { tolerate } from './routine.ts';
 import { FileRows, readLiveRecord } from './rows.ts';
+import type { SoleCopies } from './sole-copies.ts';
 import { MERGE_MS } from './timing.ts';
 
 /** A file that this tab adds. */
@@ -27,6 +30,8 @@ export interface Addition {
   readonly copies: number;
   /** This disk must not be a keeper. */
   readonly elsewhere: boolean;
+  /** The name of the pin that `add` sets, if it has one. */
+  readonly pin?: string | undefined;
   /** The content of a file of at most `INLINE_BYTES`; otherwise null. */
   readonly bytes: Uint8Array | null;
 }
@@ -56,11 +61,13 @@ export class Custodian {
   readonly #context: Context;
   readonly #roster: Roster;
   readonly #recruiter: Recruiter;
+  readonly #sole: SoleCopies;
 
-  constructor(context: Context, roster: Roster, recruiter: Recruiter) {
+  constructor(context: Context, roster: Roster, recruiter: Recruiter, sole: SoleCopies) {
     this.#context = context;
     this.#roster = roster;
     this.#recruiter = recruiter;
+    this.#sole = sole;
   }
 
   /** Stores a file with `commit`, enters it, and starts to recruit its keepers. */
@@ -70,22 +77,14 @@ export class Custodian {
       await commit();
       return port.transaction(async tx => {
         const rows = new FileRows(tx, file.id);
-        const added = await this.#added(rows, file);
+        const added = stamped(await this.#added(rows, file), this.#context);
         const entered = await this.#withOwnRole(tx, file.id, added, false);
         rows.putRecord(entered);
+        if (file.bytes && isInline(file)) rows.putBytes(file.bytes);
         return entered;
       }, options);
     });
     this.spread(file.id, record);
-  }
-
-  /** Enters a file whose bytes lie in the ring. */
-  async addInline(file: Addition, bytes: Uint8Array, options: CallOptions): Promise<void> {
-    await this.#context.port.transaction(async tx => {
-      const rows = new FileRows(tx, file.id);
-      rows.putRecord(await this.#added(rows, file));
-      rows.putBytes(bytes);
-    }, options);
   }
 
   /**
@@ -106,8 +105,11 @@ export class Custodian {
   spread(id: FileId, record: FileRecord): void {
     const { port, disk } = this.#context;
     const role = record.holders[disk.id];
+    this.#sole.note(id, record);
     const work = async (): Promise<void> => {
-      const outcome = await this.#recruiter.follow(id, record);
+      const outcome = await this.#recruiter.follow(id, record, {
+        onEntered: keeper => keeper === disk.id || this.#sole.delete(id),
+      });
       if (outcome === 'enough' && (role === 'spare' || role === 'partial')) {
         await this.#handOver(id);
       }
@@ -116,10 +118,10 @@ export class Custodian {
   }
 
   /** The record after an `add`, which also pins the file for a while. */
-  async #added(rows: FileRows, { size, copies, elsewhere }: Addition): Promise<FileRecord> {
+  async #added(rows: FileRows, { size, copies, elsewhere, pin }: Addition): Promise<FileRecord> {
     const { port, disk, timing } = this.#context;
-    const untilMs = port.environment.wallMs() + timing.addedMs;
-    const [former] = await Promise.all([rows.record(), rows.pinUntil(untilMs)]);
+    const untilMs = port.time.now() + timing.addedMs;
+    const [former] = await Promise.all([rows.record(), rows.pinUntil(untilMs, pin)]);
     const own = { adder: disk.id, elsewhere };
     if (former === null || former.droppedAt !== null) {
       return { ...newRecord(size, copies), ...own, holders: former?.holders ?? {} };
@@ -139,15 +141,15 @@ export class Custodian {
     policy: Policy,
   ): Promise<FileRecord | 'delete' | null> {
     const { port, disk, copies } = this.#context;
-    const nowMs = port.environment.wallMs();
+    const nowMs = port.time.now();
     const rows = new FileRows(tx, id);
-    let record = await rows.currentRecord(nowMs);
+    let record = await rows.currentRecord();
     if (record === null) {
       const file = disk.file(id);
       if (file?.retention !== 'kept') return null;
       // The network has begun anew, or a merge has not brought the record yet.
       await rows.pinUntil(nowMs + MERGE_MS);
-      record = newRecord(file.size, copies);
+      record = stamped(newRecord(file.size, copies), this.#context);
     }
     if (record.droppedAt !== null) {
       if (!policy.mayDelete()) return null;
@@ -180,12 +182,15 @@ export class Custodian {
   }
 
   async #lostHolders(tx: RowTransaction, record: FileRecord): Promise<string[]> {
-    const { port, timing } = this.#context;
     const disks = Object.keys(record.holders);
     // While a new file gets its first copies, no decision depends on the answer.
     if (disks.length < record.copies) return [];
     const rows = await Promise.all(disks.map(disk => diskRowIn(tx, disk)));
-    return disks.filter((_, i) => isLost(rows[i] ?? null, port.environment.wallMs(), timing));
+    const unseen = disks.filter((_, i) => isLost(rows[i] ?? null, this.#context));
+    if (unseen.length === 0) return [];
+    // A present disk looks old if it has written its row by a wrong clock.
+    const states = await this.#roster.states();
+    return unseen.filter(disk => !states.get(disk)?.isPresent);
   }
 
   /** Turns the own copy into cache, if enough keepers confirm theirs. After a merge, a record alone is no proof. */

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { peerSchema } from '../../../kit/claims/index.ts';
 import type { Context, RowTransaction } from './port.ts';
-import { amountSchema } from './record.ts';
-import { DAY_MS, type KeepingTiming } from './timing.ts';
+import { amountSchema, stampOf } from './record.ts';
+import { DAY_MS } from './timing.ts';
 
 /** The partition with one row for each disk, under the disk's id. */
 export const DISKS = 'tabring/files/disks';
@@ -12,6 +12,9 @@ const PRESENCE_MS = 3 * DAY_MS;
 
 /** Most visitors do not return, so a new disk starts low. */
 const FIRST_PRESENCE = 0.1;
+
+/** From this version on, a steward also repairs inline files, and files with many absent keepers. */
+export const RULES = 2;
 
 const rowSchema = v.object({
   /** The tab that serves the disk, or did so last. */
@@ -24,6 +27,8 @@ const rowSchema = v.object({
   /** The share of time that the disk is present. */
   presence: v.pipe(amountSchema, v.maxValue(1)),
   seenAt: amountSchema,
+  /** The version of the rules by which the serving tab repairs. Release 849a641 writes none. */
+  rules: v.exactOptional(v.number()),
 });
 
 export type DiskRow = Readonly<v.InferOutput<typeof rowSchema>>;
@@ -39,8 +44,8 @@ export async function diskRowIn(tx: RowTransaction, disk: string): Promise<DiskR
 }
 
 /** Whether a disk has been unseen for too long. It counts again if it returns. */
-export function isLost(row: DiskRow | null, nowMs: number, timing: KeepingTiming): boolean {
-  return row === null || nowMs - row.seenAt > timing.lostMs;
+export function isLost(row: DiskRow | null, { port, timing }: Context): boolean {
+  return row === null || row.seenAt <= port.time.cutoff(timing.lostMs);
 }
 
 /** The row of this tab's disk. `wasPresent` says whether it has been served since `former` was written. */
@@ -49,9 +54,17 @@ export function ownRow(
   former: DiskRow | null,
   { free, wasPresent }: { readonly free: number; readonly wasPresent: boolean },
 ): DiskRow {
-  const seenAt = port.environment.wallMs();
+  const seenAt = stampOf(port.time);
   const decay = Math.exp(-Math.max(0, seenAt - (former?.seenAt ?? seenAt)) / PRESENCE_MS);
   const average = (former?.presence ?? FIRST_PRESENCE) * decay + (wasPresent ? 1 - decay : 0);
   const presence = port.isAlwaysOn ? 1 : Math.min(1, average);
-  return { peer: port.peer, isDurable: disk.isDurable, space, free, presence, seenAt };
+  return {
+    peer: port.peer,
+    isDurable: disk.isDurable,
+    space,
+    free,
+    presence,
+    seenAt,
+    rules: RULES,
+  };
 }

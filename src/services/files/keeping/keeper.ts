@@ -1,3 +1,4 @@
+import type { PeerId } from '../../../index.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import type { FileId } from '../types.ts';
@@ -19,6 +20,10 @@ export interface KeeperParts {
   readonly roster: Roster;
   readonly custodian: Custodian;
   readonly note: Note;
+  /** Called when a file has given back a part of the offered space. */
+  readonly onRoom: () => void;
+  /** Called when a change of the disk could not be entered in its file's record. */
+  readonly onUnsettled: () => void;
 }
 
 /** The record of each file that the disk holds or is listed for; null if the file has none. */
@@ -55,10 +60,10 @@ export class Keeper {
     return Math.max(0, Math.min(this.#ledger.freeBytes, availableBytes));
   }
 
-  /** Answers a request to keep a file. The work goes on after the answer `working`. */
-  keep(id: FileId): Promise<Answer> {
+  /** Answers a request to keep a file, and deletes a dropped one. The work goes on after the answer `working`. */
+  keep(id: FileId, sources: readonly PeerId[]): Promise<Answer> {
     if (this.#requests.size >= REQUEST_COUNT_MAX) return Promise.resolve('failed');
-    const job = this.#requests.run(id, () => this.#answer(() => this.#take(id)));
+    const job = this.#requests.run(id, () => this.#answer(() => this.#take(id, sources)));
     return new Promise(resolve => {
       const cancel = this.#context.port.environment.after(WORKING_MS, () => resolve('working'));
       void job.then(resolve).then(cancel);
@@ -112,11 +117,17 @@ export class Keeper {
   #onDiskChange(id: FileId): void {
     if (this.#fetching.has(id)) return;
     const copy = copyOf(this.#context.disk, id);
-    if (copy === null) this.#ledger.delete(id);
+    if (copy === null && this.#ledger.delete(id)) this.#parts.onRoom();
     if ((copy === 'partial') === this.#damaged.has(id)) return;
     if (copy === 'partial') this.#damaged.add(id);
     else this.#damaged.delete(id);
-    if (copy !== null) void this.#settleSoon(id);
+    if (copy !== null) void this.#settleChange(id);
+  }
+
+  async #settleChange(id: FileId): Promise<void> {
+    // A job that is under way may have looked at the disk already.
+    if (this.#chores.has(id)) await this.#settleSoon(id);
+    if ((await this.#settleSoon(id)) === 'failed') this.#parts.onUnsettled();
   }
 
   #settleSoon(id: FileId): Promise<Answer> {
@@ -133,15 +144,19 @@ export class Keeper {
     }
   }
 
-  async #take(id: FileId): Promise<Answer> {
+  async #take(id: FileId, sources: readonly PeerId[]): Promise<Answer> {
     const { port, disk } = this.#context;
-    if (copyOf(disk, id)) return this.#settle(id);
+    if (copyOf(disk, id)) {
+      const answer = await this.#settle(id, sources);
+      // A copy that has just been deleted is fetched anew if the file has been added again.
+      if (copyOf(disk, id)) return answer;
+    }
     const record = await readLiveRecord(port, id);
     if (!disk.isDurable || !mayKeep(record, disk.id)) return 'no';
     if (record.size > this.#ledger.freeBytes) return 'full';
     this.#ledger.add(id, record.size);
     try {
-      await this.#fetch(id, record);
+      await this.#fetch(id, record, sources);
     } catch (error) {
       await this.#abandon(id);
       throw error;
@@ -160,13 +175,13 @@ export class Keeper {
   }
 
   /** Enters the disk's role, heals its copy, and recruits the keepers that are missing. */
-  async #settle(id: FileId): Promise<Answer> {
+  async #settle(id: FileId, sources: readonly PeerId[] = []): Promise<Answer> {
     const { disk } = this.#context;
     const { custodian } = this.#parts;
     let record = await custodian.reconcile(id, this.#policy);
     if (record?.holders[disk.id] === 'partial') {
       const damaged = record;
-      const healing = await this.#answer(() => this.#fetch(id, damaged).then(() => 'yes'));
+      const healing = await this.#answer(() => this.#fetch(id, damaged, sources).then(() => 'yes'));
       if (healing === 'yes') record = await custodian.reconcile(id, this.#policy);
     }
     if (record === null) return 'no';
@@ -180,11 +195,12 @@ export class Keeper {
     return this.#leaving.has(id) ? 'full' : 'no';
   }
 
-  async #fetch(id: FileId, record: FileRecord): Promise<void> {
+  async #fetch(id: FileId, record: FileRecord, sources: readonly PeerId[]): Promise<void> {
     const { disk, transfer, signal } = this.#context;
     this.#fetching.add(id);
     try {
-      await transfer.fetch(id, await this.#parts.roster.sources(record), signal);
+      const { bytes, peers } = await this.#parts.roster.locate(id, record);
+      await transfer.fetch(id, { bytes, peers: [...sources, ...peers] }, signal);
     } finally {
       this.#fetching.delete(id);
       if (copyOf(disk, id) === 'partial') this.#damaged.add(id);

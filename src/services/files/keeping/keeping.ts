@@ -1,28 +1,20 @@
-import type { CallOptions, PeerId, Value } from '../../../index.ts';
+import type { CallOptions, Value } from '../../../index.ts';
 import { unlessAborted } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import type { FileId, FileStatus, KeptOptions, Pins } from '../types.ts';
 import { copyOf, Custodian, type Addition } from './custodian.ts';
 import { DISKS, diskRowIn, ownRow } from './disk-row.ts';
+import { freeFiles } from './free.ts';
 import { untilKept } from './kept.ts';
-import { parseRequest, type Answer } from './messages.ts';
+import { parseRequest } from './messages.ts';
 import { pinsIn } from './pins.ts';
-import type { Context, RowTransaction } from './port.ts';
-import { isInline } from './record.ts';
+import type { Context, Location, RowTransaction } from './port.ts';
 import { Recruiter } from './recruiter.ts';
 import { Roster } from './roster.ts';
-import { readBytes, readLiveRecord } from './rows.ts';
+import { readLiveRecord } from './rows.ts';
 import { Service } from './service.ts';
+import { SoleCopies } from './sole-copies.ts';
 import { inspect, type Inspection } from './status.ts';
-
-/** Where a file can be read. */
-export interface Location {
-  readonly size: number;
-  /** The content of an inline file, not checked; otherwise null. */
-  readonly bytes: Uint8Array | null;
-  /** The last known peers of the other disks that hold the file. They have not been probed. */
-  readonly peers: PeerId[];
-}
 
 /** The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. */
 export class Keeping {
@@ -31,9 +23,10 @@ export class Keeping {
   readonly #roster: Roster;
   readonly #recruiter: Recruiter;
   readonly #custodian: Custodian;
+  readonly #sole: SoleCopies;
   readonly #stopServing: () => void;
   #service: Service | null = null;
-  #hasDiskRow = false;
+  #hasDiskRow: Promise<void> | null = null;
 
   constructor(settings: Omit<Context, 'signal'>) {
     const { signal } = this.#closing;
@@ -43,50 +36,56 @@ export class Keeping {
     this.#context = context;
     this.#roster = roster;
     this.#recruiter = new Recruiter(context, roster);
-    this.#custodian = new Custodian(context, roster, this.#recruiter);
+    this.#sole = new SoleCopies(context);
+    this.#custodian = new Custodian(context, roster, this.#recruiter, this.#sole);
     context.port.handle(payload => this.#answer(payload), signal);
     this.#stopServing = context.disk.serve(term => {
       this.#service = new Service({ ...context, signal: term }, roster, this.#custodian);
     });
   }
 
-  /** Enters an added file and pins it for a day. `commit` puts a file that is not inline on the disk, as `kept`. */
+  /** Enters an added file and pins it for a day. `commit` puts it on the disk, as `kept`. */
   async register(
     file: Addition,
     commit: () => Promise<void>,
     options: CallOptions = {},
   ): Promise<void> {
-    if (file.bytes && isInline(file)) return this.#custodian.addInline(file, file.bytes, options);
     await this.#ensureDiskRow();
     await this.#custodian.add(file, commit, options);
   }
 
   /** Rejects with `not-found` or `gone`. */
-  async locate(id: FileId): Promise<Location> {
-    const { port } = this.#context;
-    const record = await readLiveRecord(port, id);
-    const bytes = isInline(record) ? await readBytes(port, id) : null;
-    const peers = await this.#roster.sources(record);
-    return { size: record.size, bytes, peers };
+  async locate(id: FileId): Promise<Location & { readonly size: number }> {
+    const record = await readLiveRecord(this.#context.port, id);
+    return { size: record.size, ...(await this.#roster.locate(id, record)) };
   }
 
-  /** The error `away` or `lost` if no disk with a whole copy answers; otherwise null. */
-  async absence(id: FileId): Promise<FilesError | null> {
-    return (await this.#inspect(id)).absence;
+  /** Probes the disks that have a file. Rejects with `not-found` or `gone`. */
+  async inspect(id: FileId): Promise<Inspection> {
+    const record = await readLiveRecord(this.#context.port, id);
+    return inspect(this.#context, this.#roster, { id, record });
   }
 
   async status(id: FileId): Promise<FileStatus> {
-    return (await this.#inspect(id)).status;
+    return (await this.inspect(id)).status;
   }
 
   /** Rejects with the reason of the signal as soon as that fires. */
-  kept(id: FileId, { signal = this.#closing.signal, onProgress }: KeptOptions = {}): Promise<void> {
+  async kept(id: FileId, options: KeptOptions = {}): Promise<void> {
+    const { signal = this.#closing.signal, onProgress } = options;
     const wait = { roster: this.#roster, recruiter: this.#recruiter, onProgress, signal };
-    return unlessAborted(untilKept(this.#context, id, wait), signal, reason => reason);
+    await unlessAborted(untilKept(this.#context, id, wait), signal, reason => reason);
+    this.#sole.delete(id);
+  }
+
+  /** Drops those of the files that have no pin, and has their present holders delete them. */
+  async free(ids: readonly FileId[], options: CallOptions = {}): Promise<void> {
+    await freeFiles(this.#context, this.#roster, ids, options);
+    for (const id of ids) if (!copyOf(this.#context.disk, id)) this.#sole.delete(id);
   }
 
   in(tx: RowTransaction): Pins {
-    return pinsIn(tx, this.#context.port.environment);
+    return pinsIn(tx, this.#context);
   }
 
   /** Stops serving the disk and recruiting. */
@@ -95,29 +94,29 @@ export class Keeping {
     this.#stopServing();
   }
 
-  async #inspect(id: FileId): Promise<Inspection> {
-    const record = await readLiveRecord(this.#context.port, id);
-    return inspect(this.#context, this.#roster, { id, record });
-  }
-
   /** Readers find a holder by its row, which the serving tab may not have written yet. */
   async #ensureDiskRow(): Promise<void> {
     const { port, disk, space } = this.#context;
-    if (this.#hasDiskRow) return;
-    await port.transaction(async tx => {
+    this.#hasDiskRow ??= port.transaction(async tx => {
       if (await diskRowIn(tx, disk.id)) return;
       const row = ownRow(this.#context, null, { free: space, wasPresent: false });
       tx.partition(DISKS).put(disk.id, row);
     });
-    this.#hasDiskRow = true;
+    try {
+      await this.#hasDiskRow;
+    } catch (error) {
+      this.#hasDiskRow = null;
+      throw error;
+    }
   }
 
-  async #answer(payload: Value): Promise<Answer> {
+  async #answer(payload: Value): Promise<Value> {
     const { disk } = this.#context;
     const request = parseRequest(payload);
     if (request?.disk !== disk.id) return 'no';
     if (request.type === 'ping') return 'yes';
     if (request.type === 'holds') return copyOf(disk, request.id) === 'whole' ? 'yes' : 'no';
-    return this.#service?.keep(request.id) ?? 'failed';
+    if (request.type === 'has') return request.ids.filter(id => disk.file(id)?.missing === 0);
+    return this.#service?.keep(request.id, request.sources) ?? 'failed';
   }
 }

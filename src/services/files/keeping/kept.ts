@@ -28,7 +28,7 @@ export async function untilKept(context: Context, id: FileId, wait: Wait): Promi
   let reported = '';
   const step = async (): Promise<Outcome | 'entered' | 'kept'> => {
     const record = await readLiveRecord(context.port, id);
-    const { status, absence } = await inspect(context, wait.roster, { id, record });
+    const { status, absence, sources } = await inspect(context, wait.roster, { id, record });
     const progress = [status.state, ...status.keepers.map(one => one.disk + one.isPresent)].join();
     if (progress !== reported && !wait.signal.aborted) wait.onProgress?.(status);
     reported = progress;
@@ -36,7 +36,7 @@ export async function untilKept(context: Context, id: FileId, wait: Wait): Promi
     if (status.state === 'kept') return 'kept';
     return new Promise(resolve => {
       const onEntered = (): void => resolve('entered');
-      void wait.recruiter.repair(id, record, { isUrgent: true, onEntered }).then(resolve);
+      void wait.recruiter.repair(id, record, { isUrgent: true, sources, onEntered }).then(resolve);
     });
   };
   for (let pauseMs = PAUSE_MS_MIN; !wait.signal.aborted;) {

@@ -8,6 +8,7 @@ import type {
   TransactionPartition,
   Value,
 } from '../../../index.ts';
+import type { SharedTime } from '../../../kit/time/index.ts';
 import type { Disk } from '../disk/index.ts';
 import type { FileId } from '../types.ts';
 import type { KeepingTiming } from './timing.ts';
@@ -20,9 +21,11 @@ export interface RowTransaction {
 /** All that keeping needs of the ring. Tests implement it with a model that runs a month in a moment. */
 export interface RingPort {
   readonly environment: Environment;
+  /** Every stored time is of this clock, and every deletion by age rests on its `cutoff`. */
+  readonly time: SharedTime;
   readonly peer: PeerId;
   readonly isAlwaysOn: boolean;
-  readonly lineage: Pick<Lineage, 'id' | 'hasMerged'>;
+  readonly lineage: Pick<Lineage, 'id' | 'isContinuation' | 'hasMerged'>;
   transaction<T>(work: (tx: RowTransaction) => Promise<T>, options?: CallOptions): Promise<T>;
   get(partition: string, sortKey: string, options?: CallOptions): Promise<Value | undefined>;
   /** Reads a page with background priority. */
@@ -55,10 +58,18 @@ export type KeepingDisk = Pick<
   | 'writeNote'
 >;
 
+/** Where a file can be read. */
+export interface Location {
+  /** The content of an inline file, not checked; otherwise null. */
+  readonly bytes: Uint8Array | null;
+  /** The last known peers of the other disks that hold the file. They have not been probed. */
+  readonly peers: readonly PeerId[];
+}
+
 /** What keeping needs of the swarm. */
 export interface Transfer {
   /** Stores the missing pieces as a `kept` file, checked and flushed. Rejects if no holder delivers them. */
-  fetch(id: FileId, holders: readonly PeerId[], signal: AbortSignal): Promise<void>;
+  fetch(id: FileId, location: Location, signal: AbortSignal): Promise<void>;
   /** Checks the hashes of the own copy, and discards bad pieces. Resolves to whether the copy is whole. */
   verify(id: FileId): Promise<boolean>;
 }
@@ -73,6 +84,8 @@ export interface Context {
   /** The default number of copies. */
   readonly copies: number;
   readonly timing: KeepingTiming;
+  /** Makes the page ask before it closes, until the returned function is called. Undefined if it does not ask. */
+  readonly holdPage?: (() => () => void) | undefined;
   /** Fires when the tab closes its files. */
   readonly signal: AbortSignal;
 }

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
+import type { Context } from './port.ts';
 
-/** Files up to this size lie in the ring's store, and need no keepers. */
+/** Files up to this size also lie in the ring's store, so they can be read while no keeper is present. */
 export const INLINE_BYTES = 2048;
 
 export const fileIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
@@ -19,6 +20,8 @@ const recordSchema = v.object({
   releasedAt: v.nullable(amountSchema),
   /** When the file was dropped. From then on its holders delete it. */
   droppedAt: v.nullable(amountSchema),
+  /** The disk that has begun a period of this file while no second clock agreed with its own. */
+  unconfirmedBy: v.exactOptional(diskIdSchema),
 });
 
 /** What the ring stores about a file. */
@@ -47,17 +50,30 @@ export function revived(record: FileRecord): FileRecord {
   return { ...record, releasedAt: null, droppedAt: null };
 }
 
+/** The record after a period has begun at the present time. */
+export function stamped(
+  record: FileRecord,
+  { port, disk }: Pick<Context, 'port' | 'disk'>,
+): FileRecord {
+  return port.time.isConfirmed ? record : { ...record, unconfirmedBy: disk.id };
+}
+
 export function isInline({ size }: Pick<FileRecord, 'size'>): boolean {
   return size <= INLINE_BYTES;
 }
 
-/** The most keepers that a file may have, not counting lost disks. It bounds the traffic of repair. */
+/** The most keepers that a record lists, not counting lost disks. */
 export function keeperCountMax({ copies }: FileRecord): number {
   return 2 * copies;
 }
 
 export function keepersOf({ holders }: FileRecord): string[] {
   return Object.keys(holders).filter(disk => holders[disk] === 'keeper');
+}
+
+/** The disks that have the whole file. */
+export function wholeHoldersOf({ holders }: FileRecord): string[] {
+  return Object.keys(holders).filter(disk => holders[disk] !== 'partial');
 }
 
 export function mayKeep({ adder, elsewhere }: FileRecord, disk: string): boolean {
@@ -71,4 +87,9 @@ export function withoutHolders(record: FileRecord, disks: readonly string[]): Fi
 
 export function withHolder(record: FileRecord, disk: string, role: Role): FileRecord {
   return { ...record, holders: { ...record.holders, [disk]: role } };
+}
+
+/** The present time for a row. Rows have no negative times, although a wrong clock may be before 1970. */
+export function stampOf(time: { now(): number }): number {
+  return Math.max(0, time.now());
 }

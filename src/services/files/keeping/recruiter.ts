@@ -2,12 +2,12 @@ import { sleep } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import { Jobs } from './jobs.ts';
 import { ask } from './messages.ts';
-import { planRepair, type Standstill } from './placement.ts';
+import { planRepair, type Repair, type Standstill } from './placement.ts';
 import type { Context } from './port.ts';
-import type { FileRecord } from './record.ts';
+import { withoutHolders, type FileRecord } from './record.ts';
 import type { DiskState, Roster } from './roster.ts';
 import { tolerate } from './routine.ts';
-import { readLiveRecord } from './rows.ts';
+import { FileRows, readLiveRecord } from './rows.ts';
 
 const FILES_AT_ONCE = 8;
 
@@ -20,8 +20,10 @@ export type Outcome = Standstill | 'failed';
 export interface RepairOptions {
   /** Replaces absent keepers at once, because a caller waits. */
   readonly isUrgent?: boolean;
+  /** Present disks that have the whole file, and that the record does not list. */
+  readonly sources?: readonly DiskState[];
   /** Called when a disk has become a keeper. */
-  readonly onEntered?: () => void;
+  readonly onEntered?: (disk: string) => unknown;
 }
 
 /** Asks disks to keep files. Tabs that repair the same file choose the same disks, so they need not agree. */
@@ -29,7 +31,7 @@ export class Recruiter {
   readonly #context: Context;
   readonly #roster: Roster;
   readonly #jobs = new Jobs<Outcome>(FILES_AT_ONCE);
-  readonly #listeners = new Map<FileId, Set<() => void>>();
+  readonly #listeners = new Map<FileId, Set<(disk: string) => unknown>>();
   readonly #followed = new Set<FileId>();
 
   constructor(context: Context, roster: Roster) {
@@ -39,11 +41,11 @@ export class Recruiter {
 
   /** Recruits keepers until the file has enough, or no disk is left to ask. `record` may be outdated. */
   repair(id: FileId, record: FileRecord, options: RepairOptions = {}): Promise<Outcome> {
-    const { isUrgent = false, onEntered } = options;
+    const { onEntered } = options;
     if (onEntered) this.#listeners.set(id, (this.#listeners.get(id) ?? new Set()).add(onEntered));
     return this.#jobs.run(id, async () => {
       try {
-        return await this.#recruit(id, record, isUrgent);
+        return await this.#recruit(id, record, options);
       } catch (error) {
         if (!this.#context.signal.aborted) tolerate(this.#context.port.environment)(error);
         return 'failed';
@@ -54,51 +56,62 @@ export class Recruiter {
   }
 
   /** Like `repair`, but tries again a few times after a failure. */
-  follow(id: FileId, record: FileRecord): Promise<Outcome> {
+  follow(id: FileId, record: FileRecord, options: RepairOptions = {}): Promise<Outcome> {
     // The caller may know of a new disk, so it does not wait for the end of a pause.
-    if (this.#followed.has(id)) return this.repair(id, record);
+    if (this.#followed.has(id)) return this.repair(id, record, options);
     this.#followed.add(id);
-    return this.#persevere(id, record).finally(() => this.#followed.delete(id));
+    return this.#persevere(id, record, options).finally(() => this.#followed.delete(id));
   }
 
-  async #persevere(id: FileId, record: FileRecord): Promise<Outcome> {
+  async #persevere(id: FileId, record: FileRecord, options: RepairOptions): Promise<Outcome> {
     const { port, signal } = this.#context;
     for (const pauseMs of RETRY_PAUSES_MS) {
-      const outcome = await this.repair(id, record);
+      const outcome = await this.repair(id, record, options);
       if (outcome !== 'failed' || signal.aborted) return outcome;
       await sleep(port.environment, pauseMs, signal);
     }
-    return this.repair(id, record);
+    return this.repair(id, record, options);
   }
 
-  async #recruit(id: FileId, known: FileRecord, isUrgent: boolean): Promise<Outcome> {
-    const { port, signal } = this.#context;
-    const timing = { ...this.#context.timing, ...(isUrgent && { absentMs: 0 }) };
+  async #recruit(id: FileId, known: FileRecord, options: RepairOptions): Promise<Outcome> {
+    const { port, timing, signal } = this.#context;
+    const { isUrgent = false, sources = [] } = options;
     const refusals = new Map<string, boolean>();
-    const plan = async (record: FileRecord): Promise<DiskState[] | Standstill> => {
+    const plan = async (record: FileRecord): Promise<Repair | Standstill> => {
       signal.throwIfAborted();
-      const disks = await this.#roster.states();
-      return planRepair(id, record, { disks, nowMs: port.environment.wallMs(), timing, refusals });
+      const [disks, nowMs] = [await this.#roster.states(), port.time.now()];
+      return planRepair(id, record, { disks, nowMs, timing, isUrgent, sources, refusals });
     };
     let hasFailed = false;
     const recruit = async ({ id: disk, peer }: DiskState): Promise<void> => {
-      const answer = await ask(port, peer, { type: 'keep', disk, id });
+      const peers = sources.map(source => source.peer);
+      const answer = await ask(port, peer, { type: 'keep', disk, id, sources: peers });
       if (answer !== 'working') refusals.set(disk, answer === 'full');
       if (answer === 'failed') hasFailed = true;
-      if (answer === 'yes') this.#onEntered(id);
+      if (answer === 'yes') this.#onEntered(id, disk);
     };
     // The record is read only if there may be a disk to ask. Otherwise a repair costs nothing.
     let next = await plan(known);
     while (typeof next !== 'string') {
       next = await plan(await readLiveRecord(port, id));
-      if (typeof next !== 'string') await Promise.all(next.map(recruit));
+      if (typeof next === 'string') break;
+      if (next.displaced.length > 0) await this.#unlist(id, next.displaced);
+      await Promise.all(next.recruits.map(recruit));
     }
     return hasFailed && next !== 'enough' ? 'failed' : next;
   }
 
-  #onEntered(id: FileId): void {
+  #unlist(id: FileId, disks: readonly string[]): Promise<void> {
+    return this.#context.port.transaction(async tx => {
+      const rows = new FileRows(tx, id);
+      const record = await rows.record();
+      if (record) rows.putRecord(withoutHolders(record, disks));
+    });
+  }
+
+  #onEntered(id: FileId, disk: string): void {
     const listeners = this.#listeners.get(id) ?? [];
     this.#listeners.delete(id);
-    for (const listener of listeners) listener();
+    for (const listener of listeners) listener(disk);
   }
 }

@@ -1,4 +1,5 @@
 import type { Environment, PeerId, Tabring } from '../../../index.ts';
+import { sharedTime } from '../../../kit/time/index.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import type { RingPort } from './port.ts';
 import { Routine, tolerate } from './routine.ts';
@@ -10,6 +11,7 @@ const GROUP = 'tabring/files/disks';
 export function portOf(ring: Tabring, environment: Environment, pollMs: number): RingPort {
   return {
     environment,
+    time: sharedTime(ring),
     get peer() {
       return ring.id;
     },

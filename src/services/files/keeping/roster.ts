@@ -1,10 +1,12 @@
 import type { PeerId } from '../../../index.ts';
 import { sleep } from '../../../kit/waiting.ts';
-import { DISKS, isLost, parseDiskRow, type DiskRow } from './disk-row.ts';
+import type { FileId } from '../types.ts';
+import { DISKS, parseDiskRow, type DiskRow } from './disk-row.ts';
 import { ask } from './messages.ts';
-import type { Context } from './port.ts';
-import type { FileRecord, Role } from './record.ts';
-import { forEachRow } from './rows.ts';
+import type { Context, Location } from './port.ts';
+import { isInline, type FileRecord, type Role } from './record.ts';
+import { forEachRow, readBytes } from './rows.ts';
+import { SKEW_MS } from './timing.ts';
 
 /** Reads and probes are shared for this long, so that work on many files asks about each disk once. */
 const SHARE_MS = 1_000;
@@ -18,7 +20,7 @@ export interface DiskState extends DiskRow {
 /** All disks that have a row, by id. */
 export type DiskStates = ReadonlyMap<string, DiskState>;
 
-/** A disk that a record lists, and that is not lost. */
+/** A disk that a record lists, and that has a row. */
 export interface Holder extends DiskRow {
   readonly id: string;
   readonly role: Role;
@@ -30,8 +32,9 @@ export class Roster {
   readonly #states: Shared<DiskStates>;
   readonly #rows: Shared<DiskRow | null>;
   readonly #probes: Shared<boolean>;
-  /** When this tab saw each peer leave. A row is written too seldom to tell. */
+  /** When this tab saw each peer leave, on its monotonic clock. A row is written too seldom to tell. */
   readonly #leftAt = new Map<PeerId, number>();
+  #lastStates: DiskStates | null = null;
 
   constructor(context: Context) {
     this.#context = context;
@@ -43,7 +46,7 @@ export class Roster {
   /** Notes that these peers have stopped serving a disk. */
   onLeft(peers: readonly PeerId[]): void {
     const { port, timing } = this.#context;
-    const nowMs = port.environment.wallMs();
+    const nowMs = port.environment.now();
     for (const [peer, atMs] of this.#leftAt) {
       if (nowMs - atMs > timing.absentMs) this.#leftAt.delete(peer);
     }
@@ -51,23 +54,32 @@ export class Roster {
   }
 
   states(): Promise<DiskStates> {
-    return this.#states.get('', () => this.#readStates());
+    return this.#states.get('', async () => (this.#lastStates = await this.#readStates()));
+  }
+
+  /** Like `states`, but after this time it settles for the last result. Reads are slow just after a tab has crashed. */
+  statesWithin(delayMs: number, signal: AbortSignal): Promise<DiskStates> {
+    const reading = this.states();
+    const waited = sleep(this.#context.port.environment, delayMs, signal);
+    return Promise.race([reading, waited.then(() => this.#lastStates ?? reading)]);
   }
 
   /** The holders of a file, the most recently seen first. */
   async holders(record: FileRecord): Promise<Holder[]> {
-    const { port, timing } = this.#context;
+    const { port } = this.#context;
     const listed = Object.entries(record.holders).map(async ([id, role]) => {
       const row = await this.#rows.get(id, async () => parseDiskRow(await port.get(DISKS, id)));
-      return row && !isLost(row, port.environment.wallMs(), timing) ? [{ ...row, id, role }] : [];
+      return row ? [{ ...row, id, role }] : [];
     });
     return (await Promise.all(listed)).flat().sort((a, b) => b.seenAt - a.seenAt);
   }
 
-  /** The last known peers of the other disks that hold a file. */
-  async sources(record: FileRecord): Promise<PeerId[]> {
-    const others = (await this.holders(record)).filter(({ id }) => id !== this.#context.disk.id);
-    return others.map(({ peer }) => peer);
+  /** Where a file can be read. The bytes of an inline file are missing only after the ring has lost its data. */
+  async locate(id: FileId, record: FileRecord): Promise<Location> {
+    const { port, disk } = this.#context;
+    const bytes = isInline(record) ? await readBytes(port, id) : null;
+    const holders = bytes ? [] : await this.holders(record);
+    return { bytes, peers: holders.filter(one => one.id !== disk.id).map(({ peer }) => peer) };
   }
 
   /** Whether the disk answers now. Takes at most two seconds. */
@@ -93,10 +105,22 @@ export class Roster {
     const states = new Map<string, DiskState>();
     // A peer whose disk was replaced is in two rows. It serves the one that it wrote last.
     for (const [id, row] of [...rows].sort(([, a], [, b]) => b.seenAt - a.seenAt)) {
-      const seenAt = Math.max(row.seenAt, this.#leftAt.get(row.peer) ?? 0);
-      states.set(id, { ...row, id, seenAt, isPresent: unclaimed.delete(row.peer) });
+      states.set(id, {
+        ...row,
+        id,
+        seenAt: this.#seenAt(row),
+        isPresent: unclaimed.delete(row.peer),
+      });
     }
     return states;
+  }
+
+  /** A row from a clock that is ahead must not make an absent disk count until that time. */
+  #seenAt({ peer, seenAt }: DiskRow): number {
+    const { port, timing } = this.#context;
+    const nowMs = port.time.now();
+    const leftAt = nowMs - port.environment.now() + (this.#leftAt.get(peer) ?? -Infinity);
+    return Math.max(leftAt, seenAt > nowMs + SKEW_MS ? nowMs - timing.lostMs : seenAt);
   }
 }
 

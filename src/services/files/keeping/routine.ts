@@ -25,7 +25,7 @@ export class Routine {
   #isRunning = false;
   #retryMs = RETRY_MS;
 
-  /** `work` resolves to the delay until its next run. */
+  /** `work` resolves to the delay until its next run, or to `Infinity` for none. */
   constructor(environment: Environment, signal: AbortSignal, work: () => Promise<number>) {
     this.#environment = environment;
     this.#signal = signal;
@@ -37,7 +37,7 @@ export class Routine {
   runWithin(delayMs: number): void {
     const nowMs = this.#environment.now();
     this.#dueMs = Math.min(this.#dueMs, nowMs + delayMs);
-    if (this.#isRunning || this.#signal.aborted) return;
+    if (this.#isRunning || this.#signal.aborted || this.#dueMs === Infinity) return;
     this.#cancel?.();
     const waitMs = Math.max(0, this.#dueMs - nowMs);
     this.#cancel = this.#environment.after(waitMs, () => void this.#run());

@@ -9,7 +9,7 @@ import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts
  * The rows of a file lie in one of 16 partitions, the shards. So a few range reads list all files.
  *
  *   r/ID       the record
- *   p/ID/NAME  a pin
+ *   p/ID/NAME  a pin: true, or the time until which it lasts
  *   t/ID       the time until which the file is pinned without a name
  *   b/ID       the bytes of an inline file
  *
@@ -26,14 +26,17 @@ export interface StoredFile {
   record: FileRecord | null;
   hasPin: boolean;
   pinnedUntil: number | null;
+  /** The names of the temporary pins, and when each ends. Only a scan lists them. */
+  temporaryPins?: [name: string, untilMs: number][];
   /** The length of the inline bytes, if there are any. */
   inlineSize: number | null;
 }
 
 const NO_ROWS: StoredFile = { record: null, hasPin: false, pinnedUntil: null, inlineSize: null };
 
-export function isPinned(file: Pick<StoredFile, 'hasPin' | 'pinnedUntil'>, nowMs: number): boolean {
-  return file.hasPin || (file.pinnedUntil ?? 0) > nowMs;
+/** A pin with a time counts until a collection has deleted it. So no other decision depends on a clock. */
+export function isPinned(file: Pick<StoredFile, 'hasPin' | 'pinnedUntil'>): boolean {
+  return file.hasPin || file.pinnedUntil !== null;
 }
 
 /** The rows of one file within a transaction. */
@@ -51,10 +54,10 @@ export class FileRows {
   }
 
   /** Like `record`, but first takes a drop back if the file has a pin. Only a merge brings a pin to a dropped file. */
-  async currentRecord(nowMs: number): Promise<FileRecord | null> {
+  async currentRecord(): Promise<FileRecord | null> {
     const record = await this.record();
     if (record === null || record.droppedAt === null) return record;
-    if (!isPinned(await this.#pins(), nowMs)) return record;
+    if (!isPinned(await this.#pins())) return record;
     this.putRecord(revived(record));
     return revived(record);
   }
@@ -77,10 +80,20 @@ export class FileRows {
     this.#rows.put(`p/${this.#id}/${name}`, true);
   }
 
-  /** Pins the file at least until this time. */
-  async pinUntil(untilMs: number): Promise<void> {
-    const key = `t/${this.#id}`;
-    if (parseTime(await this.#rows.get(key)) < untilMs) this.#rows.put(key, untilMs);
+  /** Pins the file at least until this time. A lasting pin of this name stays as it is. */
+  async pinUntil(untilMs: number, name?: string): Promise<void> {
+    const former = await this.#rows.get(this.#keyOfPin(name));
+    if (former !== true && parseTime(former) <= untilMs) this.putEndOfPin(untilMs, name);
+  }
+
+  putEndOfPin(untilMs: number, name?: string): void {
+    this.#rows.put(this.#keyOfPin(name), untilMs);
+  }
+
+  /** When the temporary pin of this name ends; null if there is none. */
+  async endOfPin(name: string): Promise<number | null> {
+    const value = await this.#rows.get(`p/${this.#id}/${name}`);
+    return typeof value === 'number' ? value : null;
   }
 
   deletePin(name: string): void {
@@ -89,6 +102,10 @@ export class FileRows {
 
   delete(row: 'record' | 'timedPin' | 'bytes'): void {
     this.#rows.delete(`${row.charAt(0)}/${this.#id}`);
+  }
+
+  #keyOfPin(name: string | undefined): string {
+    return name === undefined ? `t/${this.#id}` : `p/${this.#id}/${name}`;
   }
 
   async #pins(): Promise<Pick<StoredFile, 'hasPin' | 'pinnedUntil'>> {
@@ -108,12 +125,15 @@ export function checkLive(id: FileId, record: FileRecord | null): FileRecord {
   throw new FilesError('gone', `file ${id} had no pin and has been deleted; add it again`);
 }
 
+export async function readRecord(port: RingPort, id: FileId): Promise<FileRecord | null> {
+  return parseRecord(await port.get(partitionOf(id), `r/${id}`));
+}
+
 /** Reads the record of a file that is not dropped. Rejects with `not-found` or `gone`. */
 export async function readLiveRecord(port: RingPort, id: FileId): Promise<FileRecord> {
-  const record = parseRecord(await port.get(partitionOf(id), `r/${id}`));
+  const record = await readRecord(port, id);
   if (record === null || record.droppedAt === null) return checkLive(id, record);
-  const nowMs = port.environment.wallMs();
-  const current = await port.transaction(tx => new FileRows(tx, id).currentRecord(nowMs));
+  const current = await port.transaction(tx => new FileRows(tx, id).currentRecord());
   return checkLive(id, current);
 }
 
@@ -136,6 +156,9 @@ export async function scanShard(
     files.set(id, file);
     if (kind === 'r') file.record = parseRecord(value);
     if (kind === 'p') file.hasPin = true;
+    if (kind === 'p' && typeof value === 'number') {
+      (file.temporaryPins ??= []).push([sortKey.slice(`p/${id}/`.length), value]);
+    }
     if (kind === 't') file.pinnedUntil = parseTime(value);
     if (kind === 'b') file.inlineSize = parseBytes(value)?.length ?? null;
   });

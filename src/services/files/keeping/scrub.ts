@@ -12,7 +12,7 @@ export async function scrub(
   note: Note,
 ): Promise<void> {
   const { scrubbedAt, scrubbedId } = note.scrub;
-  if (Math.abs(port.environment.wallMs() - scrubbedAt) < timing.scrubMs) return;
+  if (Math.abs(port.time.now() - scrubbedAt) < timing.scrubMs) return;
   const files = disk.files().filter(({ retention }) => retention === 'kept');
   files.sort((a, b) => (a.id < b.id ? -1 : 1));
   const totalBytes = files.reduce((sum, { size }) => sum + size, 0);

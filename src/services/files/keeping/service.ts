@@ -1,3 +1,5 @@
+import type { PeerId } from '../../../index.ts';
+import { onAbort } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import type { Custodian } from './custodian.ts';
 import { DISKS, diskRowIn, ownRow } from './disk-row.ts';
@@ -10,7 +12,7 @@ import type { Roster } from './roster.ts';
 import { Routine } from './routine.ts';
 import { scrub } from './scrub.ts';
 import { Steward } from './steward.ts';
-import { HOUR_MS, MINUTE_MS } from './timing.ts';
+import { HOUR_MS, MINUTE_MS, SKEW_MS } from './timing.ts';
 
 /** The disk's row is written after this time, then at growing intervals: short visits count, and long ones are quiet. */
 const HEARTBEAT_MS_MIN = 5 * MINUTE_MS;
@@ -20,8 +22,8 @@ const HEARTBEAT_MS_MAX = HOUR_MS;
 const MERGE_WAIT_MS = 30_000;
 const MERGE_POLL_MS = 3_000;
 
-/** Refusals within this time share one write of the row. */
-const FULL_MS = 1_000;
+/** Refusals and deletions within this time share one write of the row. */
+const CHANGE_MS = 1_000;
 
 const AUDIT_RETRY_MS = 5 * MINUTE_MS;
 
@@ -33,14 +35,22 @@ export class Service {
   readonly #steward: Steward;
   readonly #heartbeats: Routine;
   readonly #startMs: number;
-  #announced: { readonly atMs: number; readonly free: number } | null = null;
+  #announced: { atMs: number; monotonicMs: number; free: number } | null = null;
   #isAttending = false;
 
   constructor(context: Context, roster: Roster, custodian: Custodian) {
     const { port, signal } = context;
     this.#context = context;
     this.#note = new Note(context);
-    this.#keeper = new Keeper(context, { roster, custodian, note: this.#note });
+    const onRoom = (): void => this.#heartbeats.runWithin(CHANGE_MS);
+    const onUnsettled = (): void => audits.runWithin(AUDIT_RETRY_MS);
+    this.#keeper = new Keeper(context, {
+      roster,
+      custodian,
+      note: this.#note,
+      onRoom,
+      onUnsettled,
+    });
     // With a recruiter of its own, a long repair does not delay the files that this tab adds.
     const recruiter = new Recruiter(context, roster);
     this.#steward = new Steward(context, { roster, recruiter, note: this.#note });
@@ -52,14 +62,24 @@ export class Service {
       audits.runWithin(0);
     };
     port.watchLineage(runAll, signal);
+    const stopListening = port.time.on('step', () => this.#onStep());
+    onAbort(signal, stopListening);
     runAll();
   }
 
-  async keep(id: FileId): Promise<Answer> {
-    const answer = await this.#keeper.keep(id);
+  async keep(id: FileId, sources: readonly PeerId[] = []): Promise<Answer> {
+    const answer = await this.#keeper.keep(id, sources);
     // The disk's row has promised too much.
-    if (answer === 'full') this.#heartbeats.runWithin(FULL_MS);
+    if (answer === 'full') this.#heartbeats.runWithin(CHANGE_MS);
     return answer;
+  }
+
+  /** After a large step of the shared time, the disk's row would look old, or lie in the future. */
+  #onStep(): void {
+    const { time, environment } = this.#context.port;
+    const { atMs = Infinity, monotonicMs = 0 } = this.#announced ?? {};
+    const stepMs = time.now() - atMs - (environment.now() - monotonicMs);
+    if (Math.abs(stepMs) > SKEW_MS) this.#heartbeats.runWithin(CHANGE_MS);
   }
 
   async #heartbeat(): Promise<number> {
@@ -72,7 +92,7 @@ export class Service {
   async #announce(): Promise<void> {
     const { port, disk, signal } = this.#context;
     const free = await this.#keeper.freeBytes();
-    const atMs = port.environment.wallMs();
+    const [atMs, monotonicMs] = [port.time.now(), port.environment.now()];
     // A longer gap means that the machine has slept.
     const wasPresent = atMs - (this.#announced?.atMs ?? -Infinity) < 2 * HEARTBEAT_MS_MAX;
     await port.transaction(async tx => {
@@ -81,7 +101,7 @@ export class Service {
       if (signal.aborted) return;
       tx.partition(DISKS).put(disk.id, ownRow(this.#context, former, { free, wasPresent }));
     });
-    this.#announced = { atMs, free };
+    this.#announced = { atMs, monotonicMs, free };
   }
 
   async #announceIfChanged(): Promise<void> {

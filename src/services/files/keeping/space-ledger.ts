@@ -20,9 +20,10 @@ export class SpaceLedger {
     this.#usedBytes += size;
   }
 
-  delete(id: FileId): void {
+  /** Returns whether the file has counted. */
+  delete(id: FileId): boolean {
     this.#usedBytes -= this.#sizes.get(id) ?? 0;
-    this.#sizes.delete(id);
+    return this.#sizes.delete(id);
   }
 
   /** The files to hand over so that the rest fits. Each call names the same ones. */

@@ -1,13 +1,16 @@
 import type { PeerId } from '../../../index.ts';
+import type { FileId } from '../types.ts';
 import { collectDisks, collectFiles } from './collector.ts';
+import { RULES } from './disk-row.ts';
 import type { Note } from './note.ts';
 import { stewardOf } from './placement.ts';
 import type { Context } from './port.ts';
-import { isInline } from './record.ts';
+import { isInline, wholeHoldersOf, type FileRecord } from './record.ts';
 import type { Recruiter } from './recruiter.ts';
-import type { Roster } from './roster.ts';
+import type { DiskState, Roster } from './roster.ts';
 import { Routine } from './routine.ts';
-import { scanShard, SHARDS } from './rows.ts';
+import { scanShard, SHARDS, type StoredFile } from './rows.ts';
+import { findSources } from './sources.ts';
 import { HOUR_MS } from './timing.ts';
 
 /** Arrivals within this time share a scan. It is longer than the roster shares what it has read. */
@@ -60,9 +63,13 @@ export class Steward {
   async #scan(): Promise<number> {
     const { port, timing } = this.#context;
     const { environment } = port;
-    const shards = SHARDS.filter(shard => stewardOf(shard, this.#members) === port.peer);
+    // Tabs with older rules leave some files unrepaired, so no shard is left to them.
+    const disks = [...(await this.#parts.roster.states()).values()];
+    const older = disks.filter(({ isPresent, rules = 0 }) => isPresent && rules < RULES);
+    const stewards = this.#members.filter(member => !older.some(({ peer }) => peer === member));
+    const shards = SHARDS.filter(shard => stewardOf(shard, stewards) === port.peer);
     if (shards.length === 0) return timing.collectMs;
-    const [startMs, startedAt] = [environment.now(), environment.wallMs()];
+    const [startMs, startedAt] = [environment.now(), port.time.now()];
     const scans = await Promise.allSettled(shards.map(shard => this.#scanShard(shard)));
     for (const scan of scans) if (scan.status === 'rejected') throw scan.reason;
     const durationMs = environment.now() - startMs;
@@ -71,25 +78,43 @@ export class Steward {
     // Keepers that still counted in this scan need another one when they have been absent for too long.
     const dueTimes = [...(await this.#parts.roster.states()).values()]
       .filter(({ isPresent, seenAt }) => !isPresent && seenAt + timing.absentMs > startedAt)
-      .map(({ seenAt }) => seenAt + timing.absentMs - environment.wallMs());
+      .map(({ seenAt }) => seenAt + timing.absentMs - port.time.now());
     return Math.min(timing.collectMs, ...dueTimes);
   }
 
   async #scanShard(shard: string): Promise<void> {
     const { port, timing } = this.#context;
-    const { roster, recruiter, note } = this.#parts;
+    const { roster, note } = this.#parts;
     const nowMs = port.environment.now();
     const isDue = nowMs - (this.#collectedAt.get(shard) ?? -Infinity) >= timing.collectMs;
     // In the middle of a merge, pins may be missing.
     const collects = isDue && !note.isMergingWithin(HOUR_MS);
     const files = await scanShard(port, shard, collects ? 'all' : 'records');
-    for (const [id, { record }] of files) {
-      if (record === null || isInline(record)) continue;
-      if (record.releasedAt === null) void recruiter.follow(id, record);
-    }
+    await this.#repair(files);
     if (!collects) return;
+    await port.time.ready();
     await collectFiles(this.#context, files);
     if (shard === SHARDS[0]) await collectDisks(this.#context, await roster.states());
     this.#collectedAt.set(shard, nowMs);
+  }
+
+  /** Starts the repair of each file. One without a present holder first needs another source. */
+  async #repair(files: ReadonlyMap<FileId, StoredFile>): Promise<void> {
+    const { roster, recruiter } = this.#parts;
+    const disks = await roster.states();
+    const stranded: [FileId, FileRecord][] = [];
+    for (const [id, { record }] of files) {
+      if (record === null || record.releasedAt !== null) continue;
+      const isPresent = wholeHoldersOf(record).some(disk => disks.get(disk)?.isPresent);
+      if (isPresent || isInline(record)) void recruiter.follow(id, record);
+      else stranded.push([id, record]);
+    }
+    const found = new Map<FileId, DiskState[]>();
+    await findSources(this.#context, disks, stranded, (id, disk) =>
+      found.set(id, [...(found.get(id) ?? []), disk]),
+    );
+    for (const [id, record] of stranded) {
+      void recruiter.follow(id, record, { sources: found.get(id) ?? [] });
+    }
   }
 }

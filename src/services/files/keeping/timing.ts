@@ -41,6 +41,9 @@ export const MERGE_MS = 30 * DAY_MS;
 /** How long a dropped record stays, so that absent keepers learn of the drop. */
 export const DROPPED_MS = 90 * DAY_MS;
 
+/** Clocks that agree differ by at most this. A stored time that is further ahead comes from a wrong clock. */
+export const SKEW_MS = MINUTE_MS;
+
 const PERIOD_MS_MIN = 100;
 /** Timers overflow at 24.8 days. */
 const PERIOD_MS_MAX = 24 * DAY_MS;

@@ -21,13 +21,22 @@ export interface Origin {
   readonly isKept: boolean;
   /** Resolves to the peers that should have the file, or to its content if that lies in its record. */
   locate(): Promise<{ readonly peers: readonly PeerId[]; readonly bytes: Uint8Array | null }>;
-  /** Resolves to the reason why none of these peers is there; null if one is, or if that is unknown. */
-  absence(): Promise<FilesError | null>;
+  /** Asks whether these peers are there. */
+  probe(): Promise<Probe>;
 }
 
-/** The origin of a file whose holders the caller knows. */
-export function namedHolders(peers: readonly PeerId[]): Origin {
-  return { isKept: false, locate: async () => ({ peers, bytes: null }), absence: async () => null };
+export interface Probe {
+  /** The reason why no peer with the file is there; null if one is, or if that is unknown. */
+  readonly absence: FilesError | null;
+  /** Further peers that have the whole file. */
+  readonly peers: readonly PeerId[];
+}
+
+const UNKNOWN: Probe = { absence: null, peers: [] };
+
+/** The origin of a file whose holders, or whose bytes, the caller knows. */
+export function namedHolders(peers: readonly PeerId[], bytes: Uint8Array | null = null): Origin {
+  return { isKept: false, locate: async () => ({ peers, bytes }), probe: async () => UNKNOWN };
 }
 
 type Step<T> = null | 'running' | { readonly result: T; readonly atMs: number };
@@ -74,8 +83,8 @@ export class HolderSearch {
     if (lookup.result instanceof FilesError) return lookup.result;
     const hasHope = this.#hasHope(nowMs);
     if (!hasHope && this.#hadSource && this.#lookupCount < LOOKUP_COUNT_MAX) return this.#lookUp();
-    if (this.#isPatient) return !hasHope && nowMs - lookup.atMs > REPEAT_MS ? this.#lookUp() : null;
     if (this.#probe === null && (!hasHope || nowMs - lookup.atMs > PROBE_MS)) this.#startProbe();
+    if (this.#isPatient) return !hasHope && nowMs - lookup.atMs > REPEAT_MS ? this.#lookUp() : null;
     if (hasHope || this.#probe === 'running') return null;
     return lookup.result ?? this.#failure();
   }
@@ -149,12 +158,14 @@ export class HolderSearch {
 
   #startProbe(): void {
     this.#probe = 'running';
-    const finish = (result: FilesError | null): void => {
+    const finish = ({ absence, peers }: Probe): void => {
       if (this.#probe !== 'running') return; // A lookup has found other keepers meanwhile.
-      this.#probe = { result, atMs: this.#ports.context.ring.environment.now() };
+      this.#probe = { result: absence, atMs: this.#ports.context.ring.environment.now() };
+      for (const peer of peers) this.#download.candidates.name(peer);
+      if (peers.length > 0) this.#download.update();
       this.#ports.onLoss();
     };
-    // The probe only words the error and hastens it. If it fails, the dials decide.
-    this.#ports.context.background(this.#origin.absence().then(finish, () => finish(null)));
+    // If the probe fails, the dials decide.
+    this.#ports.context.background(this.#origin.probe().then(finish, () => finish(UNKNOWN)));
   }
 }

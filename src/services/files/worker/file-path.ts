@@ -9,6 +9,11 @@ export function parseFilePath({ pathname }: URL): { network: string; id: string 
   return network === undefined || id === undefined ? null : { network, id };
 }
 
+/** Whether this URL, or link, is that of a file with the option `download`. */
+export function isDownload({ pathname, search }: Pick<URL, 'pathname' | 'search'>): boolean {
+  return PATH.test(pathname) && new URLSearchParams(search).has('download');
+}
+
 /** The topic under which tabs answer for the files of a network. */
 export function topicOf(network: string): string {
   return `files/${network}`;

@@ -1,4 +1,4 @@
-import { parseFilePath, topicOf } from './file-path.ts';
+import { isDownload, parseFilePath, topicOf } from './file-path.ts';
 import { relay } from './relay.ts';
 import type { WorkerFetchEvent } from './scope.ts';
 
@@ -17,7 +17,7 @@ export function respondWithFile(event: WorkerFetchEvent): boolean {
 }
 
 async function respond(event: WorkerFetchEvent, topic: string): Promise<Response> {
-  const { method, destination } = event.request;
+  const { method, destination, url } = event.request;
   if (method !== 'GET' && method !== 'HEAD') {
     const headers = { allow: 'GET, HEAD' };
     return new Response(`the method must be GET or HEAD, got ${method}`, { status: 405, headers });
@@ -26,6 +26,11 @@ async function respond(event: WorkerFetchEvent, topic: string): Promise<Response
     return new Response('a file cannot be loaded as a script', { status: 403 });
   }
   const response = await relay(event, { topic });
+  // The text of an error would replace the application. After status 204, the browser stays on the page.
+  if (!response?.ok && destination === 'document' && isDownload(new URL(url))) {
+    await response?.body?.cancel();
+    return new Response(null, { status: 204 });
+  }
   return response ?? new Response('No open tab has the files of this network.', { status: 503 });
 }
 

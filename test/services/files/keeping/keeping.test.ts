@@ -1,5 +1,7 @@
 import { expect } from 'chai';
+import { DISKS } from '../../../../src/services/files/keeping/disk-row.ts';
 import { keepersOf } from '../../../../src/services/files/keeping/record.ts';
+import { SHARDS } from '../../../../src/services/files/keeping/rows.ts';
 import {
   checkTiming,
   DAY_MS,
@@ -13,6 +15,8 @@ import type { Browser, Tab } from './model/tab.ts';
 import { recordIn, shardOf, Model } from './model/model.ts';
 
 const ID = 'a'.repeat(64);
+const OTHER = 'b'.repeat(64);
+const YEAR_MS = 365 * DAY_MS;
 const SIZE = 10_000;
 const FILE_COUNT = isLong ? 5_000 : 400;
 
@@ -98,6 +102,19 @@ describe('keeping files (on a model of the ring)', () => {
       expect(scene.holders).to.have.length(3);
     });
 
+    it('of a small file count as those of a large one, and can come from the ring', async () => {
+      const [adder] = await scene.open(1);
+      const [other] = await scene.open(1, { space: 0 });
+      await scene.result(adder!.add(ID, 100, { elsewhere: true }));
+      const kept = other!.keeping.kept(ID);
+      expect(await scene.result(kept)).to.equal('pending');
+      world.close(adder!.browser);
+      await scene.open(2);
+      expect([await scene.result(kept), await scene.state(other!)]).to.eql(['pending', 'at-risk']);
+      await scene.open(1);
+      expect(await scene.result(kept)).to.equal(undefined);
+    });
+
     it('count each browser once, however many tabs it has', async () => {
       const [tab] = await scene.open(1);
       const [second] = [world.open(tab!.browser), world.open(tab!.browser)];
@@ -168,16 +185,62 @@ describe('keeping files (on a model of the ring)', () => {
       expect([await scene.state(tab!), scene.keeperCount]).to.eql(['kept', 4]);
     });
 
-    it('stops at twice the copies, until absent disks are lost', async () => {
-      const [tab] = await scene.openWithFile(12);
-      for (let round = 0; round < 3; round++) {
-        for (const browser of scene.holders.slice(1)) world.close(browser);
-        await scene.pass(HOUR_MS);
+    it('goes on however many people leave for good, and lists at most twice the copies', async () => {
+      await scene.openWithFile(4);
+      for (let turn = 0; turn < 12; turn++) {
+        world.replace(scene.holders.toSorted((a, b) => a.joinedMs - b.joinedMs)[0]!);
+        await scene.pass(15 * MINUTE_MS);
+        expect(scene.holders, `after ${turn + 1} departures`).to.have.length(3);
+        expect(Object.keys(recordIn(scene.store, ID)!.holders)).to.have.length.at.most(6);
       }
-      expect(scene.holders).to.have.length(6);
-      await scene.pass(7.5 * DAY_MS);
-      const { state, keepers } = (await scene.result(tab!.keeping.status(ID))) as FileStatus;
-      expect([state, keepers.length]).to.eql(['kept', 3]);
+    });
+
+    it('counts a keeper again that has lost its place in the record', async () => {
+      const [stayer, first] = await scene.open(2);
+      await scene.addPinned(stayer!, { copies: 2 });
+      for (let turn = 0; turn < 3; turn++) {
+        const keeper = scene.holders.at(-1)!;
+        await scene.open(1);
+        world.close(keeper);
+        await scene.pass(15 * MINUTE_MS);
+      }
+      expect(recordIn(scene.store, ID)!.holders).not.to.have.property(first!.browser.volume.id);
+      world.close(scene.holders.at(-1)!);
+      await scene.pass(HOUR_MS);
+      const back = world.open(first!.browser);
+      await scene.pass(MINUTE_MS);
+      expect(await scene.state(back)).to.equal('kept');
+    });
+
+    it('is not left to tabs with older rules', async () => {
+      const { store } = scene;
+      const [newer, ...older] = await scene.open(7);
+      const write = store.write.bind(store);
+      store.write = ({ value, ...place }) => {
+        const isOlder = older.some(({ browser }) => browser.volume.id === place.sortKey);
+        write({ ...place, value: isOlder ? { ...(value as object), rules: 0 } : value });
+      };
+      // The older tabs repair nothing, because they hear of no members.
+      for (const tab of older) tab.onMembers!([]);
+      for (const tab of older) tab.onMembers = null;
+      const ids = SHARDS.map(shard => shard.repeat(64));
+      const adds = ids.map(id => older[0]!.add(id, SIZE, { copies: 2 }));
+      await scene.result(Promise.all(adds), 10 * MINUTE_MS);
+      world.close(older[0]!.browser);
+      await scene.pass(HOUR_MS);
+      const states = await scene.result(Promise.all(ids.map(id => newer!.keeping.status(id))));
+      expect((states as FileStatus[]).map(({ state }) => state)).to.eql(Array(16).fill('kept'));
+    });
+
+    it('takes a file from the cache of a reader when no keeper is present', async () => {
+      const [adder] = await scene.openWithFile(1);
+      const [reader] = await scene.open(1, { space: 0 });
+      const copy = structuredClone(adder!.browser.volume.copies.get(ID)!);
+      reader!.browser.volume.copies.set(ID, { ...copy, retention: 'cache' });
+      world.close(adder!.browser);
+      await scene.open(3);
+      await scene.pass(15 * MINUTE_MS);
+      expect(scene.holders).to.have.length(4).and.not.include(reader!.browser);
     });
 
     it('says away and names the disks, then lost, and takes that back', async () => {
@@ -185,7 +248,8 @@ describe('keeping files (on a model of the ring)', () => {
       const [reader] = await scene.open(1, { space: 0 });
       await scene.addPinned(tab!);
       world.close(tab!.browser);
-      const absence = await scene.result(reader!.keeping.absence(ID), 3_000);
+      const inspecting = reader!.keeping.inspect(ID).then(inspection => inspection.absence);
+      const absence = await scene.result(inspecting, 3_000);
       expect(absence).to.include({ code: 'away' });
       expect(String(absence)).to.include(tab!.browser.volume.id);
       await scene.pass(8 * DAY_MS);
@@ -201,6 +265,16 @@ describe('keeping files (on a model of the ring)', () => {
       tab!.browser.volume.setPiece(ID, 1, 'rotten');
       await scene.pass(2 * DAY_MS);
       expect([scene.holders.length, scene.keeperCount]).to.eql([3, 3]);
+    });
+
+    it('heals a damaged copy although the ring has failed at that moment', async () => {
+      const [tab] = await scene.openWithFile(3);
+      world.failureRatio = 1;
+      tab!.browser.volume.setPiece(ID, 1, 'missing');
+      await scene.pass(1_000);
+      world.failureRatio = 0;
+      await scene.pass(10 * MINUTE_MS);
+      expect(scene.holders).to.have.length(3);
     });
 
     it('does not count damaged copies, and heals one from the other', async () => {
@@ -255,7 +329,7 @@ describe('keeping files (on a model of the ring)', () => {
         const pinned = new Promise(resolve => {
           scene.world.onRead = (_, sortKey) => {
             const releasedMs =
-              scene.world.clock.nowMs - (recordIn(scene.store, ID)?.releasedAt ?? Infinity);
+              tab!.time.now() - (recordIn(scene.store, ID)?.releasedAt ?? Infinity);
             if (sortKey === `r/${ID}` && releasedMs >= DAY_MS) resolve(tab!.sleep(delayMs));
           };
         }).then(() => tab!.pin(ID, 'late'));
@@ -286,7 +360,141 @@ describe('keeping files (on a model of the ring)', () => {
       expect(await scene.result(tab!.keeping.locate(ID))).to.deep.include({
         bytes: new Uint8Array(2048),
       });
-      expect([await scene.state(tab!), tab!.browser.volume.keptBytes()]).to.eql(['kept', 2049]);
+      expect([await scene.state(tab!), tab!.browser.volume.keptBytes()]).to.eql(['local', 4097]);
+      expect([...scene.store.range(shardOf('b'), { prefix: 'b/' })]).to.eql([]);
+    });
+
+    it('ends a temporary pin after a day, unless it has become a lasting one', async () => {
+      const [tab] = await scene.open(3);
+      await scene.result(tab!.add(OTHER, SIZE, { pin: 'post' }));
+      await scene.addPinned(tab!, { pin: 'post' });
+      await scene.result(tab!.add(ID, SIZE, { pin: 'post' }), 4 * DAY_MS);
+      expect(world.browsers.map(({ volume }) => volume.keptBytes())).to.eql([SIZE, SIZE, SIZE]);
+      expect(await scene.state(tab!)).to.equal('kept');
+    });
+  });
+
+  describe('freeing', () => {
+    it('deletes a file on all present disks at once, unless it has any pin', async () => {
+      const [tab, other] = await scene.open(3);
+      await scene.addPinned(tab!, { pin: 'post' });
+      await scene.result(Promise.all([other!.pin(ID, 'site'), other!.add(OTHER, SIZE)]));
+      const free = (name: string): Promise<unknown> =>
+        scene.result(
+          tab!.unpin(ID, name).then(() => tab!.keeping.free([ID, OTHER])),
+          3_000,
+        );
+      await free('post');
+      expect(scene.holders).to.have.length(3);
+      await free('site');
+      expect(world.browsers.map(({ volume }) => volume.keptBytes())).to.eql([SIZE, SIZE, SIZE]);
+      expect(await scene.state(tab!)).to.equal('gone');
+    });
+
+    it('loses no file that is pinned or added at any moment of it', async () => {
+      const results = new Set<unknown>();
+      for (let delayMs = 0; delayMs <= 1_000; delayMs += 50) {
+        for (const adds of [false, true]) {
+          scene = new Scene();
+          const [tab, other] = await scene.open(3);
+          await scene.addPinned(tab!, { pin: 'post' });
+          void tab!.unpin(ID, 'post').then(() => tab!.keeping.free([ID]));
+          const racing = other!.sleep(delayMs).then(async () => {
+            if (adds) await other!.add(ID, SIZE, { pin: 'new' });
+            await other!.pin(ID, 'new');
+          });
+          const result = await scene.result(racing, 5 * MINUTE_MS);
+          expect(result).to.be.oneOf(adds ? [undefined] : [undefined, 'gone']);
+          expect(scene.holders, `${delayMs} ms`).to.have.length(result === 'gone' ? 0 : 3);
+          results.add(result);
+        }
+      }
+      expect([...results]).to.eql([undefined, 'gone']);
+    });
+
+    it('makes room for the next file at once', async () => {
+      const [tab] = await scene.open(2, { space: SIZE });
+      await scene.addPinned(tab!, { pin: 'post', copies: 2 });
+      await scene.pass(HOUR_MS);
+      const next = async (): Promise<void> => {
+        await tab!.unpin(ID, 'post');
+        await tab!.keeping.free([ID]);
+        await tab!.add(OTHER, SIZE, { copies: 2 });
+        await tab!.keeping.kept(OTHER);
+      };
+      expect(await scene.result(next())).to.equal(undefined);
+    });
+  });
+
+  describe('a wrong clock', () => {
+    it('that jumps ahead in a lone browser deletes nothing early', async () => {
+      const [tab] = await scene.open(1);
+      await scene.result(tab!.add(ID, SIZE));
+      for (let jump = 1; jump <= 7; jump++) {
+        world.setClock(tab!.browser, jump * YEAR_MS);
+        await scene.pass(6.5 * HOUR_MS);
+      }
+      expect(await scene.state(tab!)).to.equal('local');
+      await scene.pass(2 * DAY_MS);
+      expect(scene.holders).to.eql([]);
+    });
+
+    it('that was behind does not shorten the 30 days of a file that is entered anew', async () => {
+      const [tab] = await scene.openWithFile(1);
+      world.setClock(tab!.browser, -YEAR_MS);
+      const store = world.newStore();
+      world.stores.delete(scene.store);
+      world.move([tab!.browser], store);
+      await scene.pass(HOUR_MS);
+      for (let i = 0; i < 2; i++) world.open(world.addBrowser(store));
+      await scene.pass(5 * DAY_MS);
+      expect(await scene.state(tab!)).to.equal('kept');
+    });
+
+    it('that was behind does not end the pin of an add early', async () => {
+      const [tab] = await scene.open(1);
+      world.setClock(tab!.browser, -YEAR_MS);
+      await scene.result(tab!.add(ID, SIZE));
+      world.setClock(tab!.browser, 0);
+      await scene.open(2);
+      await scene.pass(13 * HOUR_MS);
+      await scene.result(tab!.keeping.free([ID]));
+      expect(scene.holders).to.have.length(3);
+    });
+
+    it('that was ahead neither keeps garbage nor an absent keeper', async () => {
+      const [tab] = await scene.open(1);
+      world.setClock(tab!.browser, YEAR_MS);
+      await scene.addPinned(tab!, { copies: 1 });
+      await scene.result(tab!.add(OTHER, SIZE));
+      const [reader] = await scene.open(1, { space: 0 });
+      const copy = structuredClone(tab!.browser.volume.copies.get(ID)!);
+      reader!.browser.volume.copies.set(ID, { ...copy, retention: 'cache' });
+      world.close(tab!.browser);
+      await scene.open(1);
+      await scene.pass(15 * MINUTE_MS);
+      expect(await scene.state(reader!)).to.equal('kept');
+      await scene.pass(8 * DAY_MS);
+      expect(await scene.result(reader!.keeping.status(OTHER))).to.equal('gone');
+      expect(scene.store.rows(DISKS).size).to.equal(2);
+    });
+  });
+
+  describe('a page', () => {
+    it('asks before it closes while it has the only copy, also after a reload', async () => {
+      world.asksBeforeClose = true;
+      const [first] = await scene.open(1);
+      await scene.result(first!.add(OTHER, SIZE, { copies: 1 }));
+      expect(first!.holdCount).to.equal(0);
+      await scene.addPinned(first!);
+      expect(first!.holdCount).to.equal(1);
+      world.close(first!.browser);
+      const reloaded = world.open(first!.browser);
+      await scene.pass(5_000);
+      expect(reloaded.holdCount).to.equal(1);
+      await scene.open(1);
+      await scene.pass(MINUTE_MS);
+      expect([scene.holders.length, reloaded.holdCount]).to.eql([2, 0]);
     });
   });
 

@@ -4,6 +4,9 @@ import { runMonth } from './month.ts';
 
 const FAULTS = [
   'wipes',
+  'departures',
+  'wrongClocks',
+  'frees',
   'flippedBits',
   'conflicts',
   'failedCalls',

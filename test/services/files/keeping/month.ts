@@ -1,6 +1,6 @@
 import { FilesError } from '../../../../src/services/files/errors.ts';
 import { DISKS } from '../../../../src/services/files/keeping/disk-row.ts';
-import { INLINE_BYTES, keepersOf } from '../../../../src/services/files/keeping/record.ts';
+import { INLINE_BYTES } from '../../../../src/services/files/keeping/record.ts';
 import { SHARDS } from '../../../../src/services/files/keeping/rows.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../src/services/files/keeping/timing.ts';
 import { TabringError } from '../../../../src/index.ts';
@@ -10,6 +10,7 @@ import { PIECE_COUNT } from './model/volume.ts';
 import { hasPinIn, recordIn, shardOf, Model } from './model/model.ts';
 
 const MONTH_MS = 30 * DAY_MS;
+const YEAR_MS = 365 * DAY_MS;
 const ROOMY_BYTES = 1e9;
 
 /** The time that a copy has to spread: an absence of ten minutes, its detection, and three retries. */
@@ -35,7 +36,8 @@ interface File {
 /**
  * Goal: no pinned file is lost once a copy has had time to spread, and no garbage is left.
  *
- * Method: the real keeping code of 5 to 8 browsers runs for a month on the model. Browsers come and go, disks are
+ * Method: the real keeping code of 5 to 8 browsers runs for a month on the model. Browsers come and go, people
+ * leave for good one after the other, one clock at a time is wrong by minutes to years, files are freed early, disks are
  * wiped, bits flip, ring calls fail, and the network splits, merges and begins anew. Pins and adds are aimed at running
  * collections and deletions. `Model` checks the invariants throughout. After each calm period, every pinned file with
  * a present copy must have as many present keepers as it can get. So a file may be lost only if a fault destroys its
@@ -79,6 +81,8 @@ class Month {
     this.#every(2 * DAY_MS, () => this.#changePin());
     this.#every(8 * DAY_MS, () => this.#wipe());
     this.#every(3 * DAY_MS, () => this.#flipBit());
+    this.#every(3 * DAY_MS, () => this.#setClock());
+    this.#every(15 * DAY_MS, () => this.#turnOver(10));
     this.#every(10 * DAY_MS, () => this.#shrink());
     this.#later(world.random.between(1, 8) * DAY_MS, () => this.#split());
     await world.clock.run(MONTH_MS);
@@ -123,7 +127,7 @@ class Month {
     }
   }
 
-  #checkFate({ id, size, excuse }: File): void {
+  #checkFate({ id, excuse }: File): void {
     const { world } = this;
     const holders = world.browsers.filter(
       ({ volume }) => volume.copies.get(id)?.retention === 'kept',
@@ -136,12 +140,11 @@ class Month {
       return;
     }
     const intact = holders.filter(({ volume }) => volume.keepsIntact(id));
-    const isInline = size <= INLINE_BYTES;
-    const isThere = isInline ? this.#main.rows(shardOf(id)).has(`b/${id}`) : intact.length > 0;
+    const isThere = intact.length > 0 || this.#main.rows(shardOf(id)).has(`b/${id}`);
     if (!isThere) return excuse ? world.count(excuse) : world.fail(`${id} has a pin and is lost`);
     world.count('survivors');
     const keepers = intact.filter(({ volume }) => record?.holders[volume.id] === 'keeper');
-    if (record?.droppedAt === null && (isInline || keepers.length >= record.copies)) return;
+    if (record?.droppedAt === null && keepers.length >= record.copies) return;
     world.fail(`${id} ends with ${keepers.length} keepers: ${JSON.stringify(record)}`);
   }
 
@@ -149,7 +152,7 @@ class Month {
   #disturb(recoveryMs = SPREAD_MS): void {
     const { nowMs } = this.world.clock;
     for (const file of nowMs < this.#dueMs ? [] : this.#files.values()) {
-      if (nowMs < file.dueMs || file.size <= INLINE_BYTES) continue;
+      if (nowMs < file.dueMs) continue;
       for (const store of this.world.stores) this.#checkSpread(file.id, store);
     }
     this.#dueMs = Math.max(this.#dueMs, nowMs + recoveryMs);
@@ -167,14 +170,7 @@ class Month {
     const canKeep = ({ space, volume }: Browser): boolean =>
       Math.min(space, volume.capacityBytes) >= ROOMY_BYTES &&
       !(record.elsewhere && record.adder === volume.id);
-    // A disk that was lost only hours ago may not have caused a scan yet.
-    const listed = keepersOf(record).filter(disk => {
-      const seenAt = world.seenAt.get(disk) ?? -Infinity;
-      return world.clock.nowMs - seenAt < 7 * DAY_MS + AUDIT_MS;
-    });
-    if (present.filter(isKeeper).length >= record.copies || listed.length >= 2 * record.copies) {
-      return;
-    }
+    if (present.filter(isKeeper).length >= record.copies) return;
     const idle = present.find(one => canKeep(one) && !isKeeper(one));
     if (idle) world.fail(`${id} has not spread to ${idle.name}: ${JSON.stringify(record)}`);
   }
@@ -258,9 +254,15 @@ class Month {
   async #add(tab: Tab, file: File): Promise<void> {
     const { random, clock } = this.world;
     file.dueMs = Math.max(file.dueMs, clock.nowMs + SPREAD_MS);
-    await tab.add(file.id, file.size, {
+    const adding = tab.add(file.id, file.size, {
       copies: random.pick([1, 2, 3, 3]),
       elsewhere: random.next() < 0.2,
+      ...(random.next() < 0.5 && { pin: 'a' }),
+    });
+    await adding.catch((error: unknown) => {
+      // A rejected add may have set its pin all the same. It is then like a late pin.
+      file.dueMs = Math.max(file.dueMs, clock.nowMs + AUDIT_MS);
+      throw error;
     });
     file.excuse = null;
     this.world.count('adds');
@@ -277,7 +279,41 @@ class Month {
     if (this.#files.size === 0) return;
     const file = random.pick([...this.#files.values()]);
     if (random.next() < 0.4) this.#act(tab => this.#pin(tab, file));
-    else this.#act(tab => Promise.all(['a', 'b'].map(name => tab.unpin(file.id, name))).then());
+    else this.#act(tab => this.#unpin(tab, file));
+  }
+
+  async #unpin(tab: Tab, { id }: File): Promise<void> {
+    await Promise.all(['a', 'b'].map(name => tab.unpin(id, name)));
+    if (this.world.random.next() < 0.3) return;
+    const near = this.world.browsers.filter(({ store }) => store === tab.browser.store);
+    const file = this.#files.get(id)!;
+    if (this.world.random.next() < 0.5) {
+      this.#later(this.world.random.below(400), () => this.#act(one => this.#pin(one, file), near));
+    }
+    await tab.keeping.free([id]);
+    this.world.count('frees');
+  }
+
+  /** One clock at a time is wrong, by 2 minutes to 10 years in either direction. */
+  #setClock(): void {
+    const { random, browsers } = this.world;
+    this.#disturb();
+    for (const browser of browsers) if (browser.offsetMs !== 0) this.world.setClock(browser, 0);
+    const sizeMs = 2 * MINUTE_MS * ((5 * YEAR_MS) / MINUTE_MS) ** random.next();
+    this.world.setClock(random.pick(browsers), Math.round(random.pick([-1, 1]) * sizeMs));
+    this.world.count('wrongClocks');
+  }
+
+  /** The present person who has been there longest leaves for good, so many times, each after the time to spread. */
+  #turnOver(count: number): void {
+    const present = this.world.browsers.filter(({ tabs }) => tabs.length > 0);
+    const [browser] = present.sort((a, b) => a.joinedMs - b.joinedMs);
+    if (!browser || present.length < 2 || count === 0) return;
+    this.#disturb();
+    for (const id of browser.volume.copies.keys()) this.#onLoss(browser, id, 'lastCopyDestroyed');
+    this.world.replace(browser);
+    this.world.count('departures');
+    this.#later(SPREAD_MS + MINUTE_MS, () => this.#turnOver(count - 1));
   }
 
   /** Aims a pin at a collection that may drop a file, and an `add` at a transaction that may delete it. */

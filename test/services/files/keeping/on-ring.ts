@@ -6,7 +6,7 @@ import {
   type Files,
 } from '../../../../src/services/files/index.ts';
 import { TabringError, type PeerId, type Role, type Tabring } from '../../../../src/index.ts';
-import { Storm, type StormReport } from '../../../support/storm.ts';
+import { EPOCH_MS, Storm, type StormReport } from '../../../support/storm.ts';
 import { JOIN, NETWORK } from '../../../support/world.ts';
 import { bytesOf, isSame, sample } from '../world.ts';
 
@@ -36,12 +36,13 @@ interface Person {
 /**
  * Goal: the model of `month.ts` hides nothing. Method: `openFiles` runs on the simulated ring, with the real swarm and
  * periods of seconds. Two networks are founded apart; one drops a file that the other has pinned, and they merge. Then
- * keepers are wiped, are absent, reload or rot, each fault after the one before has been repaired, while pins race the
- * collection. At the end every pinned file is read and has its copies, and every other one is deleted.
+ * keepers leave for good, are absent, reload or rot, each fault after the one before has been repaired, while one clock
+ * is wrong and pins race the collection.
+ * At the end every pinned file is read and has its copies, and every other one is deleted.
  */
 export async function runOnRing(seed: number): Promise<StormReport> {
   const options = { slotCount: 16, hasCodec: true, network: NETWORK, hasManyFounders: true };
-  const storm = new Storm(seed, { ...options, join: JOIN });
+  const storm = new Storm(seed, { ...options, join: JOIN, epochMs: EPOCH_MS });
   const keepers = new Keepers(storm);
   await storm.phase(() => keepers.run(), 600_000);
   return storm.result(keepers.counts);
@@ -65,13 +66,17 @@ class Keepers {
 
   async run(): Promise<void> {
     const user = await this.#mergeTwoNetworks();
+    this.#storm.startWrongClocks({ everyMs: 15_000 });
     for (let round = 0; round < 3; round++) {
       await this.#storm.sim.sleep(SPREAD_MS);
       const racing = [this.#racePin(user), this.#racePin(user), this.#racePin(user)];
       await this.#storm.sim.sleep(3_000);
-      await this.#fault();
+      await this.#fault(
+        round === 0 ? ['departures'] : ['departures', 'absences', 'reloads', 'flippedBits'],
+      );
       await Promise.all(racing);
     }
+    this.#storm.mend();
     const [first] = this.#pinned;
     await user.unpin(first!, 'row');
     this.#pinned.delete(first!);
@@ -106,9 +111,9 @@ class Keepers {
     return user;
   }
 
-  async #fault(): Promise<void> {
+  async #fault(kinds: readonly string[]): Promise<void> {
     const { sim } = this.#storm;
-    const kind = sim.random.pick(['wipes', 'absences', 'reloads', 'flippedBits']);
+    const kind = sim.random.pick(kinds);
     const person = sim.random.pick(this.#people);
     const { volume, disk, files } = person;
     this.#count(kind);
@@ -116,7 +121,7 @@ class Keepers {
     sim.crash(files.ring);
     disk.close();
     this.#people.splice(this.#people.indexOf(person), 1);
-    if (kind === 'wipes') return this.#arrive();
+    if (kind === 'departures') return this.#arrive();
     if (kind === 'absences') await sim.sleep(SPREAD_MS);
     this.#people.push(await this.#open(await sim.reload(files.ring), { volume }));
   }
@@ -152,7 +157,7 @@ class Keepers {
     }
     const isWhole = isSame(await bytesOf(user.read(id)), content);
     const wholeCount = copies.filter(file => file?.missing === 0).length;
-    if (isWhole && state === 'kept' && (wholeCount >= 3 || content.length <= 2048)) {
+    if (isWhole && state === 'kept' && wholeCount >= 3) {
       return this.#count('survivors');
     }
     this.#storm.report(`${id} has a pin, but is ${state} on ${wholeCount} disks`);

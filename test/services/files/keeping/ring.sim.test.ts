@@ -10,6 +10,7 @@ describe('keeping files (simulated)', () => {
       const { violations, counts } = await runOnRing(seed);
       expect(violations).to.eql([]);
       expect(counts).to.include.keys('merges', 'droppedApart', 'survivors', 'deleted');
+      expect(counts).to.include.keys('wrongClocks', 'departures');
     });
   }
 

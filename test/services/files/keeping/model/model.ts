@@ -30,7 +30,8 @@ export function hasPinIn(store: Store, id: string): boolean {
  *
  * 2. A disk that is entered as a keeper has the whole file.
  * 3. A disk deletes only a file that is dropped, and has no pin in the disk's present or unmerged former lineages. It
- *    turns a whole copy into cache only if enough other disks keep the file. No file is dropped while it has a pin.
+ *    turns a whole copy into cache only if enough other disks keep the file. No file is dropped while it has a pin,
+ *    or within a day of its `add`, whatever the clocks show.
  * 4. No row is larger than an inline file, and no disk fetches more than the space that it offers.
  */
 export class Model implements Surroundings {
@@ -41,9 +42,9 @@ export class Model implements Surroundings {
   readonly counts: Record<string, number> = {};
   /** The lineages whose rows are not lost, and have not all been merged. */
   readonly stores = new Set<Store>();
-  /** When each disk last wrote its row. The row itself is deleted when the disk is lost. */
-  readonly seenAt = new Map<string, number>();
   failureRatio = 0;
+  /** Whether new tabs ask before they close. They then read a record every two seconds, which a month cannot afford. */
+  asksBeforeClose = false;
   onRead: Surroundings['onRead'] = () => {};
   /** Called before a disk deletes a file. */
   onRemove: (browser: Browser, id: string) => void = () => {};
@@ -52,6 +53,8 @@ export class Model implements Surroundings {
   /** When each disk last committed in each lineage. */
   readonly #visits = new Map<Volume, Map<Store, number>>();
   readonly #recordWrittenAt = new Map<string, number>();
+  /** When each file was last added in each lineage, with a pin that has no name. */
+  readonly #addedAt = new Map<string, number>();
   #serial = 0;
 
   constructor(seed: number) {
@@ -80,23 +83,29 @@ export class Model implements Surroundings {
 
   addBrowser(store: Store, { space = 1e9, capacityBytes = 1e9 } = {}): Browser {
     const volume = new Volume(this.newId(8), capacityBytes, this.clock);
-    const browser = { name: `browser ${this.browsers.length}`, volume, store, space, tabs: [] };
+    const voter = { offsetMs: 0, joinedMs: this.clock.nowMs, ran: null };
+    const name = `browser ${this.browsers.length}`;
+    const browser = { name, volume, store, space, tabs: [], ...voter };
     this.browsers.push(browser);
     return browser;
   }
 
   /** Opens a tab. After a reload, pass the former tab's peer id. */
   open(browser: Browser, peer = `peer ${this.#serial++}` as PeerId): Tab {
-    const tab = new Tab(this, browser, peer);
-    if (browser.tabs.push(tab) === 1) tab.serve();
+    const tab = new Tab(this, browser, peer, this.asksBeforeClose);
+    browser.tabs.push(tab);
+    this.#vote();
+    if (browser.tabs.length === 1) tab.serve();
     return tab;
   }
 
   crash(tab: Tab): void {
     const { tabs } = tab.browser;
     const place = tabs.indexOf(tab);
+    tab.time.note();
     tab.crash();
     tabs.splice(place, 1);
+    this.#vote();
     if (place === 0) tabs[0]?.serve();
     this.clock.after(this.random.between(1_000, 60_000), () => {
       if (this.#members.get(tab.peer) !== tab) return;
@@ -114,10 +123,24 @@ export class Model implements Surroundings {
     browser.volume = new Volume(this.newId(8), browser.volume.capacityBytes, this.clock);
   }
 
+  /** Sets a browser's clock this far ahead, or behind. */
+  setClock(browser: Browser, offsetMs: number): void {
+    browser.offsetMs = offsetMs;
+    this.#vote();
+  }
+
+  /** The owner never returns, and a new person with an empty disk takes the place. */
+  replace(browser: Browser): Tab {
+    this.wipe(browser);
+    Object.assign(browser, { offsetMs: 0, joinedMs: this.clock.nowMs, ran: null });
+    return this.open(browser);
+  }
+
   /** Moves browsers to another lineage. Their tabs keep running. */
   move(browsers: readonly Browser[], store: Store): void {
     const concerned = new Set([store, ...browsers.map(browser => browser.store)]);
     for (const browser of browsers) browser.store = store;
+    this.#vote();
     for (const tab of browsers.flatMap(({ tabs }) => tabs)) tab.onLineage?.();
     for (const one of concerned) this.#tellMembers(one);
   }
@@ -168,11 +191,14 @@ export class Model implements Surroundings {
     }
     for (const write of writes) {
       store.write(write);
-      if (write.sortKey === volume.id && write.value) this.seenAt.set(volume.id, this.clock.nowMs);
       this.#recordWrittenAt.set(write.sortKey, this.clock.nowMs);
       this.count('writes');
     }
     for (const [id, before] of touched) this.#checkRecord(browser, id, before);
+  }
+
+  onAdded({ browser }: Tab, id: string, startMs: number): void {
+    this.#addedAt.set(`${browser.store.id}/${id}`, startMs);
   }
 
   onDisk({ browser }: Tab, action: 'fetch' | 'remove' | 'cache', id: string, size = 0): void {
@@ -196,6 +222,8 @@ export class Model implements Surroundings {
     }
     if (record.droppedAt === null) return;
     if (before?.droppedAt === null) this.count('drops');
+    const ageMs = this.clock.nowMs - (this.#addedAt.get(`${store.id}/${id}`) ?? -Infinity);
+    if (ageMs < DAY_MS) this.fail(`invariant 3: ${id} is dropped ${ageMs} ms after its add`);
     if (hasPinIn(store, id)) this.fail(`invariant 3: ${id} is dropped and has a pin`);
   }
 
@@ -235,6 +263,13 @@ export class Model implements Surroundings {
     );
     if (others.length >= (recordIn(store, id)?.copies ?? Infinity)) return;
     this.fail(`invariant 3: ${name} hands ${id} over to only ${others.length} disks`);
+  }
+
+  #vote(): void {
+    const present = this.browsers.filter(({ tabs }) => tabs.length > 0);
+    for (const { store, tabs } of present) {
+      for (const tab of tabs) tab.time.vote(present.filter(one => one.store === store));
+    }
   }
 
   #tellMembers(store: Store): void {

@@ -31,6 +31,10 @@ export class Store {
     this.#clock = clock;
   }
 
+  get isContinuation(): boolean {
+    return this.#origin !== null;
+  }
+
   rows(partition: string): Map<string, Cell> {
     if (!this.#partitions.has(partition)) this.#partitions.set(partition, new Map());
     return this.#partitions.get(partition)!;

@@ -1,7 +1,9 @@
 import { FilesError } from '../../../../../src/services/files/errors.ts';
+import type { Addition } from '../../../../../src/services/files/keeping/custodian.ts';
 import { Keeping } from '../../../../../src/services/files/keeping/keeping.ts';
 import type {
   KeepingDisk,
+  Location,
   RingPort,
   RowTransaction,
 } from '../../../../../src/services/files/keeping/port.ts';
@@ -17,14 +19,14 @@ import {
 import type { Random } from '../../../../../src/simulation/index.ts';
 import type { Clock } from './clock.ts';
 import { Attempt, pageOf, type Store, type Write } from './store.ts';
+import { ModelTime, type Voter } from './time.ts';
 import { PIECE_COUNT, type Volume } from './volume.ts';
 
 /** Operations end on multiples of this time, so that concurrent ones share a moment of the clock. */
 const TICK_MS = 50;
 
 /** A browser profile. */
-export interface Browser {
-  readonly name: string;
+export interface Browser extends Voter {
   volume: Volume;
   /** The lineage that its tabs are in, or will join. */
   store: Store;
@@ -48,6 +50,8 @@ export interface Surroundings {
   /** A transaction is about to read this row, or a collection has just scanned it. */
   onRead(tab: Tab, sortKey: string): void;
   commit(tab: Tab, writes: readonly Write[]): void;
+  /** An `add` that began at this time has pinned the file without a name. */
+  onAdded(tab: Tab, id: string, startMs: number): void;
   /** The tab is about to fetch a file, remove it or turn it into cache. */
   onDisk(tab: Tab, action: 'fetch' | 'remove' | 'cache', id: string, size?: number): void;
 }
@@ -58,7 +62,10 @@ export class Tab {
   readonly peer: PeerId;
   readonly keeping: Keeping;
   readonly port: RingPort;
+  readonly time: ModelTime;
   isOpen = true;
+  /** How many reasons the page has to ask before it closes. */
+  holdCount = 0;
   handler: ((payload: Value) => Promise<Value>) | null = null;
   onMembers: ((members: readonly PeerId[]) => void) | null = null;
   onLineage: (() => void) | null = null;
@@ -68,17 +75,23 @@ export class Tab {
   readonly #volume: Volume;
   readonly #onCrash = new Set<() => void>();
 
-  constructor(world: Surroundings, browser: Browser, peer: PeerId) {
+  constructor(world: Surroundings, browser: Browser, peer: PeerId, asksBeforeClose: boolean) {
     this.#world = world;
     this.#volume = browser.volume;
     this.browser = browser;
     this.peer = peer;
+    this.time = new ModelTime(world.clock, browser);
     this.port = this.#ringPort();
     const transfer = {
-      fetch: (id: string, holders: readonly PeerId[]) => this.#fetch(id, holders),
+      fetch: (id: string, location: Location) => this.#fetch(id, location),
       verify: async (id: string) => this.#volume.verify(id),
     };
-    const settings = { space: browser.space, copies: 3, timing: checkTiming() };
+    const hold = (): (() => void) => {
+      this.holdCount += 1;
+      return () => void (this.holdCount -= 1);
+    };
+    const holdPage = asksBeforeClose ? hold : undefined;
+    const settings = { space: browser.space, copies: 3, timing: checkTiming(), holdPage };
     this.keeping = new Keeping({ ...settings, port: this.port, disk: this.#disk(), transfer });
   }
 
@@ -89,13 +102,18 @@ export class Tab {
   }
 
   /** Does what `Files.add` does. */
-  add(id: string, size: number, { copies = 3, elsewhere = false } = {}): Promise<void> {
+  async add(id: string, size: number, options: Partial<Addition> = {}): Promise<void> {
     const bytes = new Uint8Array(size);
-    return this.keeping.register({ id, size, copies, elsewhere, bytes }, async () => {
-      this.#volume.create(id, size);
-      this.#volume.added.add(id);
-      for (let i = 0; i < PIECE_COUNT; i++) this.#volume.setPiece(id, i, 'good');
-    });
+    const [startMs, { store }] = [this.#world.clock.nowMs, this.browser];
+    await this.keeping.register(
+      { id, size, copies: 3, elsewhere: false, bytes, ...options },
+      async () => {
+        this.#volume.create(id, size);
+        this.#volume.added.add(id);
+        for (let i = 0; i < PIECE_COUNT; i++) this.#volume.setPiece(id, i, 'good');
+      },
+    );
+    if (!options.pin && store === this.browser.store) this.#world.onAdded(this, id, startMs);
   }
 
   pin(id: string, name: string): Promise<void> {
@@ -185,10 +203,11 @@ export class Tab {
       this.#read(store => id === store.id || store.merged.has(id));
     return {
       environment: this.#environment(),
+      time: this.time,
       peer: this.peer,
       isAlwaysOn: false,
       get lineage() {
-        return { id: browser.store.id, hasMerged };
+        return { id: browser.store.id, isContinuation: browser.store.isContinuation, hasMerged };
       },
       transaction: work => this.#transaction(work),
       get: (partition, sortKey) => this.#read(store => store.rows(partition).get(sortKey)?.value),
@@ -211,7 +230,7 @@ export class Tab {
     };
     return {
       now: () => clock.nowMs,
-      wallMs: () => clock.nowMs,
+      wallMs: unused,
       after: (delayMs, callback) => this.#after(delayMs, callback),
       random: () => random.next(),
       reportError: error => this.#world.fail(error instanceof Error ? error.stack! : String(error)),
@@ -270,14 +289,12 @@ export class Tab {
     return work().finally(release);
   }
 
-  async #fetch(id: string, holders: readonly PeerId[]): Promise<void> {
+  async #fetch(id: string, { peers, bytes }: Location): Promise<void> {
     const world = this.#world;
     const sources = (): Volume[] =>
-      holders.flatMap(peer => world.reach(this, peer)?.browser.volume ?? []);
+      [this.peer, ...peers].flatMap(peer => world.reach(this, peer)?.browser.volume ?? []);
     await this.#latency();
-    const size = sources()
-      .find(source => source.copies.has(id))
-      ?.copies.get(id)?.size;
+    const size = bytes?.length ?? sources().flatMap(({ copies }) => copies.get(id) ?? [])[0]?.size;
     if (size === undefined) throw new FilesError('away', 'no holder answers');
     world.onDisk(this, 'fetch', id, size);
     this.#volume.create(id, size);
@@ -289,7 +306,7 @@ export class Tab {
         if (piece === 'rotten') source.setPiece(id, index, 'missing');
         return piece === 'good';
       });
-      if (!isSent) throw new FilesError('away', 'no holder has the piece');
+      if (!isSent && !bytes) throw new FilesError('away', 'no holder has the piece');
       this.#volume.setPiece(id, index, 'good');
     }
   }
