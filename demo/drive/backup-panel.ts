@@ -1,8 +1,8 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { state } from 'lit/decorators.js';
 import type { Backup, BackupFolder, SaveProgress, Snapshot } from 'tabring/backup';
-import { zip } from 'tabring/drive';
-import { formatSize, saveStream } from 'tabring/drive/elements';
+import { zip, type ItemFailure } from 'tabring/drive';
+import { describeError, formatSize, saveStream } from 'tabring/drive/elements';
 import { countFiles, formatTime, Panel } from './panel.ts';
 
 /** Creates or opens a backup account, saves folders, and restores snapshots. */
@@ -107,14 +107,16 @@ export class BackupPanel extends Panel {
           onProgress: done =>
             (this.said = `Restored ${done.fileCount} of ${countFiles(fileCount)}…`),
         });
-        if (result.failures[0]) throw result.failures[0].error;
-        return `Restored ${countFiles(result.fileCount)} to “${path}”.`;
+        return `Restored ${countFiles(result.fileCount)} to “${path}”.${describeRest(result.failures)}`;
       });
     const download = (): Promise<void> =>
       this.run(async (_, signal) => {
         this.said = 'Restoring…';
-        await saveStream(zip(backup.restore(id, { signal })), `${name}.zip`, { signal });
-        return `Downloaded “${name}.zip”.`;
+        const failures: ItemFailure[] = [];
+        const onFailure = (failure: ItemFailure): void => void failures.push(failure);
+        const archive = zip(backup.restore(id, { signal }), { onFailure });
+        await saveStream(archive, `${name}.zip`, { signal });
+        return `Downloaded “${name}.zip”.${describeRest(failures)}`;
       });
     const forget = (): Promise<void> =>
       this.run(async (_, signal) => {
@@ -152,9 +154,18 @@ export class BackupPanel extends Panel {
             ? `Encrypted ${countFiles(progress.fileCount)}, ${formatSize(progress.bytes)}…`
             : `Waiting until ${copies} other browsers keep it: ${progress.keptCount} of ${progress.packCount} parts. Other tabs of this browser do not count.`;
       };
-      const { fileCount, addedBytes } = await backup.save(folder, { label, signal, onProgress });
+      const saved = await backup.save(folder, { label, signal, onProgress });
+      const { fileCount, addedBytes, failures } = saved;
       this.snapshots = await backup.snapshots();
-      return `Saved ${countFiles(fileCount)}. ${formatSize(addedBytes)} went to each of ${copies} other browsers.`;
+      return `Saved ${countFiles(fileCount)}. ${formatSize(addedBytes)} went to each of ${copies} other browsers.${describeRest(failures)}`;
     });
   }
+}
+
+/** Names the first of the files that were left out, with the reason for the very first. */
+function describeRest(failures: readonly ItemFailure[]): string {
+  if (!failures[0]) return '';
+  const names = failures.slice(0, 10).map(({ path }) => `“${path}”`);
+  const more = failures.length > names.length ? ` and ${failures.length - names.length} more` : '';
+  return ` Left out: ${names.join(', ')}${more}. ${describeError(failures[0].error)}`;
 }

@@ -1,15 +1,21 @@
-import { base64url } from 'jose';
-import type { Files } from '../../services/files/index.ts';
-import { TabringError, type CallOptions } from '../../index.ts';
+import type { FileId, Files } from '../../services/files/index.ts';
+import type { CallOptions } from '../../index.ts';
 import { waitOf, withDeadline } from '../../kit/waiting.ts';
 import { BackupError, checks } from './errors.ts';
 import type { Keys } from './keys.ts';
-import { Packer } from './packer.ts';
-import { readFolder } from './read-folder.ts';
 import { missing, Records, type SnapshotRecord } from './records.ts';
 import { restoreItems } from './restore.ts';
-import { decodeIndex, readStored } from './snapshot-index.ts';
-import type { BackupFolder, RestoredItem, RestoreOptions, SaveOptions, Snapshot } from './types.ts';
+import { saveFolder } from './save.ts';
+import { decodeIndex, readStored, type SnapshotIndex } from './snapshot-index.ts';
+import type {
+  BackupFolder,
+  RestoredItem,
+  RestoreOptions,
+  SavedSnapshot,
+  SaveOptions,
+  Snapshot,
+  SnapshotEntry,
+} from './types.ts';
 
 const LABEL_LENGTH_MAX = 255;
 
@@ -29,13 +35,19 @@ export class Backup {
     this.#records = new Records(files, account, keys);
   }
 
-  /** Saves a folder. Resolves when `copies` other browsers keep all of it, and waits while there are fewer. */
-  async save(folder: BackupFolder, options: SaveOptions = {}): Promise<Snapshot> {
+  /**
+   * Saves a folder, except the files that cannot be read. Resolves when `copies` other browsers keep all of it, and
+   * waits while there are fewer. After an interruption, the next call reuses what was sent.
+   */
+  async save(folder: BackupFolder, options: SaveOptions = {}): Promise<SavedSnapshot> {
     const { label = '' } = checks.wait(options);
     checkSave(folder, label);
-    return withDeadline(this.#files.ring.environment, options, BackupError, wait =>
-      this.#save(folder, label, { ...options, ...wait }),
-    );
+    const [files, keys, records] = [this.#files, this.#keys, this.#records];
+    return withDeadline(files.ring.environment, options, BackupError, async call => {
+      const save = { files, keys, records, id: records.newId(), label, call };
+      const { record, failures } = await saveFolder(save, folder, { ...options, ...call });
+      return { ...toSnapshot(record), failures };
+    });
   }
 
   /** The snapshots, the newest first. */
@@ -44,23 +56,38 @@ export class Backup {
     return records.filter(({ state }) => state === 'saved').map(toSnapshot);
   }
 
-  /** Yields the files and folders of a snapshot, in no particular order. Each file is checked before it is yielded. */
-  async *restore(
-    snapshot: Snapshot | string,
-    { path, ...fetching }: RestoreOptions = {},
-  ): AsyncGenerator<RestoredItem> {
-    const record = await this.#records.saved(idOf(snapshot), waitOf(fetching));
-    const read = (id: string): Promise<Uint8Array> =>
-      readStored(this.#files, this.#keys, id, fetching);
-    const { packs, items: all } = decodeIndex(await read(record.index));
-    const items = path ? all.filter(([each]) => `${each}/`.startsWith(`${path}/`)) : all;
-    if (path && items.length === 0) {
-      throw new BackupError('not-found', `the snapshot does not contain "${path}"`);
-    }
-    yield* restoreItems(this.#files.ring.environment, { packs, items }, read);
+  /** The paths of a snapshot, sorted. It reads only the snapshot's index. */
+  async list(snapshot: Snapshot | string, options: RestoreOptions = {}): Promise<SnapshotEntry[]> {
+    const { items, skipped = [] } = await this.#index(snapshot, options);
+    const entries = items.map(([path, modifiedAt, chunks]): SnapshotEntry => ({
+      path,
+      kind: chunks ? 'file' : 'folder',
+      size: (chunks ?? []).reduce((sum, [, , , length]) => sum + length, 0),
+      ...(modifiedAt !== null && { modifiedAt }),
+    }));
+    const lacking = skipped.map((path): SnapshotEntry => ({ path, kind: 'skipped', size: 0 }));
+    return [...entries, ...lacking].sort((a, b) => (a.path < b.path ? -1 : 1));
   }
 
-  /** Deletes a snapshot. Keepers delete the packs that no other snapshot uses. */
+  /**
+   * Yields the files and folders of a snapshot, in no particular order. Each file is checked before it is yielded. If
+   * some cannot be read, it yields all others first, and then throws an error whose `failures` name them.
+   */
+  async *restore(
+    snapshot: Snapshot | string,
+    options: RestoreOptions = {},
+  ): AsyncGenerator<RestoredItem> {
+    const { packs, items, skipped = [] } = await this.#index(snapshot, options);
+    if (options.path && items.length === 0 && skipped.length > 0) {
+      throw new BackupError('not-found', `"${options.path}" could not be read when it was saved`);
+    }
+    const read = (id: FileId, wait: boolean): Promise<Uint8Array> =>
+      readStored(this.#files, this.#keys, id, { ...waitOf(options), wait });
+    const { environment } = this.#files.ring;
+    yield* restoreItems({ environment, packs, read }, items, options.wait ?? false);
+  }
+
+  /** Deletes a snapshot. The packs that no other snapshot uses are freed at once. */
   async forget(snapshot: Snapshot | string, options: CallOptions = {}): Promise<void> {
     const id = idOf(snapshot);
     const didExist = await this.#records.forget(id, 'saved', options);
@@ -68,50 +95,20 @@ export class Backup {
     if (!didExist) throw missing(id);
   }
 
-  async #save(folder: BackupFolder, label: string, options: SaveOptions): Promise<Snapshot> {
-    const call = waitOf(options);
-    const { environment } = this.#files.ring;
-    const earlier = await this.#records.tidy(call);
-    const packer = new Packer(this.#files, this.#keys, earlier, call);
-    await packer.learn(label);
-    const { items, ...totals } = await readFolder(environment, folder, packer, options);
-    const stored = await packer.finish(items);
-    const record: SnapshotRecord = {
-      ...totals,
-      ...stored,
-      id: base64url.encode(environment.randomBytes(new Uint8Array(12))),
-      state: 'saving',
-      label,
-      savedAt: environment.wallMs(),
-      addedBytes: packer.addedBytes,
-    };
-    try {
-      await this.#records.begin(record, call);
-      await this.#untilKept(record, options);
-      await this.#records.finish(record.id, call);
-    } catch (error) {
-      await this.#abandon(record.id);
-      throw error;
-    }
-    return toSnapshot(record);
-  }
-
-  async #untilKept({ stored }: SnapshotRecord, { signal, onProgress }: SaveOptions): Promise<void> {
-    const packCount = stored.length;
-    for (const [keptCount, [id]] of stored.entries()) {
-      onProgress?.({ phase: 'keeping', keptCount, packCount });
-      await this.#files.kept(id, { signal });
-    }
-    onProgress?.({ phase: 'keeping', keptCount: packCount, packCount });
-  }
-
-  async #abandon(id: string): Promise<void> {
-    try {
-      await this.#records.forget(id, 'saving', {});
-    } catch (error) {
-      // Without the ring the record stays, and a later `save` or `forget` releases it.
-      if (!(error instanceof TabringError)) this.#files.ring.environment.reportError(error);
-    }
+  /** The index of a snapshot, with only the paths at and below `path`. */
+  async #index(
+    snapshot: Snapshot | string,
+    { path, ...fetching }: RestoreOptions,
+  ): Promise<SnapshotIndex> {
+    checks.optional('string', { path });
+    const record = await this.#records.saved(idOf(snapshot), waitOf(fetching));
+    const index = decodeIndex(await readStored(this.#files, this.#keys, record.index, fetching));
+    if (!path) return index;
+    const isWanted = (each: string): boolean => `${each}/`.startsWith(`${path}/`);
+    const items = index.items.filter(([each]) => isWanted(each));
+    const skipped = index.skipped?.filter(isWanted) ?? [];
+    if (items.length + skipped.length > 0) return { ...index, items, skipped };
+    throw new BackupError('not-found', `the snapshot does not contain "${path}"`);
   }
 }
 
@@ -131,6 +128,7 @@ function idOf(snapshot: Snapshot | string): string {
   throw new BackupError('invalid-argument', 'snapshot must be a result of snapshots(), or its id');
 }
 
-function toSnapshot({ id, label, savedAt, fileCount, size, addedBytes }: SnapshotRecord): Snapshot {
-  return { id, label, savedAt, fileCount, size, addedBytes };
+function toSnapshot(record: SnapshotRecord): Snapshot {
+  const { id, label, savedAt, fileCount, size, addedBytes, skippedCount = 0 } = record;
+  return { id, label, savedAt, fileCount, size, addedBytes, skippedCount };
 }

@@ -11,7 +11,9 @@ export type {
   BackupItem,
   RestoredItem,
   RestoreOptions,
+  SavedSnapshot,
   SaveOptions,
   SaveProgress,
   Snapshot,
+  SnapshotEntry,
 } from './types.ts';

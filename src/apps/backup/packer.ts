@@ -1,15 +1,15 @@
 import { base64url } from 'jose';
+import { isUnreadable } from '../../kit/item-failures.ts';
+import { sharedTime } from '../../kit/time/index.ts';
 import type { Wait } from '../../kit/waiting.ts';
 import { FilesError, hashOf, type FileId, type Files } from '../../services/files/index.ts';
 import { concat } from './chunks.ts';
 import { BackupError } from './errors.ts';
 import type { Keys } from './keys.ts';
-import type { SnapshotRecord } from './records.ts';
+import { pinOf, type Records, type SnapshotRecord } from './records.ts';
 import { decodeIndex, encodeIndex, readStored, type Chunk, type Item } from './snapshot-index.ts';
 
 const PACK_BYTES = 8 * 2 ** 20;
-/** The codes of a stored file that cannot be read now. */
-const UNAVAILABLE: ReadonlySet<string> = new Set(['away', 'lost', 'gone', 'not-found', 'damaged']);
 
 interface Pack {
   /** Empty while the pack is being filled. */
@@ -26,66 +26,105 @@ interface Place {
   readonly length: number;
 }
 
-/** Puts the chunks of one snapshot into encrypted packs, except those that a readable pack already has. */
+/** One call of `save`. */
+export interface Save {
+  readonly files: Files;
+  readonly keys: Keys;
+  readonly records: Records;
+  /** The id of the new snapshot. */
+  readonly id: string;
+  readonly label: string;
+  readonly call: Wait;
+}
+
+/**
+ * Puts the chunks of one snapshot into encrypted packs, except those that a readable pack already has.
+ *
+ * 1. Each file that the snapshot uses has its temporary pin from that moment on, so no other call can free it.
+ * 2. Each new pack is recorded as a part, so that a save after an interruption finds its chunks.
+ */
 export class Packer {
   /** The encrypted bytes that this snapshot has added. */
   addedBytes = 0;
-  readonly #files: Files;
-  readonly #keys: Keys;
-  readonly #call: Wait;
-  readonly #earlier: readonly SnapshotRecord[];
-  /** The sizes of all files of the account. */
+  /** The files that have a temporary pin of this snapshot. */
+  readonly pinned: FileId[] = [];
+  /** The parts of this save and of unfinished ones. */
+  readonly parts: SnapshotRecord[];
+  readonly #save: Save;
+  readonly #snapshots: readonly SnapshotRecord[];
+  /** The sizes of the files of the saved snapshots, and of this one. */
   readonly #sizes: Map<FileId, number>;
-  readonly #places = new Map<string, Place>();
+  /** The places of each chunk, by its hash. */
+  readonly #places = new Map<string, Place[]>();
   readonly #known = new Map<FileId, Pack>();
   readonly #used: Pack[] = [];
-  #open = { pack: newPack(), chunks: [] as Uint8Array[], length: 0 };
+  #open = newPack();
 
-  constructor(files: Files, keys: Keys, earlier: readonly SnapshotRecord[], call: Wait) {
-    this.#files = files;
-    this.#keys = keys;
-    this.#call = call;
-    this.#earlier = earlier;
-    this.#sizes = new Map(earlier.flatMap(({ stored }) => stored));
+  constructor(save: Save, earlier: readonly SnapshotRecord[]) {
+    this.#save = save;
+    this.parts = earlier.filter(({ isPart }) => isPart);
+    this.#snapshots = earlier.filter(({ isPart }) => !isPart);
+    this.#sizes = new Map(this.#snapshots.flatMap(({ stored }) => stored));
   }
 
-  /** Reads where the chunks of the newest snapshot, and of the newest one with this label, are. */
-  async learn(label: string): Promise<void> {
-    for (const record of new Set([this.#earlier[0], this.#earlier.find(s => s.label === label)])) {
-      const bytes =
-        record &&
-        (await ifAvailable(readStored(this.#files, this.#keys, record.index, this.#call)));
+  /** What is left of the account's share of the network's space. Parts that this snapshot does not use are not counted. */
+  get freeBytes(): number {
+    return [...this.#sizes.values()].reduce((rest, size) => rest - size, this.#quota);
+  }
+
+  get #quota(): number {
+    return Math.floor(this.#save.files.space / this.#save.files.copies);
+  }
+
+  /** Reads where the chunks of the parts, of the newest snapshot and of the newest one with this label are. */
+  async learn(): Promise<void> {
+    const { files, keys, label, call } = this.#save;
+    const labelled = this.#snapshots.find(snapshot => snapshot.label === label);
+    for (const record of new Set([...this.parts, labelled, this.#snapshots[0]])) {
+      const bytes = record && (await ifAvailable(readStored(files, keys, record.index, call)));
       if (!bytes) continue;
       const index = decodeIndex(bytes);
       const packs = index.packs.map(id => this.#knownPack(id));
       for (const [hash, position, offset, length] of index.items.flatMap(item => item[2] ?? [])) {
-        const pack = packs[position];
-        if (pack) this.#places.set(base64url.encode(hash), { pack, offset, length });
+        const [pack, key] = [packs[position], base64url.encode(hash)];
+        const places = this.#places.get(key) ?? [];
+        if (!pack || places.some(place => place.pack === pack)) continue;
+        this.#places.set(key, [...places, { pack, offset, length }]);
       }
     }
   }
 
   async add(bytes: Uint8Array<ArrayBuffer>): Promise<Chunk> {
-    const hash = await hashOf(bytes, this.#files.ring.environment);
+    const hash = await hashOf(bytes, this.#save.files.ring.environment);
     const key = base64url.encode(hash);
-    let place = this.#places.get(key);
-    if (!place || !(await this.#isAvailable(place.pack))) {
+    let place = await this.#availablePlace(key);
+    if (!place) {
       if (this.#open.length + bytes.length > PACK_BYTES) await this.#flush();
-      place = { pack: this.#open.pack, offset: this.#open.length, length: bytes.length };
-      this.#open.chunks.push(bytes);
-      this.#open.length += bytes.length;
-      this.#places.set(key, place);
+      const open = this.#open;
+      place = { pack: open.pack, offset: open.length, length: bytes.length };
+      open.contents.push(bytes);
+      open.chunks.push([hash, 0, open.length, bytes.length]);
+      open.length += bytes.length;
+      this.#places.set(key, [place]);
     }
     place.pack.position ??= this.#used.push(place.pack) - 1;
     return [hash, place.pack.position, place.offset, place.length];
   }
 
   /** Stores the last pack and the index. */
-  async finish(items: Item[]): Promise<Pick<SnapshotRecord, 'index' | 'stored'>> {
+  async finish(
+    items: Item[],
+    skipped: string[],
+  ): Promise<Pick<SnapshotRecord, 'index' | 'stored'>> {
     await this.#flush();
     const packs = this.#used.map(({ id }) => id);
-    const index = await this.#store(encodeIndex(packs, items));
+    const index = await this.#store(encodeIndex(packs, items, skipped));
     return { index, stored: [...packs, index].map(id => [id, this.#sizes.get(id) ?? 0]) };
+  }
+
+  /** Whether the new snapshot uses the pack of this part. */
+  uses({ stored }: SnapshotRecord): boolean {
+    return this.#used.some(({ id }) => id === stored[0]?.[0]);
   }
 
   #knownPack(id: FileId): Pack {
@@ -94,39 +133,75 @@ export class Packer {
     return pack;
   }
 
-  /** A new snapshot must not depend on a pack whose keepers are away or lost. */
-  async #isAvailable(pack: Pack): Promise<boolean> {
-    if (pack.isAvailable === undefined) {
-      const status = await ifAvailable(this.#files.status(pack.id, this.#call));
-      pack.isAvailable = status !== undefined && !UNAVAILABLE.has(status.state);
+  async #availablePlace(key: string): Promise<Place | undefined> {
+    for (const place of this.#places.get(key) ?? []) {
+      place.pack.isAvailable ??= (await ifAvailable(this.#claim(place.pack.id))) ?? false;
+      if (place.pack.isAvailable) return place;
     }
-    return pack.isAvailable;
+    return undefined;
+  }
+
+  /** Pins a pack, unless its keepers are away or lost: a new snapshot must not depend on such a pack. */
+  async #claim(id: FileId): Promise<boolean> {
+    const { files, call } = this.#save;
+    const { state, size } = await files.status(id, call);
+    if (state === 'away' || state === 'lost') return false;
+    if (!this.#sizes.has(id)) this.#checkQuota(size);
+    this.pinned.push(id);
+    await files.pin(id, pinOf(this.#save.id), { ...call, temporary: true });
+    this.#sizes.set(id, size);
+    return true;
   }
 
   async #flush(): Promise<void> {
-    const { pack, chunks } = this.#open;
+    const { pack, contents, chunks } = this.#open;
     if (chunks.length === 0) return;
-    this.#open = { pack: newPack(), chunks: [], length: 0 };
-    pack.id = await this.#store(concat(chunks));
+    this.#open = newPack();
+    pack.id = await this.#store(concat(contents));
+    await this.#recordPart(pack.id, chunks);
+  }
+
+  async #recordPart(pack: FileId, chunks: Chunk[]): Promise<void> {
+    const { files, keys, records, label, call } = this.#save;
+    const [id, size] = [records.newId(), this.#sizes.get(pack) ?? 0];
+    const bytes = await keys.encrypt(encodeIndex([pack], [['', null, chunks]]));
+    // The list only saves work, so it needs no copy in another browser.
+    const list = await files.add(bytes, { ...call, copies: 1, pin: pinOf(id) });
+    const part: SnapshotRecord = {
+      ...{ id, label, state: 'saving', isPart: true, fileCount: 0, size, addedBytes: size },
+      savedAt: sharedTime(files.ring).now(),
+      index: list.id,
+      stored: [
+        [pack, size],
+        [list.id, list.size],
+      ],
+    };
+    await records.begin(part, call);
+    this.parts.push(part);
   }
 
   async #store(plain: Uint8Array): Promise<FileId> {
-    const bytes = await this.#keys.encrypt(plain);
-    const { space, copies } = this.#files;
-    const quota = Math.floor(space / copies);
-    if ([...this.#sizes.values()].reduce((sum, size) => sum + size, bytes.length) > quota) {
-      const text = `the backup must not exceed ${quota} bytes, which is this browser's space divided by ${copies} copies`;
-      throw new BackupError('over-quota', `${text}: forget a snapshot, or offer more space`);
-    }
-    const { id, size } = await this.#files.add(bytes, { ...this.#call, elsewhere: true });
+    const { files, keys, call } = this.#save;
+    const bytes = await keys.encrypt(plain);
+    this.#checkQuota(bytes.length);
+    const pin = pinOf(this.#save.id);
+    const { id, size } = await files.add(bytes, { ...call, elsewhere: true, pin });
+    this.pinned.push(id);
     this.#sizes.set(id, size);
     this.addedBytes += size;
     return id;
   }
+
+  #checkQuota(bytes: number): void {
+    if (bytes <= this.freeBytes) return;
+    const text = `the backup must not exceed ${this.#quota} bytes, which is this browser's space divided by ${this.#save.files.copies} copies`;
+    throw new BackupError('over-quota', `${text}: forget a snapshot, or offer more space`);
+  }
 }
 
-function newPack(): Pack {
-  return { id: '', isAvailable: true };
+/** The pack that is being filled. */
+function newPack(): { pack: Pack; contents: Uint8Array[]; chunks: Chunk[]; length: number } {
+  return { pack: { id: '', isAvailable: true }, contents: [], chunks: [], length: 0 };
 }
 
 /** Earlier snapshots only save work. If they cannot be read, the contents are stored again. */
@@ -134,7 +209,7 @@ async function ifAvailable<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading;
   } catch (error) {
-    if (error instanceof FilesError && UNAVAILABLE.has(error.code)) return undefined;
+    if (error instanceof FilesError && isUnreadable(error)) return undefined;
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 import { FilesError } from '../../services/files/index.ts';
 import type { Environment } from '../../index.ts';
 import { chunksOf, slicesOf } from '../../kit/chunks.ts';
+import { concernsOneStream, failuresIn, type ItemFailure } from '../../kit/item-failures.ts';
 import { CHUNK_BYTES } from './chunks.ts';
 import { BackupError } from './errors.ts';
 import type { Packer } from './packer.ts';
@@ -9,33 +10,76 @@ import type { BackupFolder, BackupItem, SaveOptions } from './types.ts';
 
 const PATH_LENGTH_MAX = 4_096;
 
-/** Reads every file of a folder into the packer, one chunk at a time. */
+type Data = NonNullable<BackupItem['data']>;
+
+/** What was read of a folder. */
+export interface FolderContents {
+  readonly items: Item[];
+  readonly failures: ItemFailure[];
+  fileCount: number;
+  size: number;
+}
+
+/** Reads every file of a folder into the packer, one chunk at a time. It skips the files that cannot be read. */
 export async function readFolder(
   environment: Environment,
   folder: BackupFolder,
   packer: Packer,
   { signal, onProgress }: SaveOptions,
-): Promise<{ items: Item[]; fileCount: number; size: number }> {
-  const items = new Map<string, Item>();
-  let [fileCount, size] = [0, 0];
-  for await (const given of folder) {
-    const { path, data, modifiedAt = null } = itemOf(given);
-    if (items.has(path)) throw invalid(`the folder has the path "${path}" twice`);
+): Promise<FolderContents> {
+  const read: FolderContents = { items: [], failures: [], fileCount: 0, size: 0 };
+  const report = (bytes: number): void =>
+    onProgress?.({ phase: 'reading', fileCount: read.fileCount, bytes: read.size + bytes });
+  const checkSignal = (): void => {
+    if (signal?.aborted) throw new FilesError('aborted', 'the save was aborted');
+  };
+  const addFile = async ({ path, modifiedAt }: BackupItem, data: Data): Promise<void> => {
     const chunks: Chunk[] = [];
-    items.set(path, [path, modifiedAt, data ? chunks : null]);
-    if (!data) continue;
-    for await (const bytes of data instanceof Blob
-      ? slicesOf(data, CHUNK_BYTES, environment)
-      : chunksOf(data.stream(), CHUNK_BYTES)) {
-      if (signal?.aborted) throw new FilesError('aborted', 'the save was aborted');
-      chunks.push(await packer.add(bytes));
-      size += bytes.length;
-      onProgress?.({ phase: 'reading', fileCount, bytes: size });
+    let size = 0;
+    for await (const next of chunksOrError(environment, data)) {
+      checkSignal();
+      if ('error' in next) return void read.failures.push({ path, error: next.error });
+      chunks.push(await packer.add(next));
+      report((size += next.length));
     }
-    fileCount += 1;
-    onProgress?.({ phase: 'reading', fileCount, bytes: size });
+    read.items.push([path, modifiedAt ?? null, chunks]);
+    read.fileCount += 1;
+    read.size += size;
+    report(0);
+  };
+  const paths = new Set<string>();
+  try {
+    for await (const given of folder) {
+      const item = itemOf(given);
+      if (paths.has(item.path)) throw invalid(`the folder has the path "${item.path}" twice`);
+      paths.add(item.path);
+      if (item.data) await addFile(item, item.data);
+      else read.items.push([item.path, item.modifiedAt ?? null, null]);
+    }
+  } catch (error) {
+    for (const failure of failuresIn(error)) read.failures.push(failure);
   }
-  return { items: [...items.values()], fileCount, size };
+  return read;
+}
+
+/** The chunks of a file. If it cannot be read to its end, the last value has the reason. */
+async function* chunksOrError(
+  environment: Environment,
+  data: Data,
+): AsyncGenerator<Uint8Array<ArrayBuffer> | { readonly error: unknown }> {
+  try {
+    if (!(data instanceof Blob)) return yield* chunksOf(data.stream(), CHUNK_BYTES);
+    let size = 0;
+    for await (const bytes of slicesOf(data, CHUNK_BYTES, environment)) {
+      size += bytes.length;
+      yield bytes;
+    }
+    // Not every browser refuses to read a file that has become shorter.
+    if (size !== data.size) throw new DOMException('the file has changed', 'NotReadableError');
+  } catch (error) {
+    if (!concernsOneStream(error)) throw error;
+    yield { error };
+  }
 }
 
 function itemOf(given: BackupItem | File): BackupItem {

@@ -1,11 +1,15 @@
+import { base64url } from 'jose';
 import * as v from 'valibot';
-import type { Files } from '../../services/files/index.ts';
+import type { FileId, Files } from '../../services/files/index.ts';
 import type { CallOptions, Tabring, Transaction } from '../../index.ts';
+import { sharedTime } from '../../kit/time/index.ts';
+import { waitOf } from '../../kit/waiting.ts';
 import { BackupError } from './errors.ts';
 import type { Keys } from './keys.ts';
 
 /** A pin takes two of a transaction's 256 keys. */
 const PINS_AT_ONCE = 100;
+const RECORDS_AT_ONCE = 16;
 /** A save that has not ended after this time belongs to a closed tab. */
 const ABANDONED_MS = 2 * 86_400_000;
 
@@ -15,9 +19,14 @@ const SnapshotRecord = v.object({
   state: v.picklist(['saving', 'saved', 'forgotten']),
   label: v.string(),
   savedAt: v.number(),
+  /** Like `savedAt`, but after that of every earlier snapshot, whatever the clocks were. */
+  order: v.optional(v.number()),
   fileCount: v.number(),
   size: v.number(),
   addedBytes: v.number(),
+  skippedCount: v.optional(v.number()),
+  /** A part is one pack of a running or interrupted save. Its state is `saving`, and its index lists the pack's chunks. */
+  isPart: v.optional(v.boolean()),
   index: v.string(),
   /** The id and size of each file that the snapshot needs, including its index. */
   stored: v.array(v.tuple([v.string(), v.number()])),
@@ -26,7 +35,7 @@ export type SnapshotRecord = v.InferOutput<typeof SnapshotRecord>;
 
 export const partitionOf = (account: string): string => `tabring/backup/${account}`;
 const sortKeyOf = (id: string): string => `snapshot/${id}`;
-const pinOf = (id: string): string => `backup/${id}`;
+export const pinOf = (id: string): string => `backup/${id}`;
 
 /**
  * The snapshots of an account, one sealed row each. Every snapshot pins all of its files under its own name, so
@@ -45,6 +54,10 @@ export class Records {
     this.#partition = partitionOf(account);
   }
 
+  newId(): string {
+    return base64url.encode(this.#ring.environment.randomBytes(new Uint8Array(12)));
+  }
+
   /** The records in all states, the newest first. */
   async all(call: CallOptions): Promise<SnapshotRecord[]> {
     const partition = this.#ring.partition(this.#partition);
@@ -58,7 +71,7 @@ export class Records {
       }
       after = page.next;
     }
-    return records.sort((a, b) => b.savedAt - a.savedAt);
+    return records.sort((a, b) => orderOf(b) - orderOf(a));
   }
 
   async saved(id: string, call: CallOptions): Promise<SnapshotRecord> {
@@ -68,12 +81,17 @@ export class Records {
     return record;
   }
 
+  /** Whether there is a record with this id, in any state. */
+  has(id: string): Promise<boolean> {
+    return this.#ring.transaction(async tx => (await this.#read(tx, id)) !== null);
+  }
+
   /** Stores a record in the state `saving`, and pins its files. */
   async begin(record: SnapshotRecord, call: CallOptions): Promise<void> {
     const { id, stored } = record;
     const sealed = await this.#keys.sealRecord(record);
     await this.#ring.partition(this.#partition).put(sortKeyOf(id), sealed, call);
-    await this.#inBatches(stored, call, async (tx, fileIds) => {
+    await this.#inBatches(idsOf(stored), call, async (tx, fileIds) => {
       if ((await this.#read(tx, id))?.state !== 'saving') throw missing(id);
       await Promise.all(fileIds.map(file => this.#files.in(tx).pin(file, pinOf(id))));
     });
@@ -87,23 +105,40 @@ export class Records {
   async forget(id: string, from: SnapshotRecord['state'], call: CallOptions): Promise<boolean> {
     const record = await this.#advance(id, from, 'forgotten', call);
     if (!record) return false;
-    await this.#inBatches(record.stored, call, async (tx, fileIds) => {
-      await Promise.all(fileIds.map(file => this.#files.in(tx).unpin(file, pinOf(id))));
-    });
+    await this.release(id, idsOf(record.stored), call);
     await this.#ring.partition(this.#partition).delete(sortKeyOf(id), call);
     return true;
   }
 
-  /** Completes the interrupted calls of any tab, and returns the saved snapshots, the newest first. */
+  /** Forgets these unfinished records, a few at a time. */
+  async forgetAll(records: readonly SnapshotRecord[], call: CallOptions): Promise<void> {
+    for (let at = 0; at < records.length; at += RECORDS_AT_ONCE) {
+      const batch = records.slice(at, at + RECORDS_AT_ONCE);
+      await Promise.all(batch.map(({ id }) => this.forget(id, 'saving', call)));
+    }
+  }
+
+  /** Removes the pins of a snapshot from these files, and frees those that have no other pin. */
+  async release(id: string, ids: readonly FileId[], call: CallOptions): Promise<void> {
+    await this.#inBatches(ids, call, async (tx, fileIds) => {
+      await Promise.all(fileIds.map(file => this.#files.in(tx).unpin(file, pinOf(id))));
+    });
+    await this.#files.free(ids, waitOf(call));
+  }
+
+  /** Completes the interrupted calls of any tab. Returns the saved snapshots and the parts, the newest first. */
   async tidy(call: CallOptions): Promise<SnapshotRecord[]> {
     const records = await this.all(call);
-    for (const { id, state, savedAt } of records) {
-      const isOld = this.#ring.environment.wallMs() - savedAt > ABANDONED_MS;
+    const cutoff = sharedTime(this.#ring).cutoff(ABANDONED_MS);
+    const remaining: SnapshotRecord[] = [];
+    for (const record of records) {
+      const { id, state, savedAt, isPart } = record;
+      const isOld = savedAt <= cutoff;
       if (state === 'forgotten' || (state === 'saving' && isOld)) {
         await this.forget(id, state, call);
-      }
+      } else if (state === 'saved' || isPart) remaining.push(record);
     }
-    return records.filter(({ state }) => state === 'saved');
+    return remaining;
   }
 
   #advance(
@@ -122,12 +157,12 @@ export class Records {
   }
 
   async #inBatches(
-    stored: SnapshotRecord['stored'],
+    ids: readonly FileId[],
     call: CallOptions,
     work: (tx: Transaction, fileIds: readonly string[]) => Promise<void>,
   ): Promise<void> {
-    for (let at = 0; at < stored.length; at += PINS_AT_ONCE) {
-      const fileIds = stored.slice(at, at + PINS_AT_ONCE).map(([file]) => file);
+    for (let at = 0; at < ids.length; at += PINS_AT_ONCE) {
+      const fileIds = ids.slice(at, at + PINS_AT_ONCE);
       await this.#ring.transaction(tx => work(tx, fileIds), call);
     }
   }
@@ -140,6 +175,14 @@ export class Records {
     const record = await this.#keys.openRecord(sealed);
     return v.is(SnapshotRecord, record) && sortKeyOf(record.id) === sortKey ? record : null;
   }
+}
+
+export function orderOf({ order, savedAt }: SnapshotRecord): number {
+  return order ?? savedAt;
+}
+
+function idsOf(stored: SnapshotRecord['stored']): FileId[] {
+  return stored.map(([id]) => id);
 }
 
 export function missing(id: string): BackupError {

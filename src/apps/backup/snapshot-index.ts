@@ -25,11 +25,13 @@ const SnapshotIndex = v.object({
   format: v.literal(1),
   packs: v.array(v.string()),
   items: v.array(Item),
+  /** The paths of the files that could not be read. */
+  skipped: v.optional(v.array(v.string())),
 });
 export type SnapshotIndex = v.InferOutput<typeof SnapshotIndex>;
 
-export function encodeIndex(packs: FileId[], items: Item[]): Uint8Array {
-  return encode({ format: 1, packs, items } satisfies SnapshotIndex);
+export function encodeIndex(packs: FileId[], items: Item[], skipped: string[] = []): Uint8Array {
+  return encode({ format: 1, packs, items, skipped } satisfies SnapshotIndex);
 }
 
 /** Fetches and decrypts a pack or an index. */

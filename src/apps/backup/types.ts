@@ -1,3 +1,4 @@
+import type { ItemFailure } from '../../kit/item-failures.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
 import type { FolderItem } from '../drive/index.ts';
 
@@ -23,6 +24,24 @@ export interface Snapshot {
   readonly size: number;
   /** The encrypted bytes that its `save` added to the network, for each copy. */
   readonly addedBytes: number;
+  /** The number of files that its `save` could not read. `list` names them. */
+  readonly skippedCount: number;
+}
+
+/** The result of `Backup.save`. */
+export interface SavedSnapshot extends Snapshot {
+  /** The files that were skipped, because they changed or could not be read. */
+  readonly failures: readonly ItemFailure[];
+}
+
+/** A path of a snapshot. A `skipped` file could not be read by `save`, and is not restored. */
+export interface SnapshotEntry {
+  readonly path: string;
+  readonly kind: 'file' | 'folder' | 'skipped';
+  /** In bytes; 0 unless it is a file. */
+  readonly size: number;
+  /** In milliseconds since the epoch. */
+  readonly modifiedAt?: number;
 }
 
 /** How far a `save` is: first it reads and encrypts, then it waits until other browsers keep the packs. */
@@ -37,9 +56,9 @@ export interface SaveOptions extends WaitOptions {
   readonly onProgress?: (progress: SaveProgress) => void;
 }
 
-/** Options of `Backup.restore`. `timeoutMs` limits each read of the ring or of a pack. */
+/** Options of `Backup.restore` and `Backup.list`. `timeoutMs` limits each read of the ring or of a pack. */
 export interface RestoreOptions extends WaitOptions {
-  /** Restores only this file, or this folder with its contents. */
+  /** Only this file, or this folder with its contents. */
   readonly path?: string;
   /** Waits for absent keepers until `signal` or `timeoutMs` ends the call, instead of rejecting with `away`. */
   readonly wait?: boolean;

@@ -1,5 +1,6 @@
 import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded, reporterOf } from '../../kit/listeners.ts';
+import { sharedTime, type SharedTime } from '../../kit/time/index.ts';
 import {
   onAbort,
   sharedDeadline,
@@ -53,6 +54,7 @@ export class Drive extends Resource {
   /** The name that was passed to `drive`. */
   readonly name: string;
   readonly #tree: Tree;
+  readonly #time: SharedTime;
   readonly #onError: DriveOptions['onError'];
   /** Null while the drive is closed. */
   #running: Running | null = null;
@@ -63,6 +65,7 @@ export class Drive extends Resource {
     this.files = files;
     this.name = name;
     this.#onError = options.onError;
+    this.#time = sharedTime(files.ring);
     this.#tree = new Tree(files, name, options);
     this.#run();
   }
@@ -135,15 +138,18 @@ export class Drive extends Resource {
   /** Creates a file or adds a version, and creates missing folders. Unchanged content adds no version. */
   async write(path: string, data: FileData, options: WriteOptions = {}): Promise<FileEntry> {
     const { folder, name, names } = parseEntryPath(path);
-    const { ifVersion, keepBoth, modifiedAt = this.#wallMs(), onProgress, ...given } = options;
+    const { ifVersion, keepBoth, modifiedAt = this.#time.now(), onProgress, ...given } = options;
     if (!isTime(modifiedAt) || typeof (ifVersion ?? '') !== 'string') {
       const text = 'modifiedAt must be a time in ms, and ifVersion a version string or null';
       throw new DriveError('invalid-argument', text);
     }
     const call = this.#begin(given);
-    const adding = { ...waitOf(call), ...(onProgress && { onProgress }) };
+    // With a name, the pin of `add` can end with this write, and does not keep a deleted file for a day.
+    const pin = `drive/${this.name}/new/${this.#tree.newId()}`;
+    const adding = { ...waitOf(call), pin, ...(onProgress && { onProgress }) };
     const { id: file, size } = await this.files.add(data, adding);
     const row = await this.#edit(call, async tx => {
+      await tx.endPin(file, pin);
       const parent = await tx.folder(folder, { create: true });
       let target = await tx.child(parent, name, { isLikelyFree: typeof ifVersion !== 'string' });
       const current = target?.versions[0];
@@ -195,9 +201,10 @@ export class Drive extends Resource {
   /** Moves an entry to the trash, where it stays for 30 days. */
   async remove(path: string, options: StoreCallOptions = {}): Promise<TrashEntry> {
     const { folder, name } = parseEntryPath(path);
-    const removed = { at: this.#wallMs(), from: folder };
     return toTrashEntry(
-      await this.#edit(options, async tx => tx.put(trashed(await tx.entry(folder, name), removed))),
+      await this.#edit(options, async tx =>
+        tx.put(trashed(await tx.entry(folder, name), folder, this.files)),
+      ),
     );
   }
 
@@ -216,7 +223,7 @@ export class Drive extends Resource {
       const old = row.versions.find(each => each.version === version);
       if (!old) throw new DriveError('not-found', `"${path}" has no version ${version}`);
       if (old.file === row.versions[0]?.file) return row;
-      return tx.addVersion(row, { file: old.file, size: old.size, modifiedAt: this.#wallMs() });
+      return tx.addVersion(row, { file: old.file, size: old.size, modifiedAt: this.#time.now() });
     });
     return toEntry(restored, folder) as FileEntry;
   }
@@ -243,11 +250,11 @@ export class Drive extends Resource {
     });
   }
 
-  /** Deletes the entries of the trash for good, and returns their number. */
+  /** Deletes the entries of the trash for good, and returns their number. Contents without another pin are freed at once. */
   async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
     const call = this.#begin(options);
     await this.#run().upkeep.beforeWrite(call);
-    return emptyTrash(this.#tree, Infinity, call);
+    return emptyTrash(this.#tree, () => true, call);
   }
 
   /** Stops this handle's observers and background work. A later call starts that work again. Its files stay open. */
@@ -277,9 +284,5 @@ export class Drive extends Resource {
     const call = this.#begin(options);
     await this.#run().upkeep.beforeWrite(call);
     return edit(this.#tree, work, call);
-  }
-
-  #wallMs(): number {
-    return this.files.ring.environment.wallMs();
   }
 }

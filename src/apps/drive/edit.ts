@@ -155,6 +155,11 @@ export class Edit {
     return this.#pins.pin(file, this.#pinName(row));
   }
 
+  /** Ends the temporary pin under which a write has added its content. */
+  endPin(file: FileId, name: string): Promise<void> {
+    return this.#pins.unpin(file, name);
+  }
+
   #unpin(row: Row, file: FileId): Promise<void> {
     return this.#pins.unpin(file, this.#pinName(row));
   }

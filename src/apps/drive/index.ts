@@ -1,3 +1,4 @@
+export type { ItemFailure } from '../../kit/item-failures.ts';
 export { drive, type Drive } from './drive.ts';
 export { DriveError, type DriveErrorCode } from './errors.ts';
 export type {
@@ -14,4 +15,4 @@ export type {
   WriteOptions,
 } from './types.ts';
 export type { WriteAllOptions, WriteAllResult, WriteProgress } from './write-all.ts';
-export { zip } from './zip.ts';
+export { zip, type ZipOptions } from './zip.ts';

@@ -28,8 +28,18 @@ export const Row = v.object({
   versions: v.array(
     v.object({ version: v.string(), file: v.string(), size: v.number(), modifiedAt: Time }),
   ),
-  /** Set in the trash: when the row was removed, and the names of the folder that it was in. */
-  removed: v.optional(v.object({ at: Time, from: v.array(v.string()) })),
+  /** Set in the trash. */
+  removed: v.optional(
+    v.object({
+      at: Time,
+      /** The names of the folder that the row was in. */
+      from: v.array(v.string()),
+      /** The start of its 30 days. It is later than `at` if that came from a single clock, which may be wrong. */
+      since: v.optional(Time),
+      /** The disk that has set `since` while no second clock agreed with its own. */
+      unconfirmedBy: v.optional(v.string()),
+    }),
+  ),
 });
 export type Row = v.InferOutput<typeof Row>;
 

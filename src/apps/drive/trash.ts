@@ -1,4 +1,7 @@
+import { sharedTime } from '../../kit/time/index.ts';
+import { waitOf } from '../../kit/waiting.ts';
 import type { StoreCallOptions } from '../../services/collections/index.ts';
+import type { FileId, Files } from '../../services/files/index.ts';
 import { edit, type Edit } from './edit.ts';
 import { isFolder, PURGE, TRASH, type Row } from './rows.ts';
 import type { Tree } from './tree.ts';
@@ -6,21 +9,60 @@ import type { Tree } from './tree.ts';
 /** A row with 20 versions takes about 25 of a transaction's 256 keys. */
 const BATCH_SIZE = 8;
 
+/** Contents are freed in groups of this size, because each call waits for their keepers. */
+const FREED_AT_ONCE = 128;
+
+const KEPT_MS = 30 * 86_400_000;
+
+/** Clocks that agree differ by at most this. */
+const SKEW_MS = 60_000;
+
 /** The row in the trash. Its id is its place, so that equal names do not collide there. */
-export function trashed(row: Row, removed: NonNullable<Row['removed']>): Row {
+export function trashed(row: Row, from: string[], files: Files): Row {
+  const start = startOf(files);
+  const removed = { at: start.since, from, ...start };
   return { ...row, parent: TRASH, place: `${TRASH}/${row.id}`, removed };
 }
 
+function startOf({ ring, diskId }: Files): { since: number; unconfirmedBy?: string } {
+  const time = sharedTime(ring);
+  return { since: time.now(), ...(!time.isConfirmed && { unconfirmedBy: diskId }) };
+}
+
+/** Deletes the entries that have been in the trash for 30 days. */
+export async function sweepTrash(tree: Tree, call: StoreCallOptions): Promise<void> {
+  const { files } = tree;
+  const time = sharedTime(files.ring);
+  await time.ready();
+  // A time of a single clock is good only for that browser, whose running time shows how long ago it was.
+  const trustedStart = ({ removed }: Row): number | null => {
+    const { since, unconfirmedBy } = removed ?? {};
+    if (since === undefined) return null;
+    if (!time.isConfirmed) return (unconfirmedBy ?? files.diskId) === files.diskId ? since : null;
+    return unconfirmedBy === undefined && since <= time.now() + SKEW_MS ? since : null;
+  };
+  for (const listed of await tree.children(TRASH, call)) {
+    const restart = async (tx: Edit): Promise<void> => {
+      const row = await tx.get(listed.id);
+      if (row?.parent !== TRASH || trustedStart(row) !== null) return;
+      const { at = 0, from = [] } = row.removed ?? {};
+      await tx.put({ ...row, removed: { at, from, ...startOf(files) } });
+    };
+    if (trustedStart(listed) === null) await edit(tree, restart, call);
+  }
+  await emptyTrash(tree, row => (trustedStart(row) ?? Infinity) <= time.cutoff(KEPT_MS), call);
+}
+
 /**
- * Deletes the entries that were removed up to this time, and returns their number. Each is first moved to `PURGE`,
- * where `undelete` cannot reach it. Children are deleted before their folder, so any tab can finish an interrupted run.
+ * Deletes the selected entries of the trash, and returns their number. Each is first moved to `PURGE`, where
+ * `undelete` cannot reach it. Children are deleted before their folder, so any tab can finish an interrupted run.
  */
 export async function emptyTrash(
   tree: Tree,
-  untilMs: number,
+  isSelected: (row: Row) => boolean,
   call: StoreCallOptions,
 ): Promise<number> {
-  const isDue = (row: Row): boolean => row.parent === TRASH && (row.removed?.at ?? 0) <= untilMs;
+  const isDue = (row: Row): boolean => row.parent === TRASH && isSelected(row);
   let count = 0;
   for (const { id } of (await tree.children(TRASH, call)).filter(isDue)) {
     const take = async (tx: Edit): Promise<boolean> => {
@@ -31,20 +73,31 @@ export async function emptyTrash(
     };
     if (await edit(tree, take, call)) count += 1;
   }
-  await deleteChildren(tree, PURGE, call);
+  const unpinned: FileId[] = [];
+  for await (const files of deleteChildren(tree, PURGE, call)) {
+    if (unpinned.push(...files) < FREED_AT_ONCE) continue;
+    await tree.files.free(unpinned.splice(0), waitOf(call));
+  }
+  if (unpinned.length > 0) await tree.files.free(unpinned, waitOf(call));
   return count;
 }
 
-async function deleteChildren(tree: Tree, parent: string, call: StoreCallOptions): Promise<void> {
+/** Yields the contents that each batch of deleted rows has unpinned. */
+async function* deleteChildren(
+  tree: Tree,
+  parent: string,
+  call: StoreCallOptions,
+): AsyncGenerator<FileId[]> {
   const children = await tree.children(parent, call);
-  for (const folder of children.filter(isFolder)) await deleteChildren(tree, folder.id, call);
+  for (const folder of children.filter(isFolder)) yield* deleteChildren(tree, folder.id, call);
   for (let at = 0; at < children.length; at += BATCH_SIZE) {
     const batch = children.slice(at, at + BATCH_SIZE);
-    const work = async (tx: Edit): Promise<void> => {
-      for (const row of await Promise.all(batch.map(({ id }) => tx.get(id)))) {
-        if (row?.parent === parent) await tx.delete(row);
-      }
+    const work = async (tx: Edit): Promise<FileId[]> => {
+      const read = await Promise.all(batch.map(({ id }) => tx.get(id)));
+      const rows = read.filter((row): row is Row => row?.parent === parent);
+      for (const row of rows) await tx.delete(row);
+      return rows.flatMap(({ versions }) => versions.map(({ file }) => file));
     };
-    await edit(tree, work, call);
+    yield await edit(tree, work, call);
   }
 }

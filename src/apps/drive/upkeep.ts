@@ -5,10 +5,9 @@ import type { Reporter } from '../../kit/listeners.ts';
 import { onAbort, sleep } from '../../kit/waiting.ts';
 import { adopt, pinAgain, straysOf } from './repair.ts';
 import { isFolder, isRow } from './rows.ts';
-import { emptyTrash } from './trash.ts';
+import { sweepTrash } from './trash.ts';
 import type { Tree } from './tree.ts';
 
-const TRASH_KEPT_MS = 30 * 86_400_000;
 const FIRST_SWEEP_MS = 60_000;
 const SWEEP_MS = 6 * 3_600_000;
 /** After a merge the collection takes rows over for some seconds, children possibly before their folder. */
@@ -49,7 +48,7 @@ export class Upkeep {
     const stopListening = this.#ring.on('lineagechange', () => this.#startRepair());
     for (const stop of [stopListening, stopObserving]) onAbort(signal, stop);
     void this.#repeat(FIRST_SWEEP_MS, SWEEP_MS, async () => {
-      await emptyTrash(tree, this.#ring.environment.wallMs() - TRASH_KEPT_MS, this.#call);
+      await sweepTrash(tree, this.#call);
       return true;
     });
   }

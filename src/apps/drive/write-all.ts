@@ -1,4 +1,5 @@
 import { codeOf } from '../../kit/errors.ts';
+import { failuresIn, isUnreadable, type ItemFailure } from '../../kit/item-failures.ts';
 import { waitOf, type Wait, type WaitOptions } from '../../kit/waiting.ts';
 import type { FileData } from '../../services/files/index.ts';
 import { DriveError } from './errors.ts';
@@ -26,7 +27,7 @@ export interface WriteAllResult extends WriteProgress {
   /** The files that were written under another name, because theirs was taken meanwhile. */
   readonly renamed: readonly FileEntry[];
   /** The items that were not written: a name is not allowed, a file is in the way, or the source is unreadable. */
-  readonly failures: readonly { readonly path: string; readonly error: unknown }[];
+  readonly failures: readonly ItemFailure[];
 }
 
 interface Target {
@@ -55,7 +56,7 @@ export class FolderWriter {
   readonly #options: WriteAllOptions;
   readonly #call: Wait;
   readonly #renamed: FileEntry[] = [];
-  readonly #failures: { path: string; error: unknown }[] = [];
+  readonly #failures: ItemFailure[] = [];
   /** The latest write to each path. Two items can have one path, such as a name in both Unicode forms. */
   readonly #writes = new Map<string, Promise<unknown>>();
   /** The versions that the files of each folder had when the call first came to it, by name. */
@@ -86,6 +87,8 @@ export class FolderWriter {
         if (running.size >= CONCURRENCY) await Promise.race(running);
         if (fatal.length > 0) break;
       }
+    } catch (error) {
+      for (const failure of failuresIn(error)) this.#failures.push(failure);
     } finally {
       await Promise.all(running);
     }
@@ -146,7 +149,5 @@ export class FolderWriter {
 
 /** Other errors, such as a full disk or an absent ring, would repeat for every further item. */
 function concernsOneItem(error: unknown): boolean {
-  const isUnreadable = error instanceof DOMException && /^Not(Readable|Found)/.test(error.name);
-  const isRefused = error instanceof DriveError;
-  return isUnreadable || isRefused || codeOf(error) === 'too-large';
+  return isUnreadable(error) || error instanceof DriveError || codeOf(error) === 'too-large';
 }

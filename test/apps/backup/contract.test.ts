@@ -7,8 +7,13 @@ const accounts = new WeakMap<object, Promise<{ readonly passphrase: string }>>()
 
 describeService('a backup', {
   async open({ ring, sim }) {
-    const files = await openFiles(ring);
-    if (!accounts.has(sim)) accounts.set(sim, createBackup(files, { account: 'ann' }));
+    const files = await openFiles(ring, { copies: 1 });
+    const create = async (): ReturnType<typeof createBackup> => {
+      // `save` waits for another browser.
+      await openFiles(await sim.join({ network: ring.network, role: 'guest' }));
+      return createBackup(files, { account: 'ann' });
+    };
+    if (!accounts.has(sim)) accounts.set(sim, create());
     return openBackup(files, { account: 'ann', passphrase: (await accounts.get(sim)!).passphrase });
   },
   holdsNothing: 'it has only the keys of its account',
@@ -19,6 +24,7 @@ describeService('a backup', {
     save: wait => backup.save([], wait),
     snapshots: wait => backup.snapshots(wait),
     restore: wait => collect(backup.restore('id', wait)),
+    list: wait => backup.list('id', wait),
     forget: wait => backup.forget('id', wait),
   }),
   immediate: [],

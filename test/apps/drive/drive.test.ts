@@ -1,6 +1,8 @@
 import { expect } from 'chai';
-import { zip } from '../../../src/apps/drive/index.ts';
+import { drive, zip, type ItemFailure } from '../../../src/apps/drive/index.ts';
+import { sharedTime } from '../../../src/kit/time/index.ts';
 import { long } from '../../support/scale.ts';
+import { EPOCH_MS } from '../../support/storm.ts';
 import { bytesOf, isSame, sample } from '../../services/files/world.ts';
 import { codeOf, range, until } from '../../services/queues/world.ts';
 import {
@@ -13,6 +15,8 @@ import {
   withDrives,
   withPins,
 } from './world.ts';
+
+const DAY_MS = 86_400_000;
 
 describe('a drive', () => {
   it('shares folders and files, also empty ones, and refuses what would lose data', () =>
@@ -113,23 +117,22 @@ describe('a drive', () => {
     }));
 
   it('restores from the trash beside a newer entry, and empties it after 30 days', () =>
-    withDrives(1, async ([team], { simulation }) => {
+    withDrives(2, async ([team], { simulation, rings }) => {
       await team.write('a/n.txt', 'old');
       const { id } = await team.remove('a/n.txt');
       await team.write('a/n.txt', 'new');
       expect((await team.undelete(id)).path).to.equal('a/n (2).txt');
       expect(await codeOf(team.undelete(id))).to.equal('not-found');
 
-      const { environment } = team.files.ring;
-      const { wallMs } = environment;
-      for (const [path, days] of [
-        ['a/n.txt', 31],
-        ['a', 29],
-      ] as const) {
-        Object.assign(environment, { wallMs: () => wallMs() - days * 86_400_000 });
-        await team.remove(path);
-      }
-      Object.assign(environment, { wallMs });
+      const setDay = async (day: number): Promise<void> => {
+        for (const ring of rings) simulation.setClockOffset(ring, day * DAY_MS);
+        await simulation.sleep(1_000);
+        await Promise.all(rings.map(ring => sharedTime(ring).ready()));
+      };
+      await team.remove('a/n.txt');
+      await setDay(2);
+      await team.remove('a');
+      await setDay(31);
       expect((await team.trash()).map(({ path }) => path)).to.deep.equal(['a', 'a/n.txt']);
       await simulation.sleep(125_000);
       const [left, ...others] = await team.trash();
@@ -137,6 +140,98 @@ describe('a drive', () => {
       await team.undelete(left!.id, { to: 'b' });
       expect(await textOf(team, 'b/a/n (2).txt')).to.equal('old');
     }));
+
+  for (const [days, name] of [
+    [400, 'is set ahead'],
+    [-400, 'was behind, when others arrive'],
+  ] as const) {
+    it(`keeps its trash when the clock of a lone browser ${name}`, () =>
+      withDrives(
+        1,
+        async ([team], { simulation, rings: [ring], open }) => {
+          await team.write('a.txt', 'text');
+          simulation.setClockOffset(ring!, Math.min(days, 0) * DAY_MS);
+          await sharedTime(ring!).ready();
+          await team.remove('a.txt');
+          simulation.setClockOffset(ring!, Math.max(days, 0) * DAY_MS);
+          if (days < 0) await open();
+          await simulation.sleep(125_000);
+          expect(await team.trash()).to.have.length(1);
+        },
+        { simulation: { epochMs: EPOCH_MS } },
+      ));
+  }
+
+  it('frees the contents of its trash on every disk, except those that have another pin', () =>
+    withDrives(
+      2,
+      async ([team, bob], { volumes }) => {
+        const names = ['only', 'small', 'in another drive', 'just added'];
+        const contents = names.map((name, i) => sample(name === 'small' ? 10 : 5_000 + i, i));
+        for (const [i, name] of names.entries()) {
+          await team.files.kept((await team.write(`old/${name}`, contents[i]!)).file);
+        }
+        await drive(bob.files, 'other').write('copy', contents[2]!);
+        await bob.files.add(contents[3]!);
+        await team.remove('old');
+        await team.emptyTrash();
+        for (const volume of volumes) {
+          expect(volume.files().map(({ size }) => size)).to.have.members([5_002, 5_003]);
+        }
+      },
+      { files: { copies: 2 } },
+    ));
+
+  it('loses no content that is written again while the trash is emptied', () =>
+    withDrives(
+      2,
+      async ([ann, bob], { simulation }) => {
+        for (let delayMs = 0; delayMs <= 1_200; delayMs += 150) {
+          const content = sample(3_000, delayMs);
+          await ann.files.kept((await ann.write('old', content)).file);
+          await ann.remove('old');
+          const writing = simulation.sleep(delayMs).then(() => bob.write('new', content));
+          const [{ file }] = await Promise.all([writing, ann.emptyTrash()]);
+          await bob.files.kept(file, { timeoutMs: 20_000 });
+          expect([await ann.files.has(file), await bob.files.has(file)]).to.eql([true, true]);
+        }
+      },
+      { files: { copies: 2 } },
+    ));
+
+  it('zips and copies the files that it can read, and names the rest', () =>
+    withDrives(
+      2,
+      async ([ann, bob]) => {
+        await bob.write('in/line\nbreak', sample(5_000));
+        for (const name of ['a', 'z']) await ann.write(`in/${name}`, sample(5_000, 2));
+        await bob.files.close();
+        const failures: ItemFailure[] = [];
+        const onFailure = (failure: ItemFailure): void => void failures.push(failure);
+        const entries = unzip(await bytesOf(zip(ann.readAll('in'), { onFailure })));
+        expect([...entries.keys()]).to.eql(['a', 'z', 'MISSING FILES.txt']);
+        expect(String(entries.get('MISSING FILES.txt'))).to.match(/^"line\\nbreak" is missing: /);
+        const copied = await ann.writeAll('out', ann.readAll('in'));
+        expect(copied.fileCount).to.equal(2);
+        for (const [failure] of [failures, copied.failures]) {
+          expect(failure).to.nested.include({ path: 'line\nbreak', 'error.code': 'away' });
+        }
+        const signal = AbortSignal.abort();
+        const aborted = { stream: () => ann.files.read('0'.repeat(64), { signal }) };
+        expect(await codeOf(bytesOf(zip([{ path: 'a', data: aborted }])))).to.equal('aborted');
+      },
+      { files: { copies: 1 } },
+    ));
+
+  it('ends a zip entry where a large file breaks off, and says so', async () => {
+    let leftCount = 33;
+    const pull = (stream: ReadableStreamDefaultController<Uint8Array>): void =>
+      leftCount-- > 0 ? stream.enqueue(new Uint8Array(2 ** 20)) : stream.error(new Error('broken'));
+    const data = { stream: () => new ReadableStream<Uint8Array>({ pull }, { highWaterMark: 0 }) };
+    const entries = unzip(await bytesOf(zip([{ path: 'film', data }, { path: 'next' }])));
+    expect([entries.get('film')?.length, entries.has('next/')]).to.eql([33 * 2 ** 20, true]);
+    expect(String(entries.get('MISSING FILES.txt'))).to.equal('"film" is cut short: broken\r\n');
+  });
 
   it('observes a path in pages, also when a folder above it is moved', () =>
     withDrives(1, async ([team], { simulation }) => {

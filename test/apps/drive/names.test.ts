@@ -70,8 +70,8 @@ describe('a zip', () => {
     expect([...unzip(await bytesOf(zip(items))).keys()]).to.deep.equal(paths);
   });
 
-  it('fails with the error of a file, and cancels the file when it is cancelled', async () => {
-    const problem = new Error('away');
+  it('fails when a read is aborted, and cancels the file when it is cancelled', async () => {
+    const problem = new DOMException('aborted', 'AbortError');
     const failing = { stream: () => new ReadableStream({ pull: each => each.error(problem) }) };
     const result = await bytesOf(zip([{ path: 'a', data: failing }])).catch(
       (error: unknown) => error,
@@ -79,9 +79,9 @@ describe('a zip', () => {
     expect(result).to.equal(problem);
 
     await new Promise(resolve => {
-      const stream = () => new ReadableStream({ cancel: resolve });
-      const reader = zip([{ path: 'a', data: { stream } }]).getReader();
-      void reader.read().then(() => reader.cancel());
+      const pull = (): void => void archive.cancel();
+      const stream = () => new ReadableStream({ pull, cancel: resolve });
+      const archive = zip([{ path: 'a', data: { stream } }]);
     });
   });
 });

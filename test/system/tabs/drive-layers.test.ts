@@ -6,6 +6,7 @@ import type { BrowserContext } from 'playwright-core';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { ODD_NAMES } from '../../apps/drive/world.ts';
 import { isLong } from '../../support/scale.ts';
+import { releasedPage } from '../releases/page.ts';
 import { Firefox, WITH_FIREFOX } from './firefox-browser.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/drive.ts';
@@ -48,7 +49,7 @@ describe('in real browsers', () => {
   }
 
   before(async () => {
-    lab = await Lab.start(NO_GRACE);
+    lab = await Lab.start({ ...NO_GRACE, pages: { '/old.html': releasedPage('849a641') } });
     browser = await lab.launch({ profile: true });
     keeper = await open('member', 1e9);
   });
@@ -142,6 +143,103 @@ describe('in real browsers', () => {
     await keeper.evaluate(id => window.opened.grants.revoke(id), grant.id);
     assert.equal(await read(second), 'denied');
     await reader.close();
+  });
+
+  it('grants work in a tab that refuses to store a key, as private tabs of Safari do', async () => {
+    const context = await browser.newContext();
+    await context.addInitScript(() => {
+      const { value: put } = Object.getOwnPropertyDescriptor(IDBObjectStore.prototype, 'put')!;
+      IDBObjectStore.prototype.put = function (value, key) {
+        if (value?.privateKey instanceof CryptoKey) throw new DOMException('no', 'DataCloneError');
+        return put.call(this, value, key);
+      };
+    });
+    const tab = await open('guest', 0, context);
+    const [first, second] = await tab.evaluate(async () => {
+      const { files, grants, openGrants } = window.opened;
+      return [grants.key, (await openGrants(files.ring)).key];
+    });
+    assert.equal(second, first);
+    await context.close();
+  });
+
+  it('a backup skips a file that has changed on its disk', async () => {
+    const owner = await open('guest', 1e9, await browser.newContext());
+    const saved = await owner.evaluate(async () => {
+      const root = await navigator.storage.getDirectory();
+      const handle = await root.getFileHandle('diary.txt', { create: true });
+      const write = async (text: string): Promise<void> =>
+        new Blob([text]).stream().pipeTo(await handle.createWritable());
+      await write('Monday');
+      const folder = [await handle.getFile(), new File(['text'], 'letter.txt')];
+      await write('Monday and Tuesday');
+      const { files, backups } = window.opened;
+      const { backup } = await backups.createBackup(files, { account: 'bob' });
+      const { fileCount, failures } = await backup.save(folder);
+      return [fileCount, failures.map(({ path }) => path)];
+    });
+    assert.deepEqual(saved, [1, ['diary.txt']]);
+    await owner.close();
+  });
+
+  it('a tab of release 849a641 keeps small and large files, and deletes them when they are freed', async () => {
+    const old = await browser.openTab('/old.html?wait', await browser.newContext());
+    const options = JSON.stringify(optionsOf('guest', 0));
+    await old.page.evaluate(`(async () => {
+      window.files = await released.files.openFiles(await Tabring.join(${options}));
+    })()`);
+    const ids = await keeper.evaluate(async () => {
+      const { files, blobOf } = window.opened;
+      const add = async (size: number): Promise<string> => {
+        const { id } = await files.add(blobOf('', size), { copies: 2, pin: 'test' });
+        await files.kept(id);
+        return id;
+      };
+      return [await add(100), await add(9_000)];
+    });
+    const has = async (): Promise<string> =>
+      String(
+        await old.page.evaluate(`Promise.all(${JSON.stringify(ids)}.map(id => files.has(id)))`),
+      );
+    assert.equal(await has(), 'true,true');
+    await keeper.evaluate(async all => {
+      for (const id of all) await window.opened.files.unpin(id, 'test');
+      await window.opened.files.free(all);
+    }, ids);
+    assert.equal(await untilTrue(has, now => now === 'false,false', 10_000), 'false,false');
+    await old.close();
+  });
+
+  it('a lone browser fills its quota, gets room from its trash, and asks before it closes', async t => {
+    const tab = await browser.openTab(PAGE);
+    const session = await browser.context.newCDPSession(tab.page);
+    const { origin } = new URL(lab.url);
+    const { usage = 0 } = await tab.evaluate(() => navigator.storage.estimate());
+    // After the reserve of 256 MB, there is room for four files of 10 MB.
+    await session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: usage + 303e6 });
+    t.after(() => session.send('Storage.overrideQuotaForOrigin', { origin }));
+    await tab.evaluate(options => window.openDrive(options), { network: 'lone', space: 0 });
+    const codes = await tab.evaluate(async () => {
+      const { team } = window.opened;
+      const write = (n: number): Promise<unknown> =>
+        team.write(`films/${n}`, new Uint8Array(10e6).fill(n)).then(
+          () => 'ok',
+          (error: { code: string }) => error.code,
+        );
+      const results: unknown[] = [];
+      for (let n = 0; n < 5; n++) results.push(await write(n));
+      await team.remove('films');
+      await team.emptyTrash();
+      return [...results, await write(5)];
+    });
+    assert.deepEqual(codes, ['ok', 'ok', 'ok', 'ok', 'no-space', 'ok']);
+
+    await tab.page.getByRole('button', { name: 'team' }).click();
+    await tab.evaluate(() => window.opened.files.add('the only copy', { copies: 2 }));
+    const asking = tab.page.waitForEvent('dialog');
+    await tab.page.close({ runBeforeUnload: true });
+    assert.equal((await asking).type(), 'beforeunload');
+    await (await asking).dismiss();
   });
 
   it('Firefox and Chromium share a drive', WITH_FIREFOX, async t => {

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
+import type { RingDrive } from '../../../src/apps/drive/elements/index.ts';
 import { unzip } from '../../apps/drive/world.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { assertAccessible } from './accessible.ts';
@@ -173,6 +174,31 @@ describe('the demo', () => {
     const entries = unzip(await downloaded(fresh, button(fresh, 'Zip')));
     assert.deepEqual(entries.get('.._CON.bin'), TRIP['..\\CON.bin']);
     assert.ok(entries.has('day 1/day 2/'));
+  });
+
+  it('stays on its page when a download fails, and zips the other files', async () => {
+    const href = await ann.locator('ring-drive').evaluate(async ({ drive }: RingDrive) => {
+      const { files, name } = drive!;
+      await drive!.write('Mail/good.txt', 'good');
+      const { id, file } = await drive!.write('Mail/gone.txt', 'gone');
+      await files.unpin(file, `drive/${name}/${id}`);
+      await files.free([file]);
+      return files.url(file, { download: 'gone.txt' });
+    });
+    await button(bob, 'Mail').click();
+    await button(bob, 'gone.txt').click();
+    await bob.getByRole('link', { name: 'Download' }).click();
+    await bob
+      .locator('.activity')
+      .getByText('The content of this file has been deleted.')
+      .waitFor();
+
+    const answered = bob.waitForResponse(href);
+    await bob.evaluate(url => location.assign(url), href);
+    assert.equal((await answered).status(), 204);
+    const entries = unzip(await downloaded(bob, button(bob, 'Download zip')));
+    assert.deepEqual([...entries.keys()], ['good.txt', 'MISSING FILES.txt']);
+    await bob.getByText('“gone.txt” is missing.').waitFor();
   });
 
   it('loads the code for files into the wiki with its first picture', async () => {

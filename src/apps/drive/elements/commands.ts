@@ -1,6 +1,7 @@
+import type { ItemFailure } from '../../../kit/item-failures.ts';
 import type { Drive } from '../drive.ts';
 import { joinPath } from '../names.ts';
-import type { Entry } from '../types.ts';
+import type { Entry, FileEntry } from '../types.ts';
 import { zip } from '../zip.ts';
 import type { Job, Notice } from './activity.ts';
 import { saveStream } from './download.ts';
@@ -21,7 +22,9 @@ export async function upload(
   job: Job,
 ): Promise<Notice> {
   job.report('Reading the list of files');
-  const items = await picking;
+  const picked = await picking;
+  const items = picked.filter(item => item.error === undefined);
+  const unlisted = picked.filter(item => item.error !== undefined);
   const sizes = items.flatMap(({ data }) => data?.size ?? []);
   const total = sizes.reduce((sum, size) => sum + size, 0);
   const { fileCount, renamed, failures } = await drive.writeAll(path, items, {
@@ -36,7 +39,9 @@ export async function upload(
   const kept = renamed.length > 0 ? ` A name was taken, so both are kept: see ${both}.` : '';
   return {
     text: `Added ${count(fileCount, 'file')}.${kept}`,
-    problems: failures.map(each => `“${each.path}” was not added. ${describeError(each.error)}`),
+    problems: [...unlisted, ...failures].map(
+      each => `“${each.path}” was not added. ${describeError(each.error)}`,
+    ),
   };
 }
 
@@ -51,11 +56,30 @@ export async function download(drive: Drive, entry: Entry, job: Job): Promise<No
       isFile ? bytes / entry.size || 0 : undefined,
     );
   onProgress(0);
+  const problems: string[] = [];
+  const onFailure = ({ path, error }: ItemFailure): void =>
+    void problems.push(`“${path}” is missing. ${describeError(error)}`);
   const stream = isFile
     ? drive.files.read(entry.file, { signal })
-    : zip(drive.readAll(entry.path, { signal }));
+    : zip(drive.readAll(entry.path, { signal }), { onFailure });
   await saveStream(stream, name, { signal, onProgress });
-  return { text: `Downloaded “${name}”.` };
+  const rest = problems.length > 0 ? `, without ${count(problems.length, 'file')}` : '';
+  return { text: `Downloaded “${name}”${rest}.`, problems };
+}
+
+/** Lets the browser download a file from the service worker, so that it need not fit into memory. */
+export async function downloadByLink(drive: Drive, entry: FileEntry, job: Job): Promise<Notice> {
+  const { file, name } = entry;
+  // Without the worker, the link would open the web server's page for an unknown path.
+  if (!navigator.serviceWorker?.controller) return download(drive, entry, job);
+  job.report(`Looking for “${name}”`);
+  // A link cannot report why it fails.
+  await drive.files.blob(file, { to: 1, signal: job.signal });
+  const href = drive.files.url(file, { download: name });
+  const link = document.body.appendChild(Object.assign(document.createElement('a'), { href }));
+  link.click();
+  link.remove();
+  return { text: `The download of “${name}” has started.` };
 }
 
 export async function remove(drive: Drive, { path, name }: Entry): Promise<Notice> {

@@ -6,7 +6,7 @@ import { DriveError } from '../errors.ts';
 import { joinPath, problemOf } from '../names.ts';
 import type { Entry, FileEntry, Version } from '../types.ts';
 import type { Job, Notice } from './activity.ts';
-import { download, moveInto, remove, type FolderAction } from './commands.ts';
+import { download, downloadByLink, moveInto, remove, type FolderAction } from './commands.ts';
 import { FolderController } from './folder-controller.ts';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines an element.
 import './preview.ts';
@@ -111,9 +111,12 @@ export class EntryDialog extends LitElement {
   #renderDownload(entry: Entry): TemplateResult {
     const { drive, streaming } = this.context;
     if (entry.kind === 'file' && streaming) {
-      return html`<a class="button" href=${drive.files.url(entry.file, { download: entry.name })}
-        >Download</a
-      >`;
+      const href = drive.files.url(entry.file, { download: entry.name });
+      const onClick = (event: Event): void => {
+        event.preventDefault();
+        this.#leave(job => downloadByLink(drive, entry, job));
+      };
+      return html`<a class="button" href=${href} @click=${onClick}>Download</a>`;
     }
     return html`<button @click=${() => this.#leave(job => download(drive, entry, job))}>
       ${entry.kind === 'file' ? 'Download' : 'Download zip'}

@@ -3,6 +3,8 @@ import type { FolderItem } from '../types.ts';
 /** A file or folder of the user's computer. */
 export interface PickedItem extends FolderItem {
   readonly data?: File;
+  /** Why the browser could not open or list it. */
+  readonly error?: unknown;
 }
 
 export function itemOfFile(file: File, path = file.webkitRelativePath || file.name): PickedItem {
@@ -24,6 +26,10 @@ export async function readDropped(transfer: DataTransfer): Promise<PickedItem[]>
 }
 
 async function collect(entry: FileSystemEntry, path: string, items: PickedItem[]): Promise<void> {
+  await read(entry, path, items).catch((error: unknown) => items.push({ path, error }));
+}
+
+async function read(entry: FileSystemEntry, path: string, items: PickedItem[]): Promise<void> {
   if (entry.isFile) {
     const file = await new Promise<File>((resolve, reject) =>
       (entry as FileSystemFileEntry).file(resolve, reject),

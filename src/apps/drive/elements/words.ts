@@ -1,4 +1,5 @@
 import { messageOf } from '../../../kit/errors.ts';
+import { isUnreadable } from '../../../kit/item-failures.ts';
 import { explainError } from '../../../elements/index.ts';
 import { FilesError, type FilesErrorCode, type FileStatus } from '../../../services/files/index.ts';
 import { TabringError } from '../../../index.ts';
@@ -39,9 +40,9 @@ export function describeStatus({ state, copies, keepers }: FileStatus): string {
     case 'local':
       return 'Only in this browser';
     case 'at-risk':
-      return `In ${present} of ${count(copies, 'browser')}`;
+      return present === 0 ? 'Readable, not kept' : `In ${present} of ${count(copies, 'browser')}`;
     case 'kept':
-      return keepers.length === 0 ? 'Kept in the ring' : `Kept in ${count(present, 'browser')}`;
+      return `Kept in ${count(present, 'browser')}`;
     case 'away':
       return 'Its browsers are offline';
     case 'lost':
@@ -54,6 +55,9 @@ export function describeStatus({ state, copies, keepers }: FileStatus): string {
 /** An error of a drive, of files or of the ring, as a sentence for the user of a page. */
 export function describeError(error: unknown): string {
   if (error instanceof TabringError) return explainError(error).advice;
+  if (error instanceof DOMException && isUnreadable(error)) {
+    return 'The file has changed or moved since it was selected, or it cannot be read.';
+  }
   const known = error instanceof FilesError ? FILE_PROBLEMS[error.code] : undefined;
   const text = known ?? messageOf(error);
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;

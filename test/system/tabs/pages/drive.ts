@@ -10,6 +10,7 @@ export interface Opened {
   readonly team: Drive;
   readonly grants: Grants;
   readonly backups: typeof backups;
+  readonly openGrants: typeof openGrants;
   /** The resources of the files that need a grant, by id. */
   readonly guarded: Map<string, string>;
   /** The hash of each file of a folder, by path. A folder has `folder`. */
@@ -50,5 +51,5 @@ window.openDrive = async ({ space, ...options }) => {
   const files = await openFiles(ring, { space, copies: 1, ...guard });
   const team = drive(files, 'team');
   document.body.append(Object.assign(new RingDrive(), { drive: team }));
-  window.opened = { files, team, grants, backups, guarded, hashesOf, blobOf };
+  window.opened = { files, team, grants, backups, openGrants, guarded, hashesOf, blobOf };
 };
