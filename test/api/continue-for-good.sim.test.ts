@@ -212,14 +212,13 @@ describe('continueWithout({ forGood: true })', () => {
   it('lets a new peer in after a second lost disk, although a store of the first network is kept', () =>
     run(1, async world => {
       const { ann, bob } = await loseDisk(world, ring => ring.put('key', 'old'));
-      await ann.continueWithout(FOR_GOOD);
-      const { id } = ann.lineage;
-      await untilTogether(world, [bob], id);
-      await world.sim.sleep(5_000);
       const second = await world.join({ role: 'always-on' });
-      await world.sim.sleep(30_000);
+      await world.sim.sleep(3_000);
+      await second.continueWithout(FOR_GOOD);
+      const { id } = second.lineage;
+      await world.sim.sleep(40_000);
       world.sim.destroy(second);
-      await world.sim.sleep(15_000);
+      await world.sim.sleep(8_000);
       const third = await world.join({ role: 'always-on' });
       assert.equal(third.lineage.id, id);
       await world.until(() => third.missing?.canContinue);

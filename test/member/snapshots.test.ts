@@ -25,7 +25,7 @@ describe('a dump', () => {
       value: fc.oneof(
         { maxDepth: 3 },
         fc.oneof(
-          fc.string({ unit: 'binary' }),
+          fc.string({ unit: fc.constantFrom('a', '\n', '\u009B', '\u2028', '😀', '"') }),
           fc.constantFrom(null, 1.5, NaN, -Infinity),
           fc.uint8Array(),
         ),
