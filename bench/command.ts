@@ -35,6 +35,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
       (await import('./imports.ts')).measurePriority(countOf('RECORDS') ?? 3_000),
     import: async () => (await import('./imports.ts')).measureBlocking(countOf('LINES') ?? 100_000),
     queries: async () => (await import('./queries.ts')).measure(words[0], options.count),
+    snapshots: async () =>
+      (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
     'relay-tree': async () =>
       (await import('./streams/simulated/crowd-table.ts')).measureRelayTree(options),

@@ -8,7 +8,15 @@ const STANDARD =
   nine-tabs overlay claims balance moves commits`.split(/\s+/);
 
 /** The benchmarks that take further words after their name. */
-const WITH_WORDS = new Set(['streams', 'playback', 'management', 'priority', 'import', 'queries']);
+const WITH_WORDS = new Set([
+  'streams',
+  'playback',
+  'management',
+  'priority',
+  'import',
+  'queries',
+  'snapshots',
+]);
 
 const SIZES = [16, 64, 256, 1_000, 4_000, 10_000];
 
@@ -58,6 +66,7 @@ Only by name
   import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
   queries             a query in a transaction under writes into its range; --count is the number of seeds
   queries COMMIT      an insert without constraints, with the code of that commit and of this checkout
+  snapshots [ROWS]    backup and restore of a tenth of the rows, and of all (default 100,000)
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
   relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed
     --count N           how many seeds (default 1); the exit code is 1 when one misses a target
