@@ -1,0 +1,16 @@
+import * as snapshots from '../../../../src/snapshots/index.ts';
+// oxlint-disable-next-line import/no-unassigned-import -- It joins.
+import './ring.ts';
+
+/** The ring page, with snapshots. */
+declare global {
+  interface Window {
+    snapshots: typeof snapshots;
+    /** The reasons of the ring's `lineagechange` events. */
+    reasons: unknown[];
+  }
+}
+
+window.snapshots = snapshots;
+window.reasons = [];
+window.ring?.on('lineagechange', ({ reason }) => window.reasons.push(reason));
