@@ -191,7 +191,7 @@ export class Drive extends Resource {
       const ancestors = await tx.folders(target.folder);
       if (ancestors.some(({ id }) => id === row.id)) throw pathError('cycle', source.names);
       const parent = ancestors.at(-1)?.id ?? ROOT;
-      const other = await this.#tree.child(parent, target.name, options);
+      const other = await tx.child({ id: parent }, target.name);
       if (other && other.id !== row.id) throw pathError('exists', target.names);
       return tx.put(placed(row, parent, target.name));
     });

@@ -11,10 +11,7 @@ import type { Version } from './types.ts';
 const VERSIONS_MAX = 20;
 const ATTEMPTS_MAX = 20;
 
-/** The index named a row that the transaction finds in another place. */
-class Moved extends Error {}
-
-/** Runs `work` in a transaction, and again if a path changed between its lookup and the commit. */
+/** Runs `work` in a transaction, and again if a name that it took for free was not. */
 export async function edit<T>(
   tree: Tree,
   work: (edit: Edit) => Promise<T>,
@@ -27,16 +24,16 @@ export async function edit<T>(
         options,
       );
     } catch (error) {
-      if (!(error instanceof Moved) && codeOf(error) !== 'duplicate') throw error;
+      if (codeOf(error) !== 'duplicate') throw error;
     }
   }
   throw new DriveError('busy', `other tabs changed the path in each of ${ATTEMPTS_MAX} attempts`);
 }
 
 /**
- * A drive within one transaction. A transaction cannot query an index, so names are looked up outside it:
- * 1. Every row that a lookup finds is read again inside. The commit therefore depends on each folder of a path.
- * 2. A name that was free is protected by the unique index.
+ * A drive within one transaction.
+ * 1. Names are looked up inside the transaction, so the commit depends on each folder of a path.
+ * 2. A name that is only assumed to be free is protected by the unique index.
  * 3. A row and the pins of its versions change together.
  */
 export class Edit {
@@ -65,17 +62,20 @@ export class Edit {
    * The row of this name in a folder. With `isLikelyFree` the first attempt does not query the index: the caller must
    * then store a row there, so that the unique index objects if the name is taken.
    */
-  async child(parent: Row, name: string, { isLikelyFree = false } = {}): Promise<Row | undefined> {
+  async child(
+    parent: Pick<Row, 'id'>,
+    name: string,
+    { isLikelyFree = false } = {},
+  ): Promise<Row | undefined> {
     if (this.#created.has(parent.id)) return undefined;
     const place = placeOf(parent.id, name);
     const hint = this.#tree.hint(parent.id, name);
     const hinted = hint === undefined ? undefined : await this.get(hint);
     if (hinted?.place === place) return hinted;
     if (isLikelyFree && !this.#isRetry) return undefined;
-    const listed = await this.#tree.child(parent.id, name, this.#options);
-    if (!listed) return undefined;
-    const row = await this.get(listed.id);
-    if (row?.place !== place) throw new Moved();
+    const row = await this.#rows.where({ place }).first();
+    if (!isRow(row)) return undefined;
+    this.#tree.remember(row);
     return row;
   }
 
@@ -112,7 +112,10 @@ export class Edit {
     return row;
   }
 
-  /** The name, or its first numbered form, that the folder does not have. */
+  /**
+   * The name, or its first numbered form, that the folder does not have. It looks outside the transaction, which could
+   * not read a range for each of many copies.
+   */
   async freeName(parent: string, name: string): Promise<string> {
     for (let number = 1; ; number++) {
       const candidate = numbered(name, number);
