@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { isLong, long } from '../../../support/scale.ts';
-import { CONTROLS } from './bookings.ts';
 import { replay, type Commit, type Item } from './storm/replay.ts';
 import { runStorm } from './storm/storm.ts';
 
 /** The controls need a race, which only some seeds have. */
-const CONTROL_SEEDS_MAX = 300;
+const CONTROL_SEEDS_MAX = 30;
 
 /** `npm run sim -- queries` runs hundreds of seeds. */
 describe('queries in transactions, under all faults', () => {
@@ -17,7 +16,8 @@ describe('queries in transactions, under all faults', () => {
     });
   }
 
-  for (const control of CONTROLS) {
+  // Few seeds have the race that `no-bounds` needs. queries.test.ts arranges it.
+  for (const control of ['outside', 'returned-rows'] as const) {
     long(it)(`do not with the control ${control}`, async () => {
       for (let seed = 1; seed <= CONTROL_SEEDS_MAX; seed++) {
         const [violation] = (await runStorm(seed, control)).violations;
