@@ -66,7 +66,7 @@ async function openClub(options: { network: string; signaling?: string }): Promi
 function book(tab: Tab, way: Way, rows: readonly Booking[], atMs = 0): Promise<string[]> {
   return tab.evaluate(
     async ([name, all, startMs]) => {
-      await new Promise(resolve => setTimeout(resolve, startMs - Date.now()));
+      await new Promise(resolve => setTimeout(resolve, Math.max(0, startMs - Date.now())));
       const calls = all.map(one => window.club.book[name](one));
       return Promise.all(calls.map(call => call.then(() => 'confirmed', String)));
     },
