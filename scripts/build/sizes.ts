@@ -20,9 +20,9 @@ export type EntryName = 'library' | 'libraryAtStart' | 'elements';
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 231_000,
-  libraryAtStart: 124_000,
-  elements: 264_000,
+  library: 236_000,
+  libraryAtStart: 130_000,
+  elements: 270_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

@@ -1,6 +1,7 @@
 import type { Tabring, Transaction } from '../../index.ts';
 import { beginActivity } from '../../kit/activity.ts';
 import { closing, Resource, type Closing } from '../../kit/closing.ts';
+import { tieTo } from '../../kit/unawaited.ts';
 import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
 import { addFile } from './add.ts';
@@ -127,9 +128,10 @@ export class TabFiles extends Resource implements api.Files {
       throw checks.refusal('tx', 'a transaction', tx);
     }
     const pins = this.#parts.keeping.in(tx);
+    const tied = (call: () => Promise<void>): Promise<void> => tieTo(tx, call());
     return {
-      pin: async (id, name, options) => pins.pin(checkId(id), name, options),
-      unpin: async (id, name) => pins.unpin(checkId(id), name),
+      pin: (id, name, options) => tied(async () => pins.pin(checkId(id), name, options)),
+      unpin: (id, name) => tied(async () => pins.unpin(checkId(id), name)),
     };
   }
 

@@ -31,6 +31,11 @@ describe('keeping files (simulated)', () => {
           await files!.in(tx).pin('0'.repeat(64), 'post/2');
         });
         expect(await codeOf(failing)).to.equal('not-found');
+        const unawaited = ring.transaction(tx => {
+          tx.put('post/2', dropped.id);
+          void files!.in(tx).pin(dropped.id, 'post/2');
+        });
+        expect(await codeOf(unawaited)).to.equal('invalid-argument');
         await simulation.sleep(10_000);
         expect([await files!.has(kept.id), await files!.has(dropped.id)]).to.eql([true, false]);
         expect(await ring.get('post/2')).to.equal(undefined);
