@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { readStoreFile } from '../../../src/runtime/store/store-file.ts';
+import { long } from '../../support/scale.ts';
 import { OLD, releasedPage } from '../releases/page.ts';
 import { button } from './controls.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from './harness.ts';
 import type {} from './pages/snapshots.ts';
-import { get, idOf, openJoined, put, untilShown } from './rings.ts';
+import { get, idOf, openJoined, put, untilCells, untilShown } from './rings.ts';
 
 const PAGE = '/test/system/tabs/pages/snapshots.html';
 
@@ -89,6 +90,37 @@ describe('snapshots in real browsers', () => {
     assert.deepEqual([peer, exported.left], [formerId, 0]);
     assert.ok(records.some(({ table, key }) => table === 'items' && key === 'later'));
   });
+
+  long(it)(
+    'replaces a network whose open tabs, one of them of 849a641, have their majority',
+    async () => {
+      const open = async (page: string, query = {}) =>
+        openJoined(browser, address(page, query), await browser.newContext());
+      const current = await open(PAGE);
+      await put(current, 'large', LARGE);
+      const file = await backUp(current);
+      const old = await open(OLD);
+      await untilCells(old, 2_048);
+      await put(old, 'later', 'lost');
+      const refusal = await current.evaluate(() =>
+        window.snapshots
+          .backUp(window.ring!)
+          .getReader()
+          .read()
+          .catch((error: { code: string }) => error.code),
+      );
+      assert.equal(refusal, 'other-release');
+      // Its peer is adopted, so that one page runs two peers of the former network.
+      const sibling = await openJoined(browser, address(PAGE), current.page.context());
+      await untilCells(sibling, 1_024);
+      await sibling.close();
+      const { tab, lineage } = await replace(file);
+      await untilRestored([old, current, tab], lineage);
+      await current.waitFor(
+        async () => (await window.snapshots.retiredStores(window.ring!)).length > 0,
+      );
+    },
+  );
 
   it('are downloaded in the demo, and restored into a new network, without a server', async () => {
     const tab = await browser.openTab('/index.html?network=demo-test&signaling=');
