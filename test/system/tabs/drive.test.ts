@@ -80,7 +80,7 @@ describe('the demo', () => {
     await drop(ann.getByText('This folder is empty'), [join(folder, 'Trip')]);
     await ann.getByText('Added 4 files.').waitFor();
     await button(bob, 'Trip').click();
-    await bob.getByText('Kept in 2 browsers').waitFor();
+    await bob.getByRole('row', { name: 'CON.bin' }).getByText('Kept in 2 browsers').waitFor();
     await button(bob, HTML_NAME).click();
     await dialogOf(bob).getByText('<script>alert(1)</script>').waitFor();
     await assertAccessible(bob, 'a preview');
@@ -193,9 +193,11 @@ describe('the demo', () => {
       .getByText('The content of this file has been deleted.')
       .waitFor();
 
-    const answered = bob.waitForResponse(href);
+    const [answered, failed] = [bob.waitForResponse(href), bob.waitForEvent('download')];
     await bob.evaluate(url => location.assign(url), href);
     assert.equal((await answered).status(), 204);
+    // Chromium lists it as a download that has failed.
+    assert.notEqual(await (await failed).failure(), null);
     const entries = unzip(await downloaded(bob, button(bob, 'Download zip')));
     assert.deepEqual([...entries.keys()], ['good.txt', 'MISSING FILES.txt']);
     await bob.getByText('“gone.txt” is missing.').waitFor();
