@@ -134,7 +134,7 @@ async function lineageOnline(
     (error: unknown) => {
       if (!(error instanceof ToolError && error.kind === 'unreachable')) throw error;
       if (!isForced && !ABSENT.has(error.code)) {
-        const text = `Peers of "${connection.network}" are online, but cannot be reached, so they may have a majority. Nothing was changed. To go ahead, pass --force.`;
+        const text = `Peers of "${connection.network}" are online, but cannot be reached, so they may have a majority. Nothing was changed. To go ahead, pass --force.\n${error.message}`;
         throw new CommandError('refused', text, { cause: error });
       }
       console.log(

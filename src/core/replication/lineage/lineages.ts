@@ -19,6 +19,7 @@ import type {
 } from './lineage-message.ts';
 import { lineageOf, replacedKey } from './lineage-tag.ts';
 import type { Gate } from './put-back.ts';
+import { isRecovery } from './recovery.ts';
 import type { ReplicaEvent } from '../replica-contract.ts';
 import { SettlePost } from './settle-post.ts';
 import { browserCount, hasAlwaysOn, isLarger } from './two-founders.ts';
@@ -369,10 +370,16 @@ export class Lineages {
     if (out.now < this.#nextNoticeMs) return;
     this.#nextNoticeMs = out.now + ASK_MS;
     this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
-    for (const peer of this.#neighbours()) out.send(peer, { type: 'lineage.away', of: own });
+    this.#tellAway(own, out);
     if (!isReachable) return;
     if (this.#hasPart()) out.emit({ type: 'lineage.replaced' });
     else this.#restart(own, out);
+  }
+
+  #tellAway(of: Lineage, out: Out): void {
+    for (const peer of this.#neighbours()) {
+      out.send(peer, { type: 'lineage.away', of, isChecked: true });
+    }
   }
 
   /** Whether this peer keeps data of any slot. */
@@ -431,9 +438,10 @@ export class Lineages {
   }
 
   /** Another network can serve new peers; a neighbour that it has asked cannot. */
-  #onAway({ of }: LineageAway, out: Out): void {
+  #onAway({ of, isChecked }: LineageAway, out: Out): void {
     const { own } = this;
     if (!own || !isSameLineage(of, own)) return out.count('lineage.strangeNews');
+    if (isRecovery(own) && !isChecked) return;
     // This peer may have its majority all the same.
     const keeper = this.#parts.keeper();
     if (!keeper?.awaited().share) return;
@@ -516,10 +524,14 @@ export class Lineages {
         this.#goTo(own, { lineage: of, contact: { peer: from, way: [from] } }, out);
       }
       answer(null, isStaying);
-      this.#parts.ring.sendsAwayUntilMs = isStaying === null ? out.now + SEND_AWAY_MS : 0;
-      if (isStaying !== null) return;
-      // A new peer asks whoever is next to its future place, and the other network may not have a link to that one.
-      for (const peer of this.#neighbours()) out.send(peer, { type: 'lineage.away', of: own });
+      if (isStaying !== null) return void (this.#parts.ring.sendsAwayUntilMs = 0);
+      // After a recovery, the asker is most likely a store of the replaced network, which also sends new peers away.
+      const isContinued = this.#foreign.get(from)?.continues.some(one => isSameLineage(one, own));
+      if (!isRecovery(own) || isContinued) {
+        this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
+        // A new peer asks whoever is next to its future place, and the other network may not have a link to that one.
+        this.#tellAway(own, out);
+      }
       // Too few of our peers are present to know: the others may have merged into that network while we were gone.
       this.#ask(from, own, out);
     };

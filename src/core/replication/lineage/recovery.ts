@@ -35,7 +35,15 @@ export function dateBefore(former: readonly Lineage[], nowMs: number): number {
   const earliestMs = Math.min(...former.map(({ foundedAtMs }) => foundedAtMs));
   const ageMs = Math.max(0, nowMs - earliestMs);
   const dateMs = earliestMs - Math.min(DAY_MS, earliestMs) / (1 + ageMs / YEAR_MS);
-  return earliestMs > DAY_MS ? Math.floor(dateMs) : dateMs; // Simulated clocks begin near 0.
+  return earliestMs > DAY_MS ? Math.floor(dateMs) - 0.5 : dateMs; // Simulated clocks begin near 0.
+}
+
+/**
+ * Whether a recovery has founded the lineage: its date ends in half a millisecond. Unlike a key, the date is known
+ * without a majority, and peers of all releases pass it on.
+ */
+export function isRecovery({ foundedAtMs }: Lineage): boolean {
+  return foundedAtMs > DAY_MS && foundedAtMs % 1 === 0.5;
 }
 
 /**
