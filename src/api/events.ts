@@ -1,9 +1,11 @@
-import type { TabringError, TabringErrorCode } from '../core/kernel/errors.ts';
+import type { TabringErrorCode } from '../core/kernel/errors.ts';
 import type { PeerId, PeerRef } from '../core/kernel/machine.ts';
 import type { Value } from '../core/kernel/value.ts';
 import type { AdoptionPhase } from '../runtime/adoption/adoption.ts';
 import type { CommitTrace } from '../core/transaction/transaction-contract.ts';
 import type { RingStatus } from './monitoring/snapshot.ts';
+
+export { ProblemEvent } from './problem-event.ts';
 
 /** The peer's status on its ring has changed. */
 export class StatusChangeEvent extends Event {
@@ -173,15 +175,5 @@ export class OutdatedEvent extends Event {
   constructor(version: string) {
     super('outdated');
     this.version = version;
-  }
-}
-
-/** A background error that belongs to no call, such as a full disk or an unreachable signaling server. */
-export class ProblemEvent extends Event {
-  /** The error; its `code` says what went wrong. */
-  readonly error: TabringError;
-  constructor(error: TabringError) {
-    super('problem');
-    this.error = error;
   }
 }

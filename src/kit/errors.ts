@@ -1,7 +1,8 @@
 import { TabringError } from '../core/kernel/errors.ts';
 import { retryReasonOf } from '../core/kernel/retry.ts';
 
-export { CodedError, messageOf } from '../core/kernel/errors.ts';
+export { ProblemEvent } from '../api/problem-event.ts';
+export { CodedError, messageOf, TabringError } from '../core/kernel/errors.ts';
 export { isRetryable, retryReasonOf } from '../core/kernel/retry.ts';
 
 /** After these errors of the ring, a transaction has written nothing. */

@@ -1,7 +1,7 @@
-import { TabringError, type Environment, type Tabring, type Value } from '../../index.ts';
+import type { Environment, Tabring, Value } from '../../index.ts';
 import { randomHex } from '../../kit/bytes.ts';
 import { isRecord } from '../../kit/checks.ts';
-import { codeOf } from '../../kit/errors.ts';
+import { codeOf, TabringError } from '../../kit/errors.ts';
 import { Deferred } from '../../kit/waiting.ts';
 import { environmentOf } from './environment.ts';
 import { compareKeys } from './runs/sort-key.ts';

@@ -1,4 +1,4 @@
-import { ProblemEvent, TabringError } from '../../../index.ts';
+import { ProblemEvent, TabringError } from '../../../kit/errors.ts';
 import { isInDraft } from '../offline/drafting.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { isRing, perStore } from '../store.ts';
