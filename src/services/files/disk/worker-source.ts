@@ -112,12 +112,25 @@ async function drain(blob) {
   blobs.delete(blob.name);
 }
 
+// WebKitGTK has the method, but refuses every call. A later call reports any other error, such as a full disk.
+async function hasAccessHandles(root, name) {
+  if (!FileSystemFileHandle.prototype.createSyncAccessHandle) return false;
+  try {
+    const file = await root.getFileHandle(name, { create: true });
+    (await file.createSyncAccessHandle()).close();
+    await root.removeEntry(name);
+    return true;
+  } catch (error) {
+    return error.name !== 'NotSupportedError';
+  }
+}
+
 async function open(name) {
   const root = await navigator.storage.getDirectory().catch(error => {
     // This is how Safari refuses a private tab. From any other call, the name means that the disk has failed.
     throw error.name === 'UnknownError' ? new DOMException(error.message, 'SecurityError') : error;
   });
-  if (!FileSystemFileHandle.prototype.createSyncAccessHandle) {
+  if (!(await hasAccessHandles(root, name + '-trial'))) {
     throw new DOMException('this browser has no sync access handles', 'NotSupportedError');
   }
   folder = await root.getDirectoryHandle(name, { create: true });

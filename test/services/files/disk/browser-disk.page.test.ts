@@ -45,10 +45,16 @@ describe("a browser's disk", () => {
     expect(await codeOf(failing)).to.equal('disk-failed');
   });
 
+  it('is in RAM if the browser refuses every sync access handle, as WebKitGTK does', async () => {
+    const disk = await openWith(`FileSystemFileHandle.prototype.createSyncAccessHandle = () =>
+      Promise.reject(new DOMException('refused', 'NotSupportedError'));`);
+    expect(disk.isDurable).to.equal(false);
+  });
+
   it('waits for a file that is busy, as WebKit reports it', async () => {
     const disk = await openWith(`
       const { prototype } = FileSystemFileHandle, { createSyncAccessHandle } = prototype;
-      let callCount = 0;
+      let callCount = -1; // The first call is the trial at the start.
       prototype.createSyncAccessHandle = function () {
         if (callCount++ % 2) return createSyncAccessHandle.call(this);
         return Promise.reject(new DOMException('busy', 'InvalidStateError'));
