@@ -47,7 +47,7 @@ describe('the page of the simulation, with time in our hands', () => {
     place.add(document.adoptNode(markup.querySelector('.page')!));
     find('peer-count', HTMLInputElement).value = '60';
     // Former neighbours that hear each other first close the ring without a merge; not with this seed.
-    find('seed', HTMLInputElement).value = '5';
+    find('seed', HTMLInputElement).value = '7';
     page = new Page(find, {
       view: find('ring', RingView),
       log: find('log', RingLog),
@@ -153,7 +153,7 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(await log()).to.deep.equal([]);
     page.advance(GROWN_MS);
     expect(ids(), 'the same seed, the same run').to.equal(first);
-    find('seed', HTMLInputElement).value = '5';
+    find('seed', HTMLInputElement).value = '7';
     find('peer-count', HTMLInputElement).value = '50';
     button('reset').click();
     page.advance(GROWN_MS);

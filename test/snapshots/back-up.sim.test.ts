@@ -48,7 +48,8 @@ describe('backUp', () => {
       const pageBytes: number[] = [];
       sim.onSend.push((_, message) => {
         if (message.type !== 'route.answer' || message.payload.type !== 'snapshot.readOk') return;
-        const values = message.payload.items?.map(([, , , value]) => value?.length ?? 0) ?? [];
+        if (!message.payload.items) return; // The answer to the probe for an owner's release.
+        const values = message.payload.items.map(([, , , value]) => value?.length ?? 0);
         pageBytes.push(values.reduce((a, b) => a + b, 0));
       });
       const finish = await begin(guest);

@@ -9,6 +9,7 @@ import { Pipeline } from '../../services/queues/simulated/pipeline.ts';
 import { until } from '../../support/world.ts';
 import { Attachment } from './attachment.ts';
 import { Attendance } from './attendance.ts';
+import { DAY_MS, type Calendar } from './calendar.ts';
 import { Bookings, bookingsOf, type Booking } from './bookings.ts';
 import type { History } from './history.ts';
 
@@ -40,7 +41,7 @@ export class Application {
   readonly #pipeline: Pipeline;
   #pageCount = 0;
 
-  constructor(sim: Simulation, history: History) {
+  constructor(sim: Simulation, history: History, calendar: Calendar) {
     this.#sim = sim;
     this.#random = sim.random.fork();
     this.#history = history;
@@ -48,7 +49,7 @@ export class Application {
     this.#bookings = new Bookings(sim.random.fork(), history);
     this.#attachment = new Attachment(history);
     this.#accounts = new Work(sim, text => history.report(text));
-    this.#pipeline = new Pipeline(sim.random.fork());
+    this.#pipeline = new Pipeline(sim.random.fork(), () => calendar.nowMs, 31 * DAY_MS);
   }
 
   get counts(): Record<string, number> {

@@ -1,7 +1,7 @@
 import type { Environment } from '../../../src/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 
 /** Timers from this length on belong to upkeep, such as the hourly row of a disk. Shorter ones are deadlines. */
 const UPKEEP_MS_MIN = 60_000;
@@ -18,6 +18,10 @@ export class Calendar {
 
   constructor(sim: Simulation) {
     this.#sim = sim;
+  }
+
+  get nowMs(): number {
+    return this.#sim.nowMs + this.#skippedMs;
   }
 
   /** Makes a page follow this calendar. */

@@ -73,11 +73,12 @@ class Month {
     this.#sim = sim;
     this.#random = sim.random.fork();
     this.#history = history;
+    const calendar = new Calendar(sim);
     this.#office = {
       sim,
       history,
-      application: new Application(sim, history),
-      calendar: new Calendar(sim),
+      application: new Application(sim, history, calendar),
+      calendar,
     };
     this.#alwaysOn = new Device(this.#office, 'always-on');
     this.#team = Array.from({ length: TEAM_SIZE }, () => this.#newDevice(['auto', 'member']));

@@ -28,6 +28,30 @@ function forget(tab: Tab, options: { network: string; secret?: string }): Promis
   return tab.evaluate(given => window.Tabring.forget(given), options);
 }
 
+/**
+ * Resolves when the vote and the outcome are both on disk. The outcome is written later than `put` resolves, and a tab
+ * that freezes during a write cannot close its database.
+ */
+function putToDisk(tab: Tab, key: string, value: string): Promise<unknown> {
+  return tab.evaluate(
+    async item => {
+      await window.ring!.put(item.key, item.value);
+      const { prototype } = IDBDatabase;
+      // oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
+      const { transaction } = prototype;
+      await new Promise(resolve => {
+        prototype.transaction = function (...args) {
+          const begun = transaction.apply(this, args);
+          if (begun.mode === 'readwrite') begun.addEventListener('complete', resolve);
+          return begun;
+        };
+      });
+      prototype.transaction = transaction;
+    },
+    { key, value },
+  );
+}
+
 describe('Tabring.forget', () => {
   it('removes one network, and leaves other names and other secrets alone', () =>
     withBrowser({}, async browser => {
@@ -114,7 +138,7 @@ describe('Tabring.forget', () => {
   it('keeps a frozen tab from joining again when it resumes', () =>
     withBrowser({ lifecycle: true }, async browser => {
       const frozen = await openPeer(browser);
-      await put(frozen, 'note', 'private');
+      await putToDisk(frozen, 'note', 'private');
       const tab = await browser.openTab(ringPath({ wait: '' }));
       await frozen.freeze();
       await forget(tab, { network: 'test' });

@@ -1,5 +1,7 @@
 import { expect } from 'chai';
+import { TabringError } from '../../../../src/index.ts';
 import type { MemoryVolume } from '../../../../src/services/files/index.ts';
+import { codesOf } from '../../../support/errors.ts';
 import { seedsTo } from '../../../support/scale.ts';
 import { bytesOf, codeOf, isSame, sample, simulateFiles } from '../world.ts';
 import { runOnRing } from './on-ring.ts';
@@ -35,7 +37,7 @@ describe('keeping files (simulated)', () => {
           tx.put('post/2', dropped.id);
           void files!.in(tx).pin(dropped.id, 'post/2');
         });
-        expect(await codeOf(unawaited)).to.equal('invalid-argument');
+        expect(await codesOf(TabringError)(unawaited)).to.equal('invalid-argument');
         await simulation.sleep(10_000);
         expect([await files!.has(kept.id), await files!.has(dropped.id)]).to.eql([true, false]);
         expect(await ring.get('post/2')).to.equal(undefined);

@@ -58,13 +58,16 @@ export class Pipeline {
   };
   readonly #random: Random;
   readonly #trueMs: () => number;
+  readonly #expiresMs: number;
   readonly #early = new Set<number>();
   readonly #sent: Sent[] = [];
   readonly #paged = new Set<number>();
   readonly #pages = new Map<Tabring, Page>();
   #jobStartMs = 0;
 
-  constructor(random: Random, trueMs: () => number) {
+  /** `expiresMs`: longer than any message can wait, so that none may expire. */
+  constructor(random: Random, trueMs: () => number, expiresMs = EXPIRES_MS) {
+    this.#expiresMs = expiresMs;
     this.#random = random;
     this.#trueMs = trueMs;
   }
@@ -131,7 +134,7 @@ export class Pipeline {
     const options = {
       key,
       ...(way === 'delayed' && { delayMs: DELAY_MS }),
-      ...(random.next() < 0.5 && { expiresMs: EXPIRES_MS }),
+      ...(random.next() < 0.5 && { expiresMs: this.#expiresMs }),
     };
     const send = () =>
       orders(ring).send(body, { ...options, ...(way === 'id' && { id: `#${body.number}` }) });
