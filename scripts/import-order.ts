@@ -8,7 +8,7 @@ import { ROOT } from './root.ts';
 export const ORDER: readonly string[] = [
   ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
   ...inFolder('', 'runtime api index.ts simulation kit elements'),
-  ...inFolder('services', 'collections objects queues streams files management'),
+  ...inFolder('services', 'collections objects queues streams files management access'),
   ...inFolder('apps', 'drive backup sites cache grants'),
   'src/react',
   'src/snapshots',
