@@ -35,6 +35,8 @@ type StoredChange = Omit<RowChange, 'context'> & {
 /** The actions that this page knows: the named ones that it has defined, and the writes of its offline collections. */
 export class Catalog {
   readonly tables = new Map<string, Table>();
+  /** The collections of a remote store. Their writes use the outbox also without a local copy. */
+  readonly remoteContexts = new Map<string, OperationContext>();
   readonly #groups = new Map<string, ActionGroup>();
   readonly #defined = new WeakSet<ActionGroup>();
 
@@ -61,7 +63,7 @@ export class Catalog {
 
   /** A page knows the writes of its own version of a collection, and of earlier ones. */
   #contextOf(name: string, version: number): OperationContext | null {
-    const context = this.tables.get(name)?.port.context;
+    const context = this.tables.get(name)?.port.context ?? this.remoteContexts.get(name);
     return context && context.validator.version >= version ? context : null;
   }
 

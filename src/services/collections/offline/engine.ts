@@ -4,6 +4,7 @@ import { Listeners } from '../../../kit/listeners.ts';
 import { Deferred, type WaitOptions } from '../../../kit/waiting.ts';
 import { leftError } from './errors.ts';
 import { environmentOf } from '../environment.ts';
+import type { OperationContext } from '../operation-context.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { isRing, type PartitionStore } from '../store.ts';
 import type { RowChange } from '../undo/row-changes.ts';
@@ -111,6 +112,17 @@ export class Engine {
 
   define(group: ActionGroup): void {
     if (this.#catalog.define(group)) void this.#mirror.changeCatalog();
+  }
+
+  /** Lets this page send the writes of a remote collection that has no local copy. */
+  declare(context: OperationContext): void {
+    this.#catalog.remoteContexts.set(context.name, context);
+    void this.#mirror.changeCatalog();
+  }
+
+  /** Saves such a write. No local rows can refuse it. */
+  queue(intent: Promise<Intent>): Ticket {
+    return this.#intake.add(intent, { mustSucceed: false });
   }
 
   call(group: ActionGroup, name: string, args: unknown): Ticket {

@@ -1,5 +1,6 @@
 import { codeOf } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
+import { remotes } from '../remote/contract.ts';
 import { unlessAborted } from '../waiting.ts';
 import type { OutboxStatus } from './contract.ts';
 import type { Device } from './device.ts';
@@ -180,7 +181,9 @@ export class Synchronizer {
     const open = async (table: Table): Promise<void> => {
       try {
         const isMoved = table.lineage !== null && table.lineage !== lineage;
-        await (isMoved ? table.port.finishMerge() : table.port.context.open());
+        // A remote store opens no collection. Its first reading tells whether it may have the rows.
+        if (remotes.has(this.#ports.store)) await (table.ring.isRead || table.ring.read());
+        else await (isMoved ? table.port.finishMerge() : table.port.context.open());
         // Observers report what they have missed only some time after the ring answers again.
         if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
         table.failure = null;
@@ -224,6 +227,8 @@ export class Synchronizer {
   }
 
   async #readReceipts({ browser }: Meta, signal: AbortSignal): Promise<Receipts> {
+    const remote = remotes.get(this.#ports.store);
+    if (remote) return new Receipts(await remote.receipts(browser, signal));
     const partition = this.#ports.store.partition(receiptsName(browser));
     return new Receipts(await partition.range({ limit: 1_000, signal }));
   }
