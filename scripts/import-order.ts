@@ -24,6 +24,9 @@ const PUBLIC = new Set([
   ...Object.values(tsconfig.compilerOptions.paths).flatMap(paths => paths.map(posix.normalize)),
   // The SQL engine without the rest of collections, for the queries of management.
   'src/services/collections/sql/index.ts',
+  // The ports through which clients and gateways share the code of collections.
+  'src/services/collections/remote/client-side.ts',
+  'src/services/collections/remote/gateway-side.ts',
 ]);
 
 /** The other folders, and what each may import by path. The demo imports the package by name. */

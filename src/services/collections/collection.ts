@@ -174,12 +174,16 @@ export class Collection<Row, Input = Row> extends Resource {
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
   insert(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#write({ type: 'insert' }, () => insertStep(this.#context, row), options);
+    return this.#write(
+      { type: 'insert', input: row },
+      () => insertStep(this.#context, row),
+      options,
+    );
   }
 
   /** Adds a row, or replaces the row with the same key. Returns the stored row. */
   put(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#write({ type: 'put' }, () => putStep(this.#context, row), options);
+    return this.#write({ type: 'put', input: row }, () => putStep(this.#context, row), options);
   }
 
   /**
@@ -442,6 +446,7 @@ export class Collection<Row, Input = Row> extends Resource {
   ): Promise<Result> {
     this.#checkOutside();
     const step = prepare();
+    if (this.#remote) call = this.#remote.keep(call);
     const direct = (): Promise<unknown> => {
       if (this.#remote) return this.#remote.write(call, step, options);
       const write = step.then(prepared => ({

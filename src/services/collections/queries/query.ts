@@ -172,7 +172,7 @@ export class Query<Row> {
       );
     if (!offline && !options.optimistic) return read();
     const [plan, order] = [this.#plan(), this.#order()];
-    if (plan) cut(plan, after, order.isReversed); // Throws for another query's cursor.
+    if (plan && (offline || !remote)) cut(plan, after, order.isReversed); // Throws for another query's cursor.
     if (offline) return offline(rows => rows.find({ order, window, read }, options));
     const view = pending.open(order, window);
     try {
@@ -212,7 +212,12 @@ export class Query<Row> {
 
   /** Null when all rows are to be read. */
   #plan(): Plan | null {
-    return planOf(this.#context, this.#options);
+    // A gateway adds the fields of its read rule, so only it knows which index serves the query.
+    const { remote } = this.#context;
+    return planOf(
+      this.#context,
+      remote ? { ...this.#options, isScanAllowed: true } : this.#options,
+    );
   }
 
   async #open(plan: Plan, options: StoreCallOptions, onBacklog?: OnRun): Promise<SortedMap> {

@@ -1,6 +1,7 @@
 import type { Failure, Meta, SavedAction } from '../offline/records.ts';
-import type { RowCall, RowFeed, RowSink } from '../offline/contract.ts';
+import type { Caller, RowCall, RowFeed, RowSink } from '../offline/contract.ts';
 import type { OperationContext } from '../operation-context.ts';
+import type { Members } from '../presence/members.ts';
 import type { Room } from '../presence/room.ts';
 import type { QueryOptions } from '../queries/query-steps.ts';
 import type { RowPage, RowWindow } from '../queries/row-order.ts';
@@ -13,6 +14,8 @@ export interface RemoteRows {
   read(query: QueryOptions, window: RowWindow, options: StoreCallOptions): Promise<RowPage>;
   count(query: QueryOptions, options: StoreCallOptions): Promise<number>;
   observe(query: QueryOptions, size: number, sink: RowSink): RowFeed;
+  /** A copy of the call that the caller cannot change. */
+  keep(call: RowCall): RowCall;
   /** A write that the offline copy does not take. Resolves at the commit. */
   write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown>;
 }
@@ -40,8 +43,19 @@ export interface Remote {
    * afterwards must include them. Rejects only if the call is to be repeated.
    */
   send(batch: Batch, signal: AbortSignal): Promise<number>;
-  receipts(browser: string, signal: AbortSignal): Promise<StorePage>;
-  room(name: string): Pick<Room, 'members' | 'set' | 'point' | 'listen' | 'announced'>;
+  /** With null as `browser`, it only waits for the other side, and returns no receipts. */
+  receipts(browser: string | null, signal: AbortSignal): Promise<StorePage>;
+  room(
+    name: string,
+  ): Pick<Room, 'set' | 'point' | 'listen' | 'announced'> & {
+    readonly members: Pick<Members, 'others'>;
+  };
+  /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
+  watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;
+  /** The user of an action's run on local rows. */
+  caller(): Caller;
+  /** The error for a call that needs a ring. */
+  unsupported(what: string): Error;
 }
 
 export const remotes = /* @__PURE__ */ new WeakMap<PartitionStore, Remote>();

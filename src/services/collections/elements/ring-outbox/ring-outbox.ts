@@ -7,6 +7,7 @@ import {
   outbox,
   type Outbox,
   type OutboxState,
+  type PartitionStore,
   type PendingAction,
   type RejectedAction,
 } from '../../index.ts';
@@ -38,11 +39,13 @@ export class RingOutbox extends LitElement {
 
   /** The ring, for an element outside of a `<tab-ring>`. */
   @property({ attribute: false }) ring: Tabring | undefined;
+  /** A client of a gateway, in place of a ring. */
+  @property({ attribute: false }) client: PartitionStore | undefined;
   /** Describes an action. Default: its name. */
   @property({ attribute: false }) describe: DescribeAction = ({ name }) => name;
 
   readonly #rings = new RingController(this);
-  #followed: Tabring | undefined;
+  #followed: PartitionStore | undefined;
   #outbox: Outbox | undefined;
   #stop: (() => void) | undefined;
   /** Why the last button has failed. */
@@ -63,8 +66,8 @@ export class RingOutbox extends LitElement {
 
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('ring')) this.#rings.own = this.ring;
-    const { ring } = this.#rings;
-    this.#follow(this.isConnected ? ring : undefined);
+    const store = this.client ?? this.#rings.ring;
+    this.#follow(this.isConnected ? store : undefined);
     this.#watchBlocker();
   }
 
@@ -171,7 +174,7 @@ export class RingOutbox extends LitElement {
     this.#blocker = { id, cancel, isLasting: false };
   }
 
-  #follow(ring: Tabring | undefined): void {
+  #follow(ring: PartitionStore | undefined): void {
     if (ring === this.#followed) return;
     this.#stop?.();
     this.#followed = ring;
