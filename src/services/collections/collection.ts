@@ -440,13 +440,13 @@ export class Collection<Row, Input = Row> extends Resource {
   }
 
   async #write<Result>(
-    call: RowCall,
+    given: RowCall,
     prepare: () => Promise<RowStep>,
     options: StoreCallOptions,
   ): Promise<Result> {
     this.#checkOutside();
     const step = prepare();
-    if (this.#remote) call = this.#remote.keep(call);
+    const call = this.#remote?.keep(given) ?? given;
     const direct = (): Promise<unknown> => {
       if (this.#remote) return this.#remote.write(call, step, options);
       const write = step.then(prepared => ({

@@ -91,11 +91,9 @@ for (const offline of [false, true]) {
       Club.run(async (club, post) => {
         const ann = await club.connect({ offline });
         const seen: unknown[] = [];
-        ann.db.notes
-          .where({})
-          .observe(rows => seen.push(ids(rows)), {
-            onError: error => seen.push((error as AccessError).code),
-          });
+        ann.db.notes.where({}).observe(rows => seen.push(ids(rows)), {
+          onError: error => seen.push((error as AccessError).code),
+        });
         await club.sim.sleep(1_000);
         await ann.client.accept(await post.gateway.invite({ level: 'reader' }));
         await club.sim.sleep(1_000);
@@ -144,9 +142,10 @@ for (const offline of [false, true]) {
           update: () => db.comments.update('a', row => row),
           undo: () => new UndoManager(client).transaction(async () => {}),
         };
-        for (const [name, call] of Object.entries(calls))
+        for (const [name, call] of Object.entries(calls)) {
           expect(await codeOf(call), name).to.equal('unsupported');
-        const select = () => sql('SELECT id FROM comments', { comments: db.comments });
+        }
+        const select = () => sql`SELECT id FROM ${db.comments}`;
         expect(await codeOf(select)).to.equal(offline ? 'no error' : 'unsupported');
       }));
   });
@@ -180,8 +179,9 @@ describe('a client', () => {
       expect(await codeOf(db.photos.where({}).count())).to.equal('denied');
       const copy = collection(client, 'photos', { row: db.photos.row, offline: true });
       expect((await errorOf(copy.localRows())).message).to.contain('without list: false');
-      for (const key of 'abc')
+      for (const key of 'abc') {
         await post.db.comments.insert(text(key, id, { text: key.repeat(800_000) }));
+      }
       expect(ids(await db.comments.where({}).all())).to.deep.equal(['a', 'b', 'c']);
     }));
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { Tabring } from '../../../src/index.ts';
+import type { Environment, Tabring } from '../../../src/index.ts';
 import { sleep } from '../../../src/kit/waiting.ts';
 import {
   BaseChannel,
@@ -29,7 +29,6 @@ import {
   collection,
   type PartitionStore,
 } from '../../../src/services/collections/index.ts';
-import type { Environment } from '../../../src/index.ts';
 import { World, type WorldOptions } from '../../support/world.ts';
 
 const Booking = v.object({
@@ -68,8 +67,9 @@ export function openDb(store: PartitionStore, { offline = false } = {}) {
   const club = actions(store, 'club', {
     async book(tx, wish: v.InferOutput<typeof Wish>, { user }) {
       const others = await bookings.in(tx).where({ room: wish.room }).all();
-      if (others.some(other => other.from < wish.to && wish.from < other.to))
+      if (others.some(other => other.from < wish.to && wish.from < other.to)) {
         throw new Refusal('Taken');
+      }
       await bookings.in(tx).insert({ ...wish, who: user.id });
     },
     async crash(tx) {
@@ -261,8 +261,9 @@ export class Club extends World {
   }
 
   dial({ door }: Post): SlowChannel {
-    if (!door.enter || door.isDown)
+    if (!door.enter || door.isDown) {
       throw new AccessError('unreachable', 'the gateway does not listen');
+    }
     const near = new SlowChannel(this.environment, this.delayMs, FRAME_BYTES_MAX);
     const far = new SlowChannel(this.environment, this.delayMs, UNPROVED_FRAME_BYTES_MAX);
     [near.other, far.other, far.isMute] = [far, near, () => door.isDown];

@@ -170,8 +170,9 @@ export class Client extends Resource {
     options: WaitOptions = {},
   ): Promise<User> {
     const secret: unknown = typeof invitation === 'object' ? invitation?.secret : invitation;
-    if (typeof secret !== 'string')
+    if (typeof secret !== 'string') {
       throw checks.refusal('the invitation', 'its secret', invitation);
+    }
     if (!/^[0-9a-f]{64}$/.test(secret)) {
       throw new AccessError(
         'invalid-invitation',
@@ -222,8 +223,9 @@ export class Client extends Resource {
       this.#remembered = Promise.resolve(this.#remembered).then(remember);
     }
     if (hasUserChanged) this.#listeners.userchange.emit();
-    if (status !== told.status || this.#told.message !== told.message)
+    if (status !== told.status || this.#told.message !== told.message) {
       this.#listeners.statuschange.emit();
+    }
     if (this.#told.isOutdated && !told.isOutdated) this.#listeners.outdated.emit();
   }
 

@@ -264,9 +264,9 @@ export class Connection {
     const entry = 'id' in frame ? this.#requests.get(frame.id) : undefined;
     if (!entry) return;
     if (frame.type === 'items') entry.items = entry.items.concat(frame.items);
-    else if (frame.type === 'answer')
+    else if (frame.type === 'answer') {
       entry.onAnswer({ items: entry.items.splice(0).concat(frame.items), value: frame.value });
-    else if (frame.type === 'error' && !frame.isThrottled) entry.onError(errorOf(frame.failure));
+    } else if (frame.type === 'error' && !frame.isThrottled) entry.onError(errorOf(frame.failure));
     else if (frame.type === 'error') {
       const pauseMs = THROTTLE_MS + backoffMs(this.environment, entry.throttleCount++);
       entry.cancelRetry = this.environment.after(pauseMs, () => this.send(entry.frame));

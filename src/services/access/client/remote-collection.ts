@@ -94,8 +94,9 @@ export class RemoteCollection implements RemoteRows {
   }
 
   async write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {
-    if (call.type === 'update' && call.changes === null)
+    if (call.type === 'update' && call.changes === null) {
       throw unsupported('update with a function');
+    }
     const { environment, signal: closed } = this.#connection;
     const { signal: given, timeoutMs } = checks.wait(options);
     return withSignals([given, closed], either =>
@@ -145,6 +146,7 @@ export class RemoteCollection implements RemoteRows {
     collection: string;
     query: WireQuery;
   } {
+    checks.type('reverse', isReversed, 'boolean');
     if (isScanAllowed) throw unsupported('scan');
     const bounds = [...ranges].map(([field, range]) => [
       field,
@@ -166,7 +168,7 @@ export class RemoteCollection implements RemoteRows {
     }
     return {
       collection: this.#context.name,
-      query: { conditions, order: [...order], isReversed: Boolean(isReversed) },
+      query: { conditions, order: [...order], isReversed },
     };
   }
 }

@@ -72,8 +72,9 @@ export class RemoteCopy implements CopySource {
   async refresh(): Promise<void> {
     await this.#connection.reach();
     if (!this.#isAnswered || this.#suspects?.size !== 0) await this.#sync();
-    if (!this.#isAnswered)
+    if (!this.#isAnswered) {
       throw new AccessError('busy', 'the gateway has no room for another offline copy');
+    }
     if (this.#error) throw this.#error;
     const changes = { removed: [] as string[], added: [] as { key: string; row: StoredRow }[] };
     for (const key of this.#touched) {

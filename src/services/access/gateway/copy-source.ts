@@ -63,11 +63,12 @@ export class WholeCopy {
       this.error = null;
     } catch (error) {
       this.error = error;
-      if (!this.#isStopped)
+      if (!this.#isStopped) {
         this.#cancelRetry = this.#context.layout.environment.after(
           RETRY_MS,
           () => void this.sync(null),
         );
+      }
     }
     const touched = this.#touched;
     if (this.error === null) this.#touched = new Set();

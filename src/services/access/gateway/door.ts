@@ -46,11 +46,12 @@ export class Door {
     };
     const isFull = this.#count(channel, ({ link }) => !link) >= limits.unprovedLinks[channel.kind];
     this.#guests.add(guest);
-    if (isFull)
+    if (isFull) {
       return this.#end(
         guest,
         new AccessError('busy', 'too many clients are connecting to the gateway'),
       );
+    }
     channel.listen(
       frame => this.#onFrame(guest, frame),
       () => this.#end(guest, null),
@@ -95,8 +96,9 @@ export class Door {
     const { environment } = this.#services.ring;
     const { address, publicKey, privateKey } = this.reading.root;
     if (hello.type !== 'hello') throw malformed();
-    if (hello.address !== address)
+    if (hello.address !== address) {
       throw new AccessError('invalid-proof', 'the gateway has another address');
+    }
     const nonce = environment.randomBytes(new Uint8Array(32));
     const { binding } = guest.channel;
     const transcript: Transcript = {
@@ -126,10 +128,12 @@ export class Door {
       hashOf(deviceKey),
     ]);
     const [isValid, device] = await ring.environment.external(checked);
-    if (!isValid)
+    if (!isValid) {
       throw new AccessError('invalid-proof', "the client's signature is not valid for this link");
-    if (proof.version > version)
+    }
+    if (proof.version > version) {
       throw new AccessError('not-serving', 'the gateway has older rules than this page');
+    }
     const reading = await authority.confirm();
     const standing = await authority.standing(reading, device, null);
     if (!this.#guests.has(guest)) return;
@@ -166,8 +170,9 @@ export class Door {
 
   #count({ kind }: Channel, isCounted: (guest: Guest) => boolean): number {
     let count = 0;
-    for (const guest of this.#guests)
+    for (const guest of this.#guests) {
       if (guest.channel.kind === kind && isCounted(guest)) count += 1;
+    }
     return count;
   }
 
@@ -184,10 +189,11 @@ export class Door {
     const { channel, link } = guest;
     guest.cancelDeadline();
     link?.stop();
-    if (error !== null)
+    if (error !== null) {
       channel.send(
         encodeFrame({ type: 'bye', failure: publicFailure(error, this.#services.reporter) }),
       );
+    }
     channel.close();
   }
 }

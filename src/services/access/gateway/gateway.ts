@@ -62,7 +62,7 @@ export class Gateway extends Resource {
   #closing: Closing | undefined;
 
   /** Use `serve` to create a gateway. */
-  constructor(parts: GatewayParts, onReady: (ready: Promise<void>) => void) {
+  constructor(parts: GatewayParts, onReady: () => void) {
     super();
     const { ring, version, reporter } = parts;
     const authority = new parts.Authority(ring, version, (verdict, reading) =>
@@ -82,7 +82,7 @@ export class Gateway extends Resource {
       onLeave(ring, () => this.close()),
     ];
     this.#tick();
-    onReady(this.#check());
+    void this.#check().then(onReady);
   }
 
   get status(): GatewayStatus {
@@ -136,11 +136,12 @@ export class Gateway extends Resource {
     const { ring, version } = this.#parts;
     return this.#call(options, async ({ signal }) => {
       const dial = async (): Promise<Channel> => {
-        if (!this.#open)
+        if (!this.#open) {
           throw new AccessError(
             'unreachable',
             `the gateway does not serve: its status is ${this.#status}`,
           );
+        }
         const { client, gateway } = localChannels();
         this.#open.door.enter(gateway);
         return client;
@@ -198,8 +199,9 @@ export class Gateway extends Resource {
     try {
       await this.#services.authority.confirm();
     } catch (error) {
-      if (!(error instanceof AccessError || isTransient(error)))
+      if (!(error instanceof AccessError || isTransient(error))) {
         this.#parts.reporter.reportError(error);
+      }
     }
   }
 
@@ -215,8 +217,9 @@ export class Gateway extends Resource {
     if (this.#closing) return;
     const address = verdict === 'no-majority' ? this.#address : (reading?.root.address ?? null);
     const hasChanged = verdict !== this.#status || address !== this.#address;
-    if (hasChanged || this.#open?.door.reading.lineage !== reading?.lineage)
+    if (hasChanged || this.#open?.door.reading.lineage !== reading?.lineage) {
       this.#shut(`the gateway's status is now ${verdict}`);
+    }
     this.#status = verdict;
     this.#address = address;
     if (verdict === 'serving' && reading) this.#serve(reading);

@@ -71,8 +71,9 @@ export class Link implements Caller {
       case 'call':
         if (
           !this.#admit(frame.id, byteCount, this.#callCount < this.#ports.services.limits.openCalls)
-        )
+        ) {
           return true;
+        }
         this.#callCount += 1;
         void this.#calls.run(frame.id, frame.call).then(() => (this.#callCount -= 1));
         return true;
@@ -99,8 +100,9 @@ export class Link implements Caller {
       case 'present': {
         const subscription = this.#subscriptions.get(frame.id);
         if (sizeOf([frame.state, frame.pointer]) > PRESENCE_BYTES_MAX) return false;
-        if (subscription?.topic.type === 'presence')
+        if (subscription?.topic.type === 'presence') {
           subscription.present(frame.state, frame.pointer);
+        }
         return true;
       }
       default:
@@ -173,8 +175,9 @@ export class Link implements Caller {
     const { ring, limits } = services;
     const endMs = ring.environment.now() + limits.silenceMs;
     while (channel.unsentBytes > limits.frameBytes && !this.signal.aborted) {
-      if (ring.environment.now() > endMs)
+      if (ring.environment.now() > endMs) {
         this.#ports.end(new AccessError('busy', 'the client does not read its frames'));
+      }
       await sleep(ring.environment, DRAIN_MS, this.signal);
     }
     this.send(frame);

@@ -56,8 +56,9 @@ export class QuerySource extends Source {
       this.fail(error);
       this.#cancelRetry();
       // The observation would not report rows that are the same as before the error.
-      if (isTransient(error))
+      if (isTransient(error)) {
         this.#cancelRetry = this.#environment.after(RETRY_MS, () => void this.sync());
+      }
     };
     try {
       own.stop = this.#query.observe(this.#size, onPage, onError);

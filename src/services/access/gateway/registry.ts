@@ -195,8 +195,9 @@ async function purge(
 async function invite(step: Step, call: CallOf<'invite'>, id: string): Promise<Invitation> {
   const { tx, root, nowMs, actor, isAdmin } = step;
   const { level, person, label, uses, expiresInMs } = call;
-  if ((level === null) === (person === null))
+  if ((level === null) === (person === null)) {
     throw new AccessError('invalid-argument', 'invite needs either level or person');
+  }
   const isOwn = person !== null && person === actor?.id;
   if (!isAdmin && !isOwn) throw denied();
   if (person !== null && !(await readPerson(tx, root, person))) throw unknown('person');
@@ -236,14 +237,12 @@ async function list({ tx, root, actor, isAdmin }: Step): Promise<Person[]> {
   );
   const removals = await Promise.all([...partitions].map(name => readAll(tx, name)));
   const isKept = ({ id }: { readonly id: string }): boolean => !removals.some(each => each.has(id));
-  return people
-    .filter(isKept)
-    .map(({ id, level, label, devices }) => ({
-      id,
-      level,
-      label,
-      devices: devices.filter(isKept),
-    }));
+  return people.filter(isKept).map(({ id, level, label, devices }) => ({
+    id,
+    level,
+    label,
+    devices: devices.filter(isKept),
+  }));
 }
 
 async function invitations(step: Step): Promise<Invitation[]> {

@@ -147,8 +147,9 @@ export class Rules {
     const title = context?.name ?? `${action?.group.name}.${action?.name}`;
     const refusal = (reason: string): AccessError =>
       new AccessError('invalid-argument', `${title} ${reason}`);
-    if ((context?.layout.store ?? action?.store) !== ring)
+    if ((context?.layout.store ?? action?.store) !== ring) {
       throw refusal('must be opened on the ring that is served');
+    }
     if (context) {
       if (this.#collections.has(title)) throw refusal('has two rules: combine them');
       this.#collections.set(title, { ...terms, context });

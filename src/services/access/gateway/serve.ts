@@ -1,7 +1,7 @@
 import type { Tabring } from '../../../index.ts';
 import { reporterOf } from '../../../kit/listeners.ts';
 import { simulatedStorage } from '../../../kit/simulated-storage.ts';
-import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import { Deferred, withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
 import { ringAcceptor } from '../channels/ring-acceptor.ts';
 import { AccessError, checks } from '../errors.ts';
 import { checkCrypto } from '../protocol/proof.ts';
@@ -54,10 +54,10 @@ export async function serveWith(
         : ringAcceptor(ring, address, error => reporter.reportError(error)),
     ...others,
   };
-  let ready = Promise.resolve();
-  const gateway = new Gateway(parts, first => (ready = first));
+  const ready = new Deferred<void>();
+  const gateway = new Gateway(parts, () => ready.reach());
   try {
-    await withTimeout(ring.environment, options, AccessError, () => ready);
+    await withTimeout(ring.environment, options, AccessError, () => ready.reached);
   } catch (error) {
     await gateway.close();
     throw error;

@@ -58,8 +58,9 @@ export class BatchWriter {
   /** Rejects only if nothing was decided, or the outcome is unknown. */
   async decide(): Promise<Outcome> {
     const { failure, actions: all, lineage } = this.#batch;
-    if (lineage !== this.#caller.reading.lineage)
+    if (lineage !== this.#caller.reading.lineage) {
       throw new AccessError('unreachable', 'the gateway is in another lineage');
+    }
     if (failure) return this.#transact(all.slice(0, 1), failure);
     for (let actions = all; ;) {
       try {
@@ -67,8 +68,9 @@ export class BatchWriter {
       } catch (error) {
         const doneCount = this.#doneCount;
         if (isTransient(error) || doneCount === null) throw error;
-        if (actions.length === 1)
+        if (actions.length === 1) {
           return this.#transact(actions, publicFailure(error, this.#services.reporter));
+        }
         // Only an action that fails alone is rejected: the others may have filled the transaction.
         actions = actions.slice(0, doneCount < actions.length ? Math.max(doneCount, 1) : 1);
       }
@@ -96,8 +98,9 @@ export class BatchWriter {
       const nothing = { isDenied: false, receipts: page.entries, results: [], changes: [] };
       if (open.length === 0) return nothing;
       if (user.level === 'visitor') return { ...nothing, isDenied: true };
-      if (user.id !== person)
+      if (user.id !== person) {
         throw new AccessError('unreachable', 'the batch was sent for another user');
+      }
       const receipt = receipts.after(lineage, open.map(saved), failure);
       partition.put(lineage, receipt); // First, so that it has room in the transaction.
       const changes = recordChanges(tx);
@@ -157,11 +160,12 @@ export class BatchWriter {
     const { call, accepts, run } = rules.action(action.group, action.name, action.version);
     if (!mayPass(call, user) || user.id === null) throw denied();
     const result = await accepts['~standard'].validate(unpack(action.args));
-    if (result.issues)
+    if (result.issues) {
       throw new AccessError(
         'invalid-argument',
         "the gateway's validator has refused the argument of the action",
       );
+    }
     rules.check(call, user, { args: result.value });
     const context = { user: { id: user.id, level: user.level } };
     await guarded(

@@ -175,7 +175,7 @@ export type Decision = {
 };
 
 export function encodeFrame(frame: ClientFrame | GatewayFrame): Uint8Array {
-  return encode(frame as Value);
+  return encode(frame);
 }
 
 /** Null for anything that is no frame of a client. Never throws. */

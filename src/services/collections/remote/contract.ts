@@ -45,9 +45,7 @@ export interface Remote {
   send(batch: Batch, signal: AbortSignal): Promise<number>;
   /** With null as `browser`, it only waits for the other side, and returns no receipts. */
   receipts(browser: string | null, signal: AbortSignal): Promise<StorePage>;
-  room(
-    name: string,
-  ): Pick<Room, 'set' | 'point' | 'listen' | 'announced'> & {
+  room(name: string): Pick<Room, 'set' | 'point' | 'listen' | 'announced'> & {
     readonly members: Pick<Members, 'others'>;
   };
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */

@@ -11,6 +11,7 @@ import {
   type PendingAction,
   type RejectedAction,
 } from '../../index.ts';
+import { environmentOf } from '../../environment.ts';
 import { styles } from './ring-outbox.styles.ts';
 import { changes, describeProblem, describeRejection, explanation, headline } from './words.ts';
 
@@ -167,7 +168,7 @@ export class RingOutbox extends LitElement {
     this.#blocker?.cancel();
     this.#blocker = undefined;
     if (id === undefined || !this.#followed) return;
-    const cancel = this.#followed.environment.after(BLOCKED_NOTICE_MS, () => {
+    const cancel = environmentOf(this.#followed).after(BLOCKED_NOTICE_MS, () => {
       if (this.#blocker) this.#blocker.isLasting = true;
       this.requestUpdate();
     });
