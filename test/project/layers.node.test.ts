@@ -68,7 +68,8 @@ describe('the import order', () => {
     for (const [rank, from] of OUTER.entries()) {
       expectRule(from, 'src/index.ts', true);
       for (const [other, to] of OUTER.entries()) {
-        if (to !== from) expectRule(from, `${to}/index.ts`, other < rank);
+        const entry = to === 'src/services/access' ? 'client/index.ts' : 'index.ts';
+        if (to !== from) expectRule(from, `${to}/${entry}`, other < rank);
       }
     }
   });
