@@ -165,7 +165,7 @@ export interface Guest {
 }
 
 export interface ServeChoices extends Partial<Omit<ServeOptions, 'rules'>> {
-  readonly rules?: (db: Db) => Rule[];
+  readonly rules?: (db: Db, ring: Tabring) => Rule[];
   readonly parts?: Partial<GatewayParts>;
 }
 
@@ -239,7 +239,7 @@ export class Club extends World {
       return () => (door.enter = null);
     };
     const all = {
-      rules: rules(db),
+      rules: rules(db, ring),
       presence: { club: 'reader' } as const,
       onError: (error: unknown) => errors.push(error),
       ...options,
@@ -289,17 +289,14 @@ export class Club extends World {
       return this.dial(posts[count++ % posts.length] as Post);
     };
     const dialer = async () => ({ dial, close: () => {} });
-    const client = await openClient(
-      { keys },
-      {
-        network: 'club',
-        version: 0,
-        address: () => this.address,
-        environment: this.environment,
-        dialer,
-        ...parts,
-      },
-    );
+    const client = await openClient(parts.identity ? {} : { keys }, {
+      network: 'club',
+      version: 0,
+      address: () => this.address,
+      environment: this.environment,
+      dialer,
+      ...parts,
+    });
     return {
       client,
       keys,

@@ -18,6 +18,7 @@ import {
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import { AccessError, checks } from '../errors.ts';
+import { pack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
 import { LiveQuery } from './live-query.ts';
@@ -148,11 +149,7 @@ export class RemoteCollection implements RemoteRows {
   } {
     checks.type('reverse', isReversed, 'boolean');
     if (isScanAllowed) throw unsupported('scan');
-    const bounds = [...ranges].map(([field, range]) => [
-      field,
-      Object.fromEntries(Object.entries(range).filter(([, bound]) => bound !== undefined)),
-    ]);
-    const conditions: unknown = Object.fromEntries([...equal, ...bounds]);
+    const conditions = pack(Object.fromEntries<unknown>([...equal, ...ranges]));
     const isSmall =
       order.length <= FIELD_COUNT_MAX && order.every(field => field.length <= NAME_LENGTH_MAX);
     if (

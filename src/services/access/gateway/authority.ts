@@ -28,7 +28,7 @@ export interface Standing {
 const READ_MS = 5_000;
 const READING_COUNT_MAX = 4;
 /** A merge can bring removals and recovery records without a change of the root record. */
-const CACHE_MS = 30_000;
+export const CACHE_MS = 30_000;
 
 const REASONS: Record<Exclude<Verdict, 'serving'>, string> = {
   'no-address': 'the network has no address yet: call gateway.create() once',
@@ -70,7 +70,7 @@ export class Authority {
   /** The device's user at this reading. `known` is used if no change since then concerns it. */
   async standing({ root }: Reading, device: string, known: Standing | null): Promise<Standing> {
     const nowMs = this.#ring.environment.now();
-    if (known && nowMs - known.readAtMs < CACHE_MS) {
+    if (known) {
       const count = root.revision - known.revision;
       if (count <= 0) return known;
       const isTouched = root.changed

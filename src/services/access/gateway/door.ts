@@ -3,11 +3,14 @@ import { AccessError } from '../errors.ts';
 import { encodeFrame, parseClientFrame, type ClientFrame } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
 import { CURVE, hashOf, sign, verify, type Transcript } from '../protocol/proof.ts';
-import type { Reading } from './authority.ts';
+import { CACHE_MS, type Reading } from './authority.ts';
 import { publicFailure } from './failures.ts';
 import { Budget, FloodWatch } from './limits.ts';
 import { Link } from './link.ts';
 import type { Services } from './services.ts';
+
+/** Reading all users of a full gateway again takes two minutes, and never delays a change for the clients. */
+const REREAD_COUNT_MAX = 50;
 
 /** One channel, before and after its proof. */
 interface Guest {
@@ -27,11 +30,13 @@ export class Door {
   readonly #guests = new Set<Guest>();
   /** By the id of the person; visitors share that of null. */
   readonly #budgets = new Map<string | null, Budget>();
+  #latest: Reading;
   #key: Promise<CryptoKey> | undefined;
 
   constructor(services: Services, reading: Reading) {
     this.#services = services;
     this.reading = reading;
+    this.#latest = reading;
   }
 
   enter(channel: Channel): void {
@@ -60,15 +65,24 @@ export class Door {
 
   /** Tells the links whose user has changed. */
   review(reading: Reading): void {
+    if (reading.root.revision <= this.#latest.root.revision) return;
+    this.#latest = reading;
     for (const { link } of this.#guests) link?.review(reading).catch(() => {}); // It has closed the link.
   }
 
-  /** Pings the clients, and closes the links of silent ones. */
+  /** Pings the clients, closes the links of silent ones, and reads the users again that were read longest ago. */
   tick(): void {
     const { ring, limits } = this.#services;
     for (const guest of this.#guests) {
       if (ring.environment.now() - guest.heardMs > limits.silenceMs) this.#end(guest, null);
       else guest.link?.send({ type: 'ping' });
+    }
+    const sinceMs = ring.environment.now() - CACHE_MS;
+    const due = [...this.#guests].flatMap(({ link }) =>
+      link && link.readAtMs < sinceMs ? link : [],
+    );
+    for (const link of due.sort((a, b) => a.readAtMs - b.readAtMs).slice(0, REREAD_COUNT_MAX)) {
+      link.review(this.#latest, { isCached: false }).catch(() => {}); // It has closed the link.
     }
     for (const [id, budget] of this.#budgets) if (budget.isIdle) this.#budgets.delete(id);
   }
@@ -166,6 +180,8 @@ export class Door {
       lineage: this.reading.lineage,
       isContinuation,
     });
+    // The user may have changed while it was read.
+    if (this.#latest.root.revision > standing.revision) await guest.link.review(this.#latest);
   }
 
   #count({ kind }: Channel, isCounted: (guest: Guest) => boolean): number {

@@ -55,7 +55,7 @@ export class Gateway extends Resource {
   readonly #lifetime = new AbortController();
   readonly #stops: (() => void)[];
   readonly #clients = new Set<Client>();
-  #open: { readonly door: Door; revision: number; readonly stop: () => void } | null = null;
+  #open: { readonly door: Door; readonly stop: () => void } | null = null;
   #status: GatewayStatus = 'no-majority';
   #address: string | null = null;
   #cancelTick = (): void => {};
@@ -227,18 +227,10 @@ export class Gateway extends Resource {
   }
 
   #serve(reading: Reading): void {
-    const { address, revision } = reading.root;
-    if (!this.#open) {
-      const door = new Door(this.#services, reading);
-      this.#open = {
-        door,
-        revision,
-        stop: this.#parts.acceptor(address)(channel => door.enter(channel)),
-      };
-    } else if (revision > this.#open.revision) {
-      this.#open.revision = revision;
-      this.#open.door.review(reading);
-    }
+    if (this.#open) return this.#open.door.review(reading);
+    const door = new Door(this.#services, reading);
+    const stop = this.#parts.acceptor(reading.root.address)(channel => door.enter(channel));
+    this.#open = { door, stop };
   }
 
   #shut(reason: string): void {

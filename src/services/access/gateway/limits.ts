@@ -12,7 +12,6 @@ export const LIMITS = {
   pingMs: 3_000,
   silenceMs: 30_000,
   frameBytes: 2 * MIB,
-  unsentBytes: 8 * MIB,
   callsPerSecond: 50,
   bytesPerSecond: MIB,
   subscriptions: 100,

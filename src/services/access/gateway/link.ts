@@ -110,6 +110,11 @@ export class Link implements Caller {
     }
   }
 
+  /** When the user's records were last read. */
+  get readAtMs(): number {
+    return this.#standing.readAtMs;
+  }
+
   async confirm(): Promise<User> {
     const reading = await this.#ports.services.authority
       .confirm()
@@ -118,7 +123,7 @@ export class Link implements Caller {
   }
 
   /** The user at this reading. The client and the subscriptions hear of a change. */
-  async review(reading: Reading): Promise<User> {
+  async review(reading: Reading, { isCached = true } = {}): Promise<User> {
     if (
       reading.lineage !== this.reading.lineage ||
       reading.root.address !== this.reading.root.address
@@ -128,10 +133,11 @@ export class Link implements Caller {
       );
     }
     const standing = await this.#ports.services.authority
-      .standing(reading, this.device, this.#standing)
+      .standing(reading, this.device, isCached ? this.#standing : null)
       .catch((error: unknown) => this.#fail(error));
     this.signal.throwIfAborted();
-    if (standing.revision >= this.#standing.revision) this.#adopt(standing);
+    const { revision, readAtMs } = this.#standing;
+    if (standing.revision >= revision && standing.readAtMs >= readAtMs) this.#adopt(standing);
     return standing.user;
   }
 
@@ -154,11 +160,9 @@ export class Link implements Caller {
     return this.#sending.take(() => this.send({ type: 'error', id, failure, isThrottled: false }));
   }
 
+  /** The channel closes itself if too much is unsent. */
   send(frame: GatewayFrame): void {
-    const { channel, services } = this.#ports;
-    if (this.signal.aborted) return;
-    if (channel.unsentBytes <= services.limits.unsentBytes) channel.send(encodeFrame(frame));
-    else this.#ports.end(new AccessError('busy', 'the client does not read its frames'));
+    if (!this.signal.aborted) this.#ports.channel.send(encodeFrame(frame));
   }
 
   /** The channel has closed. */

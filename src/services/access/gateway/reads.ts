@@ -3,6 +3,7 @@ import type { Query } from '../../collections/index.ts';
 import type { RowPage, StoredRow } from '../../collections/remote/client-side.ts';
 import { meets, readWhere, ringQuery } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
+import { unpack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
 import { denied } from './failures.ts';
@@ -42,7 +43,7 @@ export class ScopedQuery {
     scope: Fixed,
     limits: Limits,
   ) {
-    const asked = readWhere(wire.conditions, false);
+    const asked = readWhere(unpack(wire.conditions), false);
     const [equal, ranges] = [new Map(asked.equal), new Map(asked.ranges)];
     this.#isByKey = equal.size === 1 && equal.has(context.key) && ranges.size === 0;
     if (!list && !this.#isByKey) throw denied();

@@ -1,7 +1,7 @@
 import type { Value } from '../../../index.ts';
 import { AccessError } from '../errors.ts';
 
-/* An action's argument may contain what a value cannot: `undefined`, dates and infinite numbers. Arrays carry a tag. */
+/* An action's argument, or a condition, may contain what a value cannot: `undefined`, dates and infinite numbers. Arrays carry a tag. */
 
 const [LIST, UNDEFINED, DATE, NUMBER] = [0, 1, 2, 3];
 
@@ -21,7 +21,7 @@ export function unpack(packed: unknown): unknown {
   if (tag === UNDEFINED) return undefined;
   if (tag === DATE && typeof first === 'string') return new Date(Number(first));
   if (tag === NUMBER && typeof first === 'string') return Number(first);
-  throw new AccessError('invalid-argument', 'the argument of the action is malformed');
+  throw new AccessError('invalid-argument', 'an argument or a condition is malformed');
 }
 
 function mapMembers(given: unknown, convert: (member: unknown) => unknown): unknown {
