@@ -113,10 +113,10 @@ async function removals({ sim, gateways, connect, timed }: Bench): Promise<numbe
     await client.accept(await gateways[0].invite({ level: 'writer' }));
     clients.push(client);
   }
-  let isOver = false;
+  const end = new AbortController();
   const writing = clients.map(async (client, room) => {
     const { rows } = openDb(client);
-    for (let count = 0; !isOver && !client.user.isRemoved; count++) {
+    for (let count = 0; !end.signal.aborted && !client.user.isRemoved; count++) {
       await rows
         .insert({ id: `${room} ${count}`, room })
         .catch((error: { code: string }) => error.code === 'denied' || Promise.reject(error));
@@ -127,7 +127,7 @@ async function removals({ sim, gateways, connect, timed }: Bench): Promise<numbe
     await sim.sleep(700);
     times.push(await timed(() => (gateways[at % 2] as Gateway).people.remove(user.id ?? '')));
   }
-  isOver = true;
+  end.abort();
   await Promise.all(writing);
   return times;
 }
@@ -141,23 +141,23 @@ async function fanOut({
   timed,
 }: Bench): Promise<[virtualMs: number, processorMs: number]> {
   const { rows } = openDb(ring);
-  let [count, keys] = [0, await createKeys(ring)];
+  const told = new Set<Client>();
   for (let at = 0; at < READER_COUNT; at += 50) {
-    keys = await createKeys(ring);
+    const keys = await createKeys(ring);
     const clients = await Promise.all(Array.from({ length: 50 }, () => connect(0, keys)));
     await clients[0]?.accept(await gateways[0].invite({ level: 'reader' }));
     await sim.sleep(200);
     for (const client of clients) {
       openDb(client)
         .rows.where({ room: 1 })
-        .observe(found => (count += found.length));
+        .observe(found => found.length > 0 && told.add(client));
     }
   }
   await sim.sleep(4_000);
   const before = process.cpuUsage();
   const virtualMs = await timed(async () => {
     await rows.insert({ id: 'news', room: 1 });
-    while (count < READER_COUNT) await sim.sleep(10);
+    while (told.size < READER_COUNT) await sim.sleep(10);
   });
   const { user, system } = process.cpuUsage(before);
   return [virtualMs, (user + system) / 1_000];

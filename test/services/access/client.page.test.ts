@@ -13,7 +13,7 @@ import {
 } from '../../../src/react/index.ts';
 import { connect } from '../../../src/services/access/client/index.ts';
 import { allow, serve, type Gateway } from '../../../src/services/access/gateway/index.ts';
-import '../../../src/services/collections/elements/index.ts';
+import { RingOutbox } from '../../../src/services/collections/elements/index.ts';
 import {
   collection,
   outbox,
@@ -128,7 +128,7 @@ describe('a client in a page', () => {
       { id: 'a' },
       { id: 'b' },
     ]);
-    const element = Object.assign(document.createElement('ring-outbox'), { client: offline });
+    const element = Object.assign(new RingOutbox(), { client: offline });
     page.after(element);
     await until(() => element.shadowRoot?.textContent?.includes('notes.insert') === true);
     element.remove();

@@ -23,6 +23,12 @@ export interface ConnectOptions extends DeviceOptions {
   readonly WebSocket?: WebSocketClass | undefined;
 }
 
+/** Node has no `reportError`. */
+function logError(error: unknown): void {
+  // oxlint-disable-next-line no-console -- It is what `reportError` does in a browser.
+  console.error(error);
+}
+
 /**
  * Opens a client. It also resolves if no gateway is online, and keeps trying: see `status`. A device that has been
  * online before does not wait for a gateway at all.
@@ -65,7 +71,8 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     network,
     version,
     address: () => address,
-    environment: environmentOf(),
+    environment:
+      'reportError' in globalThis ? environmentOf() : { ...environmentOf(), reportError: logError },
     dialer,
   });
 }

@@ -114,10 +114,17 @@ export class Authority {
     ]);
   }
 
-  /** Runs a transaction that may write the root record. */
-  change<T>(work: (tx: Transaction) => Promise<T>, wait: Wait): Promise<T> {
+  /**
+   * Runs a transaction that may write the root record, which all writes of clients read. With `isUrgent`, it delays
+   * these writes from its first attempt on.
+   */
+  change<T>(
+    work: (tx: Transaction) => Promise<T>,
+    wait: Wait,
+    { isUrgent = false } = {},
+  ): Promise<T> {
     return this.#ring.transaction(async tx => {
-      await Holds.of(this.#ring).announce(tx, ROOT_RANGE);
+      await Holds.of(this.#ring).announce(tx, ROOT_RANGE, isUrgent ? 0 : undefined);
       return work(tx);
     }, wait);
   }
