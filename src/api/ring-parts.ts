@@ -30,7 +30,6 @@ const SUSPECT_COUNT_MAX = 1_024;
 export class RingParts implements ClockSource {
   readonly environment: Environment;
   readonly network: string;
-  readonly options: CheckedOptions;
   readonly tab: Tab;
   readonly supervisor: Supervisor;
   readonly calls: Calls;
@@ -51,7 +50,6 @@ export class RingParts implements ClockSource {
     const dispatch = (event: Event): void => void this.ring?.dispatchEvent(event);
     this.environment = withProblems(environment, error => dispatch(new ProblemEvent(error)));
     this.network = options.network;
-    this.options = options;
     this.tab = tab;
     this.services = new Services({
       environment,

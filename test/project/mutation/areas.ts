@@ -1,4 +1,3 @@
-import { accessArea } from './access.ts';
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { continuationArea } from './continuation.ts';
@@ -48,7 +47,6 @@ export const AREAS: readonly Area[] = [
   objectsArea,
   queuesArea,
   offlineArea,
-  accessArea,
   managementArea,
   keepingArea,
   streamsArea,

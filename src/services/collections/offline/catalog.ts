@@ -10,13 +10,11 @@ import {
   updateStep,
   type RowStep,
 } from '../writes/row-operations.ts';
-import { remotes } from '../remote/contract.ts';
-import { isSameValue } from '../values/same-value.ts';
 import { visible } from '../schema/row-validator.ts';
 import { changedRow } from '../undo/apply-changes.ts';
 import type { RowChange } from '../undo/row-changes.ts';
 import type { Fields } from '../schema/update-fields.ts';
-import type { ActionFunction, Caller, RowCall } from './contract.ts';
+import type { ActionFunction, RowCall } from './contract.ts';
 import type { Intent } from './records.ts';
 import type { Table } from './table.ts';
 
@@ -34,20 +32,11 @@ type StoredChange = Omit<RowChange, 'context'> & {
   readonly version: number;
 };
 
-const PEER: Caller = { id: 'peer', level: 'admin' };
-
 /** The actions that this page knows: the named ones that it has defined, and the writes of its offline collections. */
 export class Catalog {
   readonly tables = new Map<string, Table>();
-  /** The collections of a remote store. Their writes use the outbox also without a local copy. */
-  readonly remoteContexts = new Map<string, OperationContext>();
   readonly #groups = new Map<string, ActionGroup>();
   readonly #defined = new WeakSet<ActionGroup>();
-  readonly #caller: () => Caller;
-
-  constructor(caller = (): Caller => PEER) {
-    this.#caller = caller;
-  }
 
   /** Replaces a group of the same name and version. Returns false if this one was defined before. */
   define(group: ActionGroup): boolean {
@@ -67,12 +56,12 @@ export class Catalog {
     }
     const functions = this.#groups.get(groupKey(group, version))?.functions;
     if (!functions || !Object.hasOwn(functions, name)) return null;
-    return tx => functions[name]?.(tx, structuredClone(args) as never, { user: this.#caller() });
+    return tx => functions[name]?.(tx, structuredClone(args) as never);
   }
 
   /** A page knows the writes of its own version of a collection, and of earlier ones. */
   #contextOf(name: string, version: number): OperationContext | null {
-    const context = this.tables.get(name)?.port.context ?? this.remoteContexts.get(name);
+    const context = this.tables.get(name)?.port.context;
     return context && context.validator.version >= version ? context : null;
   }
 
@@ -95,30 +84,13 @@ export class Catalog {
 }
 
 /** A new row is stored as the validator has returned it, so that generated values stay the same in every run. */
-export function rowIntent(context: OperationContext, call: RowCall, { id, row }: RowStep): Intent {
-  const { name, validator, layout } = context;
+export function rowIntent(
+  { name, validator }: OperationContext,
+  call: RowCall,
+  { id, row }: RowStep,
+): Intent {
   const args = call.type === 'update' ? { id, changes: call.changes } : row ? visible(row) : { id };
-  const intent: Intent = {
-    kind: 'row',
-    group: name,
-    name: call.type,
-    version: validator.version,
-    args,
-  };
-  if (!('input' in call) || !remotes.has(layout.store)) return intent;
-  const input = withGenerated(context, call.input as Fields, args);
-  return isSameValue(input, args) ? intent : { ...intent, input };
-}
-
-/** The input with the defaults of its output, so that a second validation generates no other values. */
-function withGenerated(
-  { validator, key }: OperationContext,
-  input: Fields,
-  output: Fields,
-): Fields {
-  const defaulted = [key, ...(validator.defaulted ?? Object.keys(output))];
-  const missing = defaulted.filter(field => input[field] === undefined && field in output);
-  return { ...input, ...Object.fromEntries(missing.map(field => [field, output[field]])) };
+  return { kind: 'row', group: name, name: call.type, version: validator.version, args };
 }
 
 export function undoIntent(changes: readonly RowChange[]): Intent {
@@ -130,7 +102,7 @@ export function undoIntent(changes: readonly RowChange[]): Intent {
   return { kind: 'undo', group: 'undo', name: 'apply', version: 0, args };
 }
 
-export async function stepOf(
+async function stepOf(
   context: OperationContext,
   { name, version, args }: Intent,
 ): Promise<RowStep> {

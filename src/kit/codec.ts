@@ -1,1 +1,0 @@
-export { decode, encode, isValue } from '../core/kernel/codec.ts';

@@ -1,1 +1,0 @@
-export { RECOVERIES } from '../core/replication/lineage/recovery.ts';
