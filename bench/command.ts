@@ -35,6 +35,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
       (await import('./imports.ts')).measurePriority(countOf('RECORDS') ?? 3_000),
     import: async () => (await import('./imports.ts')).measureBlocking(countOf('LINES') ?? 100_000),
     queries: async () => (await import('./queries.ts')).measure(words[0], options.count),
+    access: async () => (await import('./access.ts')).measure(),
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),

@@ -15,6 +15,7 @@ const WITH_WORDS = new Set([
   'priority',
   'import',
   'queries',
+  'access',
   'snapshots',
 ]);
 
@@ -65,6 +66,7 @@ Only by name
   priority [RECORDS]  a put during an import of the same tab (default 3,000 records)
   import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
   queries             a query in a transaction under writes into its range; --count is the number of seeds
+  access              a client's write against a peer's, a removal under load, and one change for many clients
   queries COMMIT      an insert without constraints, with the code of that commit and of this checkout
   snapshots [ROWS]    backup and restore of a tenth of the rows, and of all (default 100,000)
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload

@@ -8,7 +8,7 @@ import { ROOT } from './root.ts';
 export const ORDER: readonly string[] = [
   ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
   ...inFolder('', 'runtime api index.ts simulation kit elements'),
-  ...inFolder('services', 'collections objects queues streams files management'),
+  ...inFolder('services', 'collections objects queues streams files management access'),
   ...inFolder('apps', 'drive backup sites cache grants'),
   'src/react',
   'src/snapshots',
@@ -24,6 +24,9 @@ const PUBLIC = new Set([
   ...Object.values(tsconfig.compilerOptions.paths).flatMap(paths => paths.map(posix.normalize)),
   // The SQL engine without the rest of collections, for the queries of management.
   'src/services/collections/sql/index.ts',
+  // The ports through which clients and gateways share the code of collections.
+  'src/services/collections/remote/client-side.ts',
+  'src/services/collections/remote/gateway-side.ts',
 ]);
 
 /** The other folders, and what each may import by path. The demo imports the package by name. */

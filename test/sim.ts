@@ -12,6 +12,8 @@ and --count the number of seeds (1). The layers and their options:
   queries           queries in transactions against a model, and constraints
     --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds
   offline           people edit offline collections, crash, and return in any order
+  access            clients write and read, and are removed, while gateways crash and are cut off
+    --control NAME  trust an observed permission for writes or reads, so that seeds fail
   keeping           a month of absences, wiped disks and merges, on a model of the ring
     --ring          a few minutes with short periods instead, on the simulated ring
   objects           calls, posts, alarms and transactions, with wrong clocks and departures
@@ -62,6 +64,17 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   offline: {
     run: async seed =>
       (await import('./services/collections/offline/storm/storm.ts')).runStorm(seed),
+  },
+  access: {
+    options: ['control'],
+    async run(seed, { control }) {
+      const { CONTROLS } = await import('./services/access/storm/controls.ts');
+      const { runStorm } = await import('./services/access/storm/storm.ts');
+      return runStorm(
+        seed,
+        control === undefined ? control : named('--control', CONTROLS, control),
+      );
+    },
   },
   keeping: {
     options: ['ring'],

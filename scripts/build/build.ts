@@ -53,6 +53,8 @@ const ENTRIES = {
   'sites-elements': 'src/apps/sites/elements/index.ts',
   cache: 'src/apps/cache/index.ts',
   grants: 'src/apps/grants/index.ts',
+  gateway: 'src/services/access/gateway/index.ts',
+  client: 'src/services/access/client/index.ts',
   snapshots: 'src/snapshots/index.ts',
 };
 

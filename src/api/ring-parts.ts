@@ -30,6 +30,7 @@ const SUSPECT_COUNT_MAX = 1_024;
 export class RingParts implements ClockSource {
   readonly environment: Environment;
   readonly network: string;
+  readonly options: CheckedOptions;
   readonly tab: Tab;
   readonly supervisor: Supervisor;
   readonly calls: Calls;
@@ -50,6 +51,7 @@ export class RingParts implements ClockSource {
     const dispatch = (event: Event): void => void this.ring?.dispatchEvent(event);
     this.environment = withProblems(environment, error => dispatch(new ProblemEvent(error)));
     this.network = options.network;
+    this.options = options;
     this.tab = tab;
     this.services = new Services({
       environment,

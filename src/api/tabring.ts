@@ -32,6 +32,7 @@ import { hasOtherMembers, memberHost } from './lifecycle/member-hook.ts';
 import { tellMemoryOnly } from './lifecycle/memory-only.ts';
 import type { BroadcastEvent, PeerMessageEvent } from './messages/messages.ts';
 import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
+import type { IceServersOption } from './platform/ice-servers.ts';
 import type { Platform } from './platform/platform.ts';
 import { asyncDispose } from './lifecycle/closing.ts';
 import { RingMessaging } from './ring-messaging.ts';
@@ -197,6 +198,12 @@ export class Tabring extends RingMessaging {
   /** The name of the network, as given to `join`. */
   get network(): string {
     return this.#parts.network;
+  }
+
+  /** The options `signaling` and `iceServers` of `join`, or null, for a layer that opens links of its own. */
+  get contactOptions(): { signaling: string | null; iceServers: IceServersOption | null } {
+    const { signaling, iceServers } = this.#parts.options;
+    return { signaling, iceServers };
   }
 
   /**

@@ -1,5 +1,6 @@
 'use client';
 
+export { useClient, useGateway, type ClientState, type GatewayState } from './use-access.ts';
 export { useBackup, useDrive, useFiles, useSites, useWebCache } from './use-files.ts';
 export { useGrants } from './use-grants.ts';
 export { useManager } from './use-manager.ts';

@@ -16,7 +16,7 @@ const INNER = [
 
 /** These may import only the kit, and the public entries of those before them. */
 const OUTER = [
-  ...inSource('services', 'collections objects queues streams files management'),
+  ...inSource('services', 'collections objects queues streams files management access'),
   ...inSource('apps', 'drive backup sites cache grants'),
   'src/react',
 ];
@@ -68,7 +68,8 @@ describe('the import order', () => {
     for (const [rank, from] of OUTER.entries()) {
       expectRule(from, 'src/index.ts', true);
       for (const [other, to] of OUTER.entries()) {
-        if (to !== from) expectRule(from, `${to}/index.ts`, other < rank);
+        const entry = to === 'src/services/access' ? 'client/index.ts' : 'index.ts';
+        if (to !== from) expectRule(from, `${to}/${entry}`, other < rank);
       }
     }
   });

@@ -33,6 +33,7 @@ import { Query, type QueryContext } from './queries/query.ts';
 import { readWhere } from './queries/query-steps.ts';
 import type { Conditions, ReadOptions, WhereOptions } from './queries/query-types.ts';
 import type { OperationContext } from './operation-context.ts';
+import { remotes, type RemoteRows } from './remote/contract.ts';
 import { Reunion } from './merges/reunion.ts';
 import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
 import {
@@ -94,6 +95,7 @@ export class Collection<Row, Input = Row> extends Resource {
   readonly #queue: WriteQueue<RowStep>;
   readonly #pending: PendingWrites;
   readonly #offline: OfflineLink | null;
+  readonly #remote: RemoteRows | undefined;
   readonly #takeOver: TakeOver;
   readonly #conflicts: RowConflicts;
   readonly #barrier: MergeBarrier;
@@ -145,6 +147,7 @@ export class Collection<Row, Input = Row> extends Resource {
     this.#barrier = new MergeBarrier(this.#context, this.#takeOver, this.#conflicts);
     this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier);
     this.#pending = new PendingWrites(this.#context);
+    this.#remote = remotes.get(ring)?.rows(this.#context);
     this.#offline = options.offline ? this.#linkOffline() : null;
   }
 
@@ -158,7 +161,7 @@ export class Collection<Row, Input = Row> extends Resource {
         `tabring: this get is not part of the enclosing transaction: use ${this.name}.in(tx).get`,
       );
     }
-    if (this.#offline || options.optimistic) {
+    if (this.#offline || this.#remote || options.optimistic) {
       const query = this.where({ [this.key]: id } as Conditions<Row>);
       return (await query.page({ ...options, size: 1, outside: true })).rows[0];
     }
@@ -171,12 +174,16 @@ export class Collection<Row, Input = Row> extends Resource {
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
   insert(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#write({ type: 'insert' }, () => insertStep(this.#context, row), options);
+    return this.#write(
+      { type: 'insert', input: row },
+      () => insertStep(this.#context, row),
+      options,
+    );
   }
 
   /** Adds a row, or replaces the row with the same key. Returns the stored row. */
   put(row: Input, options: StoreCallOptions = {}): Promise<Row> {
-    return this.#write({ type: 'put' }, () => putStep(this.#context, row), options);
+    return this.#write({ type: 'put', input: row }, () => putStep(this.#context, row), options);
   }
 
   /**
@@ -241,6 +248,7 @@ export class Collection<Row, Input = Row> extends Resource {
       ...this.#context,
       pending: this.#pending,
       offline: this.#offline?.use,
+      remote: this.#remote,
       open: (call = {}) => this.#open(call),
       inTurn: (work, call) => {
         this.#checkOutside();
@@ -432,13 +440,15 @@ export class Collection<Row, Input = Row> extends Resource {
   }
 
   async #write<Result>(
-    call: RowCall,
+    given: RowCall,
     prepare: () => Promise<RowStep>,
     options: StoreCallOptions,
   ): Promise<Result> {
     this.#checkOutside();
     const step = prepare();
+    const call = this.#remote?.keep(given) ?? given;
     const direct = (): Promise<unknown> => {
+      if (this.#remote) return this.#remote.write(call, step, options);
       const write = step.then(prepared => ({
         key: JSON.stringify(prepared.id),
         step: prepared,

@@ -67,9 +67,13 @@ export class Holds {
   }
 
   /** To be awaited before a transaction reads a range. Does nothing in its first attempts. */
-  async announce(tx: StoreTransaction, range: HeldRange): Promise<void> {
+  async announce(
+    tx: StoreTransaction,
+    range: HeldRange,
+    conflictCount = CONFLICTS_BEFORE_HOLD,
+  ): Promise<void> {
     const { attempt } = tx;
-    if (!this.#ring || !attempt || attempt.conflictCount < CONFLICTS_BEFORE_HOLD) return;
+    if (!this.#ring || !attempt || attempt.conflictCount < conflictCount) return;
     const nowMs = this.#environment.now();
     let hold = this.#own.get(tx);
     if (!hold) {

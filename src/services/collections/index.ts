@@ -14,6 +14,7 @@ export { keepIdentity } from './queries/keep-identity.ts';
 export type { RowId } from './indexes/index-entry.ts';
 export { actions, type ActionCall, type Actions, type ActionsOptions } from './offline/actions.ts';
 export type {
+  ActionContext,
   ActionFunction,
   OutboxState,
   OutboxStatus,

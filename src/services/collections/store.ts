@@ -106,7 +106,7 @@ export function checkStore(store: PartitionStore): PartitionStore {
 }
 
 export function isRing(store: PartitionStore): store is Tabring {
-  return 'status' in store && 'on' in store;
+  return 'handle' in store && 'on' in store;
 }
 
 /** Fires when the ring is left, with the error `left`. Undefined for a store that is no ring. */

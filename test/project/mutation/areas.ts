@@ -1,3 +1,4 @@
+import { accessArea } from './access.ts';
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { continuationArea } from './continuation.ts';
@@ -47,6 +48,7 @@ export const AREAS: readonly Area[] = [
   objectsArea,
   queuesArea,
   offlineArea,
+  accessArea,
   managementArea,
   keepingArea,
   streamsArea,

@@ -3,6 +3,7 @@ import { kindOf } from '../../../kit/checks.ts';
 import { checks, invalid } from '../errors.ts';
 import { checkStore, type PartitionStore } from '../store.ts';
 import type { RowChange } from '../undo/row-changes.ts';
+import type { ActionGroup } from './catalog.ts';
 import type { ActionFunction } from './contract.ts';
 import { isInDraft } from './drafting.ts';
 import { reportOffline, withEngine } from './on-demand.ts';
@@ -24,7 +25,7 @@ export type Actions<Functions> = {
     tx: Transaction,
     ...args: infer Args
   ) => unknown
-    ? (...args: Args) => ActionCall
+    ? (...args: Args extends [infer First, unknown] ? [args: First] : Args) => ActionCall
     : never;
 };
 
@@ -33,6 +34,12 @@ export interface ActionsOptions {
   /** Raise it when the arguments change. A tab runs only the stored actions whose version it defines. Default 0. */
   readonly version?: number;
 }
+
+/** The definition of each callable action. */
+export const definitions = /* @__PURE__ */ new WeakMap<
+  object,
+  { readonly store: PartitionStore; readonly group: ActionGroup; readonly name: string }
+>();
 
 const changes = new WeakMap<ActionCall, Promise<readonly RowChange[]>>();
 
@@ -72,10 +79,11 @@ export function actions<
     changes.set(result, recorded);
     return result;
   };
-  const calls = Object.keys(functions).map(action => [
-    action,
-    (args: unknown) => call(action, args),
-  ]);
+  const calls = Object.keys(functions).map(action => {
+    const callable = (args: unknown): ActionCall => call(action, args);
+    definitions.set(callable, { store: ring, group, name: action });
+    return [action, callable];
+  });
   return Object.fromEntries(calls) as Actions<Functions>;
 }
 

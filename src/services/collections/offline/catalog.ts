@@ -10,11 +10,13 @@ import {
   updateStep,
   type RowStep,
 } from '../writes/row-operations.ts';
+import { remotes } from '../remote/contract.ts';
+import { isSameValue } from '../values/same-value.ts';
 import { visible } from '../schema/row-validator.ts';
 import { changedRow } from '../undo/apply-changes.ts';
 import type { RowChange } from '../undo/row-changes.ts';
 import type { Fields } from '../schema/update-fields.ts';
-import type { ActionFunction, RowCall } from './contract.ts';
+import type { ActionFunction, Caller, RowCall } from './contract.ts';
 import type { Intent } from './records.ts';
 import type { Table } from './table.ts';
 
@@ -32,11 +34,20 @@ type StoredChange = Omit<RowChange, 'context'> & {
   readonly version: number;
 };
 
+const PEER: Caller = { id: 'peer', level: 'admin' };
+
 /** The actions that this page knows: the named ones that it has defined, and the writes of its offline collections. */
 export class Catalog {
   readonly tables = new Map<string, Table>();
+  /** The collections of a remote store. Their writes use the outbox also without a local copy. */
+  readonly remoteContexts = new Map<string, OperationContext>();
   readonly #groups = new Map<string, ActionGroup>();
   readonly #defined = new WeakSet<ActionGroup>();
+  readonly #caller: () => Caller;
+
+  constructor(caller = (): Caller => PEER) {
+    this.#caller = caller;
+  }
 
   /** Replaces a group of the same name and version. Returns false if this one was defined before. */
   define(group: ActionGroup): boolean {
@@ -56,12 +67,12 @@ export class Catalog {
     }
     const functions = this.#groups.get(groupKey(group, version))?.functions;
     if (!functions || !Object.hasOwn(functions, name)) return null;
-    return tx => functions[name]?.(tx, structuredClone(args) as never);
+    return tx => functions[name]?.(tx, structuredClone(args) as never, { user: this.#caller() });
   }
 
   /** A page knows the writes of its own version of a collection, and of earlier ones. */
   #contextOf(name: string, version: number): OperationContext | null {
-    const context = this.tables.get(name)?.port.context;
+    const context = this.tables.get(name)?.port.context ?? this.remoteContexts.get(name);
     return context && context.validator.version >= version ? context : null;
   }
 
@@ -84,13 +95,30 @@ export class Catalog {
 }
 
 /** A new row is stored as the validator has returned it, so that generated values stay the same in every run. */
-export function rowIntent(
-  { name, validator }: OperationContext,
-  call: RowCall,
-  { id, row }: RowStep,
-): Intent {
+export function rowIntent(context: OperationContext, call: RowCall, { id, row }: RowStep): Intent {
+  const { name, validator, layout } = context;
   const args = call.type === 'update' ? { id, changes: call.changes } : row ? visible(row) : { id };
-  return { kind: 'row', group: name, name: call.type, version: validator.version, args };
+  const intent: Intent = {
+    kind: 'row',
+    group: name,
+    name: call.type,
+    version: validator.version,
+    args,
+  };
+  if (!('input' in call) || !remotes.has(layout.store)) return intent;
+  const input = withGenerated(context, call.input as Fields, args);
+  return isSameValue(input, args) ? intent : { ...intent, input };
+}
+
+/** The input with the defaults of its output, so that a second validation generates no other values. */
+function withGenerated(
+  { validator, key }: OperationContext,
+  input: Fields,
+  output: Fields,
+): Fields {
+  const defaulted = [key, ...(validator.defaulted ?? Object.keys(output))];
+  const missing = defaulted.filter(field => input[field] === undefined && field in output);
+  return { ...input, ...Object.fromEntries(missing.map(field => [field, output[field]])) };
 }
 
 export function undoIntent(changes: readonly RowChange[]): Intent {
@@ -102,7 +130,7 @@ export function undoIntent(changes: readonly RowChange[]): Intent {
   return { kind: 'undo', group: 'undo', name: 'apply', version: 0, args };
 }
 
-async function stepOf(
+export async function stepOf(
   context: OperationContext,
   { name, version, args }: Intent,
 ): Promise<RowStep> {

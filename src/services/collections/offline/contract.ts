@@ -12,8 +12,24 @@ import type { Fields } from '../schema/update-fields.ts';
 
 /* The types between collections and the offline engine, which is loaded on demand. */
 
+/** Who has called an action. For a client it is the person that the gateway has authenticated. */
+export interface Caller {
+  /** `'peer'` if a peer has called the action. */
+  readonly id: string;
+  readonly level: 'visitor' | 'reader' | 'writer' | 'admin';
+}
+
+/** The third argument of an action. */
+export interface ActionContext {
+  readonly user: Caller;
+}
+
 /** A transaction's function with one storable argument. It may run many times, in any tab of this browser. */
-export type ActionFunction<Args = never> = (tx: Transaction, args: Args) => unknown;
+export type ActionFunction<Args = never> = (
+  tx: Transaction,
+  args: Args,
+  context: ActionContext,
+) => unknown;
 
 /** An action in the outbox. */
 export interface PendingAction {
@@ -60,8 +76,8 @@ export interface OutboxState {
 
 /** A call that writes one row. `changes` is null for an update with a function. */
 export type RowCall =
-  | { readonly type: 'insert' }
-  | { readonly type: 'put' }
+  | { readonly type: 'insert'; readonly input: unknown }
+  | { readonly type: 'put'; readonly input: unknown }
   | { readonly type: 'update'; readonly id: RowId; readonly changes: Fields | null }
   | { readonly type: 'delete'; readonly id: RowId };
 

@@ -33,8 +33,8 @@ export function guarded(
 ): ActionWork {
   const { seen = [], creation: own = idOf(action) } = action;
   return tx => {
-    const orphan = seen.find(({ by }) => by !== undefined && isRejected(by));
-    if (orphan) tx.abort(dependencyError(orphan, orphan.by));
+    const orphaned = orphanError(action, isRejected);
+    if (orphaned) tx.abort(orphaned);
     const byName = new Map(seen.map(row => [rowName(row.collection, row.id), row]));
     stepFilters.set(tx, ({ name }, step) => {
       const known = byName.get(rowName(name, step.id));
@@ -53,6 +53,15 @@ export function guarded(
     });
     return work(tx);
   };
+}
+
+/** The error of rule 2; null if the action passes it. */
+export function orphanError(
+  { seen }: Action,
+  isRejected: (id: string) => boolean,
+): OutboxError | null {
+  const orphan = seen?.find(({ by }) => by !== undefined && isRejected(by));
+  return orphan ? dependencyError(orphan, orphan.by) : null;
 }
 
 function isAnotherRow(row: StoredRow, { creation }: SeenRow, own: string): boolean {

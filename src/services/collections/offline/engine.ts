@@ -4,6 +4,8 @@ import { Listeners } from '../../../kit/listeners.ts';
 import { Deferred, type WaitOptions } from '../../../kit/waiting.ts';
 import { leftError } from './errors.ts';
 import { environmentOf } from '../environment.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { remotes } from '../remote/contract.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { isRing, type PartitionStore } from '../store.ts';
 import type { RowChange } from '../undo/row-changes.ts';
@@ -34,7 +36,7 @@ export class Engine {
   readonly #environment: Environment;
   readonly #device: Device;
   readonly #disk: Disk;
-  readonly #catalog = new Catalog();
+  readonly #catalog: Catalog;
   readonly #mirror: Mirror;
   readonly #intake: Intake;
   readonly #synchronizer: Synchronizer;
@@ -44,11 +46,14 @@ export class Engine {
   readonly #userCounts = new Map<Table, number>();
   /** Why the last action could not be saved. */
   #saveError: unknown = null;
+  #isStopped = false;
   #hadWork = false;
   #hadProblem = false;
 
   constructor(ring: Ring, onError: (error: unknown) => void) {
     const environment = environmentOf(ring);
+    const remote = remotes.get(ring);
+    this.#catalog = new Catalog(remote && (() => remote.caller()));
     ring.enableOffline?.();
     const prefix = ring.storagePrefix;
     const device =
@@ -79,6 +84,10 @@ export class Engine {
     this.#synchronizer.wake();
   }
 
+  get #hasLeft(): boolean {
+    return this.#isStopped || this.#ring.status === 'left';
+  }
+
   get state(): OutboxState {
     const { status, contactMs, hasWork, problem } = this.#synchronizer;
     return this.#states.of(this.#mirror, {
@@ -103,7 +112,7 @@ export class Engine {
       intake: this.#intake,
       synchronizer: this.#synchronizer,
       loaded: this.#catchUp().then(() => this.#synchronizer.wake()),
-      hasLeft: () => this.#ring.status === 'left',
+      hasLeft: () => this.#hasLeft,
       flush: () => this.flush(),
       detach: () => this.#detach(table),
     });
@@ -111,6 +120,17 @@ export class Engine {
 
   define(group: ActionGroup): void {
     if (this.#catalog.define(group)) void this.#mirror.changeCatalog();
+  }
+
+  /** Lets this page send the writes of a remote collection that has no local copy. */
+  declare(context: OperationContext): void {
+    this.#catalog.remoteContexts.set(context.name, context);
+    void this.#mirror.changeCatalog();
+  }
+
+  /** Saves such a write. No local rows can refuse it. */
+  queue(intent: Promise<Intent>): Ticket {
+    return this.#intake.add(intent, { mustSucceed: false });
   }
 
   call(group: ActionGroup, name: string, args: unknown): Ticket {
@@ -124,6 +144,8 @@ export class Engine {
 
   /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */
   async applyChanges(changes: readonly RowChange[], options: WaitOptions): Promise<void> {
+    const remote = remotes.get(this.#ring);
+    if (remote) throw remote.unsupported('undo');
     await this.#intake.write(() => undoIntent(changes), options);
   }
 
@@ -151,7 +173,7 @@ export class Engine {
     const check = (): void => {
       const { meta } = this.#mirror;
       if (!meta || meta.browser !== browser || meta.settled >= position) flushed.reach();
-      else if (this.#ring.status === 'left') flushed.fail(leftError());
+      else if (this.#hasLeft) flushed.fail(leftError());
     };
     check();
     await unlessAborted(flushed.reached, signal).finally(this.listeners.add(check));
@@ -216,6 +238,13 @@ export class Engine {
 
   #watchRing(): void {
     const ring = this.#ring;
+    remotes.get(ring)?.watch(
+      isReachable => {
+        void this.#catchUp();
+        this.#synchronizer.onRingChange(isReachable);
+      },
+      () => this.#stop(),
+    );
     if (!isRing(ring)) return;
     let isMissing = Boolean(ring.missing);
     const onChange = (): void => {
@@ -241,6 +270,7 @@ export class Engine {
 
   /** Resolves when the lock is released. */
   async #stop(): Promise<void> {
+    this.#isStopped = true;
     this.#synchronizer.suspend();
     this.#intake.stop();
     this.#device.close();

@@ -10,7 +10,7 @@ const TEXT_LENGTH_MAX = 300;
 export function isTransient(error: unknown): boolean {
   const isOwn =
     error instanceof Error &&
-    ['TabringError', 'CollectionError', 'OutboxError'].includes(error.name);
+    ['TabringError', 'CollectionError', 'OutboxError', 'AccessError'].includes(error.name);
   return isOwn && retryReasonOf(codeOf(error)) !== undefined;
 }
 
@@ -30,7 +30,13 @@ export function failureOf(error: unknown): Failure {
   };
 }
 
-export function errorOf({ name, message, code, dependsOn }: Failure): Error {
+/** Restores the errors of other services, by their names. */
+export const revivers = /* @__PURE__ */ new Map<string, (failure: Failure) => Error>();
+
+export function errorOf(failure: Failure): Error {
+  const { name, message, code, dependsOn } = failure;
+  const revive = revivers.get(name);
+  if (revive) return revive(failure);
   if (name === 'CollectionError') return new CollectionError(code as CollectionErrorCode, message);
   if (name === 'OutboxError') {
     return new OutboxError(code as OutboxErrorCode, message, { dependsOn });

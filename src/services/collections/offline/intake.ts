@@ -26,6 +26,8 @@ const DOUBTFUL_CODES = new Set<unknown>([
 ]);
 
 export interface Ticket {
+  /** The id of the action, before it is sent. */
+  readonly id: Promise<string>;
   /** Resolves to the action's first run on local rows. */
   readonly saved: Promise<DraftRun>;
   readonly committed: Promise<void>;
@@ -97,7 +99,9 @@ export class Intake {
       this.#outcome(action, await saving),
     );
     committed.catch(() => {}); // `saved` or the list of rejected actions reports it.
-    return { saved, committed };
+    const id = admitted.then(({ action }) => idOf(action));
+    id.catch(() => {}); // As above.
+    return { id, saved, committed };
   }
 
   /** Moves a rejected action and its rejected dependents to the end of the outbox. */
@@ -145,7 +149,7 @@ export class Intake {
   async #admit(intent: Intent, { mustSucceed, signal }: Terms) {
     const { mirror, refresh } = this.#ports;
     if (this.#end) throw this.#end;
-    const byteCount = measure(intent.args);
+    const byteCount = measure(intent.args) + ('input' in intent ? measure(intent.input) : 0);
     if (!mirror.meta) await mirror.catchUp();
     signal?.throwIfAborted();
     this.#checkRoom(byteCount, 1);

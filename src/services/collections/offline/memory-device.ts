@@ -35,7 +35,11 @@ export class MemoryRecords {
 
 /** The device of a simulated tab, or of one that stores nothing on disk. It shares nothing with other tabs. */
 export function memoryDevice(ring: object): Device {
-  const kept = simulatedStorage(ring, 'offline', () => new MemoryRecords());
+  return recordsDevice(simulatedStorage(ring, 'offline', () => new MemoryRecords()));
+}
+
+/** `kept`: the records on a simulated disk, if there is one. */
+export function recordsDevice(kept: MemoryRecords | undefined): Device {
   const records = kept ?? new MemoryRecords();
   return {
     isDurable: kept !== undefined,

@@ -3,10 +3,11 @@ import { leftError } from './errors.ts';
 import { CollectionError } from '../errors.ts';
 import { rowKey } from '../indexes/index-entry.ts';
 import type { ReadOptions } from '../queries/query-types.ts';
+import { remotes } from '../remote/contract.ts';
 import type { RowPage } from '../queries/row-order.ts';
 import type { StoreCallOptions } from '../store.ts';
 import { isSameValue } from '../values/same-value.ts';
-import { unlessAborted, within } from '../waiting.ts';
+import { inTime, unlessAborted, within } from '../waiting.ts';
 import { rowIntent } from './catalog.ts';
 import type {
   CollectionPort,
@@ -61,6 +62,10 @@ export class OfflineCollection implements OfflineRows {
     table.listeners.add(this.#onChange);
   }
 
+  get #isRemote(): boolean {
+    return remotes.has(this.#port.context.layout.store);
+  }
+
   get #isOnline(): boolean {
     return this.#ports.synchronizer.status === 'online';
   }
@@ -74,11 +79,16 @@ export class OfflineCollection implements OfflineRows {
     await unlessAborted(this.#ready(), signal);
     if (this.#ports.hasLeft()) return request.read(); // It rejects, as for any collection.
     if (table.failure !== null) throw table.failure;
-    if (!table.hasCopy) {
+    // A gateway's cursors belong to the index of the read rule, so pages come from the copy, which it keeps current.
+    const isPaged =
+      this.#isRemote && request.window.size < Infinity && request.order.onlyKey === null;
+    if (isPaged && !table.hasCopy && !optimistic) {
+      await inTime(environment, this.#firstCopy(), { signal, timeoutMs: timeoutMs ?? TIMEOUT_MS });
+    } else if (!table.hasCopy) {
       if (!optimistic) return request.read();
       // Pending rows are shown also if the others cannot be read.
       await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
-    } else if (!optimistic && this.#isOnline) {
+    } else if (!optimistic && !isPaged && this.#isOnline) {
       const page = await this.#readInTime(request, signal);
       for (const row of page?.rows ?? []) {
         const key = rowKey(request.order.idOf(row));
@@ -87,7 +97,7 @@ export class OfflineCollection implements OfflineRows {
       if (page) return page;
     }
     const page = await mirror.view(() => selectRows(table, request, optimistic));
-    return { ...page, isLocal: !optimistic || !this.#isOnline };
+    return { ...page, isLocal: !(optimistic || isPaged) || !this.#isOnline };
   }
 
   observe(request: ObserveRequest, sink: RowSink): RowFeed {
@@ -108,6 +118,7 @@ export class OfflineCollection implements OfflineRows {
     direct: () => Promise<T>,
     { signal, timeoutMs = TIMEOUT_MS }: StoreCallOptions,
   ): Promise<T> {
+    if (this.#isRemote) return direct(); // It is refused.
     if (!(await within(this.#ports.environment, this.#ports.flush(), timeoutMs, signal))) {
       const text = `this write cannot be saved in the outbox, and earlier actions were still pending after ${timeoutMs} ms: nothing was written`;
       throw new CollectionError('timeout', text);

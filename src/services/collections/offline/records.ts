@@ -28,6 +28,8 @@ export const actionSchema = v.object({
   name: v.string(),
   version: count,
   args: v.unknown(),
+  /** For a remote store, which validates a new row again: the validator's input, if `args` differs from it. */
+  input: v.exactOptional(v.unknown()),
   atMs: v.number(),
   byteCount: count,
   /** The rows that its first run has written, as they were before. Release 0.3.0 neither stores nor checks them. */
@@ -83,7 +85,7 @@ export type SeenRow = v.InferOutput<typeof seenRowSchema>;
 export type SavedAction = v.InferOutput<typeof actionSchema>;
 export type Action = Omit<SavedAction, 'position'>;
 /** What an action does, without its place in the outbox. */
-export type Intent = Pick<Action, 'kind' | 'group' | 'name' | 'version' | 'args'>;
+export type Intent = Pick<Action, 'kind' | 'group' | 'name' | 'version' | 'args' | 'input'>;
 export type Failure = v.InferOutput<typeof failureSchema>;
 export type Rejection = v.InferOutput<typeof rejectionSchema>;
 export type Meta = v.InferOutput<typeof metaSchema>;

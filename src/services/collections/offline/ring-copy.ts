@@ -1,6 +1,7 @@
 import type { StoredRow } from '../indexes/index-entry.ts';
 import { LocalCopy } from '../search/local-copy.ts';
 import type { OperationContext } from '../operation-context.ts';
+import { remotes, type CopySource } from '../remote/contract.ts';
 import { isSameValue } from '../values/same-value.ts';
 
 /** With more changed rows, all runs are read again. */
@@ -8,14 +9,17 @@ const SUSPECT_COUNT_MAX = 200;
 
 /** Follows the stored rows of a collection in the ring, and finds where the local copy differs. */
 export class RingCopy {
-  readonly #copy: LocalCopy;
+  readonly #copy: CopySource;
   /** The keys to compare; null for all. */
   #dirty: Set<string> | null = null;
   readonly #keys = new Set<string>();
   #isRead = false;
 
-  constructor({ layout, open }: OperationContext, onStale: () => void) {
-    this.#copy = new LocalCopy({ layout, open, validator: { read: async row => row } }, onStale);
+  constructor(context: OperationContext, onStale: () => void) {
+    const { layout, open } = context;
+    this.#copy =
+      remotes.get(layout.store)?.copy(context, onStale) ??
+      new LocalCopy({ layout, open, validator: { read: async row => row } }, onStale);
     this.#copy.listen(({ removed, added }) => {
       for (const key of removed) this.#keys.delete(key);
       for (const { key } of added) this.#keys.add(key);

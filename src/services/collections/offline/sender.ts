@@ -1,9 +1,10 @@
 import type { Environment, Transaction } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { CollectionError } from '../errors.ts';
+import { remotes, type Remote } from '../remote/contract.ts';
 import type { PartitionStore } from '../store.ts';
 import type { ActionWork, Catalog } from './catalog.ts';
-import { guarded } from './dependencies.ts';
+import { guarded, orphanError } from './dependencies.ts';
 import type { Disk } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { failureOf, isTransient } from './failures.ts';
@@ -55,6 +56,8 @@ export class Sender {
   /** Returns the actions that this call has committed. Rejects only with transient errors. */
   async send(pending: readonly SavedAction[], round: Round): Promise<readonly SavedAction[]> {
     const [first] = pending;
+    const remote = remotes.get(this.#ports.store);
+    if (remote) return first ? this.#forward(remote, first, pending, round) : [];
     if (first && round.meta.cancelled.includes(idOf(first))) {
       return this.#reject(first, CANCELLED, round);
     }
@@ -75,6 +78,31 @@ export class Sender {
       }
     }
     return [];
+  }
+
+  /** The other side runs the actions. Only this browser knows which ones were cancelled or have lost their row. */
+  async #forward(
+    remote: Remote,
+    first: SavedAction,
+    pending: readonly SavedAction[],
+    { meta, signal }: Round,
+  ): Promise<readonly SavedAction[]> {
+    const { mirror, disk } = this.#ports;
+    const orphaned = orphanError(first, mirror.isRejected);
+    const failure = meta.cancelled.includes(idOf(first))
+      ? CANCELLED
+      : orphaned && failureOf(orphaned);
+    const known = this.#batchOf(pending, meta).map(({ action }) => action);
+    const end = known.findIndex(action => orphanError(action, mirror.isRejected));
+    const actions = failure ? [first] : known.slice(0, end < 0 ? undefined : end);
+    const last = actions.at(-1);
+    if (!last) return [];
+    await disk.markTried(meta, last.position);
+    const { browser, lineage, doubted } = meta;
+    const count = await remote.send({ browser, lineage, doubted, actions, failure }, signal);
+    this.#adapt(count === actions.length);
+    if (count === 0) mirror.suspectRowsOf(first);
+    return actions.slice(0, count);
   }
 
   #batchOf(pending: readonly SavedAction[], { cancelled }: Meta): Runnable[] {

@@ -1,5 +1,6 @@
 import { codeOf } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
+import { remotes } from '../remote/contract.ts';
 import { unlessAborted } from '../waiting.ts';
 import type { OutboxStatus } from './contract.ts';
 import type { Device } from './device.ts';
@@ -146,8 +147,13 @@ export class Synchronizer {
       return [];
     };
     const sent = await this.sender.send(mirror.actions, round).catch(unlessDiskFails);
-    const decided = await this.#readRows(tables, sent, round);
+    const decided = await this.#readRows(tables, sent, round).catch((error: unknown) => {
+      // A gateway has withdrawn a table since it was opened. The next exchange leaves it out.
+      if (codeOf(error) === 'denied' && tables.some(({ ring }) => !ring.isRead)) return null;
+      throw error;
+    });
     signal.throwIfAborted();
+    if (!decided) return this.#exchange(signal);
     // A collection that was opened meanwhile may lack the commits that are about to leave the outbox.
     const isLate = (table: Table): boolean => table.failure === null && !tables.includes(table);
     if ([...catalog.tables.values()].some(isLate)) return this.#exchange(signal);
@@ -180,17 +186,25 @@ export class Synchronizer {
     const open = async (table: Table): Promise<void> => {
       try {
         const isMoved = table.lineage !== null && table.lineage !== lineage;
-        await (isMoved ? table.port.finishMerge() : table.port.context.open());
+        // A remote store opens no collection. A reading tells whether it may have the rows.
+        if (remotes.has(this.#ports.store)) await table.ring.read();
+        else await (isMoved ? table.port.finishMerge() : table.port.context.open());
         // Observers report what they have missed only some time after the ring answers again.
         if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
-        table.failure = null;
+        this.#setFailure(table, null);
       } catch (error) {
         if (isTransient(error) || codeOf(error) === undefined) throw error;
-        table.failure = error; // It must not hold back the other collections.
+        this.#setFailure(table, error); // It must not hold back the other collections.
       }
     };
     await Promise.all(loaded.map(open));
     return loaded.filter(({ failure }) => failure === null);
+  }
+
+  #setFailure(table: Table, failure: unknown): void {
+    const hasChanged = codeOf(failure) !== codeOf(table.failure);
+    table.failure = failure;
+    if (hasChanged) void this.#ports.mirror.publish();
   }
 
   /** Reads the tables, and returns the decided actions that their rows now include. */
@@ -224,6 +238,9 @@ export class Synchronizer {
   }
 
   async #readReceipts({ browser }: Meta, signal: AbortSignal): Promise<Receipts> {
+    const remote = remotes.get(this.#ports.store);
+    const isNeeded = this.#ports.mirror.actions.length > 0;
+    if (remote) return new Receipts(await remote.receipts(isNeeded ? browser : null, signal));
     const partition = this.#ports.store.partition(receiptsName(browser));
     return new Receipts(await partition.range({ limit: 1_000, signal }));
   }

@@ -17,6 +17,8 @@ export interface Point {
 export interface Member<State = Value, Pointer = Point> {
   /** The id of the tab's peer. */
   readonly peer: PeerId;
+  /** Among clients of a gateway: the id of the person, or null for a visitor. The gateway vouches for it. */
+  readonly user?: string | null;
   /** The state that the tab has set. */
   readonly state: State;
   /** The tab's last pointer position, or null if it has none. */

@@ -3,38 +3,46 @@ import { closing, type Closing, Resource } from '../../../kit/closing.ts';
 import { guarded } from '../../../kit/listeners.ts';
 import { environmentOf, observeState, type BackgroundOptions } from '../environment.ts';
 import { checks, CollectionError } from '../errors.ts';
-import { perStore } from '../store.ts';
+import { remotes, type Remote } from '../remote/contract.ts';
+import { perStore, type PartitionStore } from '../store.ts';
 import type { Member, Point } from './members.ts';
 import { Room } from './room.ts';
 
 const NAME_LENGTH_MAX = 50;
 
-const roomOf = /* @__PURE__ */ perStore<Room>();
+type AnyRoom = ReturnType<Remote['room']>;
+
+const roomOf = /* @__PURE__ */ perStore<AnyRoom>();
 
 /**
  * Tracks the other tabs that use the same presence name. Each has a small state, such as a user name, and a pointer
  * position. This tab is present while one of its objects of that name has an observer. Nothing is stored.
  */
 export class Presence<State, Pointer = Point> extends Resource {
-  readonly #room: Room;
+  readonly #room: AnyRoom;
   readonly #environment: Environment;
   readonly #stops = new Set<() => void>();
   #state: Value;
   #isClosed = false;
 
   constructor(
-    ring: Tabring,
+    ring: Tabring | PartitionStore,
     name: string,
     state: State & Storable<State>,
     options: BackgroundOptions = {},
   ) {
     super();
-    checks.ring(ring);
+    const remote = remotes.get(ring);
+    if (!remote) checks.ring(ring);
     if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
       throw checks.refusal('name', `a string of 1 to ${NAME_LENGTH_MAX} characters`, name);
     }
     this.#environment = environmentOf(ring, options);
-    this.#room = roomOf(ring, name, () => new Room(ring, `presence/${name}`));
+    this.#room = roomOf(
+      ring,
+      name,
+      () => remote?.room(name) ?? new Room(ring as Tabring, `presence/${name}`),
+    );
     this.#state = state;
   }
 
@@ -76,7 +84,7 @@ export class Presence<State, Pointer = Point> extends Resource {
     return closing(this.#environment, this.#room.announced());
   }
 
-  #open(): Room {
+  #open(): AnyRoom {
     if (this.#isClosed) throw new CollectionError('aborted', 'the presence is closed');
     return this.#room;
   }

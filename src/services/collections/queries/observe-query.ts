@@ -5,7 +5,9 @@ import type { RowId, StoredRow } from '../indexes/index-entry.ts';
 import { LiveRows } from './live-rows.ts';
 import type { ObserveRequest, RowFeed, RowSink, UseOffline } from '../offline/contract.ts';
 import type { OperationContext } from '../operation-context.ts';
+import type { RemoteRows } from '../remote/contract.ts';
 import type { PendingWrites } from '../writes/pending-writes.ts';
+import type { QueryOptions } from './query-steps.ts';
 import type { ObserveRowsOptions, RowsDetails } from './query-types.ts';
 import type { RowOrder, RowPage } from './row-order.ts';
 import { isSameValue } from '../values/same-value.ts';
@@ -17,10 +19,13 @@ export interface ObservedContext extends OperationContext {
   readonly pending: PendingWrites;
   /** Undefined unless the collection is an offline one. */
   readonly offline: UseOffline | undefined;
+  /** Undefined unless another participant reads the rows. */
+  readonly remote: RemoteRows | undefined;
 }
 
 export interface QueryObserverPorts {
   readonly context: ObservedContext;
+  readonly query: QueryOptions;
   readonly order: RowOrder;
   readonly size: number;
   readonly range: Pick<MapRange, 'from' | 'to'>;
@@ -69,7 +74,7 @@ export function observeQuery(
   };
   const feed = context.offline
     ? feedFromCopy(context.offline, { order, size, isOptimistic: optimistic }, sink)
-    : feedFromRing(ports, sink);
+    : (context.remote?.observe(ports.query, size, sink) ?? feedFromRing(ports, sink));
   const stop = untilLeft(store, () => {
     isOver = true;
     view?.close();

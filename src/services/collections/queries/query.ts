@@ -114,6 +114,7 @@ export class Query<Row> {
       return (await this.#find({ size: Infinity }, options)).rows.length;
     }
     const [plan, call] = [this.#plan(), callOptions(options)];
+    if (this.#context.remote) return this.#context.remote.count(this.#options, call);
     if (plan === null) return (await this.#scan(call)).length;
     const map = await this.#open(plan, call);
     let count = 0;
@@ -149,6 +150,7 @@ export class Query<Row> {
     const { from, to } = this.#plan() ?? WHOLE; // Throws what would fail each time.
     const ports: QueryObserverPorts = {
       context: this.#context,
+      query: this.#options,
       order: this.#order(),
       size,
       range: { from, to },
@@ -160,16 +162,17 @@ export class Query<Row> {
 
   /** Reads from the ring or from the local copy, with or without pending writes. */
   async #find(window: RowWindow, options: ReadOptions): Promise<RowPage> {
-    const { offline, pending } = this.#context;
+    const { offline, pending, remote } = this.#context;
     const { size, after } = window;
     const call = callOptions(options);
     const read = async (): Promise<RowPage> =>
+      remote?.read(this.#options, window, call) ??
       this.#present(
         await (size === Infinity ? this.#readWhole(call) : this.#read(size, after, call)),
       );
     if (!offline && !options.optimistic) return read();
     const [plan, order] = [this.#plan(), this.#order()];
-    if (plan) cut(plan, after, order.isReversed); // Throws for another query's cursor.
+    if (plan && (offline || !remote)) cut(plan, after, order.isReversed); // Throws for another query's cursor.
     if (offline) return offline(rows => rows.find({ order, window, read }, options));
     const view = pending.open(order, window);
     try {
@@ -209,7 +212,12 @@ export class Query<Row> {
 
   /** Null when all rows are to be read. */
   #plan(): Plan | null {
-    return planOf(this.#context, this.#options);
+    // A gateway adds the fields of its read rule, so only it knows which index serves the query.
+    const { remote } = this.#context;
+    return planOf(
+      this.#context,
+      remote ? { ...this.#options, isScanAllowed: true } : this.#options,
+    );
   }
 
   async #open(plan: Plan, options: StoreCallOptions, onBacklog?: OnRun): Promise<SortedMap> {

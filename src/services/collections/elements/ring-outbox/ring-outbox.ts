@@ -7,9 +7,11 @@ import {
   outbox,
   type Outbox,
   type OutboxState,
+  type PartitionStore,
   type PendingAction,
   type RejectedAction,
 } from '../../index.ts';
+import { environmentOf } from '../../environment.ts';
 import { styles } from './ring-outbox.styles.ts';
 import { changes, describeProblem, describeRejection, explanation, headline } from './words.ts';
 
@@ -38,11 +40,13 @@ export class RingOutbox extends LitElement {
 
   /** The ring, for an element outside of a `<tab-ring>`. */
   @property({ attribute: false }) ring: Tabring | undefined;
+  /** A client of a gateway, in place of a ring. */
+  @property({ attribute: false }) client: PartitionStore | undefined;
   /** Describes an action. Default: its name. */
   @property({ attribute: false }) describe: DescribeAction = ({ name }) => name;
 
   readonly #rings = new RingController(this);
-  #followed: Tabring | undefined;
+  #followed: PartitionStore | undefined;
   #outbox: Outbox | undefined;
   #stop: (() => void) | undefined;
   /** Why the last button has failed. */
@@ -63,8 +67,8 @@ export class RingOutbox extends LitElement {
 
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('ring')) this.#rings.own = this.ring;
-    const { ring } = this.#rings;
-    this.#follow(this.isConnected ? ring : undefined);
+    const store = this.client ?? this.#rings.ring;
+    this.#follow(this.isConnected ? store : undefined);
     this.#watchBlocker();
   }
 
@@ -164,14 +168,14 @@ export class RingOutbox extends LitElement {
     this.#blocker?.cancel();
     this.#blocker = undefined;
     if (id === undefined || !this.#followed) return;
-    const cancel = this.#followed.environment.after(BLOCKED_NOTICE_MS, () => {
+    const cancel = environmentOf(this.#followed).after(BLOCKED_NOTICE_MS, () => {
       if (this.#blocker) this.#blocker.isLasting = true;
       this.requestUpdate();
     });
     this.#blocker = { id, cancel, isLasting: false };
   }
 
-  #follow(ring: Tabring | undefined): void {
+  #follow(ring: PartitionStore | undefined): void {
     if (ring === this.#followed) return;
     this.#stop?.();
     this.#followed = ring;

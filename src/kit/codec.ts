@@ -1,0 +1,1 @@
+export { decode, encode, isValue } from '../core/kernel/codec.ts';

@@ -1,0 +1,1 @@
+export { RECOVERIES } from '../core/replication/lineage/recovery.ts';

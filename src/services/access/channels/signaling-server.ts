@@ -1,0 +1,145 @@
+import type { IceServersOption } from '../../../index.ts';
+import { TabringError } from '../../../kit/errors.ts';
+import {
+  checkIceServers,
+  IceCache,
+  iceServersOf,
+  newPageId,
+  NotConnected,
+  pageClock,
+  parseSignalingAddress,
+  RendezvousClient,
+} from '../../../kit/signaling.ts';
+import { Deferred, onAbort, unlessAborted } from '../../../kit/waiting.ts';
+import { parseServerMessage, type Signal } from './signal.ts';
+
+const REQUEST_TIMEOUT_MS = 5_000;
+/** How long a link waits for fresh TURN credentials. */
+const ICE_WAIT_MS = 3_000;
+/** The server answers each heartbeat. A websocket that misses two in a row is closed. */
+const HEARTBEAT_MS = 5_000;
+const MISSED_COUNT_MAX = 2;
+
+export type SignalingOptions = {
+  /** The address of the signaling server. */
+  readonly signaling: string;
+  /** Default: those that the signaling server provides, if any. */
+  readonly iceServers?: IceServersOption | null | undefined;
+  /** The address under which gateways register. */
+  readonly address: string;
+  /** Takes failures that no call reports, once for each series. */
+  readonly onError: (error: unknown) => void;
+};
+
+/** One websocket to the signaling server. */
+export type SignalingSession = {
+  /** Resolves when the websocket has closed. */
+  readonly closed: Promise<void>;
+  send(to: string, signal: Signal): void;
+  /** Lists this page as a gateway, until the websocket closes. */
+  register(): Promise<void>;
+  /** Up to four gateways. The server ranks those lower that are reported in `failed`. */
+  find(failed: readonly string[]): Promise<readonly string[]>;
+  close(): void;
+};
+
+/**
+ * The signaling server as gateways and clients use it. The gateways of an address are the members of a network with
+ * a derived name, so the server needs no knowledge of them.
+ */
+export class SignalingServer {
+  readonly #url: string;
+  readonly #rendezvous: RendezvousClient;
+  readonly #offered: IceCache;
+  readonly #ice: readonly RTCIceServer[] | IceCache;
+
+  /** Throws `invalid-argument` or `unsupported`. */
+  constructor({ signaling, iceServers, address, onError }: SignalingOptions) {
+    if (typeof RTCPeerConnection === 'undefined') {
+      const text =
+        'WebRTC is not available here. In Node and in workers, connect with the url of an always-on peer';
+      throw new TabringError('unsupported', text);
+    }
+    checkIceServers(iceServers ?? undefined);
+    const server = parseSignalingAddress(signaling);
+    const clock = pageClock();
+    this.#url = server.url;
+    this.#rendezvous = new RendezvousClient({
+      address: server,
+      network: `tabring/gateways/${address}`,
+      clock,
+      timeoutMs: REQUEST_TIMEOUT_MS,
+    });
+    const load = () => this.#rendezvous.hello(new AbortController().signal, { isThorough: false });
+    this.#offered = new IceCache({ load, clock, waitMs: ICE_WAIT_MS });
+    this.#ice = iceServersOf(iceServers ?? null, onError) ?? this.#offered;
+  }
+
+  /** The STUN and TURN servers for a link that is opened now. Never rejects. */
+  async iceServers(): Promise<readonly RTCIceServer[]> {
+    return this.#ice instanceof IceCache ? this.#ice.get() : this.#ice;
+  }
+
+  /**
+   * Opens a websocket, which closes when the signal fires. Rejects with `signaling-unreachable`, `signaling-invalid`
+   * or `aborted`, as its requests do.
+   */
+  async open(
+    onSignal: (from: string, signal: Signal) => void,
+    signal: AbortSignal,
+  ): Promise<SignalingSession> {
+    this.#offered.set(await this.#rendezvous.hello(signal, { isThorough: true }));
+    const page = { id: newPageId(), token: newPageId() };
+    const query = `key=peerjs&id=${page.id}&token=${page.token}`;
+    const socket = new WebSocket(`${this.#url.replace(/^http/, 'ws')}/peerjs?${query}`);
+    const [opened, closed] = [new Deferred<void>(), new Deferred<void>()];
+    const lost = (why: string): TabringError =>
+      new TabringError('signaling-unreachable', `The signaling server at ${this.#url} ${why}.`);
+    const write = (message: object): void => {
+      if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
+    };
+    let missedCount = 0;
+    const beat = (): void => {
+      if (missedCount++ >= MISSED_COUNT_MAX) return close();
+      write({ type: 'HEARTBEAT' });
+      cancelBeat = pageClock().after(HEARTBEAT_MS, beat);
+    };
+    let cancelBeat = pageClock().after(HEARTBEAT_MS, beat);
+    const close = (): void => {
+      cancelBeat();
+      socket.close(1000);
+      opened.fail(lost('did not accept a websocket'));
+      closed.reach();
+    };
+    socket.addEventListener('close', close);
+    socket.addEventListener('message', ({ data }) => {
+      const message = parseServerMessage(data);
+      missedCount = 0;
+      if (message?.type === 'OPEN') opened.reach();
+      else if (message && 'src' in message) onSignal(message.src, message);
+    });
+    const ready = unlessAborted(opened.reached, signal);
+    void closed.reached.then(onAbort(signal, close));
+    await ready;
+
+    const ask = (action: 'register' | 'find', failed: readonly string[]) =>
+      this.#rendezvous.ask({ action }, { ...page, failed }, signal).catch((error: unknown) => {
+        throw error instanceof NotConnected ? lost('has closed the websocket') : error;
+      });
+    return {
+      closed: closed.reached,
+      send: (dst, message) => write({ ...message, dst }),
+      async register() {
+        const answer = await ask('register', []);
+        if (answer.type !== 'registered' || !answer.isListed) {
+          throw lost('has no room to list this gateway');
+        }
+      },
+      async find(failed) {
+        const answer = await ask('find', failed);
+        return answer.type === 'members' ? answer.members : [];
+      },
+      close,
+    };
+  }
+}

@@ -1,0 +1,252 @@
+import type { Environment, Lineage } from '../../../index.ts';
+import { closing, Resource, type Closing } from '../../../kit/closing.ts';
+import { Listeners, reporterOf } from '../../../kit/listeners.ts';
+import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import {
+  devices,
+  isSameValue,
+  recordsDevice,
+  remotes,
+  revivers,
+  type Remote,
+} from '../../collections/remote/client-side.ts';
+import type { Dialer } from '../channels/channel.ts';
+import { AccessError, checks } from '../errors.ts';
+import { People } from '../people.ts';
+import { VISITOR, type User } from '../protocol/levels.ts';
+import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
+import { Connection, type ClientStatus } from './connection.ts';
+import { errorOf } from './handshake.ts';
+import { givenIdentity, storedIdentity, type Identity } from './identity.ts';
+import { RemoteCollection, unsupported } from './remote-collection.ts';
+import { RemoteCopy } from './remote-copy.ts';
+import { RemoteRoom } from './remote-room.ts';
+import { clientLineage, RemoteSender, ringLineage } from './remote-sender.ts';
+
+/** The options that `connect` and `gateway.connect` have in common. */
+export interface DeviceOptions extends WaitOptions {
+  /** Names another identity in the same browser, with its own key and outbox. */
+  readonly device?: string | undefined;
+  /** An ECDSA P-256 key pair that the application keeps, as Node must. The outbox is then in memory. */
+  readonly keys?: CryptoKeyPair | undefined;
+  /** Gets the errors that belong to no call, such as that of a listener. Default: `reportError`. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+export interface ClientParts {
+  readonly network: string;
+  readonly version: number;
+  readonly environment: Environment;
+  address(): string;
+  dialer(onError: (error: unknown) => void): Promise<Dialer>;
+  /** Replaces the browser's storage. */
+  readonly identity?: ((device: string) => Promise<Identity>) | undefined;
+  /** Calls back when another attempt may succeed. Returns an unsubscribe function. */
+  onDue?(retry: () => void): () => void;
+}
+
+type EventType = 'statuschange' | 'userchange' | 'outdated';
+
+/** How long `connect` waits for the first attempt of a new device. */
+const FIRST_WAIT_MS = 5_000;
+
+export async function openClient(options: DeviceOptions, parts: ClientParts): Promise<Client> {
+  const { device = '', keys, onError } = checks.wait(options);
+  checks.optional('string', { device });
+  checks.optional('function', { onError });
+  checkCrypto();
+  const environment = { ...parts.environment, ...reporterOf(parts.environment, onError) };
+  return withTimeout(environment, options, AccessError, async signal => {
+    const identity = keys
+      ? givenIdentity(keys)
+      : await (parts.identity?.(device) ?? storedIdentity(parts.network, device));
+    const deviceKey = await environment.external(rawKey(identity.keys.publicKey));
+    const id = await environment.external(hashOf(deviceKey));
+    const dialer = await parts.dialer(environment.reportError);
+    const credentials = { ...parts, environment, deviceKey, privateKey: identity.keys.privateKey };
+    const connection = new Connection(credentials, dialer, identity.user ?? VISITOR, environment);
+    const client = new Client(parts, connection, identity, id);
+    // `status` and `error` tell the outcome.
+    const first = () =>
+      withTimeout(environment, { signal, timeoutMs: FIRST_WAIT_MS }, AccessError, () =>
+        connection.reach(),
+      );
+    if (!identity.user) await Promise.allSettled([first()]);
+    if (signal.aborted) await client.close();
+    return client;
+  });
+}
+
+/** A participant without replicas. Pass it to `collection`, `actions`, `outbox` and `Presence` in place of a ring. */
+export class Client extends Resource {
+  /** The id of this device: the hash of its public key. */
+  readonly device: string;
+  /** The people of the network, as far as the user may see them. */
+  readonly people: People;
+  /** The clock and randomness that collections use. */
+  readonly environment: Environment;
+  /** Begins the names of this device's databases. Null if it keeps nothing in the browser. */
+  readonly storagePrefix: string | null;
+  readonly #parts: ClientParts;
+  readonly #connection: Connection;
+  readonly #identity: Identity;
+  readonly #listeners: Readonly<Record<EventType, Listeners>>;
+  readonly #stops: (() => unknown)[] = [];
+  #told: { status: ClientStatus; message: string | undefined; isOutdated: boolean };
+  #user: User;
+  #remembered: Promise<void> | undefined;
+  #closing: Closing | undefined;
+
+  /** Use `connect` to create a client. */
+  constructor(parts: ClientParts, connection: Connection, identity: Identity, device: string) {
+    super();
+    const { environment } = connection;
+    this.device = device;
+    this.environment = environment;
+    this.storagePrefix = identity.storagePrefix;
+    this.people = new People((call, options) => connection.call(call, options));
+    this.#parts = parts;
+    this.#connection = connection;
+    this.#identity = identity;
+    this.#user = connection.user;
+    this.#told = { status: connection.status, message: undefined, isOutdated: false };
+    const create = (): Listeners => new Listeners(environment);
+    this.#listeners = { statuschange: create(), userchange: create(), outdated: create() };
+    connection.listeners.add(() => this.#onChange());
+    const stops = [
+      parts.onDue?.(() => connection.hurry()),
+      identity.onForgotten?.(() => void this.close()),
+    ];
+    this.#stops.push(...stops.filter(stop => stop !== undefined));
+    for (const name of ['AccessError', 'Refusal']) revivers.set(name, errorOf);
+    if (identity.records) devices.set(this, recordsDevice(identity.records));
+    remotes.set(this, this.#remote());
+  }
+
+  /** The user that a gateway has named last, also in an earlier visit. Each change creates a new object. */
+  get user(): User {
+    return this.#user;
+  }
+
+  get status(): ClientStatus {
+    return this.#connection.status;
+  }
+
+  /** Why the client is offline; null otherwise. */
+  get error(): Error | null {
+    return this.status === 'offline' ? this.#connection.error : null;
+  }
+
+  /** Whether the gateway has a higher `version` than this page, which should then be reloaded. */
+  get isOutdated(): boolean {
+    return (this.#connection.welcome?.version ?? 0) > this.#parts.version;
+  }
+
+  /** The history that the gateway's data belongs to. The outbox compares it with the one that it has seen. */
+  get lineage(): Lineage {
+    const { lineage = '', isContinuation = false } = this.#connection.welcome ?? {};
+    const address = this.#parts.address();
+    const hasMerged: Lineage['hasMerged'] = async (id, options = {}) =>
+      id.startsWith(address) &&
+      (await this.#connection.callOnce({ type: 'hasMerged', lineage: ringLineage(id) }, options))
+        .value === true;
+    return { id: clientLineage(address, lineage), isContinuation, hasMerged };
+  }
+
+  /** Calls back when `status` or `error`, `user`, or `isOutdated` has changed. Returns an unsubscribe function. */
+  on(type: 'statuschange' | 'userchange' | 'outdated', listener: () => void): () => void {
+    if (!Object.hasOwn(this.#listeners, type)) {
+      throw checks.refusal('the event type', "'statuschange', 'userchange' or 'outdated'", type);
+    }
+    return this.#listeners[type].add(checks.type('listener', listener, 'function'));
+  }
+
+  /**
+   * Makes this device one of the invited person, and returns the user. Call it from a button, never on page load: a
+   * link could otherwise make a visitor work under another person's id.
+   */
+  async accept(
+    invitation: string | { readonly secret: string },
+    options: WaitOptions = {},
+  ): Promise<User> {
+    const secret: unknown = typeof invitation === 'object' ? invitation?.secret : invitation;
+    if (typeof secret !== 'string') {
+      throw checks.refusal('the invitation', 'its secret', invitation);
+    }
+    if (!/^[0-9a-f]{64}$/.test(secret)) {
+      throw new AccessError(
+        'invalid-invitation',
+        'the secret of an invitation has 64 hexadecimal digits: the link may be cut off',
+      );
+    }
+    await this.#connection.call({ type: 'accept', secret }, checks.wait(options));
+    await this.#remembered;
+    return this.#user;
+  }
+
+  /** Closes the client, and deletes this device's key, outbox and offline copies. The person is not changed. */
+  async forget(options: WaitOptions = {}): Promise<void> {
+    await withTimeout(this.environment, checks.wait(options), AccessError, async () => {
+      await this.close();
+      await this.#identity.forget();
+    });
+  }
+
+  /** Ends the link. Saved actions stay in the outbox. */
+  close(): Closing {
+    if (this.#closing) return this.#closing;
+    this.#closing = closing(
+      this.environment,
+      Promise.all([this.#remembered, ...this.#stops.splice(0).map(stop => stop())]),
+    );
+    this.#connection.close();
+    return this.#closing;
+  }
+
+  /** Throws `unsupported`: a client reads only collections. */
+  partition(): never {
+    throw unsupported('this call, which needs a ring (search and SQL need offline: true)');
+  }
+
+  /** Rejects with `unsupported`: define an action instead. */
+  async transaction(): Promise<never> {
+    throw unsupported('transactions');
+  }
+
+  #onChange(): void {
+    const { user, status } = this.#connection;
+    const [told, hasUserChanged] = [this.#told, !isSameValue(user, this.#user)];
+    this.#told = { status, message: this.error?.message, isOutdated: this.isOutdated };
+    if (hasUserChanged) this.#user = user;
+    if (status === 'online' && (hasUserChanged || !this.#remembered)) {
+      const remember = () => this.#identity.remember(user).catch(this.environment.reportError);
+      this.#remembered = Promise.resolve(this.#remembered).then(remember);
+    }
+    if (hasUserChanged) this.#listeners.userchange.emit();
+    if (status !== told.status || this.#told.message !== told.message) {
+      this.#listeners.statuschange.emit();
+    }
+    if (this.#told.isOutdated && !told.isOutdated) this.#listeners.outdated.emit();
+  }
+
+  #remote(): Remote {
+    const connection = this.#connection;
+    const sender = new RemoteSender(connection);
+    return {
+      unsupported,
+      rows: context => new RemoteCollection(connection, sender, context),
+      copy: (context, onStale) => new RemoteCopy(connection, context, onStale),
+      send: (batch, signal) => sender.send(batch, signal),
+      receipts: (browser, signal) => sender.receipts(browser, signal),
+      room: name => new RemoteRoom(connection, name, this.device),
+      caller: () => ({ id: this.#user.id ?? '', level: this.#user.level }),
+      watch: (onChange, onClose) => {
+        const tell = (): void =>
+          void (connection.signal.aborted || onChange(connection.status === 'online'));
+        // Later, because the engine is not complete yet.
+        if (this.#closing) queueMicrotask(() => void onClose());
+        else this.#stops.push(connection.listeners.add(tell), onClose);
+      },
+    };
+  }
+}

@@ -1,0 +1,10 @@
+/*
+ * `tabring/client`: a participant that holds no replicas, and reads and writes through a gateway.
+ */
+
+export { AccessError, Refusal, type AccessErrorCode } from '../errors.ts';
+export type { Invitation, InviteOptions, NewInvitation, People, Person } from '../people.ts';
+export type { Level, User } from '../protocol/levels.ts';
+export type { Client, DeviceOptions } from './client.ts';
+export { connect, type ConnectOptions } from './connect.ts';
+export type { ClientStatus } from './connection.ts';

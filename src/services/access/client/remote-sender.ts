@@ -1,0 +1,140 @@
+import type { Value } from '../../../index.ts';
+import { isValue } from '../../../kit/codec.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
+import {
+  idOf,
+  Receipts,
+  type Batch,
+  type Failure,
+  type SavedAction,
+  type StorePage,
+} from '../../collections/remote/client-side.ts';
+import { pack } from '../protocol/arguments.ts';
+import type { Decision, WireAction } from '../protocol/frames.ts';
+import type { Connection } from './connection.ts';
+
+/** Longer than the gateway's transaction. A link that is silent ends sooner by itself. */
+const SEND_MS = 120_000;
+/** The limit of frames, less room for the envelope. */
+const BATCH_BYTES_MAX = 2 * 2 ** 20 - 2 ** 14;
+/** Further actions wait for the next batch, so that one batch does not use up the budget of bytes. */
+const USUAL_BYTES_MAX = 2 ** 20;
+const DEPTH_MAX = 58;
+const SEEN_COUNT_MAX = 10_000;
+
+const DENIED: Failure = {
+  name: 'AccessError',
+  code: 'denied',
+  message: 'a visitor, or a device that was removed, cannot write',
+};
+const UNSENDABLE: Failure = {
+  name: 'AccessError',
+  code: 'invalid-argument',
+  message:
+    'the action is too large or too deep, or has a malformed text or a property named __proto__',
+};
+
+/** Sends the batches of the outbox, and reads its receipts. */
+export class RemoteSender {
+  /** The results that callers wait for, by the ids of their actions. */
+  readonly results = new Map<string, Value | undefined>();
+  readonly #connection: Connection;
+  /** The receipts that came with the answer of a round's batch. */
+  readonly #answered = new WeakMap<AbortSignal, Decision['receipts']>();
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  async send(
+    { browser, lineage, doubted, actions: all, failure: given }: Batch,
+    signal: AbortSignal,
+  ): Promise<number> {
+    await this.#connection.reach();
+    const [first] = all as readonly [SavedAction];
+    const sendable = given ? [] : toWire(all);
+    const failure = given ?? (sendable.length === 0 ? UNSENDABLE : null);
+    const actions = failure
+      ? [{ ...wireOf({ ...first, args: null, input: null }), seen: [] }]
+      : sendable;
+    const call = {
+      browser,
+      doubted,
+      actions,
+      failure,
+      lineage: ringLineage(lineage),
+      person: this.#connection.user.id,
+    };
+    const { items, value } = await this.#connection.callOnce(
+      { type: 'send', ...call },
+      { signal, timeoutMs: SEND_MS },
+    );
+    const { isDenied, receipts } = value as Decision;
+    // No gateway can commit a denied action, so its verdict needs no place in the ring.
+    const denial = [
+      'denied',
+      new Receipts({ entries: [], next: null }).after('', [first], given ?? DENIED),
+    ] as const;
+    this.#answered.set(signal, isDenied ? [...receipts, denial] : receipts);
+    for (const [at, result] of items.entries()) {
+      const id = idOf(all[at] as SavedAction);
+      if (this.results.has(id)) this.results.set(id, result);
+    }
+    return items.length;
+  }
+
+  async receipts(browser: string | null, signal: AbortSignal): Promise<StorePage> {
+    await this.#connection.reach();
+    const known = browser === null ? [] : this.#answered.get(signal);
+    const entries =
+      known ??
+      (await this.#connection.callOnce({ type: 'receipts', browser: browser ?? '' }, { signal }))
+        .items;
+    return { entries: entries as StorePage['entries'], next: null };
+  }
+}
+
+/** The outbox names a lineage together with its address, so that it does not follow a move unasked. */
+export function clientLineage(address: string, lineage: string): string {
+  return `${address} ${lineage}`;
+}
+
+export function ringLineage(lineage: string): string {
+  return lineage.slice(lineage.indexOf(' ') + 1);
+}
+
+/** The first actions that fit a frame. */
+function toWire(actions: readonly SavedAction[]): WireAction[] {
+  const batch: WireAction[] = [];
+  let byteCount = 0;
+  for (const action of actions) {
+    const wire = wireOf(action);
+    if (!isValue(wire, DEPTH_MAX) || wire.seen.length > SEEN_COUNT_MAX) break;
+    byteCount += sizeOf(wire);
+    if (byteCount > (batch.length === 0 ? BATCH_BYTES_MAX : USUAL_BYTES_MAX)) break;
+    batch.push(wire);
+  }
+  return batch;
+}
+
+function wireOf(action: SavedAction): WireAction {
+  const {
+    writer,
+    number,
+    position,
+    atMs,
+    kind,
+    group,
+    name,
+    version,
+    creation,
+    seen = [],
+  } = action;
+  return {
+    ...{ writer, number, position, atMs, group, name, version },
+    ...(creation !== undefined && { creation }),
+    kind: kind === 'row' ? 'row' : 'named',
+    args: pack('input' in action ? action.input : action.args),
+    seen: seen.map(row => ({ collection: row.collection, id: row.id, creation: row.creation })),
+  };
+}

@@ -1,0 +1,56 @@
+import { Checks } from '../../kit/checks.ts';
+import { CodedError } from '../../kit/errors.ts';
+
+/**
+ * The code of an `AccessError`. Calls of a client's collections can also reject with a `CollectionError`.
+ * - `aborted`: the caller's signal fired, or the client or gateway is closed.
+ * - `already-admitted`: this device belongs to a person, or did so until it was removed.
+ * - `busy`: a budget of the gateway is used up.
+ * - `denied`: no rule allows this for the user.
+ * - `failed`: an action or a validator has thrown an error that is no `Refusal`.
+ * - `invalid-argument`: an option or an argument is not valid.
+ * - `invalid-invitation`: the invitation is unknown, used up, expired or revoked.
+ * - `invalid-proof`: the other end of a link does not have the key of the address.
+ * - `not-found`: there is no such person or device, or the network has no address yet.
+ * - `not-serving`: the gateway has old rules, or waits for `resume`.
+ * - `outdated`: the gateway no longer defines this version of the action.
+ * - `store-failed`: the browser cannot keep the device's key.
+ * - `timeout`: the deadline has passed.
+ * - `too-large`: a query or an offline copy has more than 10,000 rows or 32 MiB, or a person has too many devices or
+ *   invitations.
+ * - `unreachable`: no gateway answers.
+ * - `unsupported`: only a peer can make this call, or the page has no WebCrypto.
+ */
+export type AccessErrorCode =
+  | 'aborted'
+  | 'already-admitted'
+  | 'busy'
+  | 'denied'
+  | 'failed'
+  | 'invalid-argument'
+  | 'invalid-invitation'
+  | 'invalid-proof'
+  | 'not-found'
+  | 'not-serving'
+  | 'outdated'
+  | 'store-failed'
+  | 'timeout'
+  | 'too-large'
+  | 'unreachable'
+  | 'unsupported';
+
+/** The error class of clients and gateways. Branch on `code`; `message` is for people and may change. */
+export class AccessError extends CodedError<AccessErrorCode> {
+  override name = 'AccessError';
+}
+
+/** Throw it in an action to reject the action with a text for its caller. The texts of other errors stay at the gateway. */
+export class Refusal extends CodedError<'refused'> {
+  override name = 'Refusal';
+
+  constructor(message: string) {
+    super('refused', message);
+  }
+}
+
+export const checks: Checks = /* @__PURE__ */ new Checks(AccessError);

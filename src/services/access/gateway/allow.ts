@@ -1,0 +1,104 @@
+import type { ActionCall, Collection, StandardSchema } from '../../collections/index.ts';
+import { contexts, definitions } from '../../collections/remote/gateway-side.ts';
+import { AccessError, checks } from '../errors.ts';
+import { LEVELS, type Level } from '../protocol/levels.ts';
+
+/** The user that a rule is asked about. Functions are never called for visitors. */
+export interface RuleUser {
+  readonly id: string;
+  readonly level: Level;
+}
+
+/** A minimum level, or a synchronous function that returns exactly `true` to allow the call. */
+export type Permission<Call> = Level | ((call: Call & { readonly user: RuleUser }) => boolean);
+
+/** Fields, and the values that they must have in the rows that a user may read. */
+export type Scope<Row> = {
+  readonly [Field in keyof Row]?: Extract<Row[Field], string | number | boolean>;
+};
+
+/** What the rule of a write gets, beside the user. */
+export interface RowWrite<Before, After> {
+  readonly before: Before;
+  /** The validator's output. */
+  readonly after: After;
+  /** The fields in which the two rows differ. */
+  readonly changed: readonly (keyof NonNullable<Before | After> & string)[];
+}
+
+/** What clients may do with a collection. What is not listed is refused. */
+export interface CollectionRules<Row> {
+  readonly read?: Level | ((call: { readonly user: RuleUser }) => boolean | Scope<Row>);
+  /** With false, clients can read a row only by its key. Default true. */
+  readonly list?: boolean;
+  /** A field that must be the caller's id in a new row, and that no client can change. */
+  readonly author?: keyof Row & string;
+  readonly insert?: Permission<RowWrite<undefined, Row>>;
+  readonly update?: Permission<RowWrite<Row, Row>>;
+  readonly delete?: Permission<RowWrite<Row, undefined>>;
+}
+
+/** Who may call an action, and with which argument. */
+export interface ActionRules<Args> {
+  readonly call: Permission<{ readonly args: Args }>;
+  /** Validates the argument. The action and `call` get its output. */
+  readonly accepts: StandardSchema<unknown, Args>;
+}
+
+/** The result of `allow`. */
+export class Rule {
+  readonly target: object;
+  readonly terms: object;
+
+  /** Use `allow` to create a rule. */
+  constructor(target: object, terms: object) {
+    this.target = target;
+    this.terms = { ...terms };
+  }
+}
+
+/** Allows clients to use a collection or an action. Pass the result to `serve`. */
+export function allow<Row, Input>(
+  collection: Collection<Row, Input>,
+  rules: NoInfer<CollectionRules<Row>>,
+): Rule;
+export function allow<Args>(
+  action: (args: NoInfer<Args>) => ActionCall,
+  rules: ActionRules<Args>,
+): Rule;
+export function allow(target: object, rules: object): Rule {
+  const terms = checks.object('the rules', rules) as Record<string, unknown>;
+  if (contexts.has(target)) {
+    checkNames(terms, ['read', 'list', 'author', 'insert', 'update', 'delete']);
+    checks.optional('boolean', { list: terms['list'] });
+    checks.optional('string', { author: terms['author'] });
+    for (const name of ['read', 'insert', 'update', 'delete']) {
+      if (terms[name] !== undefined) checkPermission(name, terms[name], name === 'read');
+    }
+  } else if (definitions.has(target)) {
+    checkNames(terms, ['call', 'accepts']);
+    checkPermission('call', terms['call'], false);
+    const accepts = terms['accepts'] as Partial<StandardSchema> | undefined;
+    if (typeof accepts?.['~standard']?.validate !== 'function') {
+      throw checks.refusal('accepts', 'a Standard Schema validator', accepts);
+    }
+  } else throw checks.refusal('the first argument of allow', 'a collection or an action', target);
+  return new Rule(target, terms);
+}
+
+export function checkPermission(name: string, given: unknown, isForVisitors: boolean): void {
+  const levels = isForVisitors ? LEVELS : LEVELS.slice(1);
+  if (typeof given === 'function' || levels.includes(given as Level)) return;
+  throw checks.refusal(
+    name,
+    `${levels.map(level => `'${level}'`).join(', ')} or a function`,
+    given,
+  );
+}
+
+/** A mistyped `author` or `list` would allow more than was meant. */
+function checkNames(terms: object, known: readonly string[]): void {
+  const unknown = Object.keys(terms).find(name => !known.includes(name));
+  if (unknown === undefined) return;
+  throw new AccessError('invalid-argument', `${unknown} is no rule: expected ${known.join(', ')}`);
+}

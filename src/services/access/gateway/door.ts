@@ -1,0 +1,222 @@
+import type { Channel } from '../channels/channel.ts';
+import { AccessError } from '../errors.ts';
+import { encodeFrame, parseClientFrame, type ClientFrame } from '../protocol/frames.ts';
+import type { User } from '../protocol/levels.ts';
+import { CURVE, hashOf, sign, verify, type Transcript } from '../protocol/proof.ts';
+import { CACHE_MS, type Reading } from './authority.ts';
+import { publicFailure } from './failures.ts';
+import { Budget, FloodWatch } from './limits.ts';
+import { Link } from './link.ts';
+import type { Services } from './services.ts';
+
+/** Reading all users of a full gateway again takes two minutes, and never delays a change for the clients. */
+const REREAD_COUNT_MAX = 50;
+
+/** One channel, before and after its proof. */
+interface Guest {
+  readonly channel: Channel;
+  readonly flood: FloodWatch;
+  /** Handles the next frame of the handshake; null while the client has to wait. */
+  expect: ((frame: ClientFrame) => Promise<void>) | null;
+  link: Link | null;
+  heardMs: number;
+  readonly cancelDeadline: () => void;
+}
+
+/** Takes the channels of one address and lineage, runs their handshakes, and keeps the budgets. */
+export class Door {
+  readonly reading: Reading;
+  readonly #services: Services;
+  readonly #guests = new Set<Guest>();
+  /** By the id of the person; visitors share that of null. */
+  readonly #budgets = new Map<string | null, Budget>();
+  #latest: Reading;
+  #key: Promise<CryptoKey> | undefined;
+
+  constructor(services: Services, reading: Reading) {
+    this.#services = services;
+    this.reading = reading;
+    this.#latest = reading;
+  }
+
+  enter(channel: Channel): void {
+    const { ring, limits } = this.#services;
+    const guest: Guest = {
+      channel,
+      flood: new FloodWatch(),
+      expect: frame => this.#onHello(guest, frame),
+      link: null,
+      heardMs: ring.environment.now(),
+      cancelDeadline: ring.environment.after(limits.proofMs, () => this.#end(guest, null)),
+    };
+    const isFull = this.#count(channel, ({ link }) => !link) >= limits.unprovedLinks[channel.kind];
+    this.#guests.add(guest);
+    if (isFull) {
+      return this.#end(
+        guest,
+        new AccessError('busy', 'too many clients are connecting to the gateway'),
+      );
+    }
+    channel.listen(
+      frame => this.#onFrame(guest, frame),
+      () => this.#end(guest, null),
+    );
+  }
+
+  /** Tells the links whose user has changed. */
+  review(reading: Reading): void {
+    if (reading.root.revision <= this.#latest.root.revision) return;
+    this.#latest = reading;
+    for (const { link } of this.#guests) link?.review(reading).catch(() => {}); // It has closed the link.
+  }
+
+  /** Pings the clients, closes the links of silent ones, and reads the users again that were read longest ago. */
+  tick(): void {
+    const { ring, limits } = this.#services;
+    for (const guest of this.#guests) {
+      if (ring.environment.now() - guest.heardMs > limits.silenceMs) this.#end(guest, null);
+      else guest.link?.send({ type: 'ping' });
+    }
+    const sinceMs = ring.environment.now() - CACHE_MS;
+    const due = [...this.#guests].flatMap(({ link }) =>
+      link && link.readAtMs < sinceMs ? link : [],
+    );
+    for (const link of due.sort((a, b) => a.readAtMs - b.readAtMs).slice(0, REREAD_COUNT_MAX)) {
+      link.review(this.#latest, { isCached: false }).catch(() => {}); // It has closed the link.
+    }
+    for (const [id, budget] of this.#budgets) if (budget.isIdle) this.#budgets.delete(id);
+  }
+
+  close(reason: AccessError): void {
+    for (const guest of this.#guests) this.#end(guest, reason);
+  }
+
+  #onFrame(guest: Guest, bytes: Uint8Array): void {
+    const { ring, limits } = this.#services;
+    if (!this.#guests.has(guest)) return;
+    guest.heardMs = ring.environment.now();
+    if (guest.flood.isFlood(guest.heardMs, bytes.length, limits)) {
+      return this.#end(guest, new AccessError('busy', 'the client has sent too much'));
+    }
+    const frame = parseClientFrame(bytes);
+    const { expect, link } = guest;
+    if (frame && expect) {
+      guest.expect = null;
+      expect(frame).catch((error: unknown) => this.#end(guest, error));
+    } else if (!frame || !link?.onFrame(frame, bytes.length)) this.#end(guest, malformed());
+  }
+
+  async #onHello(guest: Guest, hello: ClientFrame): Promise<void> {
+    const { environment } = this.#services.ring;
+    const { address, publicKey, privateKey } = this.reading.root;
+    if (hello.type !== 'hello') throw malformed();
+    if (hello.address !== address) {
+      throw new AccessError('invalid-proof', 'the gateway has another address');
+    }
+    const nonce = environment.randomBytes(new Uint8Array(32));
+    const { binding } = guest.channel;
+    const transcript: Transcript = {
+      address,
+      deviceKey: hello.key,
+      clientNonce: hello.nonce,
+      gatewayNonce: nonce,
+      binding,
+    };
+    this.#key ??= crypto.subtle.importKey('pkcs8', privateKey.slice(), CURVE, false, ['sign']);
+    const signature = await environment.external(
+      this.#key.then(key => sign(key, 'gateway', transcript)),
+    );
+    guest.expect = frame => this.#onProof(guest, frame, transcript);
+    guest.channel.send(
+      encodeFrame({ type: 'challenge', key: publicKey.slice(), nonce, signature }),
+    );
+  }
+
+  async #onProof(guest: Guest, proof: ClientFrame, transcript: Transcript): Promise<void> {
+    const services = this.#services;
+    const { ring, authority, version, limits } = services;
+    if (proof.type !== 'proof') throw malformed();
+    const { deviceKey } = transcript;
+    const checked = Promise.all([
+      verify(deviceKey, proof.signature, 'client', transcript),
+      hashOf(deviceKey),
+    ]);
+    const [isValid, device] = await ring.environment.external(checked);
+    if (!isValid) {
+      throw new AccessError('invalid-proof', "the client's signature is not valid for this link");
+    }
+    if (proof.version > version) {
+      throw new AccessError('not-serving', 'the gateway has older rules than this page');
+    }
+    const reading = await authority.confirm();
+    const standing = await authority.standing(reading, device, null);
+    if (!this.#guests.has(guest)) return;
+    const { channel } = guest;
+    const { user } = standing;
+    const countMax = limits.links[channel.kind];
+    const visitorCount =
+      user.level === 'visitor'
+        ? this.#count(channel, ({ link }) => link?.user.level === 'visitor')
+        : 0;
+    if (
+      visitorCount >= countMax / 2 ||
+      this.#count(channel, ({ link }) => link !== null) >= countMax
+    ) {
+      throw new AccessError('busy', 'the gateway has no room for another client');
+    }
+    guest.cancelDeadline();
+    channel.frameBytesMax = limits.frameBytes;
+    const ports = { services, channel, device, reading: this.reading, standing };
+    guest.link = new Link({
+      ...ports,
+      budgetOf: one => this.#budgetOf(one),
+      end: error => this.#end(guest, error),
+    });
+    const { isContinuation } = ring.lineage;
+    guest.link.send({
+      type: 'welcome',
+      user,
+      version,
+      lineage: this.reading.lineage,
+      isContinuation,
+    });
+    // The user may have changed while it was read.
+    if (this.#latest.root.revision > standing.revision) await guest.link.review(this.#latest);
+  }
+
+  #count({ kind }: Channel, isCounted: (guest: Guest) => boolean): number {
+    let count = 0;
+    for (const guest of this.#guests) {
+      if (guest.channel.kind === kind && isCounted(guest)) count += 1;
+    }
+    return count;
+  }
+
+  #budgetOf({ id, level }: User): Budget {
+    const key = level === 'visitor' ? null : id;
+    const budget =
+      this.#budgets.get(key) ?? new Budget(this.#services.ring.environment, this.#services.limits);
+    this.#budgets.set(key, budget);
+    return budget;
+  }
+
+  #end(guest: Guest, error: unknown): void {
+    if (!this.#guests.delete(guest)) return;
+    const { channel, link } = guest;
+    guest.cancelDeadline();
+    link?.stop();
+    if (error !== null) {
+      channel.send(
+        encodeFrame({ type: 'bye', failure: publicFailure(error, this.#services.reporter) }),
+      );
+    }
+    channel.close();
+  }
+}
+
+function malformed(): AccessError {
+  return new AccessError(
+    'invalid-argument',
+    'the client has sent a frame that the protocol does not allow',
+  );
+}

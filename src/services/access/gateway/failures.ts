@@ -1,0 +1,44 @@
+import { codeOf } from '../../../kit/errors.ts';
+import type { Reporter } from '../../../kit/listeners.ts';
+import type { Failure } from '../../collections/remote/client-side.ts';
+import { failureOf, isTransient } from '../../collections/remote/gateway-side.ts';
+import { AccessError, Refusal } from '../errors.ts';
+
+/** The texts of collections can quote other rows, so a client gets these instead. */
+const TEXTS = new Map<unknown, string>([
+  ['depends-on-rejected', 'the row was deleted, and another row has its key now'],
+  ['duplicate', 'another row has the same key, or the same value in a unique index'],
+  ['invalid-argument', 'the gateway has refused an argument, a condition or a cursor'],
+  ['invalid-row', "the gateway's validator has refused the row"],
+  [
+    'no-index',
+    'no index of the gateway serves this query together with the fields of its read rule',
+  ],
+  ['not-found', 'the row, or a row that it refers to, does not exist'],
+  ['outdated', 'the row has another version than this page: reload the page'],
+  ['overlap', 'the row overlaps another row'],
+  ['referenced', 'another row refers to this row'],
+]);
+
+export function denied(): AccessError {
+  return new AccessError('denied', 'no rule of the gateway allows this for this user');
+}
+
+/** What a client may know of an error. An error that the gateway cannot name is reported. */
+export function publicFailure(error: unknown, reporter: Reporter): Failure {
+  // No text of these two classes contains stored data, unless the application has put it there.
+  if (error instanceof Refusal || error instanceof AccessError) return failureOf(error);
+  const code = codeOf(error);
+  if (isTransient(error)) {
+    return failureOf(
+      new AccessError('unreachable', `the gateway could not complete the call (${String(code)})`),
+    );
+  }
+  const { name } = failureOf(error);
+  const message = TEXTS.get(code);
+  if (message !== undefined && ['CollectionError', 'OutboxError', 'TabringError'].includes(name)) {
+    return { name: name === 'OutboxError' ? name : 'CollectionError', code: String(code), message };
+  }
+  reporter.reportError(error);
+  return failureOf(new AccessError('failed', 'the call has failed at the gateway'));
+}

@@ -1,0 +1,126 @@
+import { sizeOf } from '../../../kit/value-size.ts';
+import type { Query } from '../../collections/index.ts';
+import type { RowPage, StoredRow } from '../../collections/remote/client-side.ts';
+import { meets, readWhere, ringQuery } from '../../collections/remote/gateway-side.ts';
+import { AccessError } from '../errors.ts';
+import { unpack } from '../protocol/arguments.ts';
+import type { WireQuery } from '../protocol/frames.ts';
+import type { User } from '../protocol/levels.ts';
+import { denied } from './failures.ts';
+import type { Limits } from './limits.ts';
+import { isInScope, type Fixed, type Rules, type ServedCollection } from './rules.ts';
+
+/** Rows can have 1 MiB, so the first page is small, and later ones are sized by what was read. */
+const FIRST_PAGE_SIZE = 100;
+const PAGE_BYTES = 8 * 2 ** 20;
+
+/** Throws `denied` unless the user may read some rows. */
+export function scopeOf(rules: Rules, served: ServedCollection, user: User): Fixed {
+  const scope = rules.scope(served, user);
+  if (!scope) throw denied();
+  return scope;
+}
+
+/** Throws `too-large` beyond the limits of a query or a copy. */
+export function checkSize(rowCount: number, byteCount: number, limits: Limits): void {
+  if (rowCount <= limits.rowCount && byteCount <= limits.rowBytes) return;
+  const text = `a query or an offline copy has at most ${limits.rowCount} rows and ${limits.rowBytes} bytes`;
+  throw new AccessError('too-large', text);
+}
+
+/** A client's query with its scope added, so that counts and cursors cover only visible rows. */
+export class ScopedQuery {
+  /** Null if the conditions contradict the scope. */
+  readonly #query: Query<StoredRow> | null;
+  readonly #scope: Fixed;
+  readonly #isByKey: boolean;
+  readonly #limits: Limits;
+
+  /** Throws `denied` and `invalid-argument`. */
+  constructor(
+    { context, list = true }: ServedCollection,
+    wire: WireQuery,
+    scope: Fixed,
+    limits: Limits,
+  ) {
+    const asked = readWhere(unpack(wire.conditions), false);
+    const [equal, ranges] = [new Map(asked.equal), new Map(asked.ranges)];
+    this.#isByKey = equal.size === 1 && equal.has(context.key) && ranges.size === 0;
+    if (!list && !this.#isByKey) throw denied();
+    let isEmpty = false;
+    // One row needs no index of the scope: `#visible` hides it.
+    for (const [field, value] of this.#isByKey ? [] : scope) {
+      const only = <T>(all: ReadonlyMap<string, T>) =>
+        new Map([...all].filter(([name]) => name === field));
+      isEmpty ||= !meets(
+        { [field]: value },
+        { equal: only(equal), ranges: only(ranges), order: [] },
+      );
+      ranges.delete(field);
+      equal.set(field, value);
+    }
+    const { order, isReversed } = wire;
+    this.#query = isEmpty
+      ? null
+      : ringQuery(context, { ...asked, equal, ranges, order, isReversed });
+    this.#scope = scope;
+    this.#limits = limits;
+  }
+
+  /** With a size of null, all rows. */
+  async read(size: number | null, after: string | null, signal: AbortSignal): Promise<RowPage> {
+    const rows: StoredRow[] = [];
+    if (!this.#query) return { rows, end: null };
+    let [end, byteCount, pageSize] = [after, 0, FIRST_PAGE_SIZE];
+    do {
+      const options = {
+        size: Math.min(pageSize, (size ?? Infinity) - rows.length),
+        outside: true,
+        signal,
+      };
+      const page = await this.#query.page(end === null ? options : { ...options, after: end });
+      const visible = this.#visible(page.rows);
+      rows.push(...visible);
+      byteCount += sizeOf(visible);
+      checkSize(rows.length, byteCount, this.#limits);
+      pageSize = Math.max(1, Math.min(1_000, Math.floor((PAGE_BYTES * rows.length) / byteCount)));
+      end = page.end;
+    } while (end !== null && rows.length < (size ?? Infinity));
+    return { rows, end };
+  }
+
+  async count(signal: AbortSignal): Promise<number> {
+    if (this.#query && !this.#isByKey) return this.#query.count({ outside: true, signal });
+    return (await this.read(1, null, signal)).rows.length;
+  }
+
+  /** The first result comes from a reading that begins now. Returns an unsubscribe function. */
+  observe(
+    size: number,
+    onPage: (page: RowPage) => void,
+    onError: (error: unknown) => void,
+  ): () => void {
+    if (!this.#query) {
+      onPage({ rows: [], end: null });
+      return () => {};
+    }
+    const tell = (
+      found: readonly StoredRow[],
+      { hasMore }: { readonly hasMore: boolean },
+    ): void => {
+      const rows = this.#visible(found);
+      try {
+        checkSize(rows.length, sizeOf(rows), this.#limits);
+      } catch (error) {
+        return onError(error);
+      }
+      // A live query has no cursor. Any end says that there are more rows.
+      onPage({ rows, end: hasMore ? '' : null });
+    };
+    return this.#query.observe(tell, { size, onError, watchHasMore: true });
+  }
+
+  #visible(rows: readonly StoredRow[]): StoredRow[] {
+    return rows.filter(row => isInScope(row, this.#scope));
+  }
+}

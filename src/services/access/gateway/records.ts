@@ -1,0 +1,134 @@
+import type { Tabring, Transaction } from '../../../index.ts';
+import type { Invitation } from '../people.ts';
+import { VISITOR, type Level, type User } from '../protocol/levels.ts';
+
+/* What the ring stores about access. Only peers write it, so it is trusted. */
+
+export const ROOT_KEY = 'tabring/access/root';
+
+/** The root record as the holds of collections name it. */
+export const ROOT_RANGE = { map: ROOT_KEY, from: 'root', to: 'root0' };
+
+/** The changes that the root record lists. */
+const CHANGE_COUNT_MAX = 32;
+
+export type Root = {
+  readonly address: string;
+  readonly publicKey: Uint8Array;
+  /** As PKCS #8. */
+  readonly privateKey: Uint8Array;
+  /** The first address. The other records are stored under it, so they stay valid when the address changes. */
+  readonly space: string;
+  /** The version of the rules. */
+  readonly version: number;
+  readonly lineage: string;
+  /** The recovery records that `create` or `resume` has acknowledged. */
+  readonly recoveries: readonly string[];
+  /** Only the invitations of this epoch are valid. Random, so that two lineages never count to the same one. */
+  readonly epoch: string;
+  /** Grows with every change to a person. */
+  readonly revision: number;
+  /** The people or devices of the latest revisions, oldest first. */
+  readonly changed: readonly string[];
+};
+
+export type PersonRecord = {
+  readonly id: string;
+  readonly level: Level;
+  readonly label: string;
+  /** The id of the invitation that admitted the person. */
+  readonly invitation: string;
+  /** Grows when the person stops being an admin. */
+  readonly term: number;
+  readonly devices: readonly {
+    readonly id: string;
+    readonly label: string;
+    readonly addedAtMs: number;
+  }[];
+};
+
+/** It is never deleted, so a device cannot get a second identity. */
+export type DeviceRecord = { readonly person: string; readonly invitation: string };
+
+export type InvitationRecord = Invitation & {
+  readonly epoch: string;
+  /** The issuing device; null for a peer. */
+  readonly device: string | null;
+  /** The issuer's term, if only an admin could issue it. */
+  readonly term: number | null;
+};
+
+/** The reads that a ring and a transaction have in common. */
+type Reader = Pick<Transaction, 'get'> & {
+  partition<T>(name: string): Pick<ReturnType<typeof partitionOf<T>>, 'get' | 'range'>;
+};
+const partitionOf = <T>(tx: Transaction, name: string) => tx.partition<T>(name);
+
+/** The names of the records of one space. */
+export function namesOf({ space }: Pick<Root, 'space'>) {
+  const prefix = `tabring/access/${space}`;
+  return {
+    people: `${prefix}/people`,
+    invitations: `${prefix}/invitations`,
+    device: (id: string): string => `${prefix}/device/${id}`,
+    /** Removals have rows of their own, so a merge cannot undo them. Sixteen partitions hold them. */
+    removals: (id: string): string => `${prefix}/removals/${id.charAt(0)}`,
+  };
+}
+
+/** The root record after a change to this person or device. */
+export function changedRoot(root: Root, id: string): Root {
+  return {
+    ...root,
+    revision: root.revision + 1,
+    changed: [...root.changed, id].slice(-CHANGE_COUNT_MAX),
+  };
+}
+
+export async function isRemoved(from: Reader | Tabring, root: Root, id: string): Promise<boolean> {
+  return (await (from as Reader).partition<true>(namesOf(root).removals(id)).get(id)) === true;
+}
+
+/** Undefined if the person is unknown or removed. */
+export async function readPerson(
+  from: Reader | Tabring,
+  root: Root,
+  id: string,
+): Promise<PersonRecord | undefined> {
+  const people = (from as Reader).partition<PersonRecord>(namesOf(root).people);
+  const [person, isGone] = await Promise.all([people.get(id), isRemoved(from, root, id)]);
+  return isGone ? undefined : person;
+}
+
+/** The user of a device. `guess` is the person that it probably has, and saves a round trip. */
+export async function readUser(
+  from: Reader | Tabring,
+  root: Root,
+  device: string,
+  guess: string | null,
+): Promise<User> {
+  const standingOf = (id: string) =>
+    Promise.all([readPerson(from, root, id), isRemoved(from, root, device)]);
+  const [record, guessed] = await Promise.all([
+    (from as Reader).get<DeviceRecord>(namesOf(root).device(device)),
+    guess === null ? null : standingOf(guess),
+  ]);
+  if (!record) return VISITOR;
+  const id = record.person;
+  const [person, isGone] = guessed && id === guess ? guessed : await standingOf(id);
+  return person && !isGone
+    ? { id, level: person.level, isRemoved: false }
+    : { id, level: 'visitor', isRemoved: true };
+}
+
+export async function readAll<T>(from: Reader | Tabring, name: string): Promise<Map<string, T>> {
+  const rows = new Map<string, T>();
+  for (let after: string | null | undefined; after !== null;) {
+    const page = await (from as Reader)
+      .partition<T>(name)
+      .range({ limit: 1_000, ...(after && { after }) });
+    for (const [key, row] of page.entries) rows.set(key, row);
+    after = page.next;
+  }
+  return rows;
+}

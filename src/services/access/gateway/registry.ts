@@ -1,0 +1,334 @@
+import type { Tabring, Transaction } from '../../../index.ts';
+import { randomHex } from '../../../kit/bytes.ts';
+import { sharedTime } from '../../../kit/time/index.ts';
+import type { Wait } from '../../../kit/waiting.ts';
+import { AccessError } from '../errors.ts';
+import type { Invitation, Person } from '../people.ts';
+import type { Answer, CallOf, PeopleCall } from '../protocol/frames.ts';
+import { hashOf } from '../protocol/proof.ts';
+import type { Authority } from './authority.ts';
+import { denied } from './failures.ts';
+import {
+  changedRoot,
+  isRemoved,
+  namesOf,
+  readAll,
+  readPerson,
+  readUser,
+  ROOT_KEY,
+  type DeviceRecord,
+  type InvitationRecord,
+  type PersonRecord,
+  type Root,
+} from './records.ts';
+
+const DEVICE_COUNT_MAX = 10;
+const OPEN_COUNT_MAX = { person: 20, admin: 1_000 };
+/** One transaction deletes at most this many dead invitations. `accept` refuses the others all the same. */
+const PURGE_COUNT_MAX = 50;
+
+/** One attempt of a call. `actor` is the calling person; null for a peer. */
+interface Step {
+  readonly tx: Transaction;
+  readonly root: Root;
+  readonly nowMs: number;
+  readonly actor: (PersonRecord & { readonly device: string }) | null;
+  readonly isAdmin: boolean;
+}
+
+const DONE: Answer = { items: [], value: null };
+
+/** Reads and changes people and invitations. Each call is one transaction, which also checks the caller's right. */
+export class Registry {
+  readonly #ring: Tabring;
+  readonly #authority: Authority;
+
+  constructor(ring: Tabring, authority: Authority) {
+    this.#ring = ring;
+    this.#authority = authority;
+  }
+
+  /** `device` is null for a call of this peer. */
+  async run(call: PeopleCall, device: string | null, wait: Wait): Promise<Answer> {
+    const secret = randomHex(this.#ring.environment, 32);
+    const id = call.type === 'invite' ? await this.#idOf(secret) : '';
+    const time = sharedTime(this.#ring);
+    // A removal does not depend on the time, and must not wait for other clocks.
+    if (call.type === 'invite' || call.type === 'invitations') await time.ready();
+    return this.#authority.change(
+      async tx => {
+        const root = await this.#authority.rootIn(tx, { isPeer: device === null });
+        const actor = device === null ? null : await personOf(tx, root, device);
+        if (actor === undefined) throw denied();
+        const step: Step = {
+          tx,
+          root,
+          nowMs: time.now(),
+          actor,
+          isAdmin: actor === null || actor.level === 'admin',
+        };
+        switch (call.type) {
+          case 'invite':
+            return { items: [], value: { ...(await invite(step, call, id)), secret } };
+          case 'list':
+            return { items: await list(step), value: null };
+          case 'invitations':
+            return { items: await invitations(step), value: null };
+          case 'revoke':
+            return revoke(step, call.id).then(() => DONE);
+          case 'setLevel':
+            return setLevel(step, call).then(() => DONE);
+          case 'remove':
+            return remove(step, call.id).then(() => DONE);
+          case 'removeDevice':
+            return removeDevice(step, call.id).then(() => DONE);
+        }
+      },
+      wait,
+      { isUrgent: ['setLevel', 'remove', 'removeDevice'].includes(call.type) },
+    );
+  }
+
+  /** Adds the device to a person. Repeating this costs no use. */
+  async accept(secret: string, device: string, wait: Wait): Promise<void> {
+    const id = await this.#idOf(secret);
+    const time = sharedTime(this.#ring);
+    await time.ready();
+    await this.#authority.change(async tx => {
+      const root = await this.#authority.rootIn(tx);
+      const names = namesOf(root);
+      const open = tx.partition<InvitationRecord>(names.invitations);
+      const [known, invitation] = await Promise.all([
+        tx.get<DeviceRecord>(names.device(device)),
+        open.get(id),
+      ]);
+      if (known) {
+        if (known.invitation === id && (await personOf(tx, root, device))) return;
+        throw new AccessError(
+          'already-admitted',
+          'this device has an identity already: call client.forget() to start anew',
+        );
+      }
+      const addedAtMs = time.now();
+      const isValid =
+        invitation &&
+        isOpen(invitation, root, addedAtMs) &&
+        (await mayStillInvite(tx, root, invitation));
+      const person = isValid && (await this.#invited(tx, root, invitation));
+      if (!invitation || !person) {
+        throw new AccessError(
+          'invalid-invitation',
+          'the invitation is unknown, used up, expired or revoked',
+        );
+      }
+      if (person.devices.length >= DEVICE_COUNT_MAX) {
+        throw new AccessError(
+          'too-large',
+          `a person has at most ${DEVICE_COUNT_MAX} devices: remove one first`,
+        );
+      }
+      const devices = [...person.devices, { id: device, label: invitation.label, addedAtMs }];
+      tx.partition<PersonRecord>(names.people).put(person.id, { ...person, devices });
+      tx.put(names.device(device), { person: person.id, invitation: id } satisfies DeviceRecord);
+      if (invitation.uses > 1) open.put(id, { ...invitation, uses: invitation.uses - 1 });
+      else open.delete(id);
+      tx.put(ROOT_KEY, changedRoot(root, device));
+    }, wait);
+  }
+
+  async #invited(
+    tx: Transaction,
+    root: Root,
+    { id, person, level, label }: InvitationRecord,
+  ): Promise<PersonRecord | undefined> {
+    if (level === null) return readPerson(tx, root, person ?? '');
+    return {
+      id: randomHex(this.#ring.environment, 16),
+      level,
+      label,
+      invitation: id,
+      term: 0,
+      devices: [],
+    };
+  }
+
+  #idOf(secret: string): Promise<string> {
+    return this.#ring.environment.external(hashOf(new TextEncoder().encode(secret)));
+  }
+}
+
+/** Undefined for a visitor, and after a removal. */
+async function personOf(
+  tx: Transaction,
+  root: Root,
+  device: string,
+): Promise<NonNullable<Step['actor']> | undefined> {
+  const { id, isRemoved: isGone } = await readUser(tx, root, device, null);
+  const person = id === null || isGone ? undefined : await readPerson(tx, root, id);
+  return person && { ...person, device };
+}
+
+function isOpen({ epoch, expiresAtMs }: InvitationRecord, root: Root, nowMs: number): boolean {
+  return epoch === root.epoch && (expiresAtMs === null || nowMs < expiresAtMs);
+}
+
+async function mayStillInvite(
+  tx: Transaction,
+  root: Root,
+  { device, term }: InvitationRecord,
+): Promise<boolean> {
+  if (device === null) return true;
+  const issuer = await personOf(tx, root, device);
+  return (
+    issuer !== undefined && (term === null || (issuer.level === 'admin' && issuer.term === term))
+  );
+}
+
+/** Deletes dead invitations, and those that `isLost` names. Returns the others. */
+async function purge(
+  { tx, root, nowMs }: Step,
+  isLost: (invitation: InvitationRecord) => boolean,
+): Promise<InvitationRecord[]> {
+  const name = namesOf(root).invitations;
+  const all = [...(await readAll<InvitationRecord>(tx, name)).values()];
+  const dead = new Set([...all.filter(isLost), ...all.filter(each => !isOpen(each, root, nowMs))]);
+  for (const { id } of [...dead].slice(0, PURGE_COUNT_MAX)) tx.partition(name).delete(id);
+  return all.filter(each => !dead.has(each));
+}
+
+async function invite(step: Step, call: CallOf<'invite'>, id: string): Promise<Invitation> {
+  const { tx, root, nowMs, actor, isAdmin } = step;
+  const { level, person, label, uses, expiresInMs } = call;
+  if ((level === null) === (person === null)) {
+    throw new AccessError('invalid-argument', 'invite needs either level or person');
+  }
+  const isOwn = person !== null && person === actor?.id;
+  if (!isAdmin && !isOwn) throw denied();
+  if (person !== null && !(await readPerson(tx, root, person))) throw unknown('person');
+  const issuer = actor?.id ?? null;
+  const countMax = isAdmin ? OPEN_COUNT_MAX.admin : OPEN_COUNT_MAX.person;
+  if ((await purge(step, () => false)).filter(each => each.issuer === issuer).length >= countMax) {
+    throw new AccessError(
+      'too-large',
+      `at most ${countMax} of your invitations can be open: revoke one first`,
+    );
+  }
+  const invitation = {
+    id,
+    level,
+    person,
+    label,
+    uses,
+    expiresAtMs: expiresInMs === null ? null : nowMs + expiresInMs,
+    issuer,
+  };
+  const proof = {
+    epoch: root.epoch,
+    device: actor?.device ?? null,
+    term: actor && !isOwn ? actor.term : null,
+  };
+  tx.partition<InvitationRecord>(namesOf(root).invitations).put(id, { ...invitation, ...proof });
+  return invitation;
+}
+
+async function list({ tx, root, actor, isAdmin }: Step): Promise<Person[]> {
+  const names = namesOf(root);
+  const people =
+    actor && !isAdmin ? [actor] : [...(await readAll<PersonRecord>(tx, names.people)).values()];
+  // A merge can bring back the record of a removed person.
+  const partitions = new Set(
+    people.flatMap(({ id, devices }) => [id, ...devices.map(each => each.id)]).map(names.removals),
+  );
+  const removals = await Promise.all([...partitions].map(name => readAll(tx, name)));
+  const isKept = ({ id }: { readonly id: string }): boolean => !removals.some(each => each.has(id));
+  return people.filter(isKept).map(({ id, level, label, devices }) => ({
+    id,
+    level,
+    label,
+    devices: devices.filter(isKept),
+  }));
+}
+
+async function invitations(step: Step): Promise<Invitation[]> {
+  const { tx, root, nowMs } = step;
+  const all = [...(await readAll<InvitationRecord>(tx, namesOf(root).invitations)).values()];
+  return all
+    .filter(each => isOpen(each, root, nowMs) && mayManage(step, each))
+    .map(({ id, level, person, label, uses, expiresAtMs, issuer }) => ({
+      id,
+      level,
+      person,
+      label,
+      uses,
+      expiresAtMs,
+      issuer,
+    }));
+}
+
+function mayManage({ actor, isAdmin }: Step, { person }: Invitation): boolean {
+  return isAdmin || person === actor?.id;
+}
+
+async function revoke(step: Step, id: string): Promise<void> {
+  const open = step.tx.partition<InvitationRecord>(namesOf(step.root).invitations);
+  const invitation = await open.get(id);
+  if (invitation && !mayManage(step, invitation)) throw denied();
+  if (invitation) open.delete(id);
+}
+
+async function setLevel(step: Step, { id, level }: CallOf<'setLevel'>): Promise<void> {
+  const { tx, root } = step;
+  if (!step.isAdmin) throw denied();
+  const person = await readPerson(tx, root, id);
+  if (!person) throw unknown('person');
+  if (person.level === level) return;
+  const isDemoted = person.level === 'admin';
+  if (isDemoted) await purge(step, ({ issuer, term }) => issuer === id && term !== null);
+  tx.partition<PersonRecord>(namesOf(root).people).put(id, {
+    ...person,
+    level,
+    term: person.term + Number(isDemoted),
+  });
+  tx.put(ROOT_KEY, changedRoot(root, id));
+}
+
+async function remove(step: Step, id: string): Promise<void> {
+  const { tx, root } = step;
+  if (!step.isAdmin) throw denied();
+  const [person] = await Promise.all([
+    readPerson(tx, root, id),
+    purge(step, each => each.issuer === id || each.person === id),
+  ]);
+  if (!person && (await isRemoved(tx, root, id))) return;
+  if (!person) throw unknown('person');
+  tx.partition(namesOf(root).people).delete(id);
+  markRemoved(step, id, person.invitation);
+}
+
+async function removeDevice(step: Step, id: string): Promise<void> {
+  const { tx, root, actor, isAdmin } = step;
+  const record = await tx.get<DeviceRecord>(namesOf(root).device(id));
+  if (!isAdmin && record?.person !== actor?.id) throw denied();
+  if (!record) throw unknown('device');
+  const [person] = await Promise.all([
+    readPerson(tx, root, record.person),
+    purge(step, ({ device }) => device === id),
+  ]);
+  if (person) {
+    const devices = person.devices.filter(device => device.id !== id);
+    tx.partition<PersonRecord>(namesOf(root).people).put(person.id, { ...person, devices });
+  }
+  markRemoved(step, id, record.invitation);
+}
+
+/** Also revokes the invitation that admitted the person or device, whose holder could come back with it. */
+function markRemoved({ tx, root }: Step, id: string, invitation: string): void {
+  const names = namesOf(root);
+  tx.partition(names.removals(id)).put(id, true);
+  tx.partition(names.invitations).delete(invitation);
+  tx.put(ROOT_KEY, changedRoot(root, id));
+}
+
+function unknown(what: string): AccessError {
+  return new AccessError('not-found', `no ${what} has this id`);
+}

@@ -1,0 +1,66 @@
+import type { Tabring } from '../../../index.ts';
+import { reporterOf } from '../../../kit/listeners.ts';
+import { simulatedStorage } from '../../../kit/simulated-storage.ts';
+import { Deferred, withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import { ringAcceptor } from '../channels/ring-acceptor.ts';
+import { AccessError, checks } from '../errors.ts';
+import { checkCrypto } from '../protocol/proof.ts';
+import type { Permission, Rule } from './allow.ts';
+import { Authority } from './authority.ts';
+import { Gateway, type GatewayParts } from './gateway.ts';
+import { LIMITS } from './limits.ts';
+import { Rules } from './rules.ts';
+
+/** Options of `serve`. */
+export interface ServeOptions extends WaitOptions {
+  /** The results of `allow`. What no rule allows is refused. */
+  readonly rules: readonly Rule[];
+  /** Raise it with every change of rules or actions. Gateways with a lower one then stop serving. Default 0. */
+  readonly version?: number | undefined;
+  /** Who may take part in the presence of each name. */
+  readonly presence?: Readonly<Record<string, Permission<unknown>>> | undefined;
+  /** Gets the errors of rules, actions and listeners, whose texts clients do not see. Default: `reportError`. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/** Makes this peer a gateway. Resolves when it has tried to read the ring once; `status` has the result. */
+export function serve(ring: Tabring, options: ServeOptions): Promise<Gateway> {
+  return serveWith(ring, options, {});
+}
+
+/** `serve` with other parts, for simulated links. */
+export async function serveWith(
+  ring: Tabring,
+  options: ServeOptions,
+  others: Partial<GatewayParts>,
+): Promise<Gateway> {
+  checks.ring(ring);
+  const { rules, version = 0, presence = {}, onError } = checks.wait(options);
+  checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
+  checks.optional('function', { onError });
+  checkCrypto();
+  const reporter = reporterOf(ring.environment, onError);
+  const isSimulated = simulatedStorage(ring, 'access', () => true) ?? false;
+  const parts: GatewayParts = {
+    ring,
+    version,
+    reporter,
+    rules: new Rules(ring, rules, presence, reporter),
+    limits: LIMITS,
+    Authority,
+    acceptor: address =>
+      isSimulated
+        ? () => () => {}
+        : ringAcceptor(ring, address, error => reporter.reportError(error)),
+    ...others,
+  };
+  const ready = new Deferred<void>();
+  const gateway = new Gateway(parts, () => ready.reach());
+  try {
+    await withTimeout(ring.environment, options, AccessError, () => ready.reached);
+  } catch (error) {
+    await gateway.close();
+    throw error;
+  }
+  return gateway;
+}

@@ -1,0 +1,40 @@
+import type { Tabring } from '../../../index.ts';
+import type { Reporter } from '../../../kit/listeners.ts';
+import type { Answer } from '../protocol/frames.ts';
+import type { User } from '../protocol/levels.ts';
+import type { Authority, Reading } from './authority.ts';
+import type { WholeCopy } from './copy-source.ts';
+import type { Limits } from './limits.ts';
+import type { Registry } from './registry.ts';
+import type { Rules } from './rules.ts';
+import type { Shared, Source } from './source.ts';
+
+/** What all links of a gateway share. */
+export interface Services {
+  readonly ring: Tabring;
+  readonly version: number;
+  readonly rules: Rules;
+  readonly limits: Limits;
+  readonly reporter: Reporter;
+  readonly authority: Authority;
+  readonly registry: Registry;
+  readonly sources: Shared<Source>;
+  readonly copies: Shared<WholeCopy>;
+}
+
+/** A proved link, as its calls and subscriptions use it. */
+export interface Caller {
+  /** The id of the device that has signed the handshake. */
+  readonly device: string;
+  /** The reading with which the link began. The link ends if the address or the lineage changes. */
+  readonly reading: Reading;
+  /** The user as last confirmed. Only a guess: data is sent to the user that `confirm` returns. */
+  readonly user: User;
+  /** Fires when the link closes. */
+  readonly signal: AbortSignal;
+  /** The user by a reading that begins after this call. If it rejects, the link is closed. */
+  confirm(): Promise<User>;
+  /** Resolves when the channel has taken all frames. */
+  answer(id: number, answer: Answer): Promise<void>;
+  refuse(id: number, error: unknown): Promise<void>;
+}

@@ -1,0 +1,194 @@
+import * as v from 'valibot';
+import type { Value } from '../../../index.ts';
+import { decode, encode } from '../../../kit/codec.ts';
+import { LEVELS } from './levels.ts';
+
+/* The frames between a client and a gateway. Each is one encoded value. A frame that does not parse closes the link. */
+
+export const PROTOCOL = 1;
+export const PRESENCE_BYTES_MAX = 1_024;
+/** A receipt remembers the writers of this many actions. */
+export const BATCH_COUNT_MAX = 32;
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const text = (lengthMax: number) => v.pipe(v.string(), v.maxLength(lengthMax));
+const list = <Item extends v.GenericSchema>(item: Item, lengthMax: number) =>
+  v.pipe(v.array(v.unknown()), v.maxLength(lengthMax), v.array(item));
+const bytes = (length: number) => v.pipe(v.instance(Uint8Array), v.length(length));
+const value = v.custom<Value>(given => given !== undefined);
+const matching = (pattern: RegExp, expected: string) =>
+  v.custom<string>(given => typeof given === 'string' && pattern.test(given), expected);
+const integer = (min: number, max: number, expected: string) =>
+  v.custom<number>(
+    given => Number.isInteger(given) && Number(given) >= min && Number(given) <= max,
+    expected,
+  );
+const kind = <const Type extends string, const Entries extends v.ObjectEntries>(
+  type: Type,
+  entries: Entries,
+) => v.object({ type: v.literal(type), ...entries });
+
+/** Ids become parts of keys, so they have a fixed alphabet. */
+const id = matching(/^[0-9a-f]{16,64}$/, 'an id of 16 to 64 hexadecimal digits');
+const actionId = matching(/^[0-9a-f]{16}-\d{1,16}$/, 'the id of an action');
+const name = text(200);
+const memberLevel = v.picklist(['reader', 'writer', 'admin'], "'reader', 'writer' or 'admin'");
+const label = v.custom<string>(
+  given => typeof given === 'string' && given.length <= 200 && given.isWellFormed(),
+  'a string of at most 200 characters',
+);
+
+const querySchema = v.object({ conditions: value, order: list(name, 16), isReversed: v.boolean() });
+
+const failureSchema = v.object({
+  name: text(300),
+  message: text(300),
+  code: v.nullable(text(300)),
+  dependsOn: v.exactOptional(text(300)),
+});
+
+const actionSchema = v.object({
+  writer: matching(/^[0-9a-f]{16}$/, 'the id of a writer'),
+  number: count,
+  position: count,
+  atMs: v.number(),
+  kind: v.picklist(['row', 'named']),
+  group: v.string(),
+  name: v.string(),
+  version: count,
+  /** See `pack`. */
+  args: value,
+  creation: v.exactOptional(actionId),
+  seen: list(
+    v.object({
+      collection: name,
+      id: v.union([text(1_024), v.number()]),
+      creation: v.nullable(name),
+    }),
+    10_000,
+  ),
+});
+
+export const peopleCallSchema = v.variant('type', [
+  kind('invite', {
+    level: v.nullable(memberLevel),
+    person: v.nullable(id),
+    label,
+    uses: integer(1, 10_000, 'an integer from 1 to 10000'),
+    expiresInMs: v.nullable(integer(1, 2 ** 48, 'a positive integer or null')),
+  }),
+  kind('list', {}),
+  kind('invitations', {}),
+  kind('revoke', { id }),
+  kind('setLevel', { id, level: memberLevel }),
+  kind('remove', { id }),
+  kind('removeDevice', { id }),
+]);
+
+const callSchema = v.variant('type', [
+  ...peopleCallSchema.options,
+  kind('accept', { secret: id }),
+  /** A size of null asks for all rows. */
+  kind('read', {
+    collection: name,
+    query: querySchema,
+    size: v.nullable(integer(1, 1_000, 'a size')),
+    after: v.nullable(text(2_048)),
+  }),
+  kind('count', { collection: name, query: querySchema }),
+  kind('send', {
+    browser: id,
+    lineage: name,
+    /** The person that the client believes to be. A batch that was sent as a visitor's never commits. */
+    person: v.nullable(id),
+    doubted: count,
+    actions: v.pipe(list(actionSchema, BATCH_COUNT_MAX), v.minLength(1)),
+    failure: v.nullable(failureSchema),
+  }),
+  kind('receipts', { browser: id }),
+  /** Answered when the subscription has been sent a reading that began after this call. */
+  kind('sync', { subscription: count, keys: v.nullable(list(text(1_024), 200)) }),
+  kind('hasMerged', { lineage: name }),
+]);
+
+const topicSchema = v.variant('type', [
+  kind('query', { collection: name, query: querySchema, size: integer(1, 1_000, 'a size') }),
+  kind('copy', { collection: name }),
+  /** `member` names the subscriber's own entry. */
+  kind('presence', { name, member: id }),
+]);
+
+const clientFrameSchema = v.variant('type', [
+  kind('hello', { protocol: v.literal(PROTOCOL), address: id, key: bytes(65), nonce: bytes(32) }),
+  kind('proof', { signature: bytes(64), version: count }),
+  kind('pong', {}),
+  kind('call', { id: count, call: callSchema }),
+  kind('subscribe', { id: count, topic: topicSchema }),
+  kind('unsubscribe', { id: count }),
+  kind('present', { id: count, state: value, pointer: value }),
+]);
+
+const userSchema = v.object({
+  id: v.nullable(id),
+  level: v.picklist(LEVELS),
+  isRemoved: v.boolean(),
+});
+
+const gatewayFrameSchema = v.variant('type', [
+  kind('challenge', { key: bytes(65), nonce: bytes(32), signature: bytes(64) }),
+  kind('welcome', { user: userSchema, version: count, lineage: name, isContinuation: v.boolean() }),
+  kind('user', { user: userSchema }),
+  kind('ping', {}),
+  kind('bye', { failure: failureSchema }),
+  /** The first items of a long answer. */
+  kind('items', { id: count, items: v.array(value) }),
+  /** Answers a call, or updates a subscription. */
+  kind('answer', { id: count, items: v.array(value), value }),
+  /** With `isThrottled`, the gateway has done nothing, and the client may repeat its frame later. */
+  kind('error', { id: count, failure: failureSchema, isThrottled: v.boolean() }),
+]);
+
+export type ClientFrame = v.InferOutput<typeof clientFrameSchema>;
+export type GatewayFrame = v.InferOutput<typeof gatewayFrameSchema>;
+export type Call = v.InferOutput<typeof callSchema>;
+export type CallOf<Type extends Call['type']> = Extract<Call, { type: Type }>;
+export type PeopleCall = v.InferOutput<typeof peopleCallSchema>;
+export type Topic = v.InferOutput<typeof topicSchema>;
+export type WireQuery = v.InferOutput<typeof querySchema>;
+export type WireAction = v.InferOutput<typeof actionSchema>;
+export type Welcome = Extract<GatewayFrame, { type: 'welcome' }>;
+
+export type Answer = { readonly items: readonly Value[]; readonly value: Value };
+
+/** The `value` of an update. Its items are `[key, entry]`, with null for an entry that is gone. */
+export type Update = { readonly isWhole: boolean; readonly head: Value };
+
+/** The `head` of a live query: the keys of its rows in their order, and its cursor. */
+export type QueryHead = { readonly keys: readonly string[]; readonly end: string | null };
+
+/** The `value` that answers a batch. Its items are the results of the committed actions. */
+export type Decision = {
+  /** Whether the first action is rejected without a receipt, because its device can never commit it. */
+  readonly isDenied: boolean;
+  /** The device's receipts after the batch. */
+  readonly receipts: readonly (readonly [lineage: string, receipt: Value])[];
+};
+
+export function encodeFrame(frame: ClientFrame | GatewayFrame): Uint8Array {
+  return encode(frame);
+}
+
+/** Null for anything that is no frame of a client. Never throws. */
+export function parseClientFrame(frame: Uint8Array): ClientFrame | null {
+  return parse(clientFrameSchema, frame);
+}
+
+/** Null for anything that is no frame of a gateway. Never throws. */
+export function parseGatewayFrame(frame: Uint8Array): GatewayFrame | null {
+  return parse(gatewayFrameSchema, frame);
+}
+
+function parse<Frame>(schema: v.GenericSchema<unknown, Frame>, frame: Uint8Array): Frame | null {
+  const result = v.safeParse(schema, decode(frame)?.value, { abortEarly: true });
+  return result.success ? result.output : null;
+}

@@ -1,0 +1,52 @@
+import type { StoredRow } from '../indexes/index-entry.ts';
+import type { ActionWork } from '../offline/catalog.ts';
+import { guarded } from '../offline/dependencies.ts';
+import type { Action } from '../offline/records.ts';
+import { visible } from '../schema/row-validator.ts';
+import { stepFilters, type RowStep } from '../writes/row-operations.ts';
+
+/** The rule for the write of one row. It gets rows as the application reads them. */
+export interface RowRule {
+  /** Whether the writer may know of this row. A hidden row looks missing. */
+  isVisible(row: StoredRow): boolean;
+  /** Throws to refuse the write. `after` is the validator's output, or undefined for a deletion. */
+  check(before: StoredRow | undefined, after: StoredRow | undefined): void;
+  /** The error for an allowed write whose key a hidden row has. */
+  taken(): Error;
+}
+
+/** The work of an action of an untrusted writer. The rule runs before unique checks, constraints and run splits. */
+export function checkedWork(action: Action, work: ActionWork, rule: RowRule): ActionWork {
+  const checked: ActionWork = tx => {
+    const inner = stepFilters.get(tx);
+    stepFilters.set(tx, (context, given) => {
+      const step = inner?.(context, given) ?? given;
+      const change: RowStep['change'] = async stored => {
+        const read = stored && (await context.validator.read(stored));
+        const isHidden = read !== undefined && !rule.isVisible(read);
+        const after = await step.change(isHidden ? undefined : stored);
+        const before = isHidden ? undefined : read;
+        if (before || after) rule.check(before, after && visible(after));
+        if (!isHidden) return after;
+        if (after) throw rule.taken();
+        throw new HiddenRow();
+      };
+      // Without `row`, no room is made for the row until `change` has returned it.
+      return { id: step.id, change };
+    });
+    return work(tx);
+  };
+  return async tx => {
+    try {
+      return await guarded(action, checked, () => false)(tx);
+    } catch (error) {
+      if (error instanceof HiddenRow) return false;
+      throw error;
+    } finally {
+      stepFilters.delete(tx);
+    }
+  };
+}
+
+/** Ends the deletion of a hidden row before it writes anything. */
+class HiddenRow extends Error {}

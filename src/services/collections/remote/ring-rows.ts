@@ -1,0 +1,54 @@
+import { isRecord } from '../../../kit/checks.ts';
+import { CollectionError, invalid } from '../errors.ts';
+import { rowKey, VERSION, type StoredRow } from '../indexes/index-entry.ts';
+import { stepOf } from '../offline/catalog.ts';
+import type { Intent } from '../offline/records.ts';
+import type { OperationContext } from '../operation-context.ts';
+import type { QueryOptions } from '../queries/query-steps.ts';
+import { Query } from '../queries/query.ts';
+import { visible } from '../schema/row-validator.ts';
+import type { StoreTransaction } from '../store.ts';
+import { PendingWrites } from '../writes/pending-writes.ts';
+import { insertStep, putStep, type RowStep } from '../writes/row-operations.ts';
+import { prepareRow } from '../writes/row-writer.ts';
+
+/** A query that reads the ring, also if the collection has an offline copy. It cannot delete. */
+export function ringQuery(context: OperationContext, query: QueryOptions): Query<StoredRow> {
+  const inTurn = (): never => {
+    throw invalid('this query only reads');
+  };
+  const pending = new PendingWrites(context);
+  return new Query({ ...context, pending, offline: undefined, remote: undefined, inTurn }, query);
+}
+
+/** The step for a write that another participant has sent. Unlike a peer's own, its row is an input of the validator. */
+export async function untrustedStep(context: OperationContext, intent: Intent): Promise<RowStep> {
+  const { name, version, args } = intent;
+  const { validator } = context;
+  if (version > validator.version) {
+    throw new CollectionError(
+      'outdated',
+      `this page knows no version ${version} of ${context.name}`,
+    );
+  }
+  if (!isRecord(args) || (name === 'update' && !isRecord(args['changes']))) {
+    throw invalid('the argument of a write must be an object');
+  }
+  if (name !== 'insert' && name !== 'put') return stepOf(context, intent);
+  const row = visible(args as StoredRow);
+  const input =
+    version < validator.version ? await validator.read({ ...row, [VERSION]: version }) : row;
+  return (name === 'insert' ? insertStep : putStep)(context, input);
+}
+
+/** Reads what the step will read, so that this takes no round trip of its own. It writes nothing. */
+export async function readAhead(
+  context: OperationContext,
+  tx: StoreTransaction,
+  { id, row }: RowStep,
+): Promise<void> {
+  await context.open();
+  await (row
+    ? prepareRow(context.layout, tx, { id, row })
+    : context.layout.rows.locate(tx, rowKey(id)));
+}

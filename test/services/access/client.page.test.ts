@@ -1,0 +1,148 @@
+import { expect } from 'chai';
+import { createElement, StrictMode, useMemo, type ReactNode } from 'react';
+import { createRoot, type Root } from 'react-dom/client';
+import * as v from 'valibot';
+import type { Tabring } from '../../../src/index.ts';
+import {
+  useClient,
+  useGateway,
+  useOutbox,
+  usePresence,
+  useRows,
+  type ClientState,
+} from '../../../src/react/index.ts';
+import { connect } from '../../../src/services/access/client/index.ts';
+import { allow, serve, type Gateway } from '../../../src/services/access/gateway/index.ts';
+import { RingOutbox } from '../../../src/services/collections/elements/index.ts';
+import {
+  collection,
+  outbox,
+  Presence,
+  type PartitionStore,
+} from '../../../src/services/collections/index.ts';
+import { join, leaveAll } from '../../api/rings.ts';
+import { codeOf } from '../../support/errors.ts';
+import { until, untilEqual } from '../collections/tasks.ts';
+
+const row = v.object({ id: v.string() });
+const notesOf = (store: PartitionStore) => collection(store, 'notes', { row, offline: true });
+const rulesOf = (ring: Tabring) => [allow(notesOf(ring), { read: 'reader', insert: 'writer' })];
+
+/** A socket that never opens, so that the client is offline without a request. */
+class DeadSocket extends EventTarget {
+  binaryType = '';
+  bufferedAmount = 0;
+  constructor() {
+    super();
+    queueMicrotask(() => this.dispatchEvent(new Event('close')));
+  }
+  send(): void {}
+  close(): void {}
+}
+
+describe('a client in a page', () => {
+  let root: Root | undefined;
+  let page: HTMLElement;
+  let network: string;
+  let ring: Tabring;
+  /** These rings have no signaling server, which each gateway reports. */
+  const onError = (error: unknown): void => void expect(error).to.include({ code: 'unreachable' });
+  const databases = async () =>
+    (await indexedDB.databases()).filter(({ name }) =>
+      name?.startsWith(`tabring-client/${network}/`),
+    );
+
+  beforeEach(async () => {
+    network = `access-${crypto.randomUUID()}`;
+    page = document.body.appendChild(document.createElement('main'));
+    ring = await join({ network, store: 'indexeddb' });
+  });
+  afterEach(() => {
+    root?.unmount();
+    page.remove();
+    return leaveAll();
+  });
+
+  it('works with the hooks for gateways, clients, rows, the outbox and presence', async () => {
+    let latest: { gateway: Gateway | null; state: ClientState } | undefined;
+    const App = (): ReactNode => {
+      const rules = useMemo(() => rulesOf(ring), []);
+      const { gateway, status } = useGateway(ring, {
+        rules,
+        presence: { room: 'reader' },
+        onError,
+      });
+      const state = useClient({ gateway });
+      const { client, user } = state;
+      const notes = useMemo(() => client && notesOf(client), [client]);
+      const { rows } = useRows(notes && notes.where({}));
+      const others = usePresence(
+        useMemo(() => client && new Presence(client, 'room', 'first'), [client]),
+      );
+      latest = { gateway, state };
+      return [
+        status,
+        state.status,
+        user?.level,
+        useOutbox(client).status,
+        ...rows.map(({ id }) => id),
+        ...others.map(other => other.state),
+      ].join(' ');
+    };
+    const isShown = (text: string) => untilEqual(() => page.textContent, text);
+    (root = createRoot(page)).render(createElement(StrictMode, null, createElement(App)));
+    await isShown('no-address offline visitor offline');
+    const gateway = latest?.gateway as Gateway;
+    await gateway.create();
+    await isShown('serving online visitor online');
+    const invitation = await gateway.invite({ level: 'writer', uses: 2 });
+    await latest?.state.client?.accept(invitation);
+    const second = await gateway.connect({ device: 'second' });
+    await second.accept(invitation);
+    await notesOf(second).insert({ id: 'a' });
+    new Presence(second, 'room', 'second').observe(() => {});
+    await isShown('serving online writer online a second');
+    root.unmount();
+    await until(() => gateway.status === 'closed' && latest?.state.client?.status === 'closed');
+  });
+
+  it('keeps its key, its user, its copy and its edits while it is offline, until it forgets them', async () => {
+    const gateway = await serve(ring, { rules: rulesOf(ring), onError });
+    const { address } = await gateway.create();
+    const first = await gateway.connect();
+    const user = await first.accept(await gateway.invite({ level: 'writer' }));
+    await notesOf(first).insert({ id: 'a' });
+    await outbox(first).flush();
+    await first.close();
+
+    const options = { network, address, url: 'ws://127.0.0.1:1/', WebSocket: DeadSocket as never };
+    let state: ClientState | undefined;
+    const App = (): ReactNode => (state = useClient(options)).status;
+    (root = createRoot(page)).render(createElement(StrictMode, null, createElement(App)));
+    await untilEqual(() => page.textContent, 'offline');
+    expect([state?.user, state?.client?.device]).to.deep.equal([user, first.device]);
+    expect(state?.error).to.include({ code: 'unreachable' });
+    const offline = await connect(options);
+    await notesOf(offline).insert({ id: 'b' });
+    expect(await notesOf(offline).where({}).all({ optimistic: true })).to.deep.equal([
+      { id: 'a' },
+      { id: 'b' },
+    ]);
+    const element = Object.assign(new RingOutbox(), { client: offline });
+    page.after(element);
+    await until(() => element.shadowRoot?.textContent?.includes('notes.insert') === true);
+    element.remove();
+
+    expect(await databases()).to.have.length(2);
+    await offline.forget();
+    await untilEqual(() => page.textContent, 'closed');
+    expect([await databases(), await codeOf(offline.people.list())]).to.deep.equal([[], 'aborted']);
+    const fresh = await gateway.connect();
+    expect([fresh.user.id, fresh.device === first.device]).to.deep.equal([null, false]);
+    await outbox(fresh).flush();
+    expect([outbox(fresh).state.rejected, await notesOf(ring).get('b')]).to.deep.equal([
+      [],
+      undefined,
+    ]);
+  });
+});

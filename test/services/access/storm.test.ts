@@ -1,0 +1,34 @@
+import { expect } from 'chai';
+import { seedsTo } from '../../support/scale.ts';
+import { CONTROLS } from './storm/controls.ts';
+import { runStorm } from './storm/storm.ts';
+
+/** `npm run sim -- access` runs more seeds. */
+describe('clients in a storm', () => {
+  for (const seed of seedsTo(40)) {
+    it(`write once, in order and within their rights (seed ${seed})`, async () => {
+      const { violations, counts } = await runStorm(seed);
+      expect(violations).to.deep.equal([]);
+      expect(Math.min(counts['committed'] ?? 0, counts['denied'] ?? 0)).to.be.above(0);
+    });
+  }
+
+  it('repeat the run of a seed', async () => {
+    expect(await runStorm(1)).to.deep.equal(await runStorm(1));
+  });
+
+  // Other changes move the timing of each seed, so the search goes on until the first one fails.
+  for (const [name, violation] of [
+    ['writes', /^4: a write has committed/],
+    ['reads', /^4: .* has read/],
+  ] as const) {
+    it(`notice a gateway that trusts an observed permission for ${name}`, async () => {
+      for (let seed = 1; seed <= 100; seed++) {
+        if ((await runStorm(seed, CONTROLS[name])).violations.some(text => violation.test(text))) {
+          return;
+        }
+      }
+      expect.fail('no seed has failed');
+    });
+  }
+});
