@@ -3,6 +3,7 @@ import { peerName } from '../src/elements/shared/names.ts';
 import { pause, settlesWithin } from './bounded.ts';
 import { BrowserTab } from './browser-tab.ts';
 import { Browser } from './browser.ts';
+import type { ClientServer } from './clients/server.ts';
 import type { DataFolder } from './data-folder.ts';
 import { messageOf } from './exit.ts';
 import type { Health } from './page/health.ts';
@@ -34,6 +35,8 @@ export interface MemberOptions {
   readonly browserFlags: readonly string[];
   /** How long `stop` lets the tabs hand their replicas over; 0 skips that. */
   readonly leaveMs: number;
+  /** Passes WebSocket clients to the tabs. */
+  readonly clients?: ClientServer | null;
   /** Takes a line for the log. */
   readonly report: (line: string) => void;
 }
@@ -174,8 +177,11 @@ export class Member {
 
   /** Loads the page; resolves to the reason when the tab must be replaced, or when the signal fires. */
   async #run(number: number, tab: BrowserTab, signal: AbortSignal): Promise<string> {
-    const { site, folder } = this.#options;
+    const { site, folder, clients } = this.#options;
     const over = new AbortController();
+    const deliver = (batch: string): Promise<unknown> =>
+      tab.evaluate(`window.${CONTROL_NAME}.takeClients("${batch}")`);
+    const bridge = clients?.attach(deliver, over.signal);
     let timer: NodeJS.Timeout | undefined;
     try {
       return await new Promise<string>((onEnd, reject) => {
@@ -186,6 +192,7 @@ export class Member {
         const onReport = (report: Report): void => {
           if (report.type === 'status') folder.onJoined();
           if (report.type === 'began') clearTimeout(timer);
+          else if (report.type === 'clients') bridge?.take(report.batch);
           else if (report.type === 'ended') onEnd(`has ended: ${report.text}`);
           else if (!over.signal.aborted) this.#say(number, describe(report, folder));
         };
@@ -215,7 +222,7 @@ const STATUS_TEXTS: Readonly<Record<string, string>> = {
 };
 
 function describe(
-  report: Exclude<Report, { type: 'began' | 'ended' }>,
+  report: Exclude<Report, { type: 'began' | 'ended' | 'clients' }>,
   folder: DataFolder,
 ): string {
   if (report.type === 'empty') {

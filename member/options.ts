@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkDegree, checkSignaling } from '../src/api/arguments.ts';
+import { checkClientsUrl } from '../src/services/access/channels/clients-url.ts';
 import {
   addressOf,
   dataFolderOf,
@@ -12,6 +13,7 @@ import {
   TEXT,
   type Address,
 } from './arguments.ts';
+import { ownUrl, type ClientsOptions } from './clients/server.ts';
 import type { Application } from './site.ts';
 import { SCHEDULE_OPTIONS, scheduleOf, type Schedule } from './snapshots/schedule.ts';
 
@@ -31,6 +33,10 @@ Runs an always-on peer: headless tabs that keep a network's data available.
                         this peer
   --serve-status [HOST:]PORT
                         serves /health, and /metrics for Prometheus (default host 127.0.0.1)
+  --serve-clients [HOST:]PORT
+                        passes WebSocket clients to the gateway of --module or --page (default host 127.0.0.1)
+  --clients-url URL     the wss: URL that these clients dial, at a TLS proxy (default: ws://HOST:PORT, for
+                        clients on this machine)
   --data FOLDER         where the replicas are stored (default member-data/NAME in this folder)
   --tabs N              number of tabs, 1 to ${TAB_COUNT_MAX} (default 1); all of them are lost with this machine
   --degree N            replicas of each value, 1 to 8, if this peer founds the network (default 4)
@@ -57,6 +63,8 @@ export interface CommandOptions {
   readonly serve: Address | null;
   /** Where the health route and the metrics are served; null for nowhere. */
   readonly serveStatus: Address | null;
+  /** Where WebSocket clients are served; null for nowhere. */
+  readonly serveClients: ClientsOptions | null;
   readonly schedule: Schedule | null;
   readonly data: string;
   readonly tabCount: number;
@@ -76,6 +84,8 @@ export function parseOptions(args: readonly string[], home: string): CommandOpti
       ...NETWORK_OPTIONS,
       'serve-signaling': TEXT,
       'serve-status': TEXT,
+      'serve-clients': TEXT,
+      'clients-url': TEXT,
       data: TEXT,
       tabs: TEXT,
       degree: TEXT,
@@ -92,6 +102,7 @@ export function parseOptions(args: readonly string[], home: string): CommandOpti
     signaling: checkSignaling(values.signaling) ?? undefined,
     serve: serve === undefined ? null : addressOf('--serve-signaling', serve),
     serveStatus: serveStatus === undefined ? null : addressOf('--serve-status', serveStatus),
+    serveClients: clientsOf(values),
     data: dataFolderOf(values, home),
     schedule: scheduleOf(values),
     tabCount: integer('--tabs', values.tabs ?? '1', [1, TAB_COUNT_MAX]),
@@ -101,6 +112,28 @@ export function parseOptions(args: readonly string[], home: string): CommandOpti
     leaveMs: integer('--leave-ms', values['leave-ms'] ?? '0', [0, LEAVE_MS_MAX]),
     browserFlags: values['browser-flag'] ?? [],
   };
+}
+
+function clientsOf(values: {
+  'serve-clients'?: string;
+  'clients-url'?: string;
+  page?: string;
+  module?: string;
+}): ClientsOptions | null {
+  const { 'serve-clients': serve, 'clients-url': url } = values;
+  if (serve === undefined) {
+    if (url === undefined) return null;
+    throw new Error('--clients-url needs --serve-clients');
+  }
+  const address = addressOf('--serve-clients', serve);
+  if (url === undefined) ownUrl(address);
+  const checked = url === undefined ? undefined : checkClientsUrl('--clients-url', url);
+  if ((values.page ?? values.module) === undefined) {
+    throw new Error(
+      '--serve-clients needs --module or --page, whose code calls serve with the rules',
+    );
+  }
+  return { ...address, url: checked };
 }
 
 function spaceOf({ space, page }: { space?: string; page?: string }): number | undefined {

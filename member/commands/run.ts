@@ -8,6 +8,7 @@ import {
 } from '../../signaling/server.ts';
 import { closedNetwork } from '../../src/runtime/closed-network.ts';
 import { DEFAULT_SIGNALING, parsing, secretOfEnvironment } from '../arguments.ts';
+import { ClientServer } from '../clients/server.ts';
 import { DataFolder } from '../data-folder.ts';
 import { messageOf } from '../exit.ts';
 import { Member } from '../member.ts';
@@ -48,10 +49,13 @@ async function run(options: CommandOptions, { installation, signal }: Context): 
     }));
   const monitor = new Monitor(network, console.log);
   let statusServer: StatusServer | null = null;
+  let clients: ClientServer | null = null;
   try {
     statusServer =
       options.serveStatus && (await serveStatus(options.serveStatus, () => monitor.status));
     if (statusServer) console.log(`tabring status server: ${statusServer.url}`);
+    clients = options.serveClients && (await ClientServer.start(options.serveClients));
+    if (clients) console.log(`tabring clients: ${clients.url} (port ${clients.port})`);
     const signaling = options.signaling ?? server?.url;
     const shown = signaling ?? `${application ? "the application's, or " : ''}${DEFAULT_SIGNALING}`;
     console.log(`tabring member of the network "${network}"`);
@@ -61,11 +65,17 @@ async function run(options: CommandOptions, { installation, signal }: Context): 
       installation.pageFolder(),
     ]);
     const settings = { network, signaling, defaultSignaling: DEFAULT_SIGNALING, secret, degree };
-    const site = new Site(pageFolder, application, { ...settings, signalingToken, space });
+    const site = new Site(pageFolder, application, {
+      ...settings,
+      signalingToken,
+      space,
+      clientsUrl: clients?.url,
+    });
     const member = await Member.start({
       ...options,
       folder,
       site,
+      clients,
       executable,
       report: console.log,
     });
@@ -84,6 +94,7 @@ async function run(options: CommandOptions, { installation, signal }: Context): 
     console.log('shutting down');
     await Promise.all([member.stop(), ...work]);
   } finally {
+    await clients?.close();
     await statusServer?.close();
     await server?.close();
   }

@@ -1,5 +1,7 @@
 import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/lifecycle/member-host.ts';
 import type { JoinOptions, Tabring } from '../../src/index.ts';
+import { MEMBER_CLIENTS } from '../../src/services/access/channels/member-acceptor.ts';
+import { TabClients } from './clients.ts';
 import { healthOf } from './health.ts';
 import {
   CONTINUE_HANDLER,
@@ -153,6 +155,12 @@ function continueForGood({ ring, inspect }: Joined, lineage: unknown): null {
   return null;
 }
 
+const { clientsUrl } = tabringSettings;
+const clients =
+  clientsUrl === undefined
+    ? null
+    : new TabClients(clientsUrl, batch => report({ type: 'clients', batch }));
+
 const control: Control = {
   network: tabringSettings.network,
   module: tabringSettings.module,
@@ -164,6 +172,7 @@ const control: Control = {
     return one ? healthOf(one) : Promise.resolve(null);
   },
   connection: () => connection,
+  takeClients: batch => clients?.take(batch),
   async leave(timeoutMs) {
     const signal = AbortSignal.timeout(timeoutMs);
     await Promise.all(
@@ -174,4 +183,5 @@ const control: Control = {
 };
 
 Reflect.set(window, MEMBER_HOST, host);
+Reflect.set(window, MEMBER_CLIENTS, clients?.acceptor);
 Reflect.set(window, CONTROL_NAME, control);

@@ -13,6 +13,8 @@ export type Report =
   | { readonly type: 'failed'; readonly text: string }
   /** No member is online, and the tab has no data and may not found the network; the page tries again. */
   | { readonly type: 'empty' }
+  /** A batch of records for `--serve-clients`, in Base64. */
+  | { readonly type: 'clients'; readonly batch: string }
   /** The peer has ended for good: the page must be opened again. */
   | { readonly type: 'ended'; readonly text: string };
 
@@ -31,6 +33,8 @@ export type Settings = {
   readonly degree: number | undefined;
   /** Bytes offered for files; without it the peer keeps none. */
   readonly space?: number | undefined;
+  /** The URL that WebSocket clients dial; without it the peer serves none. */
+  readonly clientsUrl?: string | undefined;
   /** The URL of the application's module. */
   readonly module: string | null;
 };
@@ -47,6 +51,8 @@ export interface Control {
   health(): Promise<Health | null>;
   /** The signaling server of the tab's join, and the secret that the page has given; null before the join. */
   connection(): Omit<Connection, 'network'> | null;
+  /** Takes a batch of records for `--serve-clients`, in Base64. */
+  takeClients(batch: string): void;
   /** Hands this tab's replicas over. Resolves to false if the time ran out. */
   leave(timeoutMs: number): Promise<boolean>;
 }
