@@ -1,5 +1,6 @@
 // `npm run sim`: runs the storm of a layer, or passes its arguments to the simulator's own command.
 import { integer, named, parseArguments, runCommand, UsageError } from '../scripts/arguments.ts';
+import type { SimulationOptions } from '../src/simulation/index.ts';
 import type { StormReport } from './support/storm.ts';
 
 const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
@@ -7,7 +8,10 @@ const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
 Runs a layer on simulated tabs under faults, and checks the outcome. --seed is the first seed (1),
 and --count the number of seeds (1). The layers and their options:
 
+  transactions      the workloads append, bank, set and range in turn, on 5 to 7 peers
+    --older         every second peer runs the core of release 849a641
   collections       rows, splits and a new index
+    --older         every second tab runs the core of release 849a641
     --rows N        no faults, but 1,000 to 1,000,000 rows, and what calls cost among them
   queries           queries in transactions against a model, and constraints
     --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds
@@ -34,7 +38,15 @@ The exit code is 1 after a violation, and 2 for a wrong option.`;
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const COMMON = { seed: text, count: text, help: flag };
-const FLAGS = { ring: flag, 'no-mark': flag, log: flag, short: flag, verbose: flag, explore: flag };
+const FLAGS = {
+  ring: flag,
+  'no-mark': flag,
+  log: flag,
+  short: flag,
+  verbose: flag,
+  explore: flag,
+  older: flag,
+};
 const OPTIONS = { ...COMMON, ...FLAGS, control: text, rows: text, thousands: text, without: text };
 
 type Values = ReturnType<typeof parseArguments<{ options: typeof OPTIONS }>>['values'];
@@ -44,10 +56,23 @@ type Layer = {
   run(seed: number, values: Values): Promise<Omit<StormReport, 'traceHash'> & Partial<StormReport>>;
 };
 
+async function coresOf({ older }: Values): Promise<Pick<SimulationOptions, 'coreOf'>> {
+  return older ? { coreOf: (await import('./support/older-core.ts')).withOlderCores } : {};
+}
+
 const LAYERS: Readonly<Record<string, Layer>> = {
+  transactions: {
+    options: ['older'],
+    run: async (seed, values) =>
+      (await import('./core/transaction/storm.ts')).runStorm(seed, await coresOf(values)),
+  },
   collections: {
-    options: ['rows'],
-    run: async seed => (await import('./services/collections/simulated/storm.ts')).runStorm(seed),
+    options: ['rows', 'older'],
+    run: async (seed, values) =>
+      (await import('./services/collections/simulated/storm.ts')).runStorm(
+        seed,
+        await coresOf(values),
+      ),
   },
   queries: {
     options: ['control'],

@@ -243,3 +243,13 @@ export function textOf(value: unknown): string {
     return `an unprintable ${typeof value}`;
   }
 }
+
+/** Whether the options ask for a local read. Throws `invalid-argument` for an unknown `consistency`. */
+export function isLocalRead({
+  consistency = 'linearizable',
+}: {
+  readonly consistency?: unknown;
+}): boolean {
+  if (consistency === 'linearizable' || consistency === 'local') return consistency === 'local';
+  throw invalid("consistency must be 'linearizable' or 'local'");
+}

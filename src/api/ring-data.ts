@@ -2,7 +2,7 @@ import { idOf, SPACE, type Id } from '../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../core/kernel/machine.ts';
 import type { Storable, Value } from '../core/kernel/value.ts';
 import type { PeerOp } from '../core/peer/contract.ts';
-import { checkKey, decodeValue, encodeValue, invalid } from './arguments.ts';
+import { checkKey, decodeValue, encodeValue, isLocalRead } from './arguments.ts';
 import type { CallOptions, GetOptions } from './options.ts';
 import type { Versioned } from './data/key-version.ts';
 import type { CommitObserver, Observer, ObserveOptions } from './data/observation.ts';
@@ -199,9 +199,4 @@ export abstract class RingData extends EventTarget {
       version: replica?.version?.counter ?? 0,
     }));
   }
-}
-
-function isLocalRead({ consistency = 'linearizable' }: GetOptions): boolean {
-  if (consistency === 'linearizable' || consistency === 'local') return consistency === 'local';
-  throw invalid("consistency must be 'linearizable' or 'local'");
 }

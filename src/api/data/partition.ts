@@ -2,11 +2,11 @@ import { assert } from '../../core/kernel/machine.ts';
 import type { Storable, Value } from '../../core/kernel/value.ts';
 import type { RangeOptions } from '../../core/replication/content/partition-page.ts';
 import { keepingPart } from '../../runtime/driver.ts';
-import { checkPartitionName, decodeValue, encodeValue } from '../arguments.ts';
+import { checkPartitionName, decodeValue, encodeValue, isLocalRead } from '../arguments.ts';
 import type { Calls } from '../calls/calls.ts';
 import type { Versioned } from './key-version.ts';
 import type { Observations, ObservedRowChange, ObserveOptions } from './observation.ts';
-import type { CallOptions } from '../options.ts';
+import type { CallOptions, GetOptions } from '../options.ts';
 import type { RangePage } from './range-page.ts';
 import { runTransaction } from './transaction.ts';
 
@@ -32,7 +32,7 @@ export interface Partition<T = Value> {
   /** The name that was given to `Tabring.partition`. */
   readonly name: string;
   /** The value stored under a sort key, or undefined. Rejects as `Tabring.get` does. */
-  get(sortKey: string, options?: CallOptions): Promise<T | undefined>;
+  get(sortKey: string, options?: GetOptions): Promise<T | undefined>;
   /** Like `get`, but also returns the row's version, for `TransactionPartition.assume`. */
   getVersioned(sortKey: string, options?: CallOptions): Promise<Versioned<T>>;
   /**
@@ -46,9 +46,10 @@ export interface Partition<T = Value> {
   delete(sortKey: string, options?: CallOptions): Promise<void>;
   /**
    * Reads one page of the rows in a range, as a consistent snapshot. Rejects as `Tabring.get` does, and with `conflict`
-   * if other peers kept writing to the range until the timeout.
+   * if other peers kept writing to the range until the timeout. With `consistency: 'local'` it reads one replica,
+   * this tab's own if it has one, and the rows may be outdated.
    */
-  range(range?: RangeOptions & CallOptions): Promise<RangePage<T>>;
+  range(range?: RangeOptions & GetOptions): Promise<RangePage<T>>;
   /**
    * Calls `observer` with all rows in the range, even if there are none, and then with the changes of each commit.
    * Returns a function that stops the observation, as `signal` does. Throws as `Tabring.observe` does.
@@ -71,9 +72,9 @@ export class RingPartition<T = Value> implements Partition<T> {
     this.#ports = ports;
   }
 
-  async get(sortKey: string, options: CallOptions = {}): Promise<T | undefined> {
-    const key = this.#keyOf(sortKey);
-    const result = await this.#ports.read({ type: 'get', key, isLocal: false }, options);
+  async get(sortKey: string, options: GetOptions = {}): Promise<T | undefined> {
+    const [key, isLocal] = [this.#keyOf(sortKey), isLocalRead(options)];
+    const result = await this.#ports.read({ type: 'get', key, isLocal }, options);
     assert(result.type === 'value', 'a read is answered with a value');
     return result.value === null ? undefined : (decodeValue(result.value) as T);
   }
@@ -106,8 +107,9 @@ export class RingPartition<T = Value> implements Partition<T> {
   }
 
   /** Reads through a transaction, which need not commit if the range was read as a snapshot. */
-  async range(range: RangeOptions & CallOptions = {}): Promise<RangePage<T>> {
+  async range(range: RangeOptions & GetOptions = {}): Promise<RangePage<T>> {
     keepingPart.use().partitions.checkPage(range);
+    if (isLocalRead(range)) return this.#localRange(range);
     return runTransaction(
       this.#ports,
       async tx => tx.partition<T>(this.name).range(range) as Promise<RangePage<T>>,
@@ -124,6 +126,17 @@ export class RingPartition<T = Value> implements Partition<T> {
     const tell = observer as (changes: readonly ObservedRowChange[]) => void;
     const partition = partitionKey(this.name);
     return this.#observations.observeRange(partition, checkRange(range), tell, options);
+  }
+
+  async #localRange(options: RangeOptions & CallOptions): Promise<RangePage<T>> {
+    const { partitionKey, ReadRanges } = keepingPart.use().partitions;
+    const ranges = new ReadRanges(async query => {
+      const result = await this.#ports.read({ type: 'getRange', ...query, isLocal: true }, options);
+      assert(result.type === 'rows', 'a read of a range is answered with rows');
+      return result;
+    });
+    const { entries, next } = await ranges.read(partitionKey(this.name), options, new Map());
+    return { entries: entries.map(([key, value]) => [key, decodeValue(value) as T]), next };
   }
 
   #keyOf(sortKey: string): string {

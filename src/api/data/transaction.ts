@@ -97,9 +97,10 @@ export async function commitTransaction<T>(
   }
   const patience = giveUpAfter(checkCall(options), signal, ports.environment);
   let endAttempt = (): void => {};
+  let runCountMax = attempts;
   try {
     for (let attempt = 0; ; attempt++) {
-      if (attempt >= attempts || (attempt > 0 && patience.leftMs <= 0)) {
+      if (attempt >= runCountMax || (attempt > 0 && patience.leftMs <= 0)) {
         throw new TabringError(
           'conflict',
           `the transaction conflicted on every attempt (${attempt} in all)`,
@@ -107,10 +108,13 @@ export async function commitTransaction<T>(
       }
       const { leftMs } = patience;
       const ended = new Promise<void>(resolve => (endAttempt = resolve));
-      const run = new TransactionRun(ports, patience, priority, { conflictCount: attempt, ended });
+      // With `attempts: 1` the caller relies on a single run, which an outdated copy must not waste.
+      const reading = { priority, mayReadOwn: attempt === 0 && attempts > 1 };
+      const run = new TransactionRun(ports, patience, reading, { conflictCount: attempt, ended });
       const outcome = await run.run(work, attempt);
       endAttempt();
       if (outcome.isDone) return { result: outcome.value, versionOf: run.versions() };
+      if (run.hasUnconfirmedReads) runCountMax += 1;
       await run.checkAssumptions();
       const pauseMs = conflictPauseMs({ attempt, tookMs: leftMs - patience.leftMs });
       await pause(ports.environment, ports.environment.random() * pauseMs, signal);
@@ -131,6 +135,11 @@ class TransactionRun implements Transaction {
   readonly #patience: GivingUp;
   readonly #reads = new Map<string, Promise<Read>>();
   readonly #seen = new Map<string, Base>();
+  /** The part of `#seen` that was read from this tab's own replica alone, and may be outdated. */
+  readonly #unconfirmed = new Map<string, Base>();
+  readonly #mayReadOwn: boolean;
+  /** The errors of reads that the ring could not answer. */
+  readonly #refusals = new Set<unknown>();
   readonly #assumed = new Map<string, Base>();
   /** The new versions of the written keys, once they are committed. */
   readonly #committed = new Map<string, Base>();
@@ -154,13 +163,18 @@ class TransactionRun implements Transaction {
   constructor(
     ports: TransactionPorts,
     patience: GivingUp,
-    priority: Priority,
+    { priority, mayReadOwn }: { readonly priority: Priority; readonly mayReadOwn: boolean },
     attempt: TransactionAttempt,
   ) {
     this.attempt = attempt;
     this.#ports = ports;
     this.#priority = priority;
+    this.#mayReadOwn = mayReadOwn;
     this.#patience = patience;
+  }
+
+  get hasUnconfirmedReads(): boolean {
+    return this.#unconfirmed.size > 0;
   }
 
   async run<T>(
@@ -174,20 +188,20 @@ class TransactionRun implements Transaction {
       this.#isOver = true;
     }
     if ('error' in result) {
-      // The function may have failed only because its reads do not belong to one moment.
-      if (!this.#isOneMoment && !(await this.#commit(this.#items(false), attempt))) {
-        return { isDone: false };
-      }
-      throw result.error;
+      // The function may have failed only because its reads are outdated, or do not belong to one moment.
+      if (this.#refusals.has(result.error) || (await this.#confirm(attempt))) throw result.error;
+      return { isDone: false };
     }
     const { value } = result;
     const items = this.#items(true);
     const batches = this.#batches.items(items);
-    const isDone = this.#writes.size + batches.length === 0 && this.#isOneMoment;
-    if (isDone || (await this.#commit([...items, ...batches], attempt))) {
+    const isRead = this.#writes.size + batches.length === 0;
+    if (await (isRead ? this.#confirm(attempt) : this.#commit([...items, ...batches], attempt))) {
       return { isDone: true, value };
     }
-    if (batches.length === 0) return { isDone: false };
+    if (batches.length === 0 || !(await this.#areCurrent(this.#unconfirmed))) {
+      return { isDone: false };
+    }
     const text = 'the transaction could not insert its rows as a batch; nothing was written';
     throw new TabringError('conflict', text);
   }
@@ -195,16 +209,27 @@ class TransactionRun implements Transaction {
   /** After a failed attempt: throws `conflict` if an assumed version is outdated, as no retry could succeed. */
   async checkAssumptions(): Promise<void> {
     if (this.#assumed.size === 0 || this.#patience.leftMs <= 0) return;
-    const checks = [...this.#assumed].map(async ([key, { base, wasAbsent }]) => {
+    if (await this.#areCurrent(this.#assumed)) return;
+    const text =
+      'a key has changed since the version that was given to assume; nothing was written';
+    throw new TabringError('conflict', text);
+  }
+
+  /** Whether all that was read was current at one moment of this run. Writes nothing. */
+  async #confirm(attempt: number): Promise<boolean> {
+    if (this.#isOneMoment) return this.#areCurrent(this.#unconfirmed);
+    return this.#commit(this.#items(false), attempt);
+  }
+
+  /** Whether a majority has no newer version of any of these keys. */
+  async #areCurrent(bases: ReadonlyMap<string, Base>): Promise<boolean> {
+    const checks = [...bases].map(async ([key, { base, wasAbsent }]) => {
       const found = await this.#call({ type: 'get', key, isLocal: false }, 'repeatable');
       if (found.type !== 'value') throw this.#ports.refusal(found);
       const isSame = found.base <= base && (found.value === null) === wasAbsent;
-      if (isSame && this.#lineages.size === 1) return;
-      const text =
-        'a key has changed since the version that was given to assume; nothing was written';
-      throw new TabringError('conflict', text);
+      return isSame && this.#lineages.size === 1;
     });
-    await Promise.all(checks);
+    return (await Promise.all(checks)).every(Boolean);
   }
 
   /** Returns `Commit.versionOf`, which does not keep the values of this run in memory. */
@@ -213,7 +238,7 @@ class TransactionRun implements Transaction {
     return versionsOf([this.#committed, this.#assumed, this.#seen], lineage);
   }
 
-  /** Whether all reads belong to one moment, so that nothing has to be compared at the commit. */
+  /** Whether all reads belong to one moment, so that they need not be compared with each other. */
   get #isOneMoment(): boolean {
     const { count, areSnapshots } = this.#ranges ?? { count: 0, areSnapshots: true };
     const isRead = this.#assumed.size === 0;
@@ -335,7 +360,7 @@ class TransactionRun implements Transaction {
       this.#ranges ??= new (keepingPart.use().partitions.ReadRanges)(async query => {
         this.#checkCount();
         const result = await this.#call({ type: 'getRange', ...query }, 'repeatable');
-        if (result.type !== 'rows') throw this.#ports.refusal(result);
+        if (result.type !== 'rows') throw this.#refusalOfRead(result);
         return result;
       });
       const page = await this.#ranges.read(partition, options, this.#writes);
@@ -386,17 +411,26 @@ class TransactionRun implements Transaction {
   async #read(key: string): Promise<Read> {
     if (!this.#keys.has(key)) this.#checkCount();
     this.#keys.add(key);
-    const result = await this.#call({ type: 'get', key, isLocal: false }, 'repeatable');
-    if (result.type !== 'value') throw this.#ports.refusal(result);
-    this.#seen.set(key, { base: result.base, wasAbsent: result.value === null });
+    const op: PeerOp = { type: 'get', key, isLocal: false, willConfirm: this.#mayReadOwn };
+    const result = await this.#call(op, 'repeatable');
+    if (result.type !== 'value') throw this.#refusalOfRead(result);
+    const seen = { base: result.base, wasAbsent: result.value === null };
+    this.#seen.set(key, seen);
+    if (result.isUnconfirmed) this.#unconfirmed.set(key, seen);
     return result.value;
+  }
+
+  #refusalOfRead(result: PeerResult): TabringError {
+    const error = this.#ports.refusal(result);
+    this.#refusals.add(error);
+    return error;
   }
 
   async #readSet(set: string): Promise<ReadonlyMap<string, Uint8Array>> {
     this.#checkCount();
     this.#keys.add(set);
     const result = await this.#call({ type: 'getSet', set }, 'repeatable');
-    if (result.type !== 'elements') throw this.#ports.refusal(result);
+    if (result.type !== 'elements') throw this.#refusalOfRead(result);
     this.#contents.set(set, contentOf(result.elements.keys()));
     return result.elements;
   }

@@ -89,7 +89,13 @@ export type PeerCommand =
 
 export type PeerOp =
   | MessagingOp
-  | { readonly type: 'get'; readonly key: string; readonly isLocal: boolean }
+  | {
+      readonly type: 'get';
+      readonly key: string;
+      readonly isLocal: boolean;
+      /** The caller confirms the version later, so this peer's own copy will do: see `RegisterClient.getOwn`. */
+      readonly willConfirm?: boolean;
+    }
   /** Reads the contents of a set; `set` is the key that `setKey` gives. */
   | { readonly type: 'getSet'; readonly set: string }
   | ({ readonly type: 'getRange' } & RangeQuery)

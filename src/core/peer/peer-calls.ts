@@ -113,6 +113,9 @@ export class PeerCalls {
   start(call: number, timeoutMs: number, op: RankedOp): void {
     const out = this.#out;
     const end: Done = result => out.emit({ type: 'call.done', call, result });
+    // A read of the own copy asks nothing of the ring, so it neither waits nor counts for the pace.
+    const isTentative = op.type === 'get' && op.willConfirm;
+    if (isTentative && this.#parts.replicas()?.keeper.register.getOwn(op.key, end)) return;
     const queue = this.#queueOf(op);
     if (!queue) return this.#carryOut(op, timeoutMs, end);
     const begin = (): void => {
@@ -293,8 +296,8 @@ export class PeerCalls {
 /** The queue that a call waits in; null if it does not wait. */
 function kindOf(op: PeerOp): 'read' | 'write' | null {
   if (op.type === 'put' || op.type === 'commit') return 'write';
-  if (op.type === 'getSet' || op.type === 'getRange') return 'read';
-  return op.type === 'get' && !op.isLocal ? 'read' : null;
+  if (op.type === 'getSet') return 'read';
+  return (op.type === 'get' || op.type === 'getRange') && !op.isLocal ? 'read' : null;
 }
 
 /** A commit of normal priority counts once: a rest after it would delay the person who waits for the next. */

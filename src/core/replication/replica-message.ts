@@ -256,6 +256,8 @@ export const replicaReadRange = v.object({
   content: v.exactOptional(digest),
   /** Only asks for the size of the whole partition. Release 0.2.0 ignores this, and sends rows. */
   wantsSize: v.exactOptional(v.literal(true)),
+  /** Asks for a digest in place of the elements. Releases up to 0.3.0 ignore this, and send elements. */
+  wantsDigest: v.exactOptional(v.literal(true)),
 });
 
 export const replicaReadRangeOk = v.object({
@@ -275,6 +277,8 @@ export const replicaReadRangeOk = v.object({
   /** Some of these items are being written; the answer does not include these writes. */
   isBusy: v.boolean(),
   isSame: v.exactOptional(v.boolean()),
+  /** Stands for the elements that a request for values would have got: see `digestOfElements`. */
+  digest: v.exactOptional(digest),
   size: v.exactOptional(v.object({ count, bytes: count })),
 });
 

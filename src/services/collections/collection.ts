@@ -13,7 +13,7 @@ import {
 import { checkExistingRows, declareConstraints } from './constraints/constraint-upkeep.ts';
 import { readConstraints, withConstraints, type Declared } from './constraints/declarations.ts';
 import { findViolations, type Violation } from './constraints/violations.ts';
-import { environmentOf } from './environment.ts';
+import { environmentOf, reportLasting } from './environment.ts';
 import { checks, CollectionError, invalid } from './errors.ts';
 import { contexts } from './import-export/contexts.ts';
 import type { IndexField } from './indexes/folded.ts';
@@ -54,9 +54,11 @@ import {
   callOptions,
   checkStore,
   leftSignal,
+  readOptions,
   untilLeft,
   type PartitionStore,
   type StoreCallOptions,
+  type StoreReadOptions,
   type StoreTransaction,
 } from './store.ts';
 import { TakeOver, type OnRowConflict } from './schema/take-over.ts';
@@ -166,7 +168,7 @@ export class Collection<Row, Input = Row> extends Resource {
       return (await query.page({ ...options, size: 1, outside: true })).rows[0];
     }
     await this.#open(options);
-    const stored = await this.#layout.rows.get(key, callOptions(options));
+    const stored = await this.#layout.rows.get(key, readOptions(options));
     return stored === undefined
       ? undefined
       : ((await this.#context.validator.read(stored as StoredRow)) as Row);
@@ -492,12 +494,16 @@ export class Collection<Row, Input = Row> extends Resource {
   }
 
   /** Many calls share this, so none of them ends it early; they only stop waiting. */
-  async #open(options: StoreCallOptions): Promise<void> {
+  async #open(options: StoreReadOptions): Promise<void> {
     this.#opening ??= this.#declare().catch((error: unknown) => {
       this.#opening = undefined; // The next call tries again.
       throw error;
     });
-    await inTime(this.#layout.environment, this.#opening, options);
+    const { environment, hasSchema } = this.#layout;
+    if (options.consistency !== 'local' || !hasSchema)
+      return inTime(environment, this.#opening, options);
+    // Checking the schema again takes a majority, which a local read must not wait for.
+    this.#opening.catch((error: unknown) => reportLasting(environment, error));
   }
 
   async #openMerged(options: StoreCallOptions): Promise<void> {

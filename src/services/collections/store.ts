@@ -25,6 +25,12 @@ export interface StoreCallOptions {
   readonly priority?: Priority;
 }
 
+/** Options of a call that reads outside a transaction. */
+export interface StoreReadOptions extends StoreCallOptions {
+  /** `'local'` reads one replica, this tab's own if it has one, which may be outdated. Default `'linearizable'`. */
+  readonly consistency?: 'linearizable' | 'local';
+}
+
 /** The options of work that no user is waiting for. */
 export const BACKGROUND: StoreCallOptions = { priority: 'background' };
 
@@ -49,12 +55,16 @@ export interface StorePage {
 
 export interface StoreChange {
   readonly sortKey: string;
+  /** The new value; undefined for a deletion. It counts only together with `isGap`. */
+  readonly value?: Value | undefined;
+  /** Whether changes may have been missed. If a store leaves it out, live queries read again after each change. */
+  readonly isGap?: boolean;
 }
 
 export interface StorePartition {
-  get(sortKey: string, options?: StoreCallOptions): Promise<Value | undefined>;
-  /** One linearizable read. */
-  range(range: StoreRange & StoreCallOptions): Promise<StorePage>;
+  get(sortKey: string, options?: StoreReadOptions): Promise<Value | undefined>;
+  /** One read, which is linearizable by default. */
+  range(range: StoreRange & StoreReadOptions): Promise<StorePage>;
   /** Calls back with the current entries, then with the changes of each commit. Returns an unsubscribe function. */
   observe(
     range: { readonly from?: string; readonly to?: string },
@@ -161,6 +171,14 @@ export async function* pagesOf<Range extends StoreRange>(
 /** Picks the call options, so that they can be spread into the options of a range. */
 export function callOptions({ signal, timeoutMs, priority }: StoreCallOptions): StoreCallOptions {
   return { ...waitOf({ signal, timeoutMs }), ...(priority !== undefined && { priority }) };
+}
+
+/** The same with a checked `consistency`. */
+export function readOptions(options: StoreReadOptions): StoreReadOptions {
+  const { consistency = 'linearizable' } = options;
+  if (consistency === 'linearizable') return callOptions(options);
+  if (consistency === 'local') return { ...callOptions(options), consistency };
+  throw checks.refusal('consistency', "'linearizable' or 'local'", consistency);
 }
 
 /** The call options of an operation on many rows. */

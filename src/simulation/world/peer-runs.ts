@@ -1,6 +1,11 @@
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
-import type { PeerCommand, PeerConfig, PeerEvent } from '../../core/peer/contract.ts';
+import type {
+  PeerCommand,
+  PeerConfig,
+  PeerEnvironment,
+  PeerEvent,
+} from '../../core/peer/contract.ts';
 import * as keeping from '../../core/peer/keeping.ts';
 import { Peer } from '../../core/peer/peer.ts';
 import type { Profile, Tenure } from '../../core/ring/traits.ts';
@@ -56,7 +61,7 @@ export class PeerRuns {
     const { incarnation, records, damaged } = host.store.open(layout);
     const random = sim.random.fork();
     let readMs = 0;
-    const peer = new Peer({
+    const environment: PeerEnvironment = {
       peer: host.id,
       incarnation,
       records,
@@ -70,7 +75,8 @@ export class PeerRuns {
       profile: host.profile,
       takeBackVotes: (id): boolean => run.disk.takeBackVotes(id),
       keeping: () => keeping,
-    });
+    };
+    const peer = options.coreOf?.(host, environment) ?? new Peer(environment);
     const process = this.steps.busy?.processOf(host.number) ?? null;
     const run: PeerRun = {
       id: host.id,

@@ -138,8 +138,11 @@ export function runSimulated(
     };
     sim.call(host, op, onResult, timeoutMs);
   };
+  const willConfirm = attempt === 0;
   for (const key of reads) {
-    read({ type: 'get', key, isLocal: false }, result => readings.addValue(key, result));
+    read({ type: 'get', key, isLocal: false, willConfirm }, result =>
+      readings.addValue(key, result),
+    );
   }
   for (const set of sets) {
     read({ type: 'getSet', set }, result => readings.addSet(set, result));

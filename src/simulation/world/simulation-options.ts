@@ -1,6 +1,7 @@
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
-import type { PeerConfig } from '../../core/peer/contract.ts';
+import type { PeerConfig, PeerEnvironment } from '../../core/peer/contract.ts';
+import type { Peer } from '../../core/peer/peer.ts';
 import type { PeerMessage } from '../../core/peer/protocol.ts';
 import type { Profile, Role } from '../../core/ring/traits.ts';
 import type { SimulatedNetwork } from './network.ts';
@@ -54,6 +55,8 @@ export type SimulationOptions = {
    * test whether a check detects it.
    */
   readonly tamper?: (host: SimulatedPeer, to: PeerId, message: PeerMessage) => PeerMessage | null;
+  /** Creates the core of a peer, for example that of an earlier release. Null stands for this release's. */
+  readonly coreOf?: (host: SimulatedPeer, environment: PeerEnvironment) => Peer | null;
 };
 
 export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLasting'>> & {

@@ -16,6 +16,7 @@ import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
 import { offlineArea } from './offline.ts';
 import { queuesArea } from './queues.ts';
+import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
@@ -38,6 +39,7 @@ export const AREAS: readonly Area[] = [
   seniorsHalfArea,
   continuationArea,
   registersArea,
+  readsArea,
   observersArea,
   storeArea,
   transactionsArea,

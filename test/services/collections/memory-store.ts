@@ -102,7 +102,7 @@ export class MemoryStore implements PartitionStore {
         const observer: Observer = { partition: name, range, tell };
         this.#observers.add(observer);
         const { page } = this.read(name, { ...range, limit: Infinity }, new Map());
-        const changes = page.entries.map(([sortKey]) => ({ sortKey }));
+        const changes = page.entries.map(([sortKey, value]) => ({ sortKey, value, isGap: false }));
         if (changes.length > 0) this.#tell(observer, changes);
         return () => void this.#observers.delete(observer);
       },
@@ -199,7 +199,8 @@ export class MemoryStore implements PartitionStore {
       const items = this.#partitions.get(partition) ?? new Map<string, Item>();
       this.#partitions.set(partition, items);
       items.set(sortKey, { bytes, version: (items.get(sortKey)?.version ?? 0) + 1 });
-      changes.set(partition, [...(changes.get(partition) ?? []), { sortKey }]);
+      const change = { sortKey, value: valueOf({ bytes }), isGap: false };
+      changes.set(partition, [...(changes.get(partition) ?? []), change]);
     }
     this.commitCount += 1;
     for (const observer of this.#observers) {

@@ -21,6 +21,7 @@ import {
 } from '../replica-message.ts';
 import { unknownField } from '../lineage/unknown-slots.ts';
 import type { Part } from '../locks/lock-table.ts';
+import { digestOfElements } from './page-digest.ts';
 import { partitionOf } from './partition-key.ts';
 import { next, upTo } from './sort-key.ts';
 import type { RangeQuery } from './partition-reader.ts';
@@ -96,9 +97,11 @@ export class ContentServer {
     if (!known) return;
     const content = read.type === 'replica.readRange' ? read.content : undefined;
     const wantsSize = read.type === 'replica.readRange' && read.wantsSize === true;
+    const wantsDigest = read.type === 'replica.readRange' && read.wantsDigest === true;
+    // A digest must cover the same portion as the answer with the values, whose size limits it.
     const { elements, hasMore } =
       content === undefined && !wantsSize
-        ? this.#elements(query, read.wantsValues)
+        ? this.#elements(query, read.wantsValues || wantsDigest)
         : { elements: [], hasMore: false };
     const end = hasMore ? (elements.at(-1)?.element ?? null) : null;
     const now = locks.writersIn(partition, [upTo(range, end, isReverse)]);
@@ -124,6 +127,10 @@ export class ContentServer {
     };
     const sized = wantsSize && { size: this.#parts.items.sizeOf(partition) };
     const more = { collected, isBusy, ...compared, ...sized };
+    if (wantsDigest && elements.length > 0) {
+      const confirmed = { elements: [], digest: digestOfElements(elements) };
+      return answer(router, from, { type: 'replica.readRangeOk', ...of, ...more, ...confirmed });
+    }
     values.load(elements, filled =>
       answer(router, from, { type: 'replica.readRangeOk', ...of, ...more, elements: filled }),
     );

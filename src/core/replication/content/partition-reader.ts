@@ -1,12 +1,13 @@
-import { unknownIn } from '../lineage/unknown-slots.ts';
+import type { PeerId } from '../../kernel/machine.ts';
+import { unknownField, unknownIn } from '../lineage/unknown-slots.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type {
-  ReplicaReadRange,
-  ReplicaReadRangeOk,
-  ReplicaReadSet,
-  ReplicaReadSetOk,
-} from '../replica-message.ts';
+import type { ReplicaReadRange, ReplicaReadSet } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
+import { holdingReplicas } from '../views/slot-table.ts';
+import type { View } from '../views/view.ts';
+import type { HeldItem } from './large-values.ts';
+import { sourceOf } from './own-replica.ts';
+import { withElements, type PortionOk as Ok } from './page-digest.ts';
 import type { ElementRange } from './partition-key.ts';
 import { compareTexts, isIn, next, upTo, WHOLE } from './sort-key.ts';
 import type { QuorumAnswer, Quorums } from './quorum.ts';
@@ -28,6 +29,8 @@ export type RangeQuery = {
   readonly countMax: number;
   /** Asks for the partition's size instead. The result has rows only if no replica can report it. */
   readonly wantsSize?: true;
+  /** Reads this peer's own copy, or else that of any one replica; it may be outdated. */
+  readonly isLocal?: true;
 };
 
 export type RangeRow = {
@@ -53,7 +56,6 @@ export type RangeResult =
 /** Maximum number of items that are repaired per portion: background repair handles the rest. */
 const REPAIR_COUNT_MAX = 32;
 
-type Ok = ReplicaReadSetOk | ReplicaReadRangeOk;
 type Told = Ok['elements'][number];
 
 type Reading = RangeQuery & {
@@ -71,7 +73,8 @@ type Reading = RangeQuery & {
 
 /**
  * Reads partitions from majorities of their replicas, in portions. Each item is as it was at some moment of the read,
- * and as a linearizable read of it alone would find it.
+ * and as a linearizable read of it alone would find it. One owner sends the rows of a range, and the others confirm them
+ * with a digest. If one of them differs, all are asked for their rows.
  *
  * The rows are a snapshot if a majority has the same versions, and no transaction was writing any of them there: every
  * committed transaction had locked its items at one of these replicas before, so none of them can show later writes
@@ -108,6 +111,7 @@ export class PartitionReader {
     onResult: (result: RangeResult) => void,
     out: ReplicaOut,
   ): void {
+    if (query.isLocal && this.#readOwn(query, onResult)) return;
     this.#read(query, false, timeoutMs, out, result => {
       onResult('type' in result ? result : { type: 'rows', ...result });
     });
@@ -145,6 +149,31 @@ export class PartitionReader {
     this.#quorums.after(delayMs, go, out);
   }
 
+  /** Returns false if this peer has no whole copy of the partition. */
+  #readOwn(
+    { partition, range, isReverse, countMax }: RangeQuery,
+    onResult: (result: RangeResult) => void,
+  ): boolean {
+    const { placement, slots, items, values } = this.#parts;
+    const known = slots.get(placement.slotOf(partition));
+    if (!known || holdingReplicas(known).length === 0) return false;
+    if (unknownField(items, known.slot)?.unknown) return false;
+    const held: HeldItem[] = [];
+    for (const item of items.range(partition, range, isReverse)) {
+      if (item.value !== null && held.push(item) >= countMax) break;
+    }
+    const { collected } = known;
+    values.load(held, filled => {
+      const rows = filled.flatMap(({ value, ...row }) => (value ? [{ ...row, value }] : []));
+      onResult({ type: 'rows', rows, isSnapshot: false, collected });
+    });
+    return true;
+  }
+
+  #neededCount({ isLocal }: RangeQuery): number {
+    return isLocal ? 1 : this.#parts.placement.majority;
+  }
+
   #read(
     query: RangeQuery,
     isSet: boolean,
@@ -161,18 +190,22 @@ export class PartitionReader {
   /** `valued`: which replicas send values. Those of one replica are enough if it is up to date. */
   #ask(reading: Reading, valued: 'one' | 'all', out: ReplicaOut): void {
     const { partition, deadlineMs } = reading;
-    const { placement } = this.#parts;
-    const self = this.#parts.ring.self.peer;
+    const slot = this.#parts.placement.slotOf(partition);
     const drawn = out.random();
+    const sources = new Map<View, PeerId | undefined>();
+    const sourceIn = (view: View): PeerId | undefined => {
+      if (!sources.has(view)) sources.set(view, sourceOf(this.#parts, slot, view, drawn));
+      return sources.get(view);
+    };
     this.#quorums.ask(
       {
-        slot: placement.slotOf(partition),
-        neededCount: placement.majority,
+        slot,
+        neededCount: this.#neededCount(reading),
         deadlineMs,
+        ...(valued === 'one' && !reading.wantsSize && { sourceIn }),
         request: (view, replicas) => {
-          const owners = [...new Set(view.owners)];
-          const one = owners.includes(self) ? self : owners[Math.floor(drawn * owners.length)];
-          const wantsValues = valued === 'all' || replicas.some(i => view.owners[i] === one);
+          const isSource = replicas.some(i => view.owners[i] === sourceIn(view));
+          const wantsValues = valued === 'all' || isSource;
           return questionOf(reading, { view, replicas, wantsValues });
         },
       },
@@ -188,13 +221,15 @@ export class PartitionReader {
     out: ReplicaOut,
   ): void {
     const { partition, isReverse, rows } = reading;
-    const { majority } = this.#parts.placement;
-    const told = [...new Set(answers.values())].filter(isOk);
-    const mark = unknownIn(told);
-    if (answers.size < majority || mark.unknown) {
-      const counts = { answerCount: answers.size, neededCount: majority };
+    const neededCount = this.#neededCount(reading);
+    const received = [...new Set(answers.values())].filter(isOk);
+    const mark = unknownIn(received);
+    if (answers.size < neededCount || mark.unknown) {
+      const counts = { answerCount: answers.size, neededCount };
       return reading.onResult({ type: 'noMajority', ...counts, ...mark });
     }
+    const told = withElements(received);
+    if (!told) return this.#ask(reading, 'all', out);
     const [size] = told
       .flatMap(one => (reading.wantsSize && 'size' in one ? [one.size] : []))
       .sort((a, b) => b.bytes - a.bytes);
@@ -261,6 +296,7 @@ function questionOf(
     isReverse,
     countMax: countLeft,
     ...(wantsSize && { wantsSize }),
+    ...(!to.wantsValues && { wantsDigest: true }),
     ...to,
   };
 }

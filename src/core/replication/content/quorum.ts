@@ -31,6 +31,8 @@ export type QuorumQuestion = {
   readonly deadlineMs: number;
   /** Builds the request to the owner of these replicas, in this view. */
   request(view: View, replicas: number[]): ReplicaRequest;
+  /** The owner that sends the data. If the others are faster, it is awaited for as long again as they took. */
+  sourceIn?(view: View): PeerId | undefined;
 };
 
 /** By replica; fewer than needed if the deadline has passed, or the other replicas have refused for good. */
@@ -38,6 +40,9 @@ export type QuorumAnswers = ReadonlyMap<number, QuorumAnswer>;
 
 /** The pause before an owner that could not answer is asked again. */
 const RETRY_MS = 60;
+
+/** The longest wait for the owner with the data: the others may have been slow only because they waited for a lock. */
+const SOURCE_MS_MAX = 250;
 
 /**
  * An owner that does not answer for this time may have been replaced: other peers are asked for the view, at intervals
@@ -117,6 +122,7 @@ class Asking {
   /** What cancels its pauses. */
   readonly #pauses: (() => void)[] = [];
   #view: View | null = null;
+  #beganMs = 0;
   #isDone = false;
   #isFinding = false;
 
@@ -167,6 +173,7 @@ class Asking {
   /** Restarts the count for this view. */
   #begin(view: View, out: ReplicaOut): void {
     this.#view = view;
+    this.#beganMs = out.now;
     this.#answers.clear();
     this.#refusals.clear();
     for (const owner of new Set(view.owners)) this.#askOwner(owner, view, out);
@@ -222,9 +229,21 @@ class Asking {
     for (const replica of answer.replicas) {
       if (view.owners[replica] === owner) this.#answers.set(replica, answer);
     }
-    if (this.#answers.size >= this.#question.neededCount) return this.#finish();
+    if (this.#answers.size >= this.#question.neededCount) return this.#onEnough(view, out);
     const isRest = replicasOf(view, owner).some(replica => !this.#answers.has(replica));
     if (isRest) this.#after(RETRY_MS, () => this.#askOwner(owner, view, out), out);
+  }
+
+  #onEnough(view: View, out: ReplicaOut): void {
+    const source = this.#question.sourceIn?.(view);
+    if (!source || replicasOf(view, source).some(one => this.#answers.has(one))) {
+      return this.#finish();
+    }
+    const giveUp = (): void => {
+      // The count may have been restarted meanwhile.
+      if (this.#answers.size >= this.#question.neededCount) this.#finish();
+    };
+    this.#after(Math.min(out.now - this.#beganMs, SOURCE_MS_MAX), giveUp, out);
   }
 
   #onRefusal(owner: PeerId, view: View, answer: ReplicaNo, out: ReplicaOut): void {

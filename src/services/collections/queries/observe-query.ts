@@ -2,7 +2,7 @@ import { guarded } from '../../../kit/listeners.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { untilLeft } from '../store.ts';
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
-import { LiveRows } from './live-rows.ts';
+import { LiveRows, type Derived } from './live-rows.ts';
 import type { ObserveRequest, RowFeed, RowSink, UseOffline } from '../offline/contract.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { RemoteRows } from '../remote/contract.ts';
@@ -31,6 +31,8 @@ export interface QueryObserverPorts {
   readonly range: Pick<MapRange, 'from' | 'to'>;
   /** Reads the rows from the ring. */
   read(onRun: OnRun, onBacklog: OnRun): Promise<RowPage>;
+  /** Computes them from the changes that these runs have reported. */
+  derive(runs: ReadonlySet<string>): Promise<Derived<RowPage> | null>;
 }
 
 export type QueryObserver = (rows: readonly StoredRow[], details: RowsDetails) => void;
@@ -58,13 +60,16 @@ export function observeQuery(
   };
   const reread = (): void => feed.refresh();
   const view = optimistic ? context.pending.open(order, { size }, { redraw, reread }) : null;
+  const show = (page: RowPage): void => {
+    read = page;
+    redraw();
+  };
   const sink: RowSink = {
     beginReading() {
       const dropIncluded = view?.beginReading();
       return page => {
         dropIncluded?.();
-        read = page;
-        redraw();
+        show(page);
       };
     },
     onError(error) {
@@ -74,7 +79,7 @@ export function observeQuery(
   };
   const feed = context.offline
     ? feedFromCopy(context.offline, { order, size, isOptimistic: optimistic }, sink)
-    : (context.remote?.observe(ports.query, size, sink) ?? feedFromRing(ports, sink));
+    : (context.remote?.observe(ports.query, size, sink) ?? feedFromRing(ports, sink, show));
   const stop = untilLeft(store, () => {
     isOver = true;
     view?.close();
@@ -87,7 +92,12 @@ export function observeQuery(
   };
 }
 
-function feedFromRing({ context, range, read }: QueryObserverPorts, sink: RowSink): RowFeed {
+/** `show` gets derived rows. Unlike a reading, they need not include this tab's last commits. */
+function feedFromRing(
+  { context, range, read, derive }: QueryObserverPorts,
+  sink: RowSink,
+  show: (page: RowPage) => void,
+): RowFeed {
   let tell: (page: RowPage) => void = () => {};
   const live = new LiveRows<RowPage>(context.layout.store, {
     schema: context.layout.name,
@@ -96,7 +106,8 @@ function feedFromRing({ context, range, read }: QueryObserverPorts, sink: RowSin
       tell = sink.beginReading();
       return read(onRun, onBacklog);
     },
-    tell: page => tell(page),
+    derive,
+    tell: (page, isRead) => (isRead ? tell(page) : show(page)),
     onError: error => sink.onError(error),
   });
   return { refresh: () => void live.refresh(), stop: live.start() };

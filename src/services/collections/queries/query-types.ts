@@ -1,6 +1,6 @@
 import type { Folded } from '../indexes/folded.ts';
 import type { RowId } from '../indexes/index-entry.ts';
-import type { StoreCallOptions } from '../store.ts';
+import type { StoreReadOptions } from '../store.ts';
 import type { ValueRange } from './query-plan.ts';
 
 /** The conditions of a query: a value or a range for each field. */
@@ -17,7 +17,7 @@ export interface WhereOptions {
 }
 
 /** Options of the calls that read rows. */
-export interface ReadOptions extends StoreCallOptions {
+export interface ReadOptions extends StoreReadOptions {
   /** Includes this tab's writes that are not committed yet, and the actions in the outbox. Default false. */
   readonly optimistic?: boolean;
   /** Marks a read inside a transaction's function as deliberately not part of it, so that it is not reported. */

@@ -9,6 +9,7 @@ import {
   type StoredRow,
 } from '../indexes/index-entry.ts';
 import { findIndex, type IndexDeclaration } from '../layout.ts';
+import { PageDeriver } from './derive-page.ts';
 import {
   observeQuery,
   type ObservedContext,
@@ -43,7 +44,13 @@ import { meets, RowOrder, type RowPage, type RowWindow } from './row-order.ts';
 import type { NewRow } from '../writes/row-writer.ts';
 import { WHOLE, type MapEntry, type OnRun, type SortedMap } from '../runs/sorted-map.ts';
 import { isSameValue } from '../values/same-value.ts';
-import { bulkOptions, callOptions, type StoreCallOptions } from '../store.ts';
+import {
+  bulkOptions,
+  callOptions,
+  readOptions,
+  type StoreCallOptions,
+  type StoreReadOptions,
+} from '../store.ts';
 
 export interface QueryContext extends ObservedContext {
   /** Resolves when the collection is there, with the indexes that the code declares. */
@@ -113,7 +120,7 @@ export class Query<Row> {
     if (this.#context.offline || options.optimistic) {
       return (await this.#find({ size: Infinity }, options)).rows.length;
     }
-    const [plan, call] = [this.#plan(), callOptions(options)];
+    const [plan, call] = [this.#plan(), readOptions(options)];
     if (this.#context.remote) return this.#context.remote.count(this.#options, call);
     if (plan === null) return (await this.#scan(call)).length;
     const map = await this.#open(plan, call);
@@ -148,6 +155,10 @@ export class Query<Row> {
     const size = readSize(options.size);
     checks.type('observer', observer, 'function');
     const { from, to } = this.#plan() ?? WHOLE; // Throws what would fail each time.
+    const deriver = new PageDeriver(this.#context, this.#options, async entry => {
+      const [found] = await this.#rowsOf(this.#plan()?.index ?? null, [entry], {});
+      return found;
+    });
     const ports: QueryObserverPorts = {
       context: this.#context,
       query: this.#options,
@@ -156,6 +167,10 @@ export class Query<Row> {
       range: { from, to },
       read: async (onRun, onBacklog) =>
         this.#present(await this.#read(size, undefined, {}, { onRun, onBacklog })),
+      derive: async runs => {
+        const derived = await deriver.page(runs, size);
+        return derived && { ...derived, rows: await this.#present(derived.rows) };
+      },
     };
     return observeQuery(ports, observer as QueryObserver, options);
   }
@@ -164,7 +179,7 @@ export class Query<Row> {
   async #find(window: RowWindow, options: ReadOptions): Promise<RowPage> {
     const { offline, pending, remote } = this.#context;
     const { size, after } = window;
-    const call = callOptions(options);
+    const call = readOptions(options);
     const read = async (): Promise<RowPage> =>
       remote?.read(this.#options, window, call) ??
       this.#present(
@@ -220,15 +235,18 @@ export class Query<Row> {
     );
   }
 
-  async #open(plan: Plan, options: StoreCallOptions, onBacklog?: OnRun): Promise<SortedMap> {
+  async #open(plan: Plan, options: StoreReadOptions, onBacklog?: OnRun): Promise<SortedMap> {
     const { layout, open, name } = this.#context;
     await open(options);
     if (plan.index === null) return layout.rows;
-    const known = findIndex(await layout.schema(1, options), plan.index);
+    const known = findIndex(await layout.schema(1, callOptions(options)), plan.index);
     // Another tab may have completed it.
-    const index = known?.isReady ? known : findIndex(await layout.readSchema(options), plan.index);
+    const index = known?.isReady
+      ? known
+      : findIndex(await layout.readSchema(callOptions(options)), plan.index);
     if (!index?.isReady) throw unusable(name, plan.index, index);
-    await this.#context.catchUp(index, options, onBacklog);
+    // Rewriting the backlog takes a majority, which a local read must not wait for.
+    if (options.consistency !== 'local') await this.#context.catchUp(index, options, onBacklog);
     return layout.entries(index);
   }
 

@@ -2,7 +2,13 @@ import type { Value } from '../../../index.ts';
 import { countLeading } from './count-leading.ts';
 import { CollectionError } from '../errors.ts';
 import { behind, compareKeys } from './sort-key.ts';
-import { entriesOf, type PartitionStore, type StoreCallOptions } from '../store.ts';
+import {
+  callOptions,
+  entriesOf,
+  type PartitionStore,
+  type StoreCallOptions,
+  type StoreReadOptions,
+} from '../store.ts';
 
 /** A run holds the entries from `low` to below `high`, in the partition `name`. */
 export interface RunEntry {
@@ -42,11 +48,14 @@ export class RunDirectory {
     return known && isWithin(key, known, isBelow) ? known : this.#lookUp(key, isBelow, options);
   }
 
-  async #lookUp(key: string, isBelow: boolean, options: StoreCallOptions): Promise<RunEntry> {
+  async #lookUp(key: string, isBelow: boolean, options: StoreReadOptions): Promise<RunEntry> {
     await Promise.resolve(); // A ring reads no range while it is calling the function of a transaction, as it may be now.
     const range = { to: isBelow ? key : behind(key), reverse: true, limit: 1 };
     const { entries } = await this.#store.partition(this.name).range({ ...range, ...options });
     const [first] = entries;
+    // The local copy may be older than the directory.
+    if (!first && options.consistency === 'local')
+      return this.#lookUp(key, isBelow, callOptions(options));
     if (!first) {
       throw new CollectionError(
         'not-found',

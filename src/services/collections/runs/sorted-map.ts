@@ -8,15 +8,20 @@ import { RunLooks } from './run-looks.ts';
 import { makeRoomIn, type PlannedWrite } from './run-split.ts';
 import { asBounds, BOUNDS, createFirstRun, dropIfEmpty, type Bounds } from './run-upkeep.ts';
 import { behind, compareKeys, KEY_END, KEY_START } from './sort-key.ts';
-import type {
-  PartitionStore,
-  StoreCallOptions,
-  StoreTransaction,
-  StoreTransactionPartition,
+import {
+  callOptions,
+  type PartitionStore,
+  type StoreCallOptions,
+  type StoreReadOptions,
+  type StoreTransaction,
+  type StoreTransactionPartition,
 } from '../store.ts';
 
 /** How often a call may find that the run it went to is another one now. */
 const STALE_COUNT_MAX = 50;
+
+/** A local read tries the run that this tab knows, and then the one that the local directory names. */
+const LOCAL_COUNT_MAX = 2;
 
 /** With more keys the whole directory is read, in a few pages. */
 const MANY_COUNT = 200;
@@ -96,11 +101,11 @@ export class SortedMap {
   }
 
   async get(key: string, options: StoreCallOptions): Promise<Value | undefined> {
-    return this.#untilCurrent(key, false, options, async entry => {
+    return this.#untilCurrent(key, false, options, async (entry, call) => {
       const run = this.#store.partition(entry.name);
-      const value = await run.get(key, options);
+      const value = await run.get(key, call);
       if (value !== undefined) return { result: value };
-      const bounds = asBounds(await run.get(BOUNDS, options));
+      const bounds = asBounds(await run.get(BOUNDS, call));
       return bounds && isWithin(key, bounds) ? { result: undefined } : null;
     });
   }
@@ -112,10 +117,10 @@ export class SortedMap {
     const entries: MapEntry[] = [];
     while (entries.length < limit && compareKeys(from, to) < 0) {
       const start = reverse ? to : from;
-      const part = await this.#untilCurrent(start, reverse, options, entry => {
+      const part = await this.#untilCurrent(start, reverse, options, (entry, call) => {
         onRun?.(entry);
         const left = { from, to, reverse, limit: limit - entries.length };
-        return this.#readRun(entry, left, options);
+        return this.#readRun(entry, left, call);
       });
       entries.push(...part.entries);
       if (reverse) to = part.end;
@@ -247,7 +252,7 @@ export class SortedMap {
   async #readRun(
     entry: RunEntry,
     { from, to, reverse, limit }: Required<MapRange>,
-    options: StoreCallOptions,
+    options: StoreReadOptions,
   ): Promise<{ readonly result: RunPart } | null> {
     const run = this.#store.partition(entry.name);
     const range = { from, to, reverse, limit: Math.min(limit, PAGE_SIZE_MAX) };
@@ -261,7 +266,8 @@ export class SortedMap {
     const { low, high } = bounds;
     const entries = page.entries.filter(([key]) => compareKeys(key, high) < 0);
     const isWhole = page.next === null || entries.length < page.entries.length;
-    if (isWhole && entries.length === 0) await this.#dropIfCovered(entry, bounds, { from, to });
+    const isEmpty = isWhole && entries.length === 0 && options.consistency !== 'local';
+    if (isEmpty) await this.#dropIfCovered(entry, bounds, { from, to });
     const next = isWhole ? null : page.next;
     if (reverse) return { result: { entries, end: next ?? greater(low, from) } };
     return { result: { entries, end: lesser(high, to) } };
@@ -284,11 +290,13 @@ export class SortedMap {
     key: string,
     isBelow: boolean,
     options: StoreCallOptions,
-    attempt: (entry: RunEntry) => Promise<{ readonly result: T } | null>,
+    attempt: (entry: RunEntry, options: StoreReadOptions) => Promise<{ readonly result: T } | null>,
   ): Promise<T> {
     for (let count = 0; count < STALE_COUNT_MAX; count++) {
-      const entry = await this.#directory.find(key, isBelow, options);
-      const found = await attempt(entry);
+      // Local copies of the directory and of a run can disagree for long. A majority settles that.
+      const call = count < LOCAL_COUNT_MAX ? options : callOptions(options);
+      const entry = await this.#directory.find(key, isBelow, call);
+      const found = await attempt(entry, call);
       if (found) return found.result;
       this.#directory.forget(entry);
     }

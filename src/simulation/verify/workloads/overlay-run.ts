@@ -59,6 +59,8 @@ export type OverlayRunOptions = {
   readonly fingerMsMax?: number;
   /** Planted defects, see `SimulationOptions`. */
   readonly tamper?: SimulationOptions['tamper'];
+  /** Runs other cores in some peers, see `SimulationOptions`. */
+  readonly coreOf?: SimulationOptions['coreOf'];
   /** Called with the current activity, and the share of the run that is done. */
   readonly onProgress?: (text: string, share: number) => void;
 };
@@ -186,6 +188,7 @@ class OverlayRun {
       config: { hasReplicas: hasData(options.workload), replicas: COLLECTING, ...options.config },
       ...(network && { network }),
       ...(tamper && { tamper }),
+      ...(options.coreOf && { coreOf: options.coreOf }),
     });
     this.#watch = new RingWatch(this.#sim);
     const replicas = hasData(options.workload)

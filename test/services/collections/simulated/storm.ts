@@ -3,7 +3,7 @@ import type { Tabring } from '../../../../src/index.ts';
 import { HEAL_MS_MAX, stormLayout } from '../../../../src/simulation/index.ts';
 import { COLLECTING } from '../../../../src/simulation/verify/workloads/overlay-run.ts';
 import { Storm, type StormReport } from '../../../support/storm.ts';
-import { untilWhole } from '../../../support/world.ts';
+import { untilWhole, type WorldOptions } from '../../../support/world.ts';
 import { CardWork, isExpected, openPage, type Card, type Page } from './card-work.ts';
 import { auditAll } from './index-audit.ts';
 
@@ -18,13 +18,14 @@ type Live = { readonly page: Page; readonly field: 'rank' | 'code'; shown: reado
  * Pages work on a collection while all faults of the simulator go over their ring, of 3, 4 or 5 replicas. Runs are
  * split meanwhile, and pages with a new unique index appear beside the old ones.
  */
-export async function runStorm(seed: number): Promise<StormReport> {
+export async function runStorm(seed: number, options: WorldOptions = {}): Promise<StormReport> {
   const storm = new Storm(seed, {
     degree: 3 + (seed % 3),
     config: { replicas: COLLECTING },
     slotCount: 16,
     hasOneNetwork: true,
     layout: stormLayout(seed),
+    ...options,
   });
   const { sim } = storm;
   const random = sim.random.fork();
