@@ -152,14 +152,12 @@ export class BankPage {
 
   /** Returns the result as a sentence. */
   async #transfer({ from, to, amount }: Transfer): Promise<string> {
-    const sinceMs = performance.now();
     try {
       const isDone = await this.#bank.transfer({ from, to, amount });
-      const ms = Math.round(performance.now() - sinceMs);
       if (isDone) this.#transferCount += 1;
       this.#find('#transfers', HTMLElement).textContent = String(this.#transferCount);
       return isDone
-        ? `${from} → ${to}: ${amount}, committed in ${ms} ms.`
+        ? `${from} → ${to}: ${amount}, committed.`
         : `${from} has less than ${amount}: nothing was transferred.`;
     } catch (error) {
       return this.#signal.aborted ? '' : `${from} → ${to}: ${amount}. ${inWords(error)}`;

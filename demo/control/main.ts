@@ -11,6 +11,15 @@ import { SimulatedTabs } from './simulated-tabs.ts';
 
 const SIMULATED_COUNT_MAX = 200;
 
+/** The loop that answers each problem. */
+const LOOPS: Readonly<Record<Action, string>> = {
+  overload: 'overload',
+  pause: 'reliability',
+  flood: 'protection',
+  close: 'balance',
+  break: 'repair',
+};
+
 const query = new URLSearchParams(location.search);
 const wantedCount = Math.floor(Number(query.get('tabs'))) || SIMULATED_COUNT_MAX;
 const simulatedCount = Math.min(Math.max(wantedCount, 1), SIMULATED_COUNT_MAX);
@@ -90,10 +99,11 @@ function start(): void {
     show();
   });
   for (const button of buttons) {
-    button.addEventListener(
-      'click',
-      () => void shownRoom()?.act(button.dataset['action'] as Action),
-    );
+    const action = button.dataset['action'] as Action;
+    button.addEventListener('click', () => {
+      find('ring-loops', RingLoops).featured = LOOPS[action];
+      void shownRoom()?.act(action);
+    });
   }
   show();
 }

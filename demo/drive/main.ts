@@ -10,6 +10,7 @@ import { SitesPanel } from './sites-panel.ts';
 
 /** Few copies, so that a visitor with two or three browsers sees files become safe. */
 const FILES = { space: 1e9, copies: 2 };
+const STORAGE_MS = 5_000;
 
 customElements.define('drive-backup', BackupPanel);
 customElements.define('drive-sites', SitesPanel);
@@ -43,11 +44,24 @@ async function addSamples(drive: Drive): Promise<void> {
   }
 }
 
+async function showStorage(): Promise<void> {
+  // Pages on plain HTTP have no `navigator.storage`.
+  const { usage, quota } = (await navigator.storage?.estimate()) ?? {};
+  if (usage === undefined || !quota) return;
+  const megabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6).toLocaleString()} MB`;
+  Object.assign(find('#storage meter', HTMLMeterElement), { max: quota, value: usage });
+  find('#storage span', HTMLElement).textContent =
+    `This browser uses ${megabytes(usage)} of the ${megabytes(quota)} that it allows this site.`;
+  find('#storage', HTMLElement).hidden = false;
+}
+
 async function open(ring: Tabring): Promise<void> {
   const drive = openDrive(await openFiles(ring, FILES), 'Drive');
   browser.drive = backup.drive = sites.drive = drive;
   samples.disabled = false;
+  setInterval(() => void showStorage().catch(showProblem), STORAGE_MS);
   samples.onclick = () => void addSamples(drive).catch(showProblem);
+  await showStorage();
 }
 
 browser.actions = [

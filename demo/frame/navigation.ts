@@ -5,7 +5,7 @@ const navigation = find('header nav', HTMLElement);
 // Each page has a network of its own, but all of them use the same signaling server.
 const signaling = new URLSearchParams(location.search).get('signaling');
 if (signaling !== null) {
-  for (const link of navigation.querySelectorAll('a')) {
+  for (const link of document.querySelectorAll<HTMLAnchorElement>('header nav a, .directory a')) {
     link.search = new URLSearchParams({ signaling }).toString();
   }
 }

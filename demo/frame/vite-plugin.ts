@@ -1,5 +1,5 @@
 import type { Plugin } from 'vite';
-import { PAGES, type DemoPage } from './pages.ts';
+import { GROUPS, PAGES, type DemoPage } from './pages.ts';
 
 const MARK = `<circle cx="16" cy="17" r="11" fill="none" stroke="#159a90" stroke-width="3"/><circle cx="6.5" cy="22.5" r="3.5" fill="#159a90"/><circle cx="25.5" cy="22.5" r="3.5" fill="#159a90"/><circle cx="16" cy="6" r="5" fill="#e8622c"/>`;
 const ICON = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32">${MARK}</svg>`;
@@ -26,20 +26,34 @@ const NOTICES = `<noscript>This demo needs JavaScript.</noscript>
       }
     </script>`;
 
+const pagesOf = (group: string): DemoPage[] => PAGES.filter(page => page.group === group);
+
 function header(page: DemoPage): string {
   const root = page.path.replace(/[^/]+/g, '..') || './';
-  const links = PAGES.map(
-    ({ path, name }) =>
-      `<a href="${root}${path}"${path === page.path ? ' aria-current="page"' : ''}>${name}</a>`,
+  const link = ({ path, name }: DemoPage): string =>
+    `<a href="${root}${path}"${path === page.path ? ' aria-current="page"' : ''}>${name}</a>`;
+  const links = GROUPS.map(
+    group => `<div role="group" aria-label="${group}">${pagesOf(group).map(link).join('')}</div>`,
   );
+  const lead = page.firstAction && `<p class="lead">${page.summary} <b>${page.firstAction}</b></p>`;
   return `<header>
   <h1><svg viewBox="0 0 32 32" aria-hidden="true">${MARK}</svg>tabring</h1>
   ${page.isLive ? LIVE_CONTROLS : ''}
   <nav aria-label="Demos">${links.join('')}</nav>
+  ${lead ?? ''}
 </header>`;
 }
 
-/** Fills in the markup that all demo pages share, at the comments `frame:head`, `frame:header` and `frame:notices`. */
+/** Every page in one sentence, for the home page. */
+function directory(): string {
+  const item = ({ path, name, summary }: DemoPage): string =>
+    `<li><a href="./${path}">${name}</a> ${summary}</li>`;
+  return GROUPS.map(
+    group => `<div><h3>${group}</h3><ul>${pagesOf(group).map(item).join('')}</ul></div>`,
+  ).join('');
+}
+
+/** Fills in the markup that all demo pages share, at the comments `frame:head`, `frame:header`, `frame:directory` and `frame:notices`. */
 export const DEMO_FRAME: Plugin = {
   name: 'tabring:demo-frame',
   transformIndexHtml: {
@@ -51,6 +65,7 @@ export const DEMO_FRAME: Plugin = {
       return html
         .replace('<!-- frame:head -->', HEAD)
         .replace('<!-- frame:header -->', header(page))
+        .replace('<!-- frame:directory -->', directory)
         .replace('<!-- frame:notices -->', NOTICES);
     },
   },

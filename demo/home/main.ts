@@ -21,6 +21,12 @@ find('#signaling', HTMLElement).textContent = element.signaling
 offerSnapshots(() => element.ring);
 
 store.keys = FIRST_KEYS;
+// The first click on Store has something to store.
+void store.updateComplete.then(() => {
+  for (const field of store.renderRoot.querySelectorAll<HTMLInputElement>('[placeholder]')) {
+    field.value ||= field.placeholder;
+  }
+});
 store.addEventListener('keyselect', ({ key }) => (view.key = key));
 store.addEventListener('keyschange', ({ keys }) => {
   element.ring?.put(LIST_KEY, keys).catch((error: unknown) => {

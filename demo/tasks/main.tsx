@@ -6,6 +6,7 @@ import { pageOptions } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { showPeer, startFrame } from '../frame/frame.ts';
 import { Board } from './board.tsx';
+import { StoredData } from './stored-data.tsx';
 
 const options = pageOptions('tasks');
 
@@ -20,7 +21,13 @@ function App() {
     const { title, advice } = explainError(error);
     return <p role="alert">{`${title}. ${advice} Reload the page to try again.`}</p>;
   }
-  return ring ? <Board ring={ring} name={peerName(ring.id)} /> : <p className="hint">Joining…</p>;
+  if (!ring) return <p className="hint">Joining…</p>;
+  return (
+    <>
+      <Board ring={ring} name={peerName(ring.id)} />
+      <StoredData ring={ring} />
+    </>
+  );
 }
 
 startFrame(options);

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build } from 'vite';
@@ -25,6 +26,7 @@ Builds into dist/ (or FOLDER):
   tabring-member.js, member/             the always-on peer and its page; it also needs Chromium
   *.licenses.md                          the licenses of the dependencies in these bundles
   demo/                                  the demo, for any static host (not in the package)
+  manual/                                the documentation site, to be served at /manual/ (not in the package)
   sizes.json                             the sizes of the bundles (not in the package)
 Fails if an entry point exceeds its size budget, unless --any-size is given.`;
 
@@ -37,6 +39,7 @@ const ENTRIES = {
   simulation: 'src/simulation/index.ts',
   collections: 'src/services/collections/index.ts',
   'collections-elements': 'src/services/collections/elements/index.ts',
+  'ring-data': 'src/services/collections/elements/ring-data/index.ts',
   react: 'src/react/index.ts',
   objects: 'src/services/objects/index.ts',
   queues: 'src/services/queues/index.ts',
@@ -69,7 +72,11 @@ const SIGNALING_PARTS = [
   'src/runtime/bootstrap/peerjs-peer.ts',
 ];
 
-type Options = { readonly out: string; readonly isAnySizeFine: boolean };
+type Options = {
+  readonly out: string;
+  readonly isAnySizeFine: boolean;
+  readonly hasManual: boolean;
+};
 
 /** Returns null for `--help`. */
 function parseOptions(args: readonly string[]): Options | null {
@@ -78,12 +85,14 @@ function parseOptions(args: readonly string[]): Options | null {
     options: {
       out: { type: 'string' },
       'any-size': { type: 'boolean' },
+      // `npm run build` passes it. Packing and installing from git do not.
+      manual: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
   });
   if (values.help === true) return null;
   const out = resolve(values.out ?? join(ROOT, 'dist'));
-  return { out, isAnySizeFine: values['any-size'] === true };
+  return { out, isAnySizeFine: values['any-size'] === true, hasManual: values.manual === true };
 }
 
 /** Whether an import is installed with the package. Helpers of the compiler are not. */
@@ -196,7 +205,7 @@ function assertOurs(out: string): void {
   );
 }
 
-async function main({ out, isAnySizeFine }: Options): Promise<void> {
+async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
   assertOurs(out);
   rmSync(out, { recursive: true, force: true });
   mkdirSync(out, { recursive: true });
@@ -222,6 +231,9 @@ async function main({ out, isAnySizeFine }: Options): Promise<void> {
   console.log(`\n${describeSizes(sizes)}\n\nbuilt into ${out}`);
   const excess = overBudget(sizes);
   if (excess.length > 0 && !isAnySizeFine) throw new Error(excess.join('\n'));
+  if (!hasManual) return;
+  const script = join(ROOT, 'scripts/manual/build.js');
+  execFileSync(process.execPath, [script, join(out, 'manual')], { stdio: 'inherit' });
 }
 
 try {

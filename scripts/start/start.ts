@@ -10,6 +10,7 @@ import {
 } from 'vite';
 import shared from '../../vite.config.ts';
 import { builtPages, tellPages } from './built-pages.ts';
+import { MANUAL_PATH, WITH_MANUAL } from './manual.ts';
 import { whenParentEnds } from '../../member/parent.ts';
 import { SignalingProcess } from '../signaling-process.ts';
 import {
@@ -94,7 +95,12 @@ async function startDemo(
     ...(LOOPBACK.has(host) ? {} : { allowedHosts: true as const }),
     ...(target === undefined ? {} : { proxy: { [SIGNALING_PATH]: { target, ws: true } } }),
   };
-  const config: InlineConfig = { configFile: false, base: '/', customLogger: demoLogger() };
+  const config: InlineConfig = {
+    configFile: false,
+    base: '/',
+    customLogger: demoLogger(),
+    plugins: [WITH_MANUAL],
+  };
   if (pages !== null) {
     const built: InlineConfig = { appType: 'mpa', build: { outDir: pages }, preview: server };
     return preview(mergeConfig(shared, { ...config, ...built }));
@@ -115,6 +121,7 @@ function demoLogger(): Logger {
 
 function describe(urls: readonly string[], signaling: SignalingProcess | undefined): string {
   const lines = ['', 'tabring demo', ...urls.map(url => `  open  ${url}  (in two tabs, or more)`)];
+  lines.push(...urls.slice(0, 1).map(url => `  manual: ${new URL(MANUAL_PATH, url).href}`));
   if (signaling) {
     const { pid, port, url } = signaling;
     const stop = process.platform === 'win32' ? `taskkill /F /PID ${pid}` : `kill ${pid}`;

@@ -28,6 +28,7 @@ import { observePart } from './runs/observed-runs.ts';
 import type { RowCall } from './offline/contract.ts';
 import { isInDraft } from './offline/drafting.ts';
 import { OfflineLink } from './offline/on-demand.ts';
+import { openedNames } from './opened-names.ts';
 import { PendingWrites } from './writes/pending-writes.ts';
 import { Query, type QueryContext } from './queries/query.ts';
 import { readWhere } from './queries/query-steps.ts';
@@ -138,6 +139,7 @@ export class Collection<Row, Input = Row> extends Resource {
       onWrite: written => (this.#offline ?? this.#copy)?.onWrite(written),
     };
     contexts.set(this, this.#context);
+    openedNames(ring).add(name);
     this.#upkeep = new IndexUpkeep(this.#context, this.#indexes);
     this.#queue = WriteQueue.of(ring, name);
     this.#conflicts = new RowConflicts(this.#context);

@@ -177,7 +177,7 @@ import type { Tabring } from 'tabring';
 import { type RingView, type TabRing } from 'tabring/elements';
 import type { Collection } from 'tabring/collections';
 import { useRow, useRows } from 'tabring/react';
-${'collections/elements drive/elements elements/simulation management/elements sites/elements streams/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
+${'collections/elements collections/elements/ring-data drive/elements elements/simulation management/elements sites/elements streams/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
 
 /** Fails with the names of the elements that have no JSX type. */
 export const untyped: never[] = [] as Exclude<keyof HTMLElementTagNameMap, keyof JSX.IntrinsicElements>[];
@@ -208,6 +208,7 @@ export function Board({ ring }: { ring?: Tabring }) {
       <ring-log lines-max={5} paused></ring-log>
       <ring-status></ring-status>
       <ring-outbox ring={ring} describe={({ name }) => name}></ring-outbox>
+      <ring-data ring={ring} editable></ring-data>
       <ring-transaction phaseMs={500}></ring-transaction>
       {/* @ts-expect-error: properties are checked */}
       <tab-ring network={5}></tab-ring>

@@ -21,11 +21,11 @@ export function buildPackage(): void {
     return built !== undefined && modifiedMs < built.mtimeMs;
   });
   if (isFresh) return;
-  const { status, stdout, stderr } = spawnSync('npm', ['run', 'build', '--', '--any-size'], {
+  const args = ['--import', 'tsx', 'scripts/build/build.ts', '--any-size'];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: ROOT,
     encoding: 'utf8',
     timeout: BUILD_MS,
-    shell: process.platform === 'win32',
   });
   if (status !== 0) throw new Error(`npm run build: ${stdout}\n${stderr}`);
 }

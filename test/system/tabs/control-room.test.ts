@@ -21,6 +21,8 @@ describe('the control room', () => {
       await button(second.page, "Break the shop's payment").click();
       await shows(second, '#shop', 'out of order');
 
+      await shows(second, '[data-featured]', 'repair');
+      for (const { page } of [first, second]) await page.getByText('Other loops').click();
       const balance = second.page.locator('[data-loop=balance]');
       await balance.getByLabel('Mode').selectOption('off');
       await shows(first, '[data-loop=balance] [part=state]', 'off');

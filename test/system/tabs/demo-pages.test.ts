@@ -21,6 +21,8 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await page.bringToFront();
     await page.locator('ring-view .count').waitFor();
     for (const part of ['pre', 'ring-view svg.ring']) await assertOnFirstScreen(page.locator(part));
+    await page.getByRole('button', { name: 'Store', exact: true }).click();
+    await page.getByText('Stored “greeting”.').waitFor();
     await runSnippet(page);
     await page.locator('ring-store [part=key]', { hasText: 'hello' }).click();
     for (const name of ['Technical details', 'Event log']) await page.getByText(name).click();
@@ -30,7 +32,7 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
 
   async Bank(page) {
     await page.getByRole('button', { name: 'Transfer' }).click();
-    await page.getByText('committed in').first().waitFor();
+    await page.getByText(', committed.').first().waitFor();
     await page.locator('ring-transaction .outcome').waitFor();
     await assertOnFirstScreen(page.locator('ring-transaction svg.ring'));
     await assertAccessible(page, 'after a transfer');
@@ -55,6 +57,8 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Move to Doing' }).click();
     await page.getByRole('region', { name: 'Doing' }).getByText('Water the plants').waitFor();
+    await page.getByText('Stored data').click();
+    await page.locator('ring-data td', { hasText: 'Water the plants' }).waitFor();
     await assertAccessible(page, 'with a card');
   },
 

@@ -155,6 +155,27 @@ describe('the demo', () => {
     assert.ok(await untilTrue(shows, Boolean, 20_000));
   });
 
+  it('shows thumbnails, sorts, searches, and deletes a selection with one undo', async () => {
+    const names = (): Promise<string[]> => bob.locator('tr[data-file] bdi').allTextContents();
+    await bob
+      .locator('tr', { hasText: 'Ring.png' })
+      .locator('img')
+      .evaluate((image: HTMLImageElement) => image.decode());
+    const before = await names();
+    await button(bob, 'Name').click();
+    assert.deepEqual(await names(), before.toReversed());
+    await button(bob, 'Name').click();
+    await bob.getByLabel('Search this folder').fill('RING.p');
+    assert.deepEqual(await names(), ['Ring.png']);
+    await bob.getByLabel('Search this folder').clear();
+    for (const name of ['Ring.png', 'Film.webm']) await bob.getByLabel(`Select ${name}`).check();
+    await button(bob, 'Delete 2 items').click();
+    await bob.getByText('Moved 2 items to the trash.').waitFor();
+    await button(ann, 'Ring.png').waitFor({ state: 'detached' });
+    await button(bob, 'Undo').click();
+    for (const name of ['Ring.png', 'Film.webm']) await button(ann, name).waitFor();
+  });
+
   it('backs a folder up, and restores it in another browser', async () => {
     // A backup needs two other browsers, so the third one is opened first.
     const [owner, fresh] = [bob, await visitDrive()];

@@ -87,6 +87,29 @@ export async function remove(drive: Drive, { path, name }: Entry): Promise<Notic
   return { text: `Moved “${name}” to the trash.`, undo: () => undelete(drive, id) };
 }
 
+/** Goes on after an entry that fails, and names it. */
+export async function removeAll(
+  drive: Drive,
+  entries: readonly Entry[],
+  job: Job,
+): Promise<Notice> {
+  const ids: string[] = [];
+  const problems: string[] = [];
+  for (const { path, name } of entries) {
+    if (job.signal.aborted) break;
+    job.report(`Moving “${name}” to the trash`, ids.length / entries.length);
+    await drive.remove(path).then(
+      ({ id }) => ids.push(id),
+      (error: unknown) => problems.push(`“${name}” was not moved. ${describeError(error)}`),
+    );
+  }
+  const undo = async (): Promise<Notice> => {
+    for (const id of ids) await drive.undelete(id);
+    return { text: `Restored ${count(ids.length, 'item')}.` };
+  };
+  return { text: `Moved ${count(ids.length, 'item')} to the trash.`, problems, undo };
+}
+
 export async function undelete(drive: Drive, id: string): Promise<Notice> {
   return { text: `Restored “${(await drive.undelete(id)).path}”.` };
 }

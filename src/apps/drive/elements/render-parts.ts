@@ -3,6 +3,7 @@ import { guard } from 'lit/directives/guard.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { FileId } from '../../../services/files/index.ts';
 import type { Entry, TrashEntry } from '../types.ts';
+import type { Arrangement, SortField } from './arrangement.ts';
 import type { Safety } from './status-controller.ts';
 import { formatSize, formatTime } from './words.ts';
 
@@ -46,6 +47,8 @@ export function renderCrumbs(
 }
 
 export interface ListContext {
+  readonly arrangement: Arrangement;
+  thumbnailOf(entry: Entry): string | undefined;
   safetyOf(id: FileId): Safety | undefined;
   open(entry: Entry): void;
   showDetails(entry: Entry): void;
@@ -55,14 +58,17 @@ export interface ListContext {
 export function renderEntries(entries: readonly Entry[], context: ListContext): TemplateResult {
   const row = (entry: Entry): unknown => {
     const safety = entry.kind === 'file' ? context.safetyOf(entry.file) : undefined;
-    return guard([entry, safety], () => renderEntry(entry, safety, context));
+    const isSelected = context.arrangement.isSelected(entry);
+    return guard([entry, safety, isSelected, context.thumbnailOf(entry)], () =>
+      renderEntry(entry, safety, context),
+    );
   };
   return html`<table part="list" @keydown=${moveFocus}>
     <thead>
       <tr>
-        <th>Name</th>
-        <th class="size">Size</th>
-        <th class="time">Modified</th>
+        ${renderHeading('Name', 'name', 'title', context.arrangement)}
+        ${renderHeading('Size', 'size', 'size', context.arrangement)}
+        ${renderHeading('Modified', 'modifiedAt', 'time', context.arrangement)}
         <th class="safety">Status</th>
         <th class="more"><span class="visually-hidden">Actions</span></th>
       </tr>
@@ -73,11 +79,33 @@ export function renderEntries(entries: readonly Entry[], context: ListContext): 
   </table>`;
 }
 
+function renderHeading(
+  label: string,
+  field: SortField,
+  style: string,
+  arrangement: Arrangement,
+): TemplateResult {
+  const direction = arrangement.isDescending ? 'descending' : 'ascending';
+  return html`<th class=${style} aria-sort=${field === arrangement.field ? direction : nothing}>
+    <button @click=${() => arrangement.sortBy(field)}>${label}</button>
+  </th>`;
+}
+
+/** A name that does not fit is cut before its extension. */
+function renderName({ name, kind }: Entry): TemplateResult {
+  const at = kind === 'file' ? name.search(/(?<=.)\.\w{1,8}$/) : -1;
+  if (at < 0) return html`<bdi>${name}</bdi>`;
+  // prettier-ignore
+  return html`<bdi class="split"><span>${name.slice(0, at)}</span><span>${name.slice(at)}</span></bdi>`;
+}
+
 function renderEntry(
   entry: Entry,
   safety: Safety | undefined,
   context: ListContext,
 ): TemplateResult {
+  const { arrangement } = context;
+  const thumbnail = context.thumbnailOf(entry);
   const file = entry.kind === 'file' ? entry : undefined;
   return html`<tr
     data-file=${file?.file ?? nothing}
@@ -86,9 +114,22 @@ function renderEntry(
     @dragstart=${(event: DragEvent) => context.onDragStart(event, entry)}
   >
     <td>
-      <button class="name" title=${entry.name} @click=${() => context.open(entry)}>
-        ${icon(entry.kind)}<bdi>${entry.name}</bdi>
-      </button>
+      <div class="entry">
+        <input
+          type="checkbox"
+          aria-label="Select ${entry.name}"
+          .checked=${arrangement.isSelected(entry)}
+          @change=${() => arrangement.toggle(entry)}
+        />
+        <button
+          class="name"
+          title=${entry.name}
+          aria-label=${entry.name}
+          @click=${() => context.open(entry)}
+        >
+          ${thumbnail ? html`<img src=${thumbnail} alt="" loading="lazy" draggable="false" />` : icon(entry.kind)}${renderName(entry)}
+        </button>
+      </div>
     </td>
     <td class="size">${file && formatSize(file.size)}</td>
     <td class="time">${file && formatTime(file.modifiedAt)}</td>

@@ -5,7 +5,8 @@ import { controls, customElement, theme } from '../../../elements/index.ts';
 import type { Drive } from '../drive.ts';
 import type { Entry, TrashEntry } from '../types.ts';
 import { Activity, type Notice } from './activity.ts';
-import { download, moveInto, undelete, upload, type FolderAction } from './commands.ts';
+import { Arrangement } from './arrangement.ts';
+import { download, moveInto, removeAll, undelete, upload, type FolderAction } from './commands.ts';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines an element.
 import './entry-dialog.ts';
 import type { DialogContext } from './entry-dialog.ts';
@@ -18,6 +19,10 @@ import { count, describeError } from './words.ts';
 
 /** The type of a drag that started at a row. */
 const ENTRY_TYPE = 'application/x-tabring-entry';
+
+/** A thumbnail is the picture itself, so only small pictures get one. */
+const THUMBNAIL_BYTES_MAX = 1e6;
+const PICTURE = /\.(avif|gif|jpe?g|png|webp)$/i;
 
 /**
  * @summary A file manager for a drive: upload, preview, play, download, move, versions and trash.
@@ -47,7 +52,16 @@ export class RingDrive extends LitElement {
   readonly #folder = new FolderController(this, () => [this.drive, this.path, this.pages.at(-1)]);
   readonly #status = new StatusController(this, () => this.drive?.files);
   readonly #activity = new Activity(this);
+  readonly #arrangement = new Arrangement(this);
   readonly #list: ListContext = {
+    arrangement: this.#arrangement,
+    thumbnailOf: entry =>
+      this.streaming &&
+      entry.kind === 'file' &&
+      entry.size <= THUMBNAIL_BYTES_MAX &&
+      PICTURE.test(entry.name)
+        ? this.drive?.files.url(entry.file)
+        : undefined,
     safetyOf: id => this.#status.of(id),
     open: entry => (entry.kind === 'folder' ? this.#go(entry.path) : this.#openDialog(entry)),
     showDetails: entry => this.#openDialog(entry),
@@ -63,6 +77,7 @@ export class RingDrive extends LitElement {
     if (!changed.has('path') && !changed.has('drive')) return;
     this.path = (this.path ?? '').replace(/^\/|\/$/g, ''); // Null after the attribute is removed.
     this.pages = [];
+    this.#arrangement.reset();
     this.trash = this.dialog = undefined;
   }
 
@@ -90,7 +105,7 @@ export class RingDrive extends LitElement {
             ${trash ? this.#renderTrashButtons(drive) : this.#renderButtons(drive)}
           </div>
         </div>
-        ${trash ? this.#renderTrash(drive, trash.entries) : this.#renderFolder()}
+        ${trash ? this.#renderTrash(drive, trash.entries) : this.#renderFolder(drive)}
         ${this.#activity.render()}
       </div>
       ${this.#renderDialog()}`;
@@ -107,7 +122,7 @@ export class RingDrive extends LitElement {
       if (items.length > 0) void this.#activity.run(job => upload(drive, path, items, job));
     };
     return html`<button class="primary" @click=${pick('#files')}>Add files</button>
-      <button @click=${pick('#folder')}>Add folder</button>
+      <button @click=${pick('#folder')}>Upload folder</button>
       <button @click=${() => this.#openDialog(undefined)}>New folder</button>
       <button @click=${() => this.#activity.run(job => download(drive, here, job))}>
         Download zip
@@ -123,10 +138,11 @@ export class RingDrive extends LitElement {
       <input id="folder" type="file" webkitdirectory hidden @change=${onPicked} />`;
   }
 
-  #renderFolder(): TemplateResult {
+  #renderFolder(drive: Drive): TemplateResult {
     const { entries, next, error } = this.#folder.listing;
     const { pages } = this;
     return html`${error ? html`<p class="error" role="alert">${describeError(error)}</p>` : nothing}
+    ${entries?.length ? this.#renderTools(drive, entries, next !== undefined || pages.length > 0) : nothing}
     ${this.#renderEntries(entries)}
     ${
       next === undefined && pages.length === 0
@@ -148,6 +164,26 @@ export class RingDrive extends LitElement {
     }`;
   }
 
+  #renderTools(drive: Drive, entries: readonly Entry[], isPaged: boolean): TemplateResult {
+    const arrangement = this.#arrangement;
+    const selected = arrangement.apply(entries).filter(entry => arrangement.isSelected(entry));
+    const label = isPaged ? 'Search this page' : 'Search this folder';
+    const trash = (): void => {
+      arrangement.reset();
+      void this.#activity.run(job => removeAll(drive, selected, job));
+    };
+    return html`<div class="buttons tools">
+      <input
+        type="search"
+        aria-label=${label}
+        placeholder=${label}
+        .value=${arrangement.search}
+        @input=${({ target }: Event) => arrangement.find((target as HTMLInputElement).value)}
+      />
+      ${selected.length > 0 ? html`<button @click=${trash}>Delete ${count(selected.length, 'item')}</button>` : nothing}
+    </div>`;
+  }
+
   #renderEntries(entries: Listing['entries']): TemplateResult {
     if (entries === undefined) return html`<p class="empty">Reading the folder…</p>`;
     if (entries === null) {
@@ -155,7 +191,9 @@ export class RingDrive extends LitElement {
         <b>This folder does not exist</b>It may have been moved or deleted.
       </p>`;
     }
-    if (entries.length > 0) return renderEntries(entries, this.#list);
+    const found = this.#arrangement.apply(entries);
+    if (found.length > 0) return renderEntries(found, this.#list);
+    if (entries.length > 0) return html`<p class="empty">No name contains this text.</p>`;
     return html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
   }
 

@@ -118,6 +118,68 @@ export const listStyles = css`
     justify-content: space-between;
     margin-block-end: 0.75rem;
   }
+  .toolbar .buttons,
+  .tools {
+    flex-wrap: nowrap;
+    min-inline-size: 0;
+    white-space: nowrap;
+  }
+  /* The padding keeps the focus indicator inside the scrolling row. */
+  .toolbar .buttons {
+    margin: -4px;
+    padding: 4px;
+    overflow-x: auto;
+    scrollbar-width: thin;
+  }
+  .toolbar .buttons button {
+    flex: none;
+  }
+  .tools input {
+    flex: 0 1 16rem;
+    min-inline-size: 0;
+  }
+  .entry {
+    display: flex;
+    gap: 0.25rem;
+    align-items: center;
+  }
+  .entry input {
+    flex: none;
+    inline-size: 1rem;
+    min-block-size: 0;
+    margin: 0.5rem;
+    accent-color: var(--_peer);
+  }
+  .entry .name {
+    min-inline-size: 0;
+  }
+  .name img {
+    flex: none;
+    inline-size: 2rem;
+    block-size: 2rem;
+    margin-inline: -0.375rem;
+    border-radius: 0.25rem;
+    object-fit: cover;
+  }
+  .split {
+    display: flex;
+  }
+  .split :first-child {
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
+  th button {
+    padding: 0;
+    border: 0;
+    background: none;
+    color: inherit;
+  }
+  [aria-sort='ascending'] button::after {
+    content: ' ↑' / '';
+  }
+  [aria-sort='descending'] button::after {
+    content: ' ↓' / '';
+  }
   .empty {
     display: grid;
     gap: 0.25rem;
@@ -283,7 +345,7 @@ export const listStyles = css`
       padding-block: 0 0.4rem;
     }
     td.size {
-      padding-inline: 2.35rem 0.25rem;
+      padding-inline: 4.6rem 0.25rem;
     }
     [data-folder] :is(.size, .safety) {
       display: none;

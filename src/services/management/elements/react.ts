@@ -5,7 +5,7 @@ import type { RingLoops } from './ring-loops/ring-loops.ts';
 /** The management elements in React's JSX. */
 export interface ReactManagementElements {
   'ring-inspector': ReactProps<RingInspector, 'ring'>;
-  'ring-loops': ReactProps<RingLoops, 'ring'>;
+  'ring-loops': ReactProps<RingLoops, 'ring' | 'featured'>;
 }
 
 /** @ts-ignore: an application may lack React's types. */

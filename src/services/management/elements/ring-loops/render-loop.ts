@@ -6,9 +6,11 @@ import { formatDuration } from '../shared.ts';
 import { describeGoal, renderChart } from './render-chart.ts';
 
 const MODES = ['on', 'advise', 'off'] as const;
+const FEATURED_DECISIONS_MAX = 5;
 
 export interface LoopView {
   readonly nowMs: number;
+  readonly isFeatured: boolean;
   /** Why the last change of this loop's policy was refused. */
   readonly error: string | undefined;
   describe(entry: JournalEntry): string;
@@ -19,8 +21,17 @@ export interface LoopView {
 export function renderLoop(loop: LoopStatus, view: LoopView): TemplateResult {
   const { name, scope, label, state, reason, goal } = loop;
   const value = loop.samples.at(-1)?.value;
-  const last = loop.journal.at(-1);
-  return html`<li part="loop" data-loop=${name} data-state=${state}>
+  const decisions = loop.journal.slice(view.isFeatured ? -FEATURED_DECISIONS_MAX : -1).toReversed();
+  const policy = html`<div class="policy" role="group" aria-label="Policy of ${name}">
+    ${renderMode(loop, view)} ${renderBound(loop, 'min', view)} ${renderBound(loop, 'max', view)}
+    <p class="muted unit">Limits for: ${label}</p>
+  </div>`;
+  return html`<li
+    part="loop"
+    data-loop=${name}
+    data-state=${state}
+    ?data-featured=${view.isFeatured}
+  >
     <div class="title">
       <p><b>${name}</b> <span class="muted">${scope === 'tab' ? 'this tab' : 'ring'}</span></p>
       <p class="muted">${label}</p>
@@ -34,17 +45,17 @@ export function renderLoop(loop: LoopStatus, view: LoopView): TemplateResult {
     </div>
     <div class="words">
       <p><span class="state ${state}" part="state">${state}</span> ${reason}</p>
-      <p class="muted" part="decision">
-        ${
-          last
-            ? `${formatDuration(view.nowMs - last.atMs)} ago: ${view.describe(last)}`
-            : 'No decision yet.'
-        }
-      </p>
+      ${decisions.length === 0 ? html`<p class="muted" part="decision">No decision yet.</p>` : nothing}
+      ${decisions.map(entry => html`<p class="muted" part="decision">${formatDuration(view.nowMs - entry.atMs)} ago: ${view.describe(entry)}</p>`)}
     </div>
-    <div class="policy" role="group" aria-label="Policy of ${name}">
-      ${renderMode(loop, view)} ${renderBound(loop, 'min', view)} ${renderBound(loop, 'max', view)}
-    </div>
+    ${
+      view.isFeatured
+        ? html`<details>
+            <summary>Policy</summary>
+            ${policy}
+          </details>`
+        : policy
+    }
     ${view.error ? html`<p class="error" role="alert">${view.error}</p>` : nothing}
   </li>`;
 }

@@ -40,6 +40,24 @@ export const styles = css`
     background: var(--_tint);
   }
 
+  li[data-featured] {
+    grid-template-columns: minmax(0, 1fr);
+  }
+
+  [data-featured] svg {
+    block-size: 8rem;
+  }
+
+  summary {
+    padding-block: 0.4rem;
+    cursor: pointer;
+  }
+
+  .policy .unit {
+    grid-column: 1 / -1;
+    font-size: 0.8rem;
+  }
+
   path {
     fill: none;
     stroke-width: 1.5;

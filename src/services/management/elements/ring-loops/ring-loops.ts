@@ -11,7 +11,7 @@ import {
 import { sharedTime } from '../../../../kit/time/index.ts';
 import type { Tabring } from '../../../../index.ts';
 import { messageOf } from '../../errors.ts';
-import type { JournalEntry } from '../../loop/status.ts';
+import type { JournalEntry, LoopStatus } from '../../loop/status.ts';
 import type { Manager, PolicyPatch } from '../../manager-types.ts';
 import { managerOf } from '../../registry.ts';
 import { sharedStyles, Ticker } from '../shared.ts';
@@ -39,6 +39,9 @@ export class RingLoops extends LitElement {
 
   /** The ring, for an element outside of a `<tab-ring>`. */
   @property({ attribute: false }) ring: Tabring | undefined;
+
+  /** The name of a loop to show first, with its recent decisions. Its policy and the other loops are folded away. */
+  @property() featured = '';
 
   readonly #rings = new RingController(this);
   readonly #query = new QueryController(this);
@@ -78,22 +81,33 @@ export class RingLoops extends LitElement {
     const loops = manager.loops();
     const nowMs = sharedTime(manager.ring).now();
     const peers = manager.ring.snapshot().links.map(({ peer }) => peer);
-    const rows = repeat(
-      loops,
-      ({ name }) => name,
-      loop =>
-        renderLoop(loop, {
-          nowMs,
-          error: this.#errors.get(loop.name),
-          describe: entry => describe(entry, peers),
-          change: section => this.#change(manager, loop.name, section),
-        }),
-    );
-    return html`<ul aria-label="Loops">
-        ${rows}
+    const featured = loops.find(({ name }) => name === this.featured);
+    const rows = (some: readonly LoopStatus[]): unknown =>
+      repeat(
+        some,
+        ({ name }) => name,
+        loop =>
+          renderLoop(loop, {
+            nowMs,
+            isFeatured: loop === featured,
+            error: this.#errors.get(loop.name),
+            describe: entry => describe(entry, peers),
+            change: section => this.#change(manager, loop.name, section),
+          }),
+      );
+    const rest = html`<ul aria-label="Loops">
+        ${rows(loops.filter(loop => loop !== featured))}
       </ul>
       ${loops.length === 0 ? html`<p class="muted">The manager has no loops.</p>` : nothing}
       ${this.#query.render(manager)}`;
+    if (!featured) return rest;
+    return html`<ul aria-label="Featured loop">
+        ${rows([featured])}
+      </ul>
+      <details>
+        <summary>Other loops and queries</summary>
+        ${rest}
+      </details>`;
   }
 
   readonly #onVisibility = (): void => this.requestUpdate();

@@ -4,7 +4,7 @@ import { Converter, ReflectionKind } from 'typedoc';
 export function load({ converter }) {
   converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const entry of project.getChildrenByKind(ReflectionKind.Module)) {
-      const name = entry.name.replace(/^(services|apps)\//, '');
+      const name = entry.name.replace(/^(services|apps|kit)\//, '');
       entry.name = name === 'index' ? 'tabring' : `tabring/${name}`;
     }
   });

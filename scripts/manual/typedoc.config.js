@@ -11,7 +11,14 @@ export default {
   includeVersion: true,
   entryPoints,
   tsconfig: 'tsconfig.json',
-  out: '../../dist/reference',
+  // One Markdown page for each entry point. The site renders and searches them like its other pages.
+  router: 'module',
+  entryFileName: 'index',
+  flattenOutputFiles: true,
+  hidePageHeader: true,
+  hideBreadcrumbs: true,
+  useCustomAnchors: true,
+  customAnchorsFormat: 'curlyBrace',
   readme: 'none',
   // `npm run types` checks the types, with the project's own compiler.
   skipErrorChecking: true,
@@ -23,5 +30,5 @@ export default {
   blockTags: [...OptionDefaults.blockTags, '@slot', '@csspart', '@cssprop'],
   // Some signatures name internal types, and Lit's inherited comments link to Lit's own.
   validation: { notExported: false, invalidLink: false },
-  plugin: ['./entry-names.js'],
+  plugin: ['typedoc-plugin-markdown', './entry-names.js'],
 };

@@ -1,0 +1,90 @@
+// Builds the documentation site into dist/manual, or into the folder that the first argument names.
+import { execFileSync, execSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const HERE = dirname(fileURLToPath(import.meta.url));
+const ROOT = join(HERE, '../..');
+/** The Markdown that VitePress reads. */
+const PAGES = join(HERE, 'pages');
+
+/** The file of the repository for each page of the site. */
+const SOURCES = new Map([
+  ...readdirSync(join(ROOT, 'docs'))
+    .filter(name => name.endsWith('.md'))
+    .map(name => [`docs/${name}`, name]),
+  ['docs/README.md', 'index.md'],
+  ['README.md', 'overview.md'],
+  ['CHANGELOG.md', 'changelog.md'],
+  ['BENCHMARKS.md', 'benchmarks.md'],
+  ['signaling/README.md', 'signaling.md'],
+]);
+
+function install() {
+  const changedMs = path => statSync(join(HERE, path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  if (changedMs('node_modules/.package-lock.json') >= changedMs('package-lock.json')) return;
+  execSync('npm ci --include=dev --ignore-scripts', { cwd: HERE, stdio: 'inherit' });
+}
+
+function runTool(script, ...args) {
+  const path = join(HERE, 'node_modules', script);
+  execFileSync(process.execPath, [path, ...args], { cwd: HERE, stdio: 'inherit' });
+}
+
+/** A link of the repository as a link of the site. A link to a source file becomes its text. */
+function relink(source, image, text, target) {
+  const [path, anchor] = target.split('#');
+  const file = posix.join(posix.dirname(source), path);
+  if (image) return `![${text}](../../../${file})`;
+  if (file === 'docs/README.md' && anchor === 'api-reference') {
+    return `[${text}](reference/index.md)`;
+  }
+  const page = SOURCES.get(file);
+  return page ? `[${text}](${page}${anchor ? `#${anchor}` : ''})` : text;
+}
+
+function copyPages() {
+  for (const [source, page] of SOURCES) {
+    const text = readFileSync(join(ROOT, source), 'utf8')
+      .replaceAll(/^ *<!--.*-->\n/gm, '')
+      .replaceAll(/(!?)\[([^\]\n]+)\]\((?!https?:|#)([^)\s]+)\)/g, (_, image, label, target) =>
+        relink(source, image, label, target),
+      );
+    writeFileSync(join(PAGES, page), text);
+  }
+}
+
+/** Only exports and their members stay headings; "Returns" and the like become bold text. */
+function tidyReference(folder) {
+  const pages = new Map(
+    readdirSync(folder).map(name => [name, readFileSync(join(folder, name), 'utf8')]),
+  );
+  for (const [name, text] of pages) {
+    let sectionCount = 0;
+    const tidy = text
+      .replaceAll(/^(#{1,6}) (.+)$/gm, (line, marks, title) => {
+        if (title.includes(' {#')) return `${marks.slice(0, 4)} ${title}`;
+        // An id made from the title could be that of an export.
+        return marks.length > 3 ? `**${title}**` : `${line} {#kind-of-export-${sectionCount++}}`;
+      })
+      // Constructors and parameters have no heading to link to.
+      .replaceAll(/\[([^\]\n]+)\]\(([\w.-]*)#([^)]+)\)/g, (link, label, page, id) =>
+        pages.get(page || name)?.includes(`{#${id}}`) ? link : label,
+      );
+    writeFileSync(join(folder, name), tidy);
+  }
+}
+
+const out = resolve(process.argv[2] ?? join(ROOT, 'dist/manual'));
+install();
+rmSync(PAGES, { recursive: true, force: true });
+mkdirSync(PAGES);
+try {
+  runTool('typedoc/bin/typedoc', '--out', join(PAGES, 'reference'), '--logLevel', 'Error');
+  tidyReference(join(PAGES, 'reference'));
+  copyPages();
+  runTool('vitepress/bin/vitepress.js', 'build', '.', '--outDir', out);
+} finally {
+  rmSync(PAGES, { recursive: true, force: true });
+}

@@ -1,0 +1,180 @@
+import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { property } from 'lit/decorators.js';
+import { keyed } from 'lit/directives/keyed.js';
+import { controls, customElement, RingController, theme } from '../../../../elements/index.ts';
+import type { Tabring } from '../../../../index.ts';
+import { messageOf } from '../../../../kit/errors.ts';
+import { openedNames } from '../../opened-names.ts';
+import type { StoredRow } from '../../values/stored-row.ts';
+import { describeIndexes, renderRows } from './render-rows.ts';
+import { styles } from './ring-data.styles.ts';
+import {
+  deleteRow,
+  editableFields,
+  readPage,
+  runSql,
+  saveRow,
+  type StoredPage,
+} from './stored-data.ts';
+
+interface View {
+  readonly page?: StoredPage;
+  /** The `after` of each page beyond the first, up to the one shown. */
+  readonly afters?: readonly string[];
+  readonly edited?: StoredRow | undefined;
+  readonly result?: readonly StoredRow[] | undefined;
+}
+
+/** Stops a form's submission, and returns the text of its field. */
+function submitted(event: SubmitEvent): string {
+  event.preventDefault();
+  return new FormData(event.target as HTMLFormElement).get('text') as string;
+}
+
+/**
+ * Shows the stored rows and indexes of collections, runs SQL over them, and shows the outbox. It needs no schema.
+ *
+ * @summary A data browser for developers.
+ * @csspart rows - A table of rows, or the result of a query.
+ * @csspart indexes - The key and the indexes of the collection.
+ */
+@customElement('ring-data')
+export class RingData extends LitElement {
+  static override styles = [theme, controls, styles];
+
+  /** The ring, for an element outside of a `<tab-ring>`. */
+  @property({ attribute: false }) ring: Tabring | undefined;
+  /** Lets the user change and delete rows. The page's validators do not check these edits. */
+  @property({ type: Boolean }) editable = false;
+
+  readonly #rings = new RingController(this);
+  readonly #visited = new Set<string>();
+  #followed: Tabring | undefined;
+  #view: View = {};
+  #error = '';
+  #isBusy = false;
+  /** Generation counter; the result of an older command is ignored. */
+  #generation = 0;
+
+  protected override willUpdate(changed: PropertyValues<this>): void {
+    if (changed.has('ring')) this.#rings.own = this.ring;
+    const { ring } = this.#rings;
+    if (ring === this.#followed) return;
+    this.#followed = ring;
+    this.#generation += 1;
+    this.#visited.clear();
+    this.#view = {};
+    const [first] = ring ? openedNames(ring) : [];
+    void this.#run(async () => (ring && first !== undefined ? this.#read(ring, first) : {}));
+  }
+
+  protected override render(): TemplateResult {
+    const ring = this.#followed;
+    if (!ring) return html`<p class="muted">Not on a ring yet.</p>`;
+    const { page, result } = this.#view;
+    const names = new Set([...openedNames(ring), ...this.#visited]);
+    const show = (name: string): Promise<void> => this.#run(() => this.#read(ring, name));
+    const query = (text: string): Promise<void> => {
+      this.#view = { ...this.#view, result: undefined };
+      return this.#run(async () => ({ result: await runSql(ring, text) }));
+    };
+    return html`<div class="buttons" role="group" aria-label="Collections">
+        ${[...names].map(name => html`<button aria-pressed=${name === page?.name} @click=${() => show(name)}>${name}</button>`)}
+      </div>
+      ${page ? this.#renderPage(ring, page) : nothing}
+      <form @submit=${(event: SubmitEvent) => show(submitted(event))}>
+        <label>Another collection <input name="text" required autocomplete="off" /></label>
+        <button>Open</button>
+      </form>
+      <form @submit=${(event: SubmitEvent) => query(submitted(event))}>
+        <label
+          >SQL
+          <textarea
+            name="text"
+            required
+            spellcheck="false"
+            placeholder=${`SELECT count(*) FROM "${page?.name ?? 'name'}"`}
+          ></textarea>
+        </label>
+        <button>Run</button>
+      </form>
+      <p class="muted" role="status">${this.#isBusy ? 'Working…' : ''}</p>
+      ${this.#error ? html`<p role="alert">${this.#error}</p>` : nothing}
+      ${result ? renderRows('Result', result) : nothing}
+      <ring-outbox .ring=${ring}></ring-outbox>`;
+  }
+
+  #renderPage(ring: Tabring, page: StoredPage): TemplateResult {
+    const { afters = [], edited } = this.#view;
+    const go = (to: readonly string[]) => () => this.#run(() => this.#read(ring, page.name, to));
+    const edit = (row: StoredRow): TemplateResult =>
+      html`<button @click=${() => this.#edit(row)}>Edit</button>`;
+    return html`<p class="muted" part="indexes">
+        Key: ${page.key}. Indexes: ${describeIndexes(page.indexes)}.
+      </p>
+      ${renderRows(`Rows of ${page.name}`, page.rows, this.editable ? edit : undefined)}
+      ${this.editable && edited ? keyed(edited, this.#renderEditor(ring, page, edited)) : nothing}
+      <div class="buttons">
+        <button ?disabled=${afters.length === 0} @click=${go(afters.slice(0, -1))}>Previous</button>
+        <button ?disabled=${page.next === undefined} @click=${go([...afters, page.next ?? ''])}>
+          Next
+        </button>
+        <button @click=${go(afters)}>Refresh</button>
+      </div>`;
+  }
+
+  #renderEditor(ring: Tabring, page: StoredPage, row: StoredRow): TemplateResult {
+    const write = (writing: Promise<void>): Promise<void> =>
+      this.#run(() => writing.then(() => this.#read(ring, page.name, this.#view.afters)));
+    return html`<form
+      @submit=${(event: SubmitEvent) => write(saveRow(ring, page, row, submitted(event)))}
+    >
+      <label
+        >Row as JSON
+        <textarea
+          name="text"
+          rows="8"
+          spellcheck="false"
+          .value=${JSON.stringify(editableFields(row), null, 2)}
+        ></textarea>
+      </label>
+      <button class="primary">Save</button>
+      <button type="button" @click=${() => write(deleteRow(ring, page, row))}>
+        Delete the row
+      </button>
+      <button type="button" @click=${() => this.#edit(undefined)}>Cancel</button>
+    </form>`;
+  }
+
+  #edit(edited: StoredRow | undefined): void {
+    this.#view = { ...this.#view, edited };
+    this.requestUpdate();
+  }
+
+  async #read(ring: Tabring, name: string, afters: readonly string[] = []): Promise<View> {
+    return { page: await readPage(ring, name, afters.at(-1)), afters, edited: undefined };
+  }
+
+  async #run(command: () => Promise<View>): Promise<void> {
+    const generation = ++this.#generation;
+    this.#isBusy = true;
+    this.#error = '';
+    this.requestUpdate();
+    const { view, error } = await command().then(
+      changes => ({ view: changes, error: '' }),
+      (thrown: unknown) => ({ view: {}, error: messageOf(thrown) }),
+    );
+    if (generation !== this.#generation) return;
+    this.#view = { ...this.#view, ...view };
+    if (this.#view.page) this.#visited.add(this.#view.page.name);
+    this.#error = error;
+    this.#isBusy = false;
+    this.requestUpdate();
+  }
+}
+
+declare global {
+  interface HTMLElementTagNameMap {
+    'ring-data': RingData;
+  }
+}

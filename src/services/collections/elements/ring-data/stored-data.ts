@@ -1,0 +1,118 @@
+import type { Tabring } from '../../../../index.ts';
+import { isRecord } from '../../../../kit/checks.ts';
+import { invalid } from '../../errors.ts';
+import { collection, sql, type Collection, type RowId, type StandardSchema } from '../../index.ts';
+import { Layout, type IndexRecord } from '../../layout.ts';
+import { WHOLE } from '../../runs/sorted-map.ts';
+import { behind } from '../../runs/sort-key.ts';
+import { visible } from '../../schema/row-validator.ts';
+import { isSameValue } from '../../values/same-value.ts';
+import type { StoredRow } from '../../values/stored-row.ts';
+
+const PAGE_ROWS = 25;
+
+const ANY_ROW: StandardSchema<Record<string, unknown>> = {
+  '~standard': {
+    version: 1,
+    vendor: 'tabring',
+    validate: value => ({ value: value as Record<string, unknown> }),
+  },
+};
+
+/** A text, a quoted name or a comment, which stay as they are; or a table after FROM or JOIN. */
+const TABLE =
+  /'[^']*'|"[^"]*"|--.*|\/\*[^]*?\*\/|\b((?:from|join)\s+)(?:"([^"]+)"|([\p{L}\p{N}_-]+))/giu;
+
+export interface StoredPage {
+  readonly name: string;
+  readonly key: string;
+  readonly indexes: readonly IndexRecord[];
+  readonly rows: readonly StoredRow[];
+  /** The `after` of the next page, if there is one. */
+  readonly next: string | undefined;
+}
+
+async function storedSchema(layout: Layout, name: string) {
+  const schema = await layout.readSchema();
+  if (schema.number === 0) throw invalid(`this ring has no collection named "${name}"`);
+  return schema;
+}
+
+/** Reads rows as they are stored, without opening the collection. */
+export async function readPage(ring: Tabring, name: string, after?: string): Promise<StoredPage> {
+  const layout = new Layout(ring, name);
+  const { key = 'id', indexes } = await storedSchema(layout, name);
+  const from = after === undefined ? WHOLE.from : behind(after);
+  const { entries } = await layout.rows.page({ ...WHOLE, from, limit: PAGE_ROWS + 1 }, {});
+  return {
+    name,
+    key,
+    indexes: indexes.filter(({ wants }) => !wants),
+    rows: entries.slice(0, PAGE_ROWS).map(([, row]) => visible(row as StoredRow)),
+    next: entries.length > PAGE_ROWS ? entries[PAGE_ROWS - 1]?.[0] : undefined,
+  };
+}
+
+/** Checks the name first, because opening a collection creates it. */
+async function open(ring: Tabring, name: string): Promise<Collection<Record<string, unknown>>> {
+  const { key = 'id' } = await storedSchema(new Layout(ring, name), name);
+  return collection(ring, name, { row: ANY_ROW, key });
+}
+
+/** Runs a `SELECT` whose tables are the names of collections. */
+export async function runSql(ring: Tabring, text: string): Promise<StoredRow[]> {
+  const parts: string[] = [];
+  const tables: Collection<Record<string, unknown>>[] = [];
+  let end = 0;
+  try {
+    for (const { 0: whole, 1: keyword, 2: quoted, 3: bare, index } of text.matchAll(TABLE)) {
+      if (keyword === undefined) continue;
+      tables.push(await open(ring, quoted ?? bare ?? ''));
+      parts.push(text.slice(end, index) + keyword);
+      end = index + whole.length;
+    }
+    parts.push(text.slice(end));
+    return await sql(Object.assign(parts, { raw: parts }), ...tables);
+  } finally {
+    for (const table of tables) await table.close();
+  }
+}
+
+/** The fields that JSON can hold exactly. An edit leaves the others, such as bytes, as they are. */
+export function editableFields(row: StoredRow): StoredRow {
+  return Object.fromEntries(
+    Object.entries(row).filter(([, value]) =>
+      isSameValue(JSON.parse(JSON.stringify(value)), value),
+    ),
+  );
+}
+
+/** Writes only the fields that the user has changed, so that concurrent changes to other fields stay. */
+export async function saveRow(
+  ring: Tabring,
+  page: StoredPage,
+  row: StoredRow,
+  json: string,
+): Promise<void> {
+  const before = editableFields(row);
+  const after: unknown = JSON.parse(json);
+  if (!isRecord(after) || Array.isArray(after)) throw invalid('a row must be a JSON object');
+  const changes = Object.keys({ ...before, ...after })
+    .filter(field => !isSameValue(before[field], after[field]))
+    .map(field => [field, after[field]] as const);
+  const table = await open(ring, page.name);
+  try {
+    await table.update(row[page.key] as RowId, Object.fromEntries(changes));
+  } finally {
+    await table.close();
+  }
+}
+
+export async function deleteRow(ring: Tabring, page: StoredPage, row: StoredRow): Promise<void> {
+  const table = await open(ring, page.name);
+  try {
+    await table.delete(row[page.key] as RowId);
+  } finally {
+    await table.close();
+  }
+}

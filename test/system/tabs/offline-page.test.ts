@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { serveFolder } from '../../../scripts/lab/web-server.ts';
+import { blocksOf } from '../../project/documentation/pages.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
+import { buildPackage, DIST } from '../../support/runner/package.ts';
+import { TabBrowser } from './harness.ts';
+
+const [writeWorker = '', register = ''] = blocksOf('docs/offline-page.md');
+
+/** Only the second visit loads tabring, so the worker must have stored a file that was never used. */
+const PAGE = `<!doctype html><link rel="icon" href="data:,"><body><script type="module">
+  if (location.search === '') {
+    ${register}
+    document.body.append('installed');
+  } else {
+    await import('./assets/tabring-elements.js');
+    const element = Object.assign(document.createElement('tab-ring'), { network: 'offline' });
+    const ring = await document.body.appendChild(element).ready;
+    await ring.put('greeting', 'hello');
+    document.body.append('stored ' + (await ring.get('greeting')));
+  }
+</script>`;
+
+it('the recipe for a service worker opens a page and its ring after the server has stopped', async () => {
+  buildPackage();
+  const folder = temporaryFolder();
+  mkdirSync(join(folder, 'dist/assets'), { recursive: true });
+  copyFileSync(join(DIST, 'tabring-elements.js'), join(folder, 'dist/assets/tabring-elements.js'));
+  writeFileSync(join(folder, 'dist/index.html'), PAGE);
+  writeFileSync(join(folder, 'write-worker.mjs'), writeWorker);
+  execFileSync(process.execPath, ['write-worker.mjs'], { cwd: folder });
+  const server = await serveFolder(join(folder, 'dist'), '127.0.0.1');
+  const browser = await TabBrowser.launch(server.url);
+  try {
+    const { page } = await browser.openTab('/');
+    await page.getByText('installed').waitFor();
+    await server.close();
+    await assert.rejects(fetch(server.url));
+    await page.goto(`${server.url}?again`);
+    await page.getByText('stored hello').waitFor();
+  } finally {
+    await browser.close();
+    await server.close();
+  }
+});
