@@ -31,7 +31,7 @@ export const accessArea: Area = {
         why: 'A write that two gateways get runs twice.',
       },
     },
-    'src/services/access/gateway/registry.ts': {
+    'src/services/access/gateway/admissions.ts': {
       'invitation-outlives-issuer': {
         source: `if (device === null) return true;`,
         replacement: `return true;`,

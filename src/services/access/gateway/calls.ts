@@ -44,7 +44,7 @@ export class Calls {
   }
 
   async #answer(call: Call): Promise<Answer> {
-    const { ring, registry } = this.#services;
+    const { ring, registry, admissions } = this.#services;
     const caller = this.#caller;
     const { device, signal } = caller;
     switch (call.type) {
@@ -67,7 +67,7 @@ export class Calls {
       case 'hasMerged':
         return { items: [], value: await ring.lineage.hasMerged(call.lineage, { signal }) };
       case 'accept':
-        await registry.accept(call.secret, device, { signal });
+        await admissions.accept(call.secret, device, signal);
         await caller.confirm(); // Tells the client its user.
         return DONE;
       default: {

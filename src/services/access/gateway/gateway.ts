@@ -11,6 +11,7 @@ import { openClient, type Client, type DeviceOptions } from '../client/client.ts
 import type { Identity } from '../client/identity.ts';
 import { AccessError, checks } from '../errors.ts';
 import { People, type InviteOptions, type NewInvitation } from '../people.ts';
+import { Admissions } from './admissions.ts';
 import type { Authority, Reading, Verdict } from './authority.ts';
 import { Door } from './door.ts';
 import { createKeys } from './keys.ts';
@@ -70,7 +71,14 @@ export class Gateway extends Resource {
     );
     const registry = new Registry(ring, authority);
     this.#parts = parts;
-    this.#services = { ...parts, authority, registry, sources: new Shared(), copies: new Shared() };
+    this.#services = {
+      ...parts,
+      authority,
+      registry,
+      admissions: new Admissions(ring, authority),
+      sources: new Shared(),
+      copies: new Shared(),
+    };
     this.#listeners = new Listeners(reporter);
     this.people = new People((call, options) =>
       this.#call(options, wait => registry.run(call, null, wait)),

@@ -1,6 +1,7 @@
 import type { Tabring, Transaction } from '../../../index.ts';
 import type { Invitation } from '../people.ts';
 import { VISITOR, type Level, type User } from '../protocol/levels.ts';
+import { hashOf } from '../protocol/proof.ts';
 
 /* What the ring stores about access. Only peers write it, so it is trusted. */
 
@@ -119,6 +120,29 @@ export async function readUser(
   return person && !isGone
     ? { id, level: person.level, isRemoved: false }
     : { id, level: 'visitor', isRemoved: true };
+}
+
+/** Undefined for a visitor, and after a removal. */
+export async function personOf(
+  tx: Transaction,
+  root: Root,
+  device: string,
+): Promise<(PersonRecord & { readonly device: string }) | undefined> {
+  const { id, isRemoved: isGone } = await readUser(tx, root, device, null);
+  const person = id === null || isGone ? undefined : await readPerson(tx, root, id);
+  return person && { ...person, device };
+}
+
+export function isOpen(
+  { epoch, expiresAtMs }: InvitationRecord,
+  root: Root,
+  nowMs: number,
+): boolean {
+  return epoch === root.epoch && (expiresAtMs === null || nowMs < expiresAtMs);
+}
+
+export function invitationId({ environment }: Tabring, secret: string): Promise<string> {
+  return environment.external(hashOf(new TextEncoder().encode(secret)));
 }
 
 export async function readAll<T>(from: Reader | Tabring, name: string): Promise<Map<string, T>> {

@@ -5,16 +5,17 @@ import type { Wait } from '../../../kit/waiting.ts';
 import { AccessError } from '../errors.ts';
 import type { Invitation, Person } from '../people.ts';
 import type { Answer, CallOf, PeopleCall } from '../protocol/frames.ts';
-import { hashOf } from '../protocol/proof.ts';
 import type { Authority } from './authority.ts';
 import { denied } from './failures.ts';
 import {
   changedRoot,
+  invitationId,
+  isOpen,
   isRemoved,
   namesOf,
+  personOf,
   readAll,
   readPerson,
-  readUser,
   ROOT_KEY,
   type DeviceRecord,
   type InvitationRecord,
@@ -22,7 +23,6 @@ import {
   type Root,
 } from './records.ts';
 
-const DEVICE_COUNT_MAX = 10;
 const OPEN_COUNT_MAX = { person: 20, admin: 1_000 };
 /** One transaction deletes at most this many dead invitations. `accept` refuses the others all the same. */
 const PURGE_COUNT_MAX = 50;
@@ -51,7 +51,7 @@ export class Registry {
   /** `device` is null for a call of this peer. */
   async run(call: PeopleCall, device: string | null, wait: Wait): Promise<Answer> {
     const secret = randomHex(this.#ring.environment, 32);
-    const id = call.type === 'invite' ? await this.#idOf(secret) : '';
+    const id = call.type === 'invite' ? await invitationId(this.#ring, secret) : '';
     const time = sharedTime(this.#ring);
     // A removal does not depend on the time, and must not wait for other clocks.
     if (call.type === 'invite' || call.type === 'invitations') await time.ready();
@@ -88,100 +88,6 @@ export class Registry {
       { isUrgent: ['setLevel', 'remove', 'removeDevice'].includes(call.type) },
     );
   }
-
-  /** Adds the device to a person. Repeating this costs no use. */
-  async accept(secret: string, device: string, wait: Wait): Promise<void> {
-    const id = await this.#idOf(secret);
-    const time = sharedTime(this.#ring);
-    await time.ready();
-    await this.#authority.change(async tx => {
-      const root = await this.#authority.rootIn(tx);
-      const names = namesOf(root);
-      const open = tx.partition<InvitationRecord>(names.invitations);
-      const [known, invitation] = await Promise.all([
-        tx.get<DeviceRecord>(names.device(device)),
-        open.get(id),
-      ]);
-      if (known) {
-        if (known.invitation === id && (await personOf(tx, root, device))) return;
-        throw new AccessError(
-          'already-admitted',
-          'this device has an identity already: call client.forget() to start anew',
-        );
-      }
-      const addedAtMs = time.now();
-      const isValid =
-        invitation &&
-        isOpen(invitation, root, addedAtMs) &&
-        (await mayStillInvite(tx, root, invitation));
-      const person = isValid && (await this.#invited(tx, root, invitation));
-      if (!invitation || !person) {
-        throw new AccessError(
-          'invalid-invitation',
-          'the invitation is unknown, used up, expired or revoked',
-        );
-      }
-      if (person.devices.length >= DEVICE_COUNT_MAX) {
-        throw new AccessError(
-          'too-large',
-          `a person has at most ${DEVICE_COUNT_MAX} devices: remove one first`,
-        );
-      }
-      const devices = [...person.devices, { id: device, label: invitation.label, addedAtMs }];
-      tx.partition<PersonRecord>(names.people).put(person.id, { ...person, devices });
-      tx.put(names.device(device), { person: person.id, invitation: id } satisfies DeviceRecord);
-      if (invitation.uses > 1) open.put(id, { ...invitation, uses: invitation.uses - 1 });
-      else open.delete(id);
-      tx.put(ROOT_KEY, changedRoot(root, device));
-    }, wait);
-  }
-
-  async #invited(
-    tx: Transaction,
-    root: Root,
-    { id, person, level, label }: InvitationRecord,
-  ): Promise<PersonRecord | undefined> {
-    if (level === null) return readPerson(tx, root, person ?? '');
-    return {
-      id: randomHex(this.#ring.environment, 16),
-      level,
-      label,
-      invitation: id,
-      term: 0,
-      devices: [],
-    };
-  }
-
-  #idOf(secret: string): Promise<string> {
-    return this.#ring.environment.external(hashOf(new TextEncoder().encode(secret)));
-  }
-}
-
-/** Undefined for a visitor, and after a removal. */
-async function personOf(
-  tx: Transaction,
-  root: Root,
-  device: string,
-): Promise<NonNullable<Step['actor']> | undefined> {
-  const { id, isRemoved: isGone } = await readUser(tx, root, device, null);
-  const person = id === null || isGone ? undefined : await readPerson(tx, root, id);
-  return person && { ...person, device };
-}
-
-function isOpen({ epoch, expiresAtMs }: InvitationRecord, root: Root, nowMs: number): boolean {
-  return epoch === root.epoch && (expiresAtMs === null || nowMs < expiresAtMs);
-}
-
-async function mayStillInvite(
-  tx: Transaction,
-  root: Root,
-  { device, term }: InvitationRecord,
-): Promise<boolean> {
-  if (device === null) return true;
-  const issuer = await personOf(tx, root, device);
-  return (
-    issuer !== undefined && (term === null || (issuer.level === 'admin' && issuer.term === term))
-  );
 }
 
 /** Deletes dead invitations, and those that `isLost` names. Returns the others. */

@@ -2,6 +2,7 @@ import type { Tabring } from '../../../index.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
 import type { Answer } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
+import type { Admissions } from './admissions.ts';
 import type { Authority, Reading } from './authority.ts';
 import type { WholeCopy } from './copy-source.ts';
 import type { Limits } from './limits.ts';
@@ -17,6 +18,7 @@ export interface Services {
   readonly limits: Limits;
   readonly reporter: Reporter;
   readonly authority: Authority;
+  readonly admissions: Admissions;
   readonly registry: Registry;
   readonly sources: Shared<Source>;
   readonly copies: Shared<WholeCopy>;
