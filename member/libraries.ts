@@ -7,4 +7,6 @@ export const LIBRARIES = [
   'management',
   'files',
   'snapshots',
+  'gateway',
+  'client',
 ] as const;

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
-import { FRAME_BYTES_MAX } from '../../src/services/access/channels/base-channel.ts';
+import { CHUNK_BYTES_MAX } from '../../src/services/access/channels/chunks.ts';
 import { checkClientsUrl } from '../../src/services/access/channels/clients-url.ts';
 import type { Address } from '../arguments.ts';
 import { messageOf } from '../exit.ts';
@@ -37,7 +37,7 @@ export class ClientServer {
   readonly #bridges = new Set<TabBridge>();
   readonly #sockets = new WebSocketServer({
     noServer: true,
-    maxPayload: FRAME_BYTES_MAX,
+    maxPayload: CHUNK_BYTES_MAX,
     perMessageDeflate: false,
   });
   readonly #http = createServer({
@@ -109,9 +109,7 @@ export class ClientServer {
         accepting.length > 0 ? 'The gateway is full.' : 'No gateway is running.',
       );
     }
-    this.#sockets.handleUpgrade(request, stream, head, socket =>
-      bridge.add(socket, stream, proofMs),
-    );
+    this.#sockets.handleUpgrade(request, stream, head, socket => bridge.add(socket, proofMs));
   }
 }
 

@@ -1,13 +1,7 @@
-import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
-import {
-  UNPROVED_FRAME_BYTES_MAX,
-  UNSENT_BYTES_MAX,
-} from '../../src/services/access/channels/base-channel.ts';
+import { UNSENT_BYTES_MAX } from '../../src/services/access/channels/base-channel.ts';
 import { Batch, RECORDS, recordsOf, type RecordType } from '../page/client-records.ts';
 
-/** Node reads 64 KiB at a time, so one read may hold the end of a frame and the start of others. */
-const READ_SLACK_BYTES = 128 * 1024;
 /** A socket is not read while so many of its bytes wait for the tab. */
 const LINK_BACKLOG_BYTES_MAX = 64 * 1024;
 /** A tab with so many waiting batches hangs, and gets no new clients. */
@@ -22,11 +16,10 @@ type Link = {
   readonly socket: WebSocket;
   /** Ends a link that has not proved its device in time; null after the proof. */
   proofTimer: NodeJS.Timeout | null;
-  frameBytesMax: number;
   backlogBytes: number;
 };
 
-/** The sockets of one tab. It passes their frames to the tab and back, and never looks into a frame. */
+/** The sockets of one tab. It passes their chunks to the tab and back, and never looks into a chunk. */
 export class TabBridge {
   readonly #deliver: (batch: string) => Promise<unknown>;
   readonly #links = new Map<number, Link>();
@@ -53,30 +46,21 @@ export class TabBridge {
     return this.#unprovedCount;
   }
 
-  /** `stream` is the connection below the WebSocket. */
-  add(socket: WebSocket, stream: Duplex, proofMs: number): void {
+  add(socket: WebSocket, proofMs: number): void {
     const number = (this.#lastLink = (this.#lastLink + 1) % LINK_NUMBER_COUNT);
     const link: Link = {
       socket,
       proofTimer: setTimeout(() => socket.terminate(), proofMs),
-      frameBytesMax: UNPROVED_FRAME_BYTES_MAX,
       backlogBytes: 0,
     };
     this.#links.set(number, link);
     this.#unprovedCount++;
     this.#post(RECORDS.open, number);
-    // The package `ws` has one size limit for all sockets, so the bytes of an incomplete frame are counted here.
-    let partialBytes = 0;
-    stream.prependListener('data', (chunk: Buffer) => {
-      partialBytes += chunk.length;
-      if (partialBytes > link.frameBytesMax + READ_SLACK_BYTES) socket.terminate();
-    });
-    socket.on('message', (frame: Buffer, isBinary) => {
-      partialBytes = 0;
+    socket.on('message', (chunk: Buffer, isBinary) => {
       if (!this.#links.has(number)) return;
-      if (!isBinary || frame.length > link.frameBytesMax) return this.#drop(number);
-      this.#post(RECORDS.frame, number, frame).add(link);
-      link.backlogBytes += Math.max(frame.length, 64);
+      if (!isBinary) return this.#drop(number);
+      this.#post(RECORDS.chunk, number, chunk).add(link);
+      link.backlogBytes += Math.max(chunk.length, 64);
       if (link.backlogBytes > LINK_BACKLOG_BYTES_MAX) socket.pause();
     });
     socket.on('ping', () => {
@@ -88,13 +72,13 @@ export class TabBridge {
 
   /** Takes a batch in Base64 from the tab. */
   take(batch: string): void {
-    for (const { type, link: number, value, frame } of recordsOf(Buffer.from(batch, 'base64'))) {
+    for (const { type, link: number, value, chunk } of recordsOf(Buffer.from(batch, 'base64'))) {
       const link = this.#links.get(number);
       if (type === RECORDS.reset) this.close();
       else if (type === RECORDS.accepting) this.#hasGateway = value > 0;
       else if (link === undefined) continue;
-      else if (type === RECORDS.frame) this.#send(number, link, frame);
-      else if (type === RECORDS.limit) this.#setLimit(link, value);
+      else if (type === RECORDS.chunk) this.#send(number, link, chunk);
+      else if (type === RECORDS.proved) this.#endUnproved(link);
       else this.#finish(number, link);
     }
   }
@@ -106,19 +90,13 @@ export class TabBridge {
     this.#batches.length = 0;
   }
 
-  #send(number: number, { socket }: Link, frame: Uint8Array): void {
-    // A copy: a frame that waits for a slow client would keep the whole batch in memory.
-    socket.send(Buffer.from(frame), this.#onSent.bind(this, number, frame.length));
+  #send(number: number, { socket }: Link, chunk: Uint8Array): void {
+    // A copy: a chunk that waits for a slow client would keep the whole batch in memory.
+    socket.send(Buffer.from(chunk), this.#onSent.bind(this, number, chunk.length));
   }
 
   #onSent(number: number, byteCount: number): void {
     if (this.#links.has(number)) this.#post(RECORDS.sent, number, byteCount);
-  }
-
-  /** The gateway raises the limit when the client has proved its device. */
-  #setLimit(link: Link, frameBytesMax: number): void {
-    link.frameBytesMax = frameBytesMax;
-    if (frameBytesMax > UNPROVED_FRAME_BYTES_MAX) this.#endUnproved(link);
   }
 
   #endUnproved(link: Link): void {
@@ -172,7 +150,7 @@ export class TabBridge {
       try {
         await this.#deliver(Buffer.from(next.batch.bytes).toString('base64'));
       } catch {
-        // The tab has ended or is loading, which the member reports. Its links may have lost frames.
+        // The tab has ended or is loading, which the member reports. Its links may have lost chunks.
         this.#dropAll();
       }
       for (const link of next.senders) {

@@ -1,18 +1,18 @@
 /**
  * What the command and a tab tell each other about WebSocket clients. Records travel in batches over the DevTools
- * pipe, because a call for each frame would be too slow for a change that goes to 2,000 clients.
+ * pipe, because a call for each chunk would be too slow for a change that goes to 2,000 clients.
  */
 export const RECORDS = {
   /** To the tab: a client has connected. */
   open: 0,
-  /** Both ways: a frame of `value` bytes follows. */
-  frame: 1,
+  /** Both ways: a chunk of `value` bytes follows. */
+  chunk: 1,
   /** Both ways: the link has ended. */
   close: 2,
   /** To the tab: the network has taken `value` bytes. */
   sent: 3,
-  /** To the command: the link's `frameBytesMax` is now `value`. */
-  limit: 4,
+  /** To the command: the client has proved its device. */
+  proved: 4,
   /** To the command: the tab has `value` gateways that accept clients. */
   accepting: 5,
   /** To the command: the page has loaded anew, and knows no links. */
@@ -25,7 +25,7 @@ export type ClientRecord = {
   readonly type: RecordType;
   readonly link: number;
   readonly value: number;
-  readonly frame: Uint8Array;
+  readonly chunk: Uint8Array;
 };
 
 /** A type, and two unsigned integers of 32 bits: the link and the value. */
@@ -48,7 +48,7 @@ export class Batch {
     return this.#length >= BATCH_BYTES_FULL;
   }
 
-  /** `content`: the frame, or the value of any other record. */
+  /** `content`: the chunk, or the value of any other record. */
   add(type: RecordType, link: number, content: Uint8Array | number = 0): void {
     const isFrame = typeof content !== 'number';
     const start = this.#length;
@@ -66,14 +66,14 @@ export class Batch {
   }
 }
 
-/** The records of a batch. Their frames share its memory. Clients never write a batch, only the frames in it. */
+/** The records of a batch. Their chunks share its memory. Clients never write a batch, only the chunks in it. */
 export function* recordsOf(batch: Uint8Array): Generator<ClientRecord> {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length);
   for (let start = 0; start < batch.length;) {
     const type = view.getUint8(start) as RecordType;
     const [link, value] = [view.getUint32(start + 1), view.getUint32(start + 5)];
-    const end = start + HEADER_BYTES + (type === RECORDS.frame ? value : 0);
-    yield { type, link, value, frame: batch.subarray(start + HEADER_BYTES, end) };
+    const end = start + HEADER_BYTES + (type === RECORDS.chunk ? value : 0);
+    yield { type, link, value, chunk: batch.subarray(start + HEADER_BYTES, end) };
     start = end;
   }
 }

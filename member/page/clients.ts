@@ -1,6 +1,5 @@
 import {
   BaseChannel,
-  FRAME_BYTES_MAX,
   UNPROVED_FRAME_BYTES_MAX,
 } from '../../src/services/access/channels/base-channel.ts';
 import type { Acceptor, Channel } from '../../src/services/access/channels/channel.ts';
@@ -27,19 +26,19 @@ class BridgedChannel extends BaseChannel {
 
   override set frameBytesMax(bytes: number) {
     super.frameBytesMax = bytes;
-    this.#post(RECORDS.limit, Math.min(bytes, FRAME_BYTES_MAX));
+    if (bytes > UNPROVED_FRAME_BYTES_MAX) this.#post(RECORDS.proved);
   }
 
   /** Takes a record of the command. */
-  take(type: RecordType, value: number, frame: Uint8Array): void {
-    if (type === RECORDS.frame) this.received(new Uint8Array(frame));
+  take(type: RecordType, value: number, chunk: Uint8Array): void {
+    if (type === RECORDS.chunk) this.received(chunk);
     else if (type === RECORDS.sent) this.unsentBytes -= value;
     else this.ended();
   }
 
-  protected write(frame: Uint8Array): void {
-    this.unsentBytes += frame.length;
-    this.#post(RECORDS.frame, frame);
+  protected write(chunk: Uint8Array): void {
+    this.unsentBytes += chunk.length;
+    this.#post(RECORDS.chunk, chunk);
   }
 
   protected release(): void {
@@ -75,12 +74,12 @@ export class TabClients {
 
   /** Takes a batch in Base64 from the command. */
   take(batch: string): void {
-    for (const { type, link, value, frame } of recordsOf(fromBase64(batch))) {
+    for (const { type, link, value, chunk } of recordsOf(fromBase64(batch))) {
       try {
         if (type === RECORDS.open) this.#open(link);
-        else this.#channels.get(link)?.take(type, value, frame);
+        else this.#channels.get(link)?.take(type, value, chunk);
       } catch (error) {
-        // A listener that throws must not cost the other clients their frames.
+        // A listener that throws must not cost the other clients their chunks.
         this.#channels.get(link)?.close();
         reportError(error);
       }

@@ -120,6 +120,9 @@ export class SlowChannel extends BaseChannel {
   /** While true, this end's frames and its closing are lost. */
   isMute: () => boolean = () => false;
   delayMs: number;
+  bytesPerMs = Infinity;
+  /** When the line has sent all that was written. */
+  #freeAtMs = 0;
   readonly #environment: Environment;
   readonly #queue: (() => void)[] = [];
 
@@ -129,9 +132,16 @@ export class SlowChannel extends BaseChannel {
     this.delayMs = delayMs;
   }
 
-  protected write(frame: Uint8Array): void {
-    const copy = new Uint8Array(frame);
-    this.#carry(() => this.other.received(copy));
+  protected write(chunk: Uint8Array): void {
+    const send = (): void => this.#carry(() => this.other.received(chunk));
+    if (this.bytesPerMs === Infinity) return send();
+    const nowMs = this.#environment.now();
+    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + Math.ceil(chunk.length / this.bytesPerMs);
+    this.unsentBytes += chunk.length;
+    this.#environment.after(this.#freeAtMs - nowMs, () => {
+      this.unsentBytes -= chunk.length;
+      send();
+    });
   }
 
   protected release(): void {
@@ -182,6 +192,7 @@ export class Club extends World {
   address = '';
   /** One way, between a client and a gateway. */
   delayMs = 10;
+  bytesPerMs = Infinity;
   /** The clock of all clients. It belongs to no tab, so no crash stops it. */
   readonly environment: Environment;
 
@@ -267,6 +278,7 @@ export class Club extends World {
     const near = new SlowChannel(this.environment, this.delayMs, FRAME_BYTES_MAX);
     const far = new SlowChannel(this.environment, this.delayMs, UNPROVED_FRAME_BYTES_MAX);
     [near.other, far.other, far.isMute] = [far, near, () => door.isDown];
+    near.bytesPerMs = far.bytesPerMs = this.bytesPerMs;
     door.enter(far);
     return near;
   }

@@ -12,8 +12,11 @@ export type Channel = {
   frameBytesMax: number;
   /** Does nothing on a closed channel. */
   send(frame: Uint8Array): void;
-  /** Starts delivery. Earlier frames are kept. `onClose` is called once, whichever end closed. */
-  listen(onFrame: (frame: Uint8Array) => void, onClose: () => void): void;
+  /**
+   * Starts delivery. Earlier frames are kept. `onClose` is called once, whichever end closed. `onProgress` is called
+   * while a large frame arrives, so that a slow line does not look silent.
+   */
+  listen(onFrame: (frame: Uint8Array) => void, onClose: () => void, onProgress?: () => void): void;
   /** Sends what is unsent if it can, then closes. */
   close(): void;
 };

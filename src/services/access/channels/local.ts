@@ -16,12 +16,11 @@ class LocalChannel extends BaseChannel {
     return { client, gateway };
   }
 
-  protected write(frame: Uint8Array): void {
-    const copy = new Uint8Array(frame);
-    this.unsentBytes += copy.length;
+  protected write(chunk: Uint8Array): void {
+    this.unsentBytes += chunk.length;
     queueMicrotask(() => {
-      this.unsentBytes -= copy.length;
-      this.#other.received(copy);
+      this.unsentBytes -= chunk.length;
+      this.#other.received(chunk);
     });
   }
 

@@ -50,7 +50,7 @@ export function webSocketDialer(options: WebSocketDialerOptions): Dialer {
   };
 }
 
-/** One binary message is one frame. */
+/** One binary message is one chunk. */
 class WebSocketChannel extends BaseChannel {
   readonly kind = 'websocket';
   readonly binding: string;
@@ -75,8 +75,8 @@ class WebSocketChannel extends BaseChannel {
     return this.#socket.bufferedAmount;
   }
 
-  protected write(frame: Uint8Array): void {
-    this.#socket.send(new Uint8Array(frame));
+  protected write(chunk: Uint8Array<ArrayBuffer>): void {
+    this.#socket.send(chunk);
   }
 
   protected release(): void {

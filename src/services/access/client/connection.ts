@@ -256,7 +256,6 @@ export class Connection {
   }
 
   #onFrame(frame: GatewayFrame): void {
-    if (frame.type === 'ping') return this.send({ type: 'pong' });
     if (frame.type === 'user') {
       this.user = frame.user;
       return this.listeners.emit();

@@ -16,6 +16,9 @@ import {
 } from '../protocol/frames.ts';
 import { hashOf, sign, verify, type Transcript } from '../protocol/proof.ts';
 
+/** A gateway closes a link that is silent for 30 s. */
+const PONG_MS = 5_000;
+
 export interface Credentials {
   readonly environment: Environment;
   readonly privateKey: CryptoKey;
@@ -39,6 +42,8 @@ export class GatewayLink {
   readonly #credentials: Credentials;
   #onFrame: (frame: GatewayFrame) => void = () => this.#refuse();
   #isOver = false;
+  /** When the next pong is due. None is sent during the handshake. */
+  #pongDueMs = Infinity;
 
   constructor(channel: Channel, credentials: Credentials) {
     this.channel = channel;
@@ -47,13 +52,14 @@ export class GatewayLink {
     channel.listen(
       bytes => {
         const frame = parseGatewayFrame(bytes);
-        this.heardMs = credentials.environment.now();
+        this.#hear();
         if (this.#isOver) return;
         if (!frame) this.#refuse();
         else if (frame.type === 'bye') this.end(errorOf(frame.failure));
         else this.#onFrame(frame);
       },
       () => this.end(new AccessError('unreachable', 'the link to the gateway has closed')),
+      () => this.#hear(),
     );
   }
 
@@ -96,6 +102,7 @@ export class GatewayLink {
     const proof = await environment.external(sign(privateKey, 'client', transcript));
     this.channel.send(encodeFrame({ type: 'proof', signature: proof, version }));
     await this.#expect('welcome', signal, welcome => (this.#onFrame = onWelcome(welcome)));
+    this.#pongDueMs = environment.now() + PONG_MS;
   }
 
   end(reason: Error): void {
@@ -124,6 +131,14 @@ export class GatewayLink {
     );
     if (result instanceof Error) throw result;
     return result;
+  }
+
+  /** Any data counts as a ping, because on a slow line the pings wait behind the rows. */
+  #hear(): void {
+    this.heardMs = this.#credentials.environment.now();
+    if (this.heardMs < this.#pongDueMs) return;
+    this.#pongDueMs = this.heardMs + PONG_MS;
+    this.channel.send(encodeFrame({ type: 'pong' }));
   }
 
   #refuse(): void {

@@ -60,6 +60,7 @@ export class Door {
     channel.listen(
       frame => this.#onFrame(guest, frame),
       () => this.#end(guest, null),
+      () => this.#hear(guest, 0),
     );
   }
 
@@ -91,13 +92,18 @@ export class Door {
     for (const guest of this.#guests) this.#end(guest, reason);
   }
 
-  #onFrame(guest: Guest, bytes: Uint8Array): void {
+  /** Notes that the client is alive, and ends a flood. */
+  #hear(guest: Guest, byteCount: number): void {
     const { ring, limits } = this.#services;
-    if (!this.#guests.has(guest)) return;
     guest.heardMs = ring.environment.now();
-    if (guest.flood.isFlood(guest.heardMs, bytes.length, limits)) {
-      return this.#end(guest, new AccessError('busy', 'the client has sent too much'));
+    if (guest.flood.isFlood(guest.heardMs, byteCount, limits)) {
+      this.#end(guest, new AccessError('busy', 'the client has sent too much'));
     }
+  }
+
+  #onFrame(guest: Guest, bytes: Uint8Array): void {
+    this.#hear(guest, bytes.length);
+    if (!this.#guests.has(guest)) return;
     const frame = parseClientFrame(bytes);
     const { expect, link } = guest;
     if (frame && expect) {

@@ -8,7 +8,7 @@ export const LIMITS = {
   links: { webrtc: 100, websocket: 2_000, local: 100 },
   unprovedLinks: { webrtc: 8, websocket: 100, local: 100 },
   proofMs: 10_000,
-  /** A client answers each ping, and closes a link that is silent for 10 s. */
+  /** A client closes a link that is silent for 10 s. */
   pingMs: 3_000,
   silenceMs: 30_000,
   frameBytes: 2 * MIB,

@@ -173,13 +173,15 @@ export class Link implements Caller {
     this.#subscriptions.clear();
   }
 
-  /** Waits while the channel is full, but not for ever. */
+  /** Waits while the channel is full, unless it stops sending. */
   async #sendInTurn(frame: GatewayFrame): Promise<void> {
     const { channel, services } = this.#ports;
     const { ring, limits } = services;
-    const endMs = ring.environment.now() + limits.silenceMs;
+    let [leastBytes, endMs] = [Infinity, Infinity];
     while (channel.unsentBytes > limits.frameBytes && !this.signal.aborted) {
-      if (ring.environment.now() > endMs) {
+      if (channel.unsentBytes < leastBytes) {
+        [leastBytes, endMs] = [channel.unsentBytes, ring.environment.now() + limits.silenceMs];
+      } else if (ring.environment.now() > endMs) {
         this.#ports.end(new AccessError('busy', 'the client does not read its frames'));
       }
       await sleep(ring.environment, DRAIN_MS, this.signal);
