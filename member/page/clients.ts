@@ -1,3 +1,4 @@
+import { fromBase64, toBase64 } from '../../src/kit/bytes.ts';
 import {
   BaseChannel,
   UNPROVED_FRAME_BYTES_MAX,
@@ -112,22 +113,4 @@ export class TabClients {
     this.#batch = null;
     if (batch !== null) this.#send(toBase64(batch.bytes));
   }
-}
-
-/** A function takes only so many arguments. */
-const SLICE_BYTES = 8_192;
-
-function toBase64(bytes: Uint8Array): string {
-  let text = '';
-  for (let start = 0; start < bytes.length; start += SLICE_BYTES) {
-    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(start, start + SLICE_BYTES));
-  }
-  return btoa(text);
-}
-
-function fromBase64(base64: string): Uint8Array {
-  const text = atob(base64);
-  const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < bytes.length; i++) bytes[i] = text.charCodeAt(i);
-  return bytes;
 }

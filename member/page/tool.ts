@@ -1,3 +1,4 @@
+import { toBase64 } from '../../src/kit/bytes.ts';
 import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/lifecycle/member-host.ts';
 import { Tabring, type PeerId } from '../../src/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
@@ -97,15 +98,6 @@ async function* snapshotBytes(): AsyncGenerator<Uint8Array> {
     if (bytes.length === 0) return;
     yield bytes;
   }
-}
-
-function toBase64(bytes: Uint8Array): string {
-  let text = '';
-  // A function takes a limited number of arguments.
-  for (let at = 0; at < bytes.length; at += 8_192) {
-    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 8_192)) as string;
-  }
-  return btoa(text);
 }
 
 async function call(method: keyof Tool, args: unknown[]): Promise<ToolAnswer> {

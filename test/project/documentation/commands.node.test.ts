@@ -13,7 +13,8 @@ import { BLOCKS, read } from './pages.ts';
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 
 /** Commands of other projects. */
-const FOREIGN = /^(npm (install|init|pack|ci)|npx vite|openssl|age-keygen|systemctl|node|cd|git)\b/;
+const FOREIGN =
+  /^(npm (install|init|pack|ci)|npx (vite|esbuild)|openssl|age-keygen|systemctl|node|cd|git)\b/;
 
 /** `npm run NAME`, `npm start` and `npm test`; and the package's commands, which have scripts of the same name. */
 const OURS = /^(?:npm (?:run )?|npx tabring-|ExecStart=\S+\/tabring-)([\w:-]+)(.*)$/;

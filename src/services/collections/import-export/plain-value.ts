@@ -1,3 +1,4 @@
+import { fromBase64, toBase64 } from '../../../kit/bytes.ts';
 import type { Value } from '../../../index.ts';
 import { isExact } from './numbers.ts';
 
@@ -30,11 +31,7 @@ function revive(plain: unknown): Value {
   const fields = Object.entries(plain);
   const [first] = fields;
   if (fields.length === 1 && first?.[0] === BYTES && typeof first[1] === 'string') {
-    return Uint8Array.from(atob(first[1]), character => character.charCodeAt(0));
+    return fromBase64(first[1]);
   }
   return Object.fromEntries(fields.map(([name, field]) => [name, revive(field)]));
-}
-
-function toBase64(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
 }
