@@ -8,11 +8,13 @@ import { createKeys } from '../src/services/access/gateway/keys.ts';
 import { serveWith } from '../src/services/access/gateway/serve.ts';
 import { actions, collection, type PartitionStore } from '../src/services/collections/index.ts';
 import { Simulation } from '../src/simulation/index.ts';
+import { measureSize } from './access-size.ts';
+import { measureSockets } from './access-sockets.ts';
 import { median, medianAndMost, ms } from './quantile.ts';
 import { table, tell, type Row } from './table.ts';
 
 const NETWORK = { latency: { type: 'uniform', minMs: 24, maxMs: 26 } } as const;
-const [PEER_COUNT, WRITER_COUNT, READER_COUNT] = [5, 50, 2_000];
+const [PEER_COUNT, WRITER_COUNT] = [5, 50];
 const SEEDS = [1, 2, 3];
 
 function openDb(store: PartitionStore) {
@@ -36,7 +38,7 @@ interface Bench {
   readonly ring: Tabring;
   readonly gateways: readonly [Gateway, Gateway];
   /** A client of one of the gateways. Its link takes no time. */
-  connect(at: number, keys?: CryptoKeyPair): Promise<Client>;
+  connect(at: number): Promise<Client>;
   timed(work: () => Promise<unknown>): Promise<number>;
 }
 
@@ -57,7 +59,7 @@ function onRing<T>(seed: number, work: (bench: Bench) => Promise<T>): Promise<T>
     const [ring, first] = [rings[0] as Tabring, await serve(0)];
     const { address } = await first.create();
     const gateways = [first, await serve(1)] as const;
-    const connect: Bench['connect'] = async (at, keys) => {
+    const connect: Bench['connect'] = async at => {
       const dial = async (): Promise<Channel> => {
         const { client, gateway } = localChannels();
         doors[at]?.(Object.assign(gateway, { kind: 'websocket' }));
@@ -70,7 +72,7 @@ function onRing<T>(seed: number, work: (bench: Bench) => Promise<T>): Promise<T>
         environment: ring.environment,
       };
       return openClient(
-        { keys: keys ?? (await createKeys(ring)) },
+        { keys: await createKeys(ring) },
         { ...parts, dialer: async () => ({ dial, close: () => {} }) },
       );
     };
@@ -132,38 +134,7 @@ async function removals({ sim, gateways, connect, timed }: Bench): Promise<numbe
   return times;
 }
 
-/** Virtual time leaves out the gateway's processor, so that is measured too. It includes the clients' work. */
-async function fanOut({
-  sim,
-  ring,
-  gateways,
-  connect,
-  timed,
-}: Bench): Promise<[virtualMs: number, processorMs: number]> {
-  const { rows } = openDb(ring);
-  const told = new Set<Client>();
-  for (let at = 0; at < READER_COUNT; at += 50) {
-    const keys = await createKeys(ring);
-    const clients = await Promise.all(Array.from({ length: 50 }, () => connect(0, keys)));
-    await clients[0]?.accept(await gateways[0].invite({ level: 'reader' }));
-    await sim.sleep(200);
-    for (const client of clients) {
-      openDb(client)
-        .rows.where({ room: 1 })
-        .observe(found => found.length > 0 && told.add(client));
-    }
-  }
-  await sim.sleep(4_000);
-  const before = process.cpuUsage();
-  const virtualMs = await timed(async () => {
-    await rows.insert({ id: 'news', room: 1 });
-    while (told.size < READER_COUNT) await sim.sleep(10);
-  });
-  const { user, system } = process.cpuUsage(before);
-  return [virtualMs, (user + system) / 1_000];
-}
-
-/** Virtual time on a simulated ring with round trips of 50 ms. */
+/** Writes and removals take virtual time, on a simulated ring with round trips of 50 ms. */
 export async function measure(): Promise<string> {
   const [written, removed]: [number[][][], number[]] = [[], []];
   for (const seed of SEEDS) {
@@ -171,7 +142,6 @@ export async function measure(): Promise<string> {
     written.push(await onRing(seed, writes));
     removed.push(...(await onRing(seed, removals)));
   }
-  const [virtualMs, processorMs] = await onRing(1, fanOut);
   const compare = (what: string, at: number): Row => {
     const [peer = NaN, client = NaN] = [at, at + 1].map(kind =>
       median(written.flatMap(times => times[kind] ?? [])),
@@ -188,11 +158,8 @@ export async function measure(): Promise<string> {
       compare("a client's insert, against a peer's", 0),
       compare("a client's action, against a peer's", 2),
       [`a removal while ${WRITER_COUNT} clients write`, medianAndMost(removed), '1 s'],
-      [
-        'one change for 2,000 live queries',
-        `${ms(virtualMs)}, and ${ms(processorMs)} of processor time`,
-        '2 s',
-      ],
+      await measureSockets(),
+      await measureSize(),
     ],
   );
 }
