@@ -69,6 +69,7 @@ async function* run(lab: Lab, count: number, times: Times[]): AsyncGenerator<Row
     const joinMs = await window.snapshotsBench.join({ network: 'copy' });
     return joinMs + (await window.snapshotsBench.read(last));
   }, count - 1);
+  await fresh.evaluate(all => window.snapshotsBench.check(all), count);
   times.push({ backUpMs, restoreMs: restoreMs + startMs });
   const rows = `${count.toLocaleString('en')} rows`;
   const target = (text: string): string => (count === TARGET_COUNT ? text : '');

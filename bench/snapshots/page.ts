@@ -4,6 +4,7 @@ import { collection } from '../../src/services/collections/index.ts';
 import { backUp, restore } from '../../src/snapshots/index.ts';
 
 const ROW = v.object({ id: v.number(), name: v.string(), note: v.string() });
+const LARGE_BYTES = 64 * 1_024;
 const LONG = { timeoutMs: 600_000 };
 
 /** One tab may hold more rows than by default, so that every size runs in the same ring. */
@@ -29,7 +30,7 @@ const snapshotsBench = {
   join: (options: JoinOptions): Promise<number> =>
     timed(async () => (ring = await Tabring.join({ ...options, ...LONG, config: CONFIG }))),
 
-  /** Inserts rows of about 100 bytes. */
+  /** Inserts rows of about 100 bytes, and for each thousand a value that stays on disk. */
   async fill(from: number, to: number): Promise<void> {
     const rowOf = (id: number) => ({
       id,
@@ -40,6 +41,9 @@ const snapshotsBench = {
       Array.from({ length: to - from }, (_, i) => rowOf(from + i)),
       LONG,
     );
+    for (let id = from; id < to; id += 1_000) {
+      await ring.put(`large/${id}`, crypto.getRandomValues(new Uint8Array(LARGE_BYTES)), LONG);
+    }
   },
 
   /** Writes one key again and again. */
@@ -72,6 +76,16 @@ const snapshotsBench = {
     timed(async () => {
       if (!(await rows().get(id, LONG))) throw new Error(`row ${id} was not restored`);
     }),
+
+  /** Throws unless all that `fill` has written is there. */
+  async check(count: number): Promise<void> {
+    const found = await rows().where({}).count(LONG);
+    if (found !== count) throw new Error(`${found} of ${count} rows were restored`);
+    for (let id = 0; id < count; id += 1_000) {
+      const value = await ring.get<Uint8Array>(`large/${id}`, LONG);
+      if (value?.length !== LARGE_BYTES) throw new Error(`large value ${id} was not restored`);
+    }
+  },
 };
 
 declare global {

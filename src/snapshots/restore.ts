@@ -112,6 +112,7 @@ async function fillNewStore(network: string, plan: Plan): Promise<Restored> {
   await makeStoreOf({
     network,
     peer: createPeerId(),
+    isFilling: true,
     make: async store => {
       try {
         restored = await fill(store, plan);
@@ -140,7 +141,7 @@ async function fill(store: PeerStore, plan: Plan): Promise<Restored> {
   const place: Change = { table: 'meta', key: PLACE_KEY, value: { position: idOf(peer), terms } };
   try {
     await store.write(cellsOf(lineage, snapshot), 'strict');
-    await copyItems(store, peer, plan);
+    await copyItems(store, peer, plan, new Set(items.map(([key]) => key)));
     await store.write([...changesOf(items, peer), place], 'strict');
   } catch (error) {
     await store.destroy().catch(() => {}); // The first error says more, and what is left is harmless.
@@ -149,12 +150,18 @@ async function fill(store: PeerStore, plan: Plan): Promise<Restored> {
   return { peer, lineage: nameOf(lineage), snapshot };
 }
 
-async function copyItems(store: PeerStore, peer: PeerId, plan: Plan): Promise<void> {
+/** Leaves out the `replaced` keys, so that no item is written twice. */
+async function copyItems(
+  store: PeerStore,
+  peer: PeerId,
+  plan: Plan,
+  replaced: ReadonlySet<string>,
+): Promise<void> {
   const { source, snapshot, signal, onProgress } = plan;
   const reader = await reopen(source, snapshot, signal);
   try {
     for (let block = await reader.next(); block?.kind === 'items'; block = await reader.next()) {
-      const items = block.body.filter(([key]) => !isOfLineage(key));
+      const items = block.body.filter(([key]) => !isOfLineage(key) && !replaced.has(key));
       await store.write(changesOf(items, peer), 'relaxed');
       const { itemCount, bytes } = reader.summary;
       onProgress?.({ phase: 'items', share: itemCount / snapshot.itemCount, bytes });

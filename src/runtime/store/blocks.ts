@@ -100,6 +100,13 @@ export class Blocks {
     if (rows.length > 0) this.#last = number;
   }
 
+  /** The requests that add blocks with new items, whose keys are not remembered: see `Layout.isFilling`. */
+  append(items: ReadonlyMap<string, Uint8Array>): BlockRequest[] {
+    const requests = this.rewrite(new Map(), items);
+    this.#numbers.clear();
+    return requests;
+  }
+
   /** The requests that replace the `old` blocks by sorted ones, with these changes; undefined deletes an item. */
   rewrite(
     old: ReadonlyMap<number, readonly BlockRow[]>,

@@ -28,6 +28,11 @@ export type Layout = {
   readonly blockBytes: number;
   /** Larger values stay on disk. */
   readonly largeBytes: number;
+  /**
+   * For an opener that only fills an empty store, and writes each item once. Items then go straight into blocks, and
+   * nothing of them stays in memory.
+   */
+  readonly isFilling?: boolean;
 };
 
 /** With its last row a block stays below 64 KiB, from where Chromium would keep it in a file of its own. */
@@ -207,10 +212,12 @@ export class Journal {
 
   /** The requests that write these changes in one transaction; as few as possible. */
   write(changes: readonly SealedChange[]): StoreRequest[] {
-    const requests: StoreRequest[] = [];
+    const { isFilling } = this.#layout;
+    const requests = isFilling ? this.#fill(changes) : [];
     let rows: Row[] = [];
     let bytes = 0;
     for (const change of changes) {
+      if (isFilling && change.table === 'items') continue;
       const row = this.#rowOf(change, requests);
       if (!row) continue;
       rows.push(row);
@@ -228,6 +235,17 @@ export class Journal {
       this.#bytes = Infinity; // Only a compaction removes a damaged record of the journal.
     }
     return [...requests, ...this.#movePortion()];
+  }
+
+  #fill(changes: readonly SealedChange[]): StoreRequest[] {
+    const requests: StoreRequest[] = [];
+    const items = new Map<string, Uint8Array>();
+    for (const { table, key, value, head } of changes) {
+      if (table !== 'items' || !value) continue;
+      if (head) requests.push({ type: 'put', table, key, value });
+      items.set(key, head ?? value);
+    }
+    return [...requests, ...this.#blocks.append(items)];
   }
 
   /** Adds the request to the change's table, if it needs one, and returns its row, if it has one. */

@@ -253,9 +253,11 @@ async function openLocked(
 export async function makeStoreOf(options: {
   readonly network: string;
   readonly peer: PeerId;
+  /** See `Layout.isFilling`. */
+  readonly isFilling?: boolean;
   make(store: IndexedDbStore): Promise<void>;
 }): Promise<void> {
-  const { network, peer, make } = options;
+  const { network, peer, isFilling = false, make } = options;
   const locks = pageLocks();
   if (locks === null) {
     throw new TabringError(
@@ -268,7 +270,7 @@ export async function makeStoreOf(options: {
     throw new TabringError('store-failed', 'another tab of this browser already runs that peer');
   }
   try {
-    await make(new IndexedDbStore({ network, peer }));
+    await make(new IndexedDbStore({ network, peer, layout: { isFilling } }));
     rememberStore(network, peer);
   } finally {
     lock.release();

@@ -36,3 +36,23 @@ describe('a store that is not written any more', () => {
     await store.destroy();
   });
 });
+
+describe('a store that is being filled', () => {
+  it('writes its items straight into blocks, where the next opener can change them', async () => {
+    const options = { network: 'filling', peer: createPeerId() };
+    const filled = new IndexedDbStore({ ...options, layout: { isFilling: true } });
+    await filled.open();
+    await filled.write([item('a', 'private'), item('b', 'kept')], 'relaxed');
+    await filled.write([item('c', 'private')], 'strict');
+    await filled.close();
+    const name = storeNameOf(options.network, options.peer);
+    const database = await openDB(name);
+    expect(await database.count('blocks').finally(() => database.close())).to.equal(2);
+    const store = new IndexedDbStore(options);
+    expect((await store.open()).records).to.have.length(3);
+    await store.makeRoom([item('a', undefined), item('c', 'replaced')]);
+    expect(await holds(name, 'private')).to.equal(false);
+    expect((await store.open()).records).to.deep.equal([item('b', 'kept'), item('c', 'replaced')]);
+    await store.destroy();
+  });
+});
