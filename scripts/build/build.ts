@@ -58,6 +58,7 @@ const ENTRIES = {
   grants: 'src/apps/grants/index.ts',
   gateway: 'src/services/access/gateway/index.ts',
   client: 'src/services/access/client/index.ts',
+  'client-elements': 'src/services/access/elements/index.ts',
   snapshots: 'src/snapshots/index.ts',
 };
 
