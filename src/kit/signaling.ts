@@ -5,4 +5,6 @@ export { RendezvousClient } from '../runtime/bootstrap/rendezvous-client.ts';
 export { parseSignalingAddress } from '../runtime/bootstrap/signaling-address.ts';
 export { NotConnected } from '../runtime/bootstrap/signaling-answer.ts';
 export { pageClock } from '../runtime/clock.ts';
+export { keepProcessForGoodbye } from '../runtime/keep-process.ts';
+export { watchPageLifecycle } from '../runtime/lifecycle/page-lifecycle.ts';
 export { fingerprintsOf } from '../runtime/link/fingerprints.ts';

@@ -17,6 +17,7 @@ import { CHANNEL_CASES, Probe, runChannelCase } from '../../support/conformance/
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
+import { long } from '../../support/scale.ts';
 import { Firefox, WITH_FIREFOX, type AnyTab } from './firefox-browser.ts';
 import { Lab, NO_GRACE, type Tab } from './harness.ts';
 import type { ChannelsPage } from './pages/channels.ts';
@@ -99,7 +100,19 @@ describe('a WebRTC channel', () => {
     }),
   );
 
-  it('keeps the contract between Chromium and Firefox', { ...IN_TIME, ...WITH_FIREFOX }, () =>
+  it('closes when either page goes away', IN_TIME, () =>
+    withGateways([gateway], client, async () => {
+      for (const page of [gateway, client]) {
+        assert.equal(await nameOf(client), '0');
+        // The page stays open, so no timeout of the browser can be what closes the link.
+        await page.evaluate(`dispatchEvent(new Event('pagehide'))`);
+        assert.deepEqual(await call(client, 'untilClosed'), []);
+      }
+    }),
+  );
+
+  // `rooms.test.ts` has a client in Firefox in every run.
+  long(it)('keeps the contract between Chromium and Firefox', { ...IN_TIME, ...WITH_FIREFOX }, () =>
     Firefox.run(async firefox => {
       const other = await loaded(await firefox.openTab(new URL(PAGE, lab.url).href));
       for (const [serving, dialing] of [

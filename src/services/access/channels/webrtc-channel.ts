@@ -1,8 +1,12 @@
 import { TabringError } from '../../../kit/errors.ts';
-import { fingerprintsOf, pageClock } from '../../../kit/signaling.ts';
+import {
+  fingerprintsOf,
+  keepProcessForGoodbye,
+  pageClock,
+  watchPageLifecycle,
+} from '../../../kit/signaling.ts';
 import { Deferred } from '../../../kit/waiting.ts';
 import { BaseChannel, FRAME_BYTES_MAX, UNPROVED_FRAME_BYTES_MAX } from './base-channel.ts';
-import { ChunkJoiner, chunksOf } from './chunks.ts';
 import type { Signal } from './signal.ts';
 
 /** A link that has not opened by then is given up. */
@@ -13,6 +17,9 @@ const ANSWER_TIMEOUT_MS = 4_000;
 const LINGER_MS = 5_000;
 /** A description and the candidates of a host with several networks are far fewer. */
 const SIGNAL_COUNT_MAX = 64;
+
+/** Any text ends a link. Browsers send nothing by themselves when a tab closes. */
+const GOODBYE = 'bye';
 
 type Side = 'client' | 'gateway';
 
@@ -32,7 +39,13 @@ export class WebRtcChannel extends BaseChannel {
   readonly #side: Side;
   readonly #tell: (signal: Signal) => void;
   readonly #opened = new Deferred<void>();
-  readonly #joiner = new ChunkJoiner();
+  readonly #stopWatching = watchPageLifecycle({
+    onPause: () => {
+      this.write(GOODBYE);
+      this.ended();
+    },
+    onResume: () => {},
+  });
   #link: Link | null = null;
   /** The steps of the negotiation, which run one after the other. */
   #steps: Promise<void> = Promise.resolve();
@@ -43,6 +56,7 @@ export class WebRtcChannel extends BaseChannel {
     super(side === 'client' ? FRAME_BYTES_MAX : UNPROVED_FRAME_BYTES_MAX);
     this.#side = side;
     this.#tell = tell;
+    keepProcessForGoodbye();
     this.#step(async () => {
       const servers = [...(await iceServers)];
       if (this.isClosed) return;
@@ -70,15 +84,16 @@ export class WebRtcChannel extends BaseChannel {
     });
   }
 
-  protected write(frame: Uint8Array): void {
+  protected write(chunk: Uint8Array<ArrayBuffer> | string): void {
     try {
-      for (const chunk of chunksOf(frame)) this.#link?.data.send(chunk);
+      this.#link?.data.send(chunk as string); // No overload takes both types.
     } catch {
       this.ended(); // The link has just closed, or the other end has announced a tiny message size.
     }
   }
 
   protected release(): void {
+    this.#stopWatching();
     this.#cancelTimer();
     this.#opened.fail(new TabringError('unreachable', 'the link closed before it was open'));
     if (this.#link === null) return;
@@ -147,13 +162,8 @@ export class WebRtcChannel extends BaseChannel {
   }
 
   #onMessage(data: unknown): void {
-    if (this.isClosed) return;
-    const isBinary = data instanceof ArrayBuffer;
-    const frame = isBinary
-      ? this.#joiner.take(new Uint8Array(data), this.frameBytesMax)
-      : 'invalid';
-    if (frame === 'invalid') this.ended();
-    else if (frame !== 'more') this.received(frame);
+    if (data instanceof ArrayBuffer) this.received(new Uint8Array(data));
+    else this.ended();
   }
 
   #step(work: () => void | Promise<void>): void {

@@ -36,6 +36,7 @@ const channels = {
       return { name: String(error) };
     }
   },
+  untilClosed: () => probes.at(-1)!.rest(),
   askAgain: async () => (await probes.at(-1)!.ask('describe')).name,
 };
 
