@@ -177,7 +177,7 @@ import type { Tabring } from 'tabring';
 import { type RingView, type TabRing } from 'tabring/elements';
 import type { Collection } from 'tabring/collections';
 import { useRow, useRows } from 'tabring/react';
-${'collections/elements collections/elements/ring-data drive/elements elements/simulation management/elements sites/elements streams/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
+${'client/elements collections/elements collections/elements/ring-data drive/elements elements/simulation management/elements sites/elements streams/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
 
 /** Fails with the names of the elements that have no JSX type. */
 export const untyped: never[] = [] as Exclude<keyof HTMLElementTagNameMap, keyof JSX.IntrinsicElements>[];

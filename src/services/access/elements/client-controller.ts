@@ -58,7 +58,9 @@ export class ClientController implements ReactiveController {
       this.#onChange();
       this.#host.requestUpdate();
     };
-    this.#stops = client ? [client.on('statuschange', update), client.on('userchange', update)] : [];
+    this.#stops = client
+      ? [client.on('statuschange', update), client.on('userchange', update)]
+      : [];
     this.#onChange();
   }
 }

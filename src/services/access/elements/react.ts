@@ -4,7 +4,9 @@ import type { RingPeople } from './ring-people/ring-people.ts';
 
 /** `<ring-invitation>` and `<ring-people>` in React's JSX. */
 export interface ReactClientElements {
-  'ring-invitation': ReactProps<RingInvitation, 'client'>;
+  'ring-invitation': ReactProps<RingInvitation, 'client'> & {
+    readonly onforgotten?: ((event: Event) => void) | undefined;
+  };
   'ring-people': ReactProps<RingPeople, 'client' | 'link' | 'describe'>;
 }
 

@@ -23,6 +23,32 @@ export const styles = css`
     padding-block: 0.3rem;
   }
 
+  fieldset {
+    min-inline-size: 0;
+    margin: 0;
+    padding: 0;
+    border: 0;
+  }
+
+  small {
+    display: block;
+  }
+
+  button[aria-disabled='true'] {
+    cursor: progress;
+    filter: grayscale(1);
+  }
+
+  .question {
+    flex-basis: 100%;
+  }
+
+  [part='status'] + .row,
+  [part='invite'] {
+    margin-block-start: 0.4rem;
+  }
+
+  [part='link'],
   form.row {
     align-items: end;
   }

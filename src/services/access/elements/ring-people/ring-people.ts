@@ -1,0 +1,327 @@
+import { html, LitElement, nothing, type TemplateResult } from 'lit';
+import { property } from 'lit/decorators.js';
+import { keyed } from 'lit/directives/keyed.js';
+import { repeat } from 'lit/directives/repeat.js';
+import { controls, customElement, peerName, theme } from '../../../../elements/index.ts';
+import type {
+  Client,
+  Invitation,
+  InviteOptions,
+  Level,
+  NewInvitation,
+  Person,
+} from '../../client/index.ts';
+import { ClientController } from '../client-controller.ts';
+import { invitationLink } from '../links.ts';
+import { styles } from '../styles.ts';
+import { counted, dateOf, describeFailure } from '../words.ts';
+import { PeopleList } from './people-list.ts';
+
+/** A longer list gets a search field. */
+const LISTED_COUNT_MAX = 10;
+const LEVELS = ['reader', 'writer', 'admin'] as const;
+
+type Rendered = TemplateResult | typeof nothing;
+type Fields = { readonly level: (typeof LEVELS)[number]; readonly label?: string };
+
+/** Names a person to the user. */
+export type DescribePerson = (person: Person) => string;
+
+/**
+ * Lists, invites and removes people and devices. An admin sees everyone, another person only their own devices, and a
+ * visitor nothing.
+ *
+ * @summary The people of a network, their devices and the open invitations.
+ * @csspart people - The list of people.
+ * @csspart invitations - The list of open invitations.
+ * @csspart invite - The form that invites a new person.
+ * @csspart link - The link of the invitation that was created last.
+ * @csspart status - The result of the last change.
+ * @csspart notice - Why a call has failed.
+ */
+@customElement('ring-people')
+export class RingPeople extends LitElement {
+  static override styles = [theme, controls, styles];
+
+  /** The client whose user manages the people. */
+  @property({ attribute: false }) client: Client | undefined;
+  /** The page that invitations lead to. Default: this page. */
+  @property() link: string | undefined;
+  /** Names a person. Default: the label, or else a name that is derived from the id. */
+  @property({ attribute: false }) describe: DescribePerson | undefined;
+
+  readonly #calls = new ClientController(this, () => this.#follow());
+  #list: PeopleList | undefined;
+  #created: NewInvitation | undefined;
+  /** The id of the person or device whose removal waits for a confirmation. */
+  #doubted: string | undefined;
+  #search = '';
+  #result = '';
+
+  /** Reads the people and the invitations now. */
+  async refresh(): Promise<void> {
+    await this.#list?.read();
+  }
+
+  protected override render(): Rendered {
+    if (!this.#list) return nothing;
+    const { client, people, invitations } = this.#list;
+    const failure = this.#calls.failure ?? this.#list.failure;
+    const progress = people === null ? 'Loading…' : this.#calls.isBusy ? 'Saving…' : this.#result;
+    const isLong = Math.max(people?.length ?? 0, invitations.length) > LISTED_COUNT_MAX;
+    return html`<fieldset ?disabled=${client.status !== 'online'}>
+        ${isLong || this.#search !== '' ? this.#renderSearch() : nothing}
+        ${this.#renderList(
+          'people',
+          people ?? [],
+          each => this.#nameOf(each),
+          (each, name) => this.#renderPerson(client, each, name),
+        )}
+        ${this.#renderList(
+          'invitations',
+          invitations,
+          each => this.#invitee(each),
+          (each, name) => this.#renderInvitation(client, each, name),
+        )}
+        ${client.user.level === 'admin' ? this.#renderInvite(client) : nothing}
+      </fieldset>
+      ${this.#renderLink(invitations)}
+      <p class="muted" part="status" role="status" tabindex="-1">
+        ${client.status === 'online' ? progress : 'People can be managed only while online.'}
+      </p>
+      ${failure === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeFailure(failure)}</p>`}`;
+  }
+
+  #renderSearch(): TemplateResult {
+    const onInput = ({ target }: Event): void => {
+      this.#search = (target as HTMLInputElement).value;
+      this.requestUpdate();
+    };
+    return html`<label
+      ><span>Search</span><input type="search" .value=${this.#search} @input=${onInput}
+    /></label>`;
+  }
+
+  #renderList<T extends { readonly id: string }>(
+    part: 'people' | 'invitations',
+    all: readonly T[],
+    nameOf: (item: T) => string,
+    renderItem: (item: T, name: string) => TemplateResult,
+  ): TemplateResult {
+    const rank = ({ id }: T): number => (id === this.client?.user.id ? 0 : 1);
+    const found = all
+      .map(item => ({ item, name: nameOf(item) }))
+      .filter(({ name }) => name.toLowerCase().includes(this.#search.trim().toLowerCase()))
+      .sort((a, b) => rank(a.item) - rank(b.item) || a.name.localeCompare(b.name))
+      .slice(0, LISTED_COUNT_MAX);
+    return html`<ul part=${part}>
+        ${repeat(
+          found,
+          ({ item }) => item.id,
+          ({ item, name }) => renderItem(item, name),
+        )}
+      </ul>
+      ${found.length < all.length ? html`<p class="row muted">${`Showing ${found.length} of ${all.length} ${part}.`}</p>` : nothing}`;
+  }
+
+  #renderPerson(client: Client, { id, level, devices }: Person, name: string): TemplateResult {
+    // Nobody is offered to remove or demote themselves, so one click cannot lock out the last admin.
+    const isSelf = id === client.user.id;
+    const onLevel = onSubmit(fields =>
+      this.#change(`${name} is now ${fields.level}.`, () =>
+        client.people.setLevel(id, fields.level),
+      ),
+    );
+    return html`<li>
+      <div class="row">
+        <span class="grow"
+          ><strong><bdi>${name}</bdi></strong>
+          <span class="muted">${level}${isSelf ? ', you' : ''}</span></span
+        >
+        ${isSelf ? nothing : this.#renderRemove(id, name, () => client.people.remove(id))}
+      </div>
+      <details>
+        <summary class="muted">
+          ${isSelf ? '' : 'Level and '}${counted(devices.length, 'device')}
+        </summary>
+        <ul>
+          ${devices.map(device => this.#renderDevice(client, device))}
+        </ul>
+        <form class="row" @submit=${onLevel}>
+          ${isSelf ? nothing : html`${keyed(level, renderLevels(`Level of ${name}`, level))} <button>Set level</button>`}
+          <button type="button" @click=${() => this.#invite(client, { person: id })}>
+            Add a device
+          </button>
+        </form>
+      </details>
+    </li>`;
+  }
+
+  #renderDevice(
+    client: Client,
+    { id, label, addedAtMs }: Person['devices'][number],
+  ): TemplateResult {
+    const name = `Device ${id.slice(0, 4)}`;
+    return html`<li class="row">
+      <span class="grow"
+        >${id === client.device ? 'This device' : name} <bdi class="muted">${label}</bdi
+        ><small class="muted">Added ${dateOf(addedAtMs)}</small></span
+      >
+      ${id === client.device ? nothing : this.#renderRemove(id, name, () => client.people.removeDevice(id))}
+    </li>`;
+  }
+
+  /** The first button stays in place as "Cancel", so that a double click removes nobody. */
+  #renderRemove(id: string, name: string, remove: () => Promise<void>): TemplateResult {
+    const isDoubted = this.#doubted === id;
+    const onToggle = (): void => {
+      this.#doubted = isDoubted ? undefined : id;
+      this.requestUpdate();
+    };
+    const question = html`<p class="row question">
+      <span class="grow">This cannot be undone.</span>
+      <button class="danger" @click=${() => this.#change(`${name} was removed.`, remove)}>
+        Remove for good
+      </button>
+    </p>`;
+    return html`<button
+        aria-label=${isDoubted ? 'Cancel' : `Remove ${name}`}
+        aria-expanded=${isDoubted}
+        @click=${onToggle}
+      >
+        ${isDoubted ? 'Cancel' : 'Remove'}
+      </button>
+      ${isDoubted ? question : nothing}`;
+  }
+
+  #renderInvitation(
+    client: Client,
+    { id, uses, expiresAtMs }: Invitation,
+    name: string,
+  ): TemplateResult {
+    const onClick = () =>
+      this.#change('The invitation was withdrawn.', () => client.people.revoke(id));
+    const end = expiresAtMs === null ? 'no expiry' : `until ${dateOf(expiresAtMs)}`;
+    return html`<li class="row">
+      <span class="grow"
+        >Invited: <bdi>${name}</bdi
+        ><small class="muted">${counted(uses, 'use')}, ${end}</small></span
+      >
+      <button aria-label="Withdraw the invitation of ${name}" @click=${onClick}>Withdraw</button>
+    </li>`;
+  }
+
+  #renderInvite(client: Client): TemplateResult {
+    return html`<form
+      class="row"
+      part="invite"
+      @submit=${onSubmit((fields, form) => this.#invite(client, fields, form))}
+    >
+      <label class="grow"
+        ><span>New person's name</span
+        ><input name="label" maxlength="200" autocomplete="off" placeholder="Optional"
+      /></label>
+      ${renderLevels('Level of the new person', 'writer')}
+      <button>Invite</button>
+    </form>`;
+  }
+
+  #renderLink(open: readonly Invitation[]): Rendered {
+    const created = this.#created;
+    if (!created || !open.some(({ id }) => id === created.id)) return nothing;
+    const link = invitationLink(this.link ?? location.href, created.secret);
+    const onCopy = async (): Promise<void> => {
+      this.#selectLink();
+      this.#result = await navigator.clipboard.writeText(link).then(
+        () => 'Copied.',
+        () => 'This page cannot use the clipboard. Copy the selected link.',
+      );
+      this.requestUpdate();
+    };
+    return html`<p class="row" part="link">
+      <label class="grow"
+        ><span>Link for ${this.#invitee(created)}</span><input readonly .value=${link}
+      /></label>
+      <button class="primary" @click=${onCopy}>Copy</button>
+    </p>`;
+  }
+
+  #nameOf(person: Person): string {
+    return this.describe?.(person) ?? (person.label.trim() || peerName(person.id));
+  }
+
+  #invitee({ level, person, label }: Invitation): string {
+    if (level !== null) return label.trim() ? `${label} (${level})` : `a new ${level}`;
+    const owner = this.#list?.people?.find(({ id }) => id === person);
+    return owner ? `a device of ${this.#nameOf(owner)}` : 'a device';
+  }
+
+  #invite(client: Client, options: InviteOptions, form?: HTMLFormElement): Promise<void> {
+    const list = this.#list;
+    return this.#change('The link works once, and is shown only now.', async () => {
+      const created = await client.people.invite(options);
+      if (!list || list !== this.#list) return;
+      // The link must appear even if the next reading fails.
+      list.stop();
+      list.invitations = [...list.invitations.filter(({ id }) => id !== created.id), created];
+      this.#created = created;
+      form?.reset();
+      this.requestUpdate();
+      await this.updateComplete;
+      this.#selectLink();
+    });
+  }
+
+  async #change(result: string, work: () => Promise<void>): Promise<void> {
+    const focused = this.shadowRoot?.activeElement;
+    await this.#calls.run(async () => {
+      this.#result = '';
+      await work();
+      await this.refresh();
+      this.#result = result;
+    });
+    await this.updateComplete;
+    if (focused?.isConnected === false && document.activeElement === document.body) {
+      this.renderRoot.querySelector<HTMLElement>('[part=status]')?.focus();
+    }
+  }
+
+  #selectLink(): void {
+    const field = this.renderRoot.querySelector<HTMLInputElement>('[part=link] input');
+    field?.focus();
+    field?.select();
+  }
+
+  /** Another user must not see the list or the link of the former one. */
+  #follow(): void {
+    const client =
+      this.isConnected && this.client?.user.level !== 'visitor' ? this.client : undefined;
+    if (client !== this.#list?.client || client?.user !== this.#list?.user) {
+      this.#list?.stop();
+      this.#list = client ? new PeopleList(this, client) : undefined;
+      this.#created = this.#doubted = undefined;
+      this.#result = this.#search = '';
+    }
+    void this.refresh();
+  }
+}
+
+function onSubmit(work: (fields: Fields, form: HTMLFormElement) => Promise<void>) {
+  return (event: SubmitEvent): void => {
+    event.preventDefault();
+    const form = event.target as HTMLFormElement;
+    void work(Object.fromEntries(new FormData(form)) as Fields, form);
+  };
+}
+
+function renderLevels(label: string, selected: Level): TemplateResult {
+  return html`<select name="level" aria-label=${label}>
+    ${LEVELS.map(level => html`<option value=${level} ?selected=${level === selected}>${level}</option>`)}
+  </select>`;
+}
+
+declare global {
+  interface HTMLElementTagNameMap {
+    'ring-people': RingPeople;
+  }
+}
