@@ -10,7 +10,7 @@ export interface DemoPage {
   readonly summary: string;
   /** What to do first. It follows the summary at the top of a page that has no introduction of its own. */
   readonly firstAction?: string;
-  /** Whether its tabs join a real ring. Only such pages show a status and invite other tabs. */
+  /** Whether all its tabs join a real ring. Only such pages show a status and invite other tabs. */
   readonly isLive: boolean;
 }
 
@@ -53,6 +53,14 @@ export const PAGES: readonly DemoPage[] = [
     summary: 'A React board that all tabs share, with undo and offline edits.',
     firstAction: 'Add a card.',
     isLive: true,
+  },
+  {
+    path: 'demo/rooms/',
+    name: 'Rooms',
+    group: 'Applications',
+    summary: 'Invited people book rooms, under rules that the host’s tab enforces.',
+    firstAction: 'Open a guest’s window.',
+    isLive: false,
   },
   {
     path: 'demo/vouchers/',

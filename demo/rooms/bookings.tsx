@@ -1,7 +1,7 @@
-import { useState, type FormEvent } from 'react';
+import { useState } from 'react';
 import { useRows } from 'tabring/react';
 import { CLOSING_HOUR, newId, OPENING_HOUR, ROOMS, today, type Wish } from './data.ts';
-import { Item, ListHint, Name, type SectionProps } from './parts.tsx';
+import { Item, ListHint, Name, useChanges, type SectionProps } from './parts.tsx';
 
 const HOURS = Array.from({ length: CLOSING_HOUR - OPENING_HOUR }, (_, i) => OPENING_HOUR + i);
 
@@ -15,6 +15,7 @@ export function Bookings(props: SectionProps) {
           type="date"
           aria-label="Day"
           defaultValue={day}
+          max="9999-12-31"
           onChange={({ target }) => target.value && setDay(target.value)}
         />
       </div>
@@ -28,7 +29,8 @@ export function Bookings(props: SectionProps) {
   );
 }
 
-function Room({ db, user, run, room, day }: SectionProps & Pick<Wish, 'room' | 'day'>) {
+function Room({ db, user, room, day }: SectionProps & Pick<Wish, 'room' | 'day'>) {
+  const { run, problem } = useChanges();
   const state = useRows(db.bookings.where({ room, day }).orderBy('from'));
   return (
     <section aria-label={room}>
@@ -40,29 +42,35 @@ function Room({ db, user, run, room, day }: SectionProps & Pick<Wish, 'room' | '
             key={id}
             label={title}
             isPending={state.pending.has(id)}
-            onDelete={(who === user.id || user.level === 'admin') && (() => run(db.bookings.delete(id)))}
+            onDelete={
+              (who === user.id || user.level === 'admin') && (() => run(db.bookings.delete(id)))
+            }
           >
-            {title}
+            {title}{' '}
             <small>
               {from}:00–{to}:00, <Name id={who} />
             </small>
           </Item>
         ))}
       </ul>
+      {problem}
     </section>
   );
 }
 
-function BookingForm({ db, run, day }: SectionProps & { day: string }) {
+function BookingForm({ db, day }: SectionProps & { day: string }) {
   const [room, setRoom] = useState<Wish['room']>('Hall');
   const [[from, to], setHours] = useState<[number, number]>([10, 12]);
-  const [title, setTitle] = useState('');
-  const onSubmit = (event: FormEvent) => {
-    event.preventDefault();
-    run(db.club.book({ id: newId(), room, day, from, to, title: title.trim() || 'Meeting' }).saved);
-    setTitle('');
-  };
-  const options = (hours: number[]) => hours.map(hour => <option key={hour} value={hour}>{hour}:00</option>);
+  const { submit, problem } = useChanges();
+  const onSubmit = submit(
+    title => db.club.book({ id: newId(), room, day, from, to, title: title || 'Meeting' }).saved,
+  );
+  const options = (hours: number[]) =>
+    hours.map(hour => (
+      <option key={hour} value={hour}>
+        {hour}:00
+      </option>
+    ));
   return (
     <form onSubmit={onSubmit}>
       <label>
@@ -90,14 +98,10 @@ function BookingForm({ db, run, day }: SectionProps & { day: string }) {
       </label>
       <label className="wide">
         Title
-        <input
-          value={title}
-          placeholder="Meeting"
-          maxLength={500}
-          onChange={({ target }) => setTitle(target.value)}
-        />
+        <input name="text" placeholder="Meeting" maxLength={500} autoComplete="off" />
       </label>
       <button className="button">Book</button>
+      {problem}
     </form>
   );
 }

@@ -1,21 +1,31 @@
 import { useEffect, useState } from 'react';
-import { useRow, useRows } from 'tabring/react';
+import { useRow } from 'tabring/react';
 import { newId, PHOTO_BYTES_MAX, type Comment, type Db } from './data.ts';
-import { Item, ListHint, Name, type SectionProps } from './parts.tsx';
+import {
+  Item,
+  ListHint,
+  Name,
+  TextField,
+  useChanges,
+  useList,
+  type SectionProps,
+} from './parts.tsx';
 
 const PHOTO_PIXELS = 1_000;
 
-export function Comments({ db, user, run }: SectionProps) {
-  const state = useRows(db.comments.where({}).orderBy('at', { reverse: true }), { size: 50 });
+export function Comments({ db, user }: SectionProps) {
+  const { state, more } = useList(db.comments.where({}).orderBy('at', { reverse: true }));
+  const { run, submit, problem } = useChanges();
   return (
     <section className="panel" aria-label="Comments">
       <h2>Comments</h2>
       {user.level !== 'reader' && (
-        <form action={form => run(addComment(db, user.id, form))}>
-          <label className="wide">
-            Comment
-            <input name="text" required maxLength={500} autoComplete="off" />
-          </label>
+        <form
+          onSubmit={submit((text, fields) =>
+            addComment(db, { who: user.id, text }, fields.get('photo') as File),
+          )}
+        >
+          <TextField label="Comment" />
           <label>
             Photo
             <input name="photo" type="file" accept="image/*" />
@@ -23,6 +33,7 @@ export function Comments({ db, user, run }: SectionProps) {
           <button className="button quiet">Post</button>
         </form>
       )}
+      {problem}
       <ListHint state={state} empty="No comments yet." />
       <ul>
         {state.rows.map(comment => (
@@ -35,12 +46,14 @@ export function Comments({ db, user, run }: SectionProps) {
               (() => run(deleteComment(db, comment)))
             }
           >
-            <Name id={comment.who} /> {comment.text}
-            {comment.hasPhoto && !state.pending.has(comment.id) && <Photo db={db} id={comment.id} />}
+            <Name id={comment.who} /> <bdi>{comment.text}</bdi>
+            {comment.hasPhoto && !state.pending.has(comment.id) && (
+              <Photo db={db} id={comment.id} />
+            )}
           </Item>
         ))}
       </ul>
-      {state.hasMore && <p className="hint">These are the latest 50 comments.</p>}
+      {more}
     </section>
   );
 }
@@ -53,11 +66,19 @@ function Photo({ db, id }: { db: Db; id: string }) {
     setUrl(made);
     return () => void (made && URL.revokeObjectURL(made));
   }, [bytes]);
-  return url ? <img src={url} alt="Attached to the comment" /> : <small>The photo is not loaded.</small>;
+  return url ? (
+    <img src={url} alt="Attached to the comment" />
+  ) : (
+    <small>The photo is not loaded.</small>
+  );
 }
 
-async function addComment(db: Db, who: string, form: FormData): Promise<void> {
-  const [id, text, file] = [newId(), form.get('text') as string, form.get('photo') as File];
+async function addComment(
+  db: Db,
+  { who, text }: Pick<Comment, 'who' | 'text'>,
+  file: File,
+): Promise<void> {
+  const id = newId();
   const hasPhoto = file.name !== '';
   // The outbox commits in order, so nobody sees the comment before its photo.
   if (hasPhoto) await db.club.addPhoto({ id, bytes: await scaled(file) }).saved;
@@ -65,17 +86,22 @@ async function addComment(db: Db, who: string, form: FormData): Promise<void> {
 }
 
 async function deleteComment({ comments, photos }: Db, { id, hasPhoto }: Comment): Promise<void> {
-  await Promise.all([comments.delete(id), hasPhoto && photos.delete(id)]);
+  // Photos have no offline copy, so this call lasts until the commit. The outbox shows its failure.
+  if (hasPhoto) photos.delete(id).catch(() => {});
+  await comments.delete(id);
 }
 
 /** A photo is a row, and a row is limited to 1 MiB. */
 async function scaled(file: File): Promise<Uint8Array<ArrayBuffer>> {
   const image = await createImageBitmap(file).catch((cause: unknown) => {
-    throw new Error(`${file.name} is not a picture that this browser can read`, { cause });
+    throw new Error(`“${file.name}” is not a picture that this browser can read`, { cause });
   });
   const scale = Math.min(1, PHOTO_PIXELS / Math.max(image.width, image.height));
-  const canvas = new OffscreenCanvas(Math.ceil(image.width * scale), Math.ceil(image.height * scale));
-  const context = canvas.getContext('2d')!;
+  const canvas = new OffscreenCanvas(
+    Math.ceil(image.width * scale),
+    Math.ceil(image.height * scale),
+  );
+  const context = canvas.getContext('2d') as OffscreenCanvasRenderingContext2D;
   context.fillStyle = '#fff'; // JPEG has no transparency.
   context.fillRect(0, 0, canvas.width, canvas.height);
   context.drawImage(image, 0, 0, canvas.width, canvas.height);

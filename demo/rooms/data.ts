@@ -5,6 +5,8 @@ import * as v from 'valibot';
 
 /** Raise it with every change of the rules or the actions. */
 export const VERSION = 1;
+/** The author of the samples, which a peer writes. */
+export const CLUB = 'peer';
 export const ROOMS = ['Hall', 'Library', 'Workshop'] as const;
 export const [OPENING_HOUR, CLOSING_HOUR] = [8, 22];
 export const PHOTO_BYTES_MAX = 900_000;
@@ -34,7 +36,6 @@ const NOTE = v.object({ id: ID, who: ID, at: TIME, text: TEXT });
 const COMMENT = v.object({ ...NOTE.entries, hasPhoto: v.boolean() });
 
 export type Wish = v.InferOutput<typeof WISH>;
-export type Booking = v.InferOutput<typeof BOOKING>;
 export type Comment = v.InferOutput<typeof COMMENT>;
 export type Db = ReturnType<typeof openDb>;
 

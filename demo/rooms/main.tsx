@@ -1,18 +1,14 @@
-import { StrictMode } from 'react';
+import { StrictMode, type ReactNode } from 'react';
 import { createRoot } from 'react-dom/client';
-import { useClient } from 'tabring/react';
+import { connect } from 'tabring/client';
 import { pageOptions } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
+import { inWords } from '../frame/words.ts';
 import { Club } from './club.tsx';
 import { VERSION } from './data.ts';
-import { messageOf } from './parts.tsx';
 
 const query = new URLSearchParams(location.search);
 const root = createRoot(find('#rooms', HTMLElement));
-
-function Problem({ error }: { error: unknown }) {
-  return <p role="alert">Rooms cannot start: {messageOf(error)}</p>;
-}
 
 /** The page that invitations lead to. It names the network and the address, but not the secret. */
 function guestPage(network: string, address: string): string {
@@ -24,39 +20,55 @@ function guestPage(network: string, address: string): string {
   return url.href;
 }
 
-function Guest({ address }: { address: string }) {
-  const { network, signaling } = pageOptions('rooms');
-  // `device` lets several windows of one browser be different people.
-  const device = query.get('device') ?? 'guest';
-  const { client, error } = useClient({ network, address, signaling, device, version: VERSION });
-  if (client) return <Club client={client} link={guestPage(network, address)} />;
-  return error ? <Problem error={error} /> : <p className="hint">Connecting…</p>;
-}
-
-async function start(): Promise<void> {
-  if (!isSecureContext) throw new Error('it needs https or localhost, to sign with its device key.');
-  const address = query.get('address');
-  const name = find('#network', HTMLElement);
-  if (address !== null) {
-    name.textContent = pageOptions('rooms').network;
-    return root.render(
-      <StrictMode>
-        <Guest address={address} />
-      </StrictMode>,
-    );
-  }
-  root.render(<p className="hint">Starting the gateway…</p>);
-  // Guests do not load the ring or the rules.
+async function asHost(): Promise<ReactNode> {
   const { ownNetwork, startHost } = await import('./host.ts');
   const options = pageOptions(await ownNetwork());
-  name.textContent = options.network;
-  const host = await startHost(options);
-  const link = guestPage(options.network, host.address);
-  root.render(
-    <StrictMode>
-      <Club client={host.client} link={link} host={{ hasSignaling: !!options.signaling }} />
-    </StrictMode>,
-  );
+  find('#network', HTMLElement).textContent = options.network;
+  const { client, address } = await startHost(options);
+  return <Club client={client} link={guestPage(options.network, address)} isHost />;
 }
 
-start().catch((error: unknown) => root.render(<Problem error={error} />));
+async function asGuest(address: string): Promise<ReactNode> {
+  const options = pageOptions('rooms');
+  const { network, signaling } = options;
+  document.title = `Guest · ${document.title}`;
+  find('#network', HTMLElement).textContent = network;
+  find('.lead b', HTMLElement).textContent = 'Join, and book a room.';
+  // `device` lets several windows of one browser be different people.
+  const device = query.get('device') || 'guest';
+  const link = guestPage(network, address);
+  if (signaling) {
+    return (
+      <Club
+        client={await connect({ network, address, signaling, device, version: VERSION })}
+        link={link}
+      />
+    );
+  }
+  // No gateway can be found, but a tab of the host's browser can run its own.
+  const { isHosted, startHost } = await import('./host.ts');
+  if (!isHosted(network)) {
+    throw new Error(
+      'This page has no signaling server, so the link works only in the browser that made it.',
+    );
+  }
+  return <Club client={(await startHost(options, device)).client} link={link} />;
+}
+
+async function start(): Promise<ReactNode> {
+  if (!isSecureContext) {
+    throw new Error('It needs https or localhost, to sign with its device key.');
+  }
+  const address = query.get('address');
+  if (address === null) return asHost();
+  if (!/^[0-9a-f]{40}$/.test(address)) {
+    throw new Error('This link is incomplete. Ask for it again.');
+  }
+  return asGuest(address);
+}
+
+root.render(<p className="hint">Connecting…</p>);
+start().then(
+  page => root.render(<StrictMode>{page}</StrictMode>),
+  (error: unknown) => root.render(<p role="alert">Rooms cannot start. {inWords(error)}</p>),
+);

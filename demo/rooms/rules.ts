@@ -8,17 +8,14 @@ const isOwn = ({ user, before }: Write): boolean => before.who === user.id;
 const isOwnOrAdmin = (write: Write): boolean => isOwn(write) || write.user.level === 'admin';
 
 /** Makes this peer a gateway. What no rule allows is refused. */
-export function serveRooms(ring: Tabring): Promise<Gateway> {
+export function serveRooms(ring: Tabring, onError: (error: unknown) => void): Promise<Gateway> {
   const { bookings, comments, photos, notes, club } = openDb(ring);
   return serve(ring, {
     version: VERSION,
+    onError,
     rules: [
       // No insert: only `book` creates bookings, and it checks for overlaps.
-      allow(bookings, {
-        read: 'reader',
-        update: write => isOwn(write) && write.changed.every(field => field === 'title'),
-        delete: isOwnOrAdmin,
-      }),
+      allow(bookings, { read: 'reader', delete: isOwnOrAdmin }),
       allow(comments, { author: 'who', read: 'reader', insert: 'writer', delete: isOwnOrAdmin }),
       allow(photos, { read: 'reader', list: false, delete: isOwnOrAdmin }),
       allow(notes, {
