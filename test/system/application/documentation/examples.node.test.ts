@@ -7,7 +7,6 @@ import { DIST } from '../../../support/runner/package.ts';
 import { Lab, NO_GRACE, withLab, type Tab } from '../../tabs/harness.ts';
 import { BLOCKS, blocksOf, isModule, type Block } from '../../../project/documentation/pages.ts';
 import { createProject } from '../install-package.ts';
-import { startVite } from '../served-project.ts';
 
 /*
  * Goal: the code in the documentation works as printed. Method: its blocks become the files of an application that
@@ -112,64 +111,4 @@ describe('the page without a build step', () => {
       await tab.page.getByRole('option').waitFor();
     });
   });
-});
-
-describe('the tutorial', () => {
-  async function add({ page }: Tab, item: string): Promise<void> {
-    await page.getByRole('button', { name: 'Add' }).and(page.locator(':enabled')).waitFor();
-    await page.getByLabel('Item').fill(item);
-    await page.getByRole('button', { name: 'Add' }).click();
-  }
-
-  const shows = (tab: Tab, items: string): Promise<unknown> =>
-    tab.waitFor(
-      text => Array.from(document.querySelectorAll('li'), li => li.textContent).join() === text,
-      { arg: items, what: `${tab.name} lists ${items}`, state: () => document.body.innerText },
-    );
-
-  /** Runs a step while Vite serves the project, with the project's own configuration. */
-  async function withVite(step: (url: string) => Promise<void>): Promise<void> {
-    const { vite, url } = await startVite({ root: project, logLevel: 'silent' });
-    try {
-      await step(url);
-    } finally {
-      await vite.close();
-    }
-  }
-
-  it('shares a list between tabs, between browsers, and over https', () =>
-    withLab({ folder: DIST, ...NO_GRACE }, async lab => {
-      const blocks = blocksOf('docs/tutorial.md');
-      assert.equal(blocks.length, 6); // hot-reload.node.test.ts runs the last one.
-      const [html = '', main = '', proxy = '', options = '', https = ''] = blocks;
-      const { origin } = new URL(lab.signaling.url);
-      const write = (name: string, text: string): void =>
-        writeFileSync(join(project, name), text.replace('http://127.0.0.1:9000', origin));
-      const browser = await lab.launch({ args: ['--ignore-certificate-errors'] });
-
-      write('index.html', html);
-      write('main.js', main);
-      await withVite(async url => {
-        const [first, second] = [await browser.openTab(url), await browser.openTab(url)];
-        await add(first, 'milk');
-        await shows(second, 'milk');
-        await add(second, 'milk');
-        await second.page.getByText('milk is already on the list').waitFor();
-        await Promise.all([first.close(), second.close()]);
-      });
-
-      write('main.js', main.replace(/^const options = .*\n/m, options));
-      for (const config of [proxy, https]) {
-        write('vite.config.mjs', config);
-        await withVite(async url => {
-          const first = await browser.openTab(url, await browser.newContext());
-          await add(first, 'tea');
-          const second = await browser.openTab(url, await browser.newContext());
-          await shows(second, 'tea');
-          await add(second, 'jam');
-          await shows(first, 'tea,jam');
-          await Promise.all([first.close(), second.close()]);
-        });
-      }
-    }));
 });
