@@ -55,6 +55,18 @@ describe('<ring-data>', () => {
     await shows('td', MARKUP);
   });
 
+  it('lists a collection that the page opens later, and does not guess its key', async () => {
+    const later = collection(ring, 'later', { row: v.object({ n: v.number() }), key: 'n' });
+    await shows('button', 'later');
+    click('later');
+    await shows('p', 'No rows.');
+    submit('SQL', 'SELECT * FROM later');
+    await shows('[role=alert]', 'has not used "later" yet');
+    await later.insert({ n: 77 });
+    click('Refresh');
+    await shows('td', '77');
+  });
+
   it('runs SQL, and creates no collection for a mistyped name', async () => {
     submit('SQL', `SELECT count(*) || ' from here' AS c FROM "my-notes" WHERE n > 9`);
     await shows('[aria-label=Result] td', '20 from here');

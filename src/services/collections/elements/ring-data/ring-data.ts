@@ -56,23 +56,43 @@ export class RingData extends LitElement {
   /** Generation counter; the result of an older command is ignored. */
   #generation = 0;
 
+  readonly #onOpened = (): void => this.requestUpdate();
+
+  override connectedCallback(): void {
+    super.connectedCallback();
+    this.requestUpdate();
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback();
+    this.#follow(undefined);
+  }
+
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('ring')) this.#rings.own = this.ring;
-    const { ring } = this.#rings;
-    if (ring === this.#followed) return;
+    const ring = this.isConnected ? this.#rings.ring : undefined;
+    if (ring !== this.#followed) this.#follow(ring);
+    if (!ring || this.#view.page || this.#isBusy || this.#error) return;
+    const [first] = openedNames(ring).names;
+    if (first !== undefined) void this.#run(() => this.#read(ring, first));
+  }
+
+  #follow(ring: Tabring | undefined): void {
+    if (this.#followed) openedNames(this.#followed).removeEventListener('change', this.#onOpened);
+    if (ring) openedNames(ring).addEventListener('change', this.#onOpened);
     this.#followed = ring;
     this.#generation += 1;
     this.#visited.clear();
     this.#view = {};
-    const [first] = ring ? openedNames(ring) : [];
-    void this.#run(async () => (ring && first !== undefined ? this.#read(ring, first) : {}));
+    this.#error = '';
+    this.#isBusy = false;
   }
 
   protected override render(): TemplateResult {
     const ring = this.#followed;
     if (!ring) return html`<p class="muted">Not on a ring yet.</p>`;
     const { page, result } = this.#view;
-    const names = new Set([...openedNames(ring), ...this.#visited]);
+    const names = new Set([...openedNames(ring).names, ...this.#visited]);
     const show = (name: string): Promise<void> => this.#run(() => this.#read(ring, name));
     const query = (text: string): Promise<void> => {
       this.#view = { ...this.#view, result: undefined };
@@ -110,7 +130,7 @@ export class RingData extends LitElement {
     const edit = (row: StoredRow): TemplateResult =>
       html`<button @click=${() => this.#edit(row)}>Edit</button>`;
     return html`<p class="muted" part="indexes">
-        Key: ${page.key}. Indexes: ${describeIndexes(page.indexes)}.
+        Key: ${page.key ?? 'not stored yet'}. Indexes: ${describeIndexes(page.indexes)}.
       </p>
       ${renderRows(`Rows of ${page.name}`, page.rows, this.editable ? edit : undefined)}
       ${this.editable && edited ? keyed(edited, this.#renderEditor(ring, page, edited)) : nothing}
@@ -164,12 +184,13 @@ export class RingData extends LitElement {
       changes => ({ view: changes, error: '' }),
       (thrown: unknown) => ({ view: {}, error: messageOf(thrown) }),
     );
+    // The user must learn of a failed edit, even after going on to another page.
+    this.#error ||= error;
+    this.requestUpdate();
     if (generation !== this.#generation) return;
     this.#view = { ...this.#view, ...view };
     if (this.#view.page) this.#visited.add(this.#view.page.name);
-    this.#error = error;
     this.#isBusy = false;
-    this.requestUpdate();
   }
 }
 

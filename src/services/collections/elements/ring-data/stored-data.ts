@@ -2,7 +2,8 @@ import type { Tabring } from '../../../../index.ts';
 import { isRecord } from '../../../../kit/checks.ts';
 import { invalid } from '../../errors.ts';
 import { collection, sql, type Collection, type RowId, type StandardSchema } from '../../index.ts';
-import { Layout, type IndexRecord } from '../../layout.ts';
+import { Layout, type IndexRecord, type SchemaRecord } from '../../layout.ts';
+import { openedNames } from '../../opened-names.ts';
 import { WHOLE } from '../../runs/sorted-map.ts';
 import { behind } from '../../runs/sort-key.ts';
 import { visible } from '../../schema/row-validator.ts';
@@ -25,23 +26,25 @@ const TABLE =
 
 export interface StoredPage {
   readonly name: string;
-  readonly key: string;
+  /** Undefined until the application has used the collection. */
+  readonly key: string | undefined;
   readonly indexes: readonly IndexRecord[];
   readonly rows: readonly StoredRow[];
   /** The `after` of the next page, if there is one. */
   readonly next: string | undefined;
 }
 
-async function storedSchema(layout: Layout, name: string) {
+async function storedSchema(layout: Layout, name: string): Promise<SchemaRecord> {
   const schema = await layout.readSchema();
-  if (schema.number === 0) throw invalid(`this ring has no collection named "${name}"`);
-  return schema;
+  if (schema.number > 0 || openedNames(layout.store).names.has(name)) return schema;
+  throw invalid(`this ring has no collection named "${name}"`);
 }
 
 /** Reads rows as they are stored, without opening the collection. */
 export async function readPage(ring: Tabring, name: string, after?: string): Promise<StoredPage> {
   const layout = new Layout(ring, name);
-  const { key = 'id', indexes } = await storedSchema(layout, name);
+  const { number, key, indexes } = await storedSchema(layout, name);
+  if (number === 0) return { name, key, indexes, rows: [], next: undefined };
   const from = after === undefined ? WHOLE.from : behind(after);
   const { entries } = await layout.rows.page({ ...WHOLE, from, limit: PAGE_ROWS + 1 }, {});
   return {
@@ -53,9 +56,10 @@ export async function readPage(ring: Tabring, name: string, after?: string): Pro
   };
 }
 
-/** Checks the name first, because opening a collection creates it. */
+/** Checks the name first, because opening a collection creates it and stores its key field. */
 async function open(ring: Tabring, name: string): Promise<Collection<Record<string, unknown>>> {
-  const { key = 'id' } = await storedSchema(new Layout(ring, name), name);
+  const { key } = await storedSchema(new Layout(ring, name), name);
+  if (key === undefined) throw invalid(`the application has not used "${name}" yet`);
   return collection(ring, name, { row: ANY_ROW, key });
 }
 
@@ -102,7 +106,7 @@ export async function saveRow(
     .map(field => [field, after[field]] as const);
   const table = await open(ring, page.name);
   try {
-    await table.update(row[page.key] as RowId, Object.fromEntries(changes));
+    await table.update(row[table.key] as RowId, Object.fromEntries(changes));
   } finally {
     await table.close();
   }
@@ -111,7 +115,7 @@ export async function saveRow(
 export async function deleteRow(ring: Tabring, page: StoredPage, row: StoredRow): Promise<void> {
   const table = await open(ring, page.name);
   try {
-    await table.delete(row[page.key] as RowId);
+    await table.delete(row[table.key] as RowId);
   } finally {
     await table.close();
   }
