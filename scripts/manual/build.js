@@ -44,10 +44,28 @@ function relink(source, image, text, target) {
   return page ? `[${text}](${page}${anchor ? `#${anchor}` : ''})` : text;
 }
 
+/** A sequence diagram as a table of its steps. Mermaid would be larger than the rest of the site's code. */
+function sequenceTable(diagram) {
+  const names = new Map();
+  const rows = ['| Step | Who | What |', '| - | - | - |'];
+  for (const line of diagram.trim().split(/\n\s*/)) {
+    const [, id, name] = /^participant (\w+) as (.+)/.exec(line) ?? [];
+    const [, from, to, message] = /^(\w+)-+(?:>>|x)(\w+): (.+)/.exec(line) ?? [];
+    const [, at, note] = /^Note over (\w+): (.+)/.exec(line) ?? [];
+    const step = rows.length - 1;
+    if (id) names.set(id, name);
+    else if (from) rows.push(`| ${step} | ${names.get(from)} → ${names.get(to)} | ${message} |`);
+    else if (at) rows.push(`| ${step} | ${names.get(at)} | _${note}_ |`);
+    else throw new Error(`the site cannot show this line of a sequence diagram: ${line}`);
+  }
+  return rows.join('\n');
+}
+
 function copyPages() {
   for (const [source, page] of SOURCES) {
     const text = readFileSync(join(ROOT, source), 'utf8')
       .replaceAll(/^ *<!--.*-->\n/gm, '')
+      .replaceAll(/^```mermaid\nsequenceDiagram\n([^]*?)^```/gm, (_, lines) => sequenceTable(lines))
       .replaceAll(/(!?)\[([^\]\n]+)\]\((?!https?:|#)([^)\s]+)\)/g, (_, image, label, target) =>
         relink(source, image, label, target),
       );
@@ -55,7 +73,7 @@ function copyPages() {
   }
 }
 
-/** Only exports and their members stay headings; "Returns" and the like become bold text. */
+/** Only exports and their members stay headings; "Returns" and the like become labels. */
 function tidyReference(folder) {
   const pages = new Map(
     readdirSync(folder).map(name => [name, readFileSync(join(folder, name), 'utf8')]),
@@ -66,7 +84,9 @@ function tidyReference(folder) {
       .replaceAll(/^(#{1,6}) (.+)$/gm, (line, marks, title) => {
         if (title.includes(' {#')) return `${marks.slice(0, 4)} ${title}`;
         // An id made from the title could be that of an export.
-        return marks.length > 3 ? `**${title}**` : `${line} {#kind-of-export-${sectionCount++}}`;
+        return marks.length > 3
+          ? `${title} {.label}`
+          : `${line} {#kind-of-export-${sectionCount++}}`;
       })
       // Constructors and parameters have no heading to link to.
       .replaceAll(/\[([^\]\n]+)\]\(([\w.-]*)#([^)]+)\)/g, (link, label, page, id) =>

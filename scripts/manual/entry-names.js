@@ -4,7 +4,9 @@ import { Converter, ReflectionKind } from 'typedoc';
 export function load({ converter }) {
   converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const entry of project.getChildrenByKind(ReflectionKind.Module)) {
-      const name = entry.name.replace(/^(services|apps|kit)\//, '');
+      const name = entry.name
+        .replace('access/elements', 'client/elements')
+        .replace(/^(services\/access|services|apps|kit)\//, '');
       entry.name = name === 'index' ? 'tabring' : `tabring/${name}`;
     }
   });

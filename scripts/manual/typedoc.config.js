@@ -19,6 +19,7 @@ export default {
   hideBreadcrumbs: true,
   useCustomAnchors: true,
   customAnchorsFormat: 'curlyBrace',
+  parametersFormat: 'table',
   readme: 'none',
   // `npm run types` checks the types, with the project's own compiler.
   skipErrorChecking: true,

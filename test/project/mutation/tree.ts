@@ -14,8 +14,9 @@ export class Tree {
 
   constructor() {
     process.once('exit', this.#onExit); // However the run ends, no copy stays behind.
+    const filter = (path: string): boolean => !path.endsWith('node_modules');
     for (const name of COPIED) {
-      cpSync(resolve(ROOT, name), join(this.folder, name), { recursive: true });
+      cpSync(resolve(ROOT, name), join(this.folder, name), { recursive: true, filter });
     }
     symlinkSync(resolve(ROOT, 'node_modules'), join(this.folder, 'node_modules'), 'junction');
   }

@@ -17,6 +17,12 @@ export async function assertAccessible(page: Page, state: string): Promise<void>
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     await page.setViewportSize(size);
     await page.waitForFunction(() => document.documentElement.scrollWidth <= innerWidth);
+    // The manual follows the colour scheme by a script, which must not change colours while axe-core reads them.
+    await page.waitForFunction(
+      isDark =>
+        !document.querySelector('.VPNav') || document.documentElement.matches('.dark') === isDark,
+      colorScheme === 'dark',
+    );
     const violations = await page.evaluate(async () => {
       const { axe } = window as unknown as { axe: typeof Axe };
       const found = await axe.run({ resultTypes: ['violations'] });

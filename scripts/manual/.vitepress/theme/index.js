@@ -1,4 +1,5 @@
-// oxlint-disable-next-line import/no-unassigned-import -- A style sheet exports nothing.
+import theme from 'vitepress/theme-without-fonts';
+// oxlint-disable-next-line import/no-unassigned-import -- It must follow the theme's style sheets.
 import './style.css';
 
-export { default } from 'vitepress/theme-without-fonts';
+export default { extends: theme };
