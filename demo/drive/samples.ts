@@ -1,18 +1,11 @@
-import {
-  BufferTarget,
-  CanvasSource,
-  getFirstEncodableVideoCodec,
-  Output,
-  WebMOutputFormat,
-} from 'mediabunny';
 import type { FolderItem } from 'tabring/drive';
 
-const [WIDTH, HEIGHT, FRAME_RATE, SECONDS] = [480, 270, 15, 8];
+export const [WIDTH, HEIGHT, SECONDS] = [480, 270, 8];
 
 const TEXTS: Readonly<Record<string, string>> = {
   'Read me.txt': `Things to try
 
-- Open Film.webm. It plays while it is fetched from other browsers.
+- Add the sample film, and open it. It plays while it is fetched from other browsers.
 - Drop a folder from your computer into the list.
 - Open the folder Site, and select "Publish".
 - Create a backup account, select "Back up", and open the account in another browser.
@@ -37,34 +30,16 @@ h1 { margin: 0; color: light-dark(#0b766f, #2dd4bf); font-size: 1.4rem; }
 `,
 };
 
-/** A text, a site, a picture and a film. The last two are drawn here. */
+/** A text, a site and a picture. */
 export async function* sampleFiles(): AsyncGenerator<FolderItem> {
   for (const [path, text] of Object.entries(TEXTS)) yield { path, data: new Blob([text]) };
   const canvas = new OffscreenCanvas(WIDTH, HEIGHT);
   draw(canvas, 0);
   yield { path: 'Ring.png', data: await canvas.convertToBlob() };
-  const film = await encodeFilm(canvas);
-  if (film) yield { path: 'Film.webm', data: film };
 }
 
-/** Returns null in a browser that cannot encode WebM. */
-async function encodeFilm(canvas: OffscreenCanvas): Promise<Blob | null> {
-  const codec = await getFirstEncodableVideoCodec(['vp8', 'vp9']);
-  if (!codec) return null;
-  const target = new BufferTarget();
-  const output = new Output({ format: new WebMOutputFormat(), target });
-  const source = new CanvasSource(canvas, { codec, bitrate: 600_000, latencyMode: 'realtime' });
-  output.addVideoTrack(source, { frameRate: FRAME_RATE });
-  await output.start();
-  for (let frame = 0; frame < SECONDS * FRAME_RATE; frame++) {
-    draw(canvas, frame / FRAME_RATE);
-    await source.add(frame / FRAME_RATE, 1 / FRAME_RATE);
-  }
-  await output.finalize();
-  return target.buffer && new Blob([target.buffer]);
-}
-
-function draw(canvas: OffscreenCanvas, seconds: number): void {
+/** Draws the picture of the film at this time. */
+export function draw(canvas: OffscreenCanvas, seconds: number): void {
   const context = canvas.getContext('2d');
   if (!context) return;
   context.fillStyle = '#10161f';

@@ -26,3 +26,8 @@ function signalingUrl(given: string | null): string | undefined {
   if (typeof url !== 'string' || url === '') return undefined;
   return URL.canParse(url, location.href) ? new URL(url, location.href).href : url;
 }
+
+/** Whether a new network gets sample data. `?empty` turns that off. */
+export function wantsSamples(): boolean {
+  return !new URLSearchParams(location.search).has('empty');
+}

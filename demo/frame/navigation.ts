@@ -12,4 +12,6 @@ if (signaling !== null) {
 
 // On a narrow screen the navigation scrolls sideways.
 const current = find('header [aria-current]', HTMLElement);
-navigation.scrollLeft = current.offsetLeft + current.offsetWidth / 2 - navigation.clientWidth / 2;
+new ResizeObserver(() => {
+  navigation.scrollLeft = current.offsetLeft + current.offsetWidth / 2 - navigation.clientWidth / 2;
+}).observe(navigation);

@@ -35,6 +35,9 @@ function header(page: DemoPage): string {
   const links = GROUPS.map(
     group => `<div role="group" aria-label="${group}">${pagesOf(group).map(link).join('')}</div>`,
   );
+  // Only `npm start` is known to serve the manual.
+  const manual = process.env['VITE_MANUAL'];
+  if (manual) links.push(`<div><a href="${manual}">Manual</a></div>`);
   const lead = page.firstAction && `<p class="lead">${page.summary} <b>${page.firstAction}</b></p>`;
   return `<header>
   <h1><svg viewBox="0 0 32 32" aria-hidden="true">${MARK}</svg>tabring</h1>

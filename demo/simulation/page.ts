@@ -196,7 +196,7 @@ function inWords(figures: Figures): Readonly<Record<string, string>> {
   const { peerCount, waitingCount, lastMergeMs, ringCount, isLoopy } = figures;
   return {
     'figure-time': `${(Math.round(figures.nowMs / 100) / 10).toFixed(1)} s`,
-    'figure-peers': waitingCount > 0 ? `${peerCount} (${waitingCount} joining)` : `${peerCount}`,
+    'figure-peers': waitingCount > 0 ? `${peerCount - waitingCount}/${peerCount}` : `${peerCount}`,
     'figure-rings': isLoopy ? `${ringCount} (loopy)` : String(ringCount),
     'figure-branches': String(figures.branchCount),
     'figure-suspicions': String(figures.suspicionCount),

@@ -1,13 +1,28 @@
-import { useMemo, useState, type DragEvent } from 'react';
+import { useEffect, useMemo, useState, type DragEvent } from 'react';
 import type { Tabring } from 'tabring';
 import { usePresence, useRows, useSearch, useUndo } from 'tabring/react';
 import { CardView, TextForm, type BoardProps } from './card-view.tsx';
 import { addCard, LISTS, moveCard, openBoard, type Card, type Data } from './data.ts';
 import { OutboxView } from './outbox-view.tsx';
+import { addSampleCards } from './sample-cards.ts';
 
 /** The board of one network. `name` is shown to the other users. */
-export function Board({ ring, name }: { ring: Tabring; name: string }) {
+export function Board({
+  ring,
+  name,
+  hasSamples,
+}: {
+  ring: Tabring;
+  name: string;
+  hasSamples?: boolean;
+}) {
   const data = useMemo(() => openBoard(ring, name), [ring, name]);
+  useEffect(() => {
+    if (!hasSamples) return;
+    addSampleCards(data).catch((error: unknown) =>
+      console.warn('The sample cards were not added.', error),
+    );
+  }, [data, hasSamples]);
   return <Lists data={data} />;
 }
 

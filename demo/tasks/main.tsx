@@ -2,7 +2,7 @@ import { StrictMode, useEffect } from 'react';
 import { createRoot } from 'react-dom/client';
 import { explainError, peerName } from 'tabring/elements';
 import { useRing } from 'tabring/react';
-import { pageOptions } from '../frame/address.ts';
+import { pageOptions, wantsSamples } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { showPeer, startFrame } from '../frame/frame.ts';
 import { Board } from './board.tsx';
@@ -24,7 +24,7 @@ function App() {
   if (!ring) return <p className="hint">Joining…</p>;
   return (
     <>
-      <Board ring={ring} name={peerName(ring.id)} />
+      <Board ring={ring} name={peerName(ring.id)} hasSamples={wantsSamples()} />
       <StoredData ring={ring} />
     </>
   );

@@ -1,12 +1,18 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { peerName } from 'tabring/elements';
-import { objects } from 'tabring/objects';
+import { objects, type Space } from 'tabring/objects';
+import { wantsSamples } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
 import { showEndIfKilled } from '../frame/sudden-end.ts';
 import { OfficeView } from './office-view.tsx';
-import { OFFICE_CLASSES, openOffice } from './office.ts';
+import { OFFICE_CLASSES, openOffice, REGISTER } from './office.ts';
+
+async function open(space: Space): Promise<void> {
+  await openOffice(space);
+  if (wantsSamples()) await space.get(REGISTER).issueSample();
+}
 
 function start(): void {
   const peer = joinPage('vouchers');
@@ -16,7 +22,7 @@ function start(): void {
     const space = objects(ring, { classes: OFFICE_CLASSES });
     root.render(
       <StrictMode>
-        <OfficeView space={space} opening={openOffice(space)} />
+        <OfficeView space={space} opening={open(space)} />
       </StrictMode>,
     );
   });

@@ -22,10 +22,6 @@ export function OfficeView({ space, opening }: { space: Space; opening: Promise<
   useEffect(() => run(opening), [opening]);
   return (
     <>
-      <p className="lead">
-        Create a voucher, and pass it on to its payment. Each further tab takes over a desk, and the
-        vouchers follow.
-      </p>
       <div className="top">
         <NewVoucher {...{ space, run }} />
         <BudgetView {...{ space, run }} />
@@ -36,6 +32,7 @@ export function OfficeView({ space, opening }: { space: Space; opening: Promise<
           <DeskView key={stage} {...{ space, run, stage }} />
         ))}
       </div>
+      <p className="hint">Each further tab takes over a desk, and the vouchers follow.</p>
       <div className="bottom">
         <Finder space={space} />
         <div>

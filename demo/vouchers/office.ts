@@ -24,6 +24,11 @@ export class Register extends RingObject<{ count: number }> {
     await this.in(voucher).fillIn(purpose, cents);
     return voucher;
   }
+
+  /** Gives a new office its first voucher. */
+  async issueSample(): Promise<void> {
+    if (this.state.count === 0) await this.issue('Printer paper', 1_850);
+  }
 }
 
 export const REGISTER = refTo(Register, 'main');

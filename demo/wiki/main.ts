@@ -1,6 +1,7 @@
 import type { Tabring } from 'tabring';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines <ring-outbox>.
 import 'tabring/collections/elements';
+import { wantsSamples } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
 import { openWiki } from './collections.ts';
@@ -39,7 +40,7 @@ async function showWiki(app: WikiApp, ring: Tabring): Promise<void> {
   followPictures(ring);
   const wiki = openWiki(ring);
   saveActions(wiki);
-  if (!new URLSearchParams(location.search).has('empty')) {
+  if (wantsSamples()) {
     const adding = addSamplePages(wiki).catch((error: unknown) => {
       console.warn(`The sample pages were not added. ${explain(error)}`, error);
     });

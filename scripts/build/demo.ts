@@ -5,7 +5,7 @@ import { ROOT } from '../root.ts';
 import { inBuild } from './config.ts';
 
 /** Parts that a page of the demo loads only for an action of its visitor. */
-const UNUSED_PARTS = ['portable', 'shared-text', 'pictures', 'samples', 'backup', 'ring-data'];
+const UNUSED_PARTS = ['portable', 'shared-text', 'pictures', 'sample-film', 'backup', 'ring-data'];
 
 /**
  * Pages that join as soon as they are opened name what joining takes: it is loaded with the page then, and

@@ -1,11 +1,13 @@
 import { cachedBuild } from '../build/cached-build.ts';
 import { buildDemo } from '../build/demo.ts';
+import { MANUAL_PATH } from './manual.ts';
 
 /** Tells the pages where the signaling server is: see `demo/frame/address.ts`. */
 const SIGNALING_VARIABLE = 'VITE_SIGNALING';
 
-/** Has the pages ask for a signaling server at this path of theirs; null: at none. */
+/** Has the pages ask for a signaling server at this path of theirs; null: at none. They also link to the manual. */
 export function tellPages(signalingPath: string | null): void {
+  process.env['VITE_MANUAL'] = MANUAL_PATH;
   if (signalingPath === null) delete process.env[SIGNALING_VARIABLE];
   else process.env[SIGNALING_VARIABLE] = signalingPath;
 }

@@ -18,7 +18,7 @@ import { styles } from './ring-transaction.styles.ts';
 import type { TransactionSource } from './transaction-source.ts';
 
 /** Phases whose end only other peers know, so that it is estimated: see `tellCommit`. */
-const ESTIMATED: ReadonlySet<PhaseName> = new Set(['prepare', 'vote', 'decision']);
+const ESTIMATED: ReadonlySet<PhaseName> = new Set(['prepare', 'vote']);
 
 /** Maximum width: larger drawings are no easier to follow. */
 const WIDTH_PX_MAX = 520;
@@ -215,9 +215,14 @@ export class RingTransaction extends LitElement {
     </div>`;
   }
 
-  #renderPhase({ name, title, text, endedMs, flights }: Phase, index: number): TemplateResult {
+  #renderPhase(
+    { name, title, text, beganMs, endedMs, flights }: Phase,
+    index: number,
+  ): TemplateResult {
     const isShown = index === this.#playback.phase;
-    const at = flights.length === 0 ? '' : `${ESTIMATED.has(name) ? '≈ ' : ''}${inMs(endedMs)}`;
+    // The decision counts when it is made, as in the outcome above. Its acknowledgements may come much later.
+    const atMs = name === 'decision' ? beganMs : endedMs;
+    const at = flights.length === 0 ? '' : `${ESTIMATED.has(name) ? '≈ ' : ''}${inMs(atMs)}`;
     return html`<li class="phase ${name} ${isShown ? 'shown' : ''}">
       <button
         type="button"

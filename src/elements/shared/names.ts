@@ -1,4 +1,4 @@
-import { fnv } from '../../kit/bytes.ts';
+import { COLOUR_COUNT, colourIndexOf, nameHashOf } from '../../core/kernel/peer-colour.ts';
 
 /** The first word of a name, with its colour on a light and on a dark surface. Each has a text contrast of 4.5. */
 const COLOURS = [
@@ -14,7 +14,7 @@ const COLOURS = [
   ['Red', '#c01c28', '#ff7f7f'],
   ['Slate', '#4b5a70', '#aebccf'],
   ['Teal', '#0b766f', '#2dd4bf'],
-] as const;
+] as const satisfies { readonly length: typeof COLOUR_COUNT };
 
 /** The second word. No word has more than five letters, so that names fit beside a ring on a phone. */
 const ANIMALS =
@@ -26,14 +26,8 @@ const ANIMALS =
 const ID_LENGTH_MIN = 2;
 const ID_LENGTH_MAX = 8;
 
-/** FNV-1a with a final mix, because ids may differ in a single character. */
-function hashOf(id: string): number {
-  const hash = fnv(id);
-  return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) >>> 8;
-}
-
 function colourEntry(id: string): (typeof COLOURS)[number] {
-  return COLOURS[hashOf(id) % COLOURS.length] ?? COLOURS[0];
+  return COLOURS[colourIndexOf(id)] ?? COLOURS[0];
 }
 
 /**
@@ -41,7 +35,7 @@ function colourEntry(id: string): (typeof COLOURS)[number] {
  * are 768 names: two peers can have the same one.
  */
 export function peerName(id: string): string {
-  const animal = ANIMALS[Math.floor(hashOf(id) / COLOURS.length) % ANIMALS.length];
+  const animal = ANIMALS[Math.floor(nameHashOf(id) / COLOUR_COUNT) % ANIMALS.length];
   return `${colourEntry(id)[0]} ${animal}`;
 }
 

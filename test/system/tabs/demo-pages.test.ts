@@ -35,6 +35,11 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await page.getByText(', committed.').first().waitFor();
     await page.locator('ring-transaction .outcome').waitFor();
     await assertOnFirstScreen(page.locator('ring-transaction svg.ring'));
+    const [outcome, decision] = await page
+      .locator('ring-transaction')
+      .locator('.outcome, .phase.decision .at')
+      .allInnerTexts();
+    assert.ok(outcome!.endsWith(`in ${decision}`), `${outcome}, but decided at ${decision}`);
     await assertAccessible(page, 'after a transfer');
   },
 
@@ -53,13 +58,27 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
   },
 
   async 'Task board'(page) {
+    await page.getByText('Drag this card').waitFor();
+    await page.getByText('Stored data').click();
+    await page.getByLabel('SQL').fill("SELECT count(*) || ' cards' AS n FROM cards");
+    await page.getByRole('button', { name: 'Run' }).click();
+    await page.getByRole('cell', { name: '4 cards' }).waitFor();
     await page.getByLabel('New card').first().fill('Water the plants');
     await page.keyboard.press('Enter');
-    await page.getByRole('button', { name: 'Move to Doing' }).click();
+    await page
+      .getByRole('listitem', { name: 'Water the plants' })
+      .getByRole('button', { name: 'Move to Doing' })
+      .click();
     await page.getByRole('region', { name: 'Doing' }).getByText('Water the plants').waitFor();
-    await page.getByText('Stored data').click();
+    await page.getByText('All changes saved').first().waitFor();
+    await page.getByRole('button', { name: 'Refresh' }).click();
     await page.locator('ring-data td', { hasText: 'Water the plants' }).waitFor();
     await assertAccessible(page, 'with a card');
+  },
+
+  async Vouchers(page) {
+    await page.getByRole('listitem', { name: 'Voucher 1' }).getByText('Printer paper').waitFor();
+    await assertAccessible(page, 'the first visit');
   },
 
   async Simulation(page) {
@@ -75,7 +94,7 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
 };
 
 /** The tests of these pages call `assertAccessible` themselves, in states that take long to reach. */
-const CHECKED_ELSEWHERE = new Set(['Vouchers', 'Shop', 'Meters', 'Video', 'Drive', 'Control room']);
+const CHECKED_ELSEWHERE = new Set(['Shop', 'Meters', 'Video', 'Drive', 'Control room']);
 
 /** Runs the code on the first screen, on the network of the page. */
 async function runSnippet(page: Page): Promise<void> {

@@ -77,7 +77,8 @@ describe('the demo', () => {
   after(() => lab.close());
 
   it('takes a dropped folder, and another browser shows its names as text and zips it', async () => {
-    await drop(ann.getByText('This folder is empty'), [join(folder, 'Trip')]);
+    await button(ann, 'Ring.png').waitFor();
+    await drop(ann.locator('ring-drive thead'), [join(folder, 'Trip')]);
     await ann.getByText('Added 4 files.').waitFor();
     await button(bob, 'Trip').click();
     await bob.getByRole('row', { name: 'CON.bin' }).getByText('Kept in 2 browsers').waitFor();
@@ -134,7 +135,7 @@ describe('the demo', () => {
   });
 
   it('plays a film from another browser, and publishes a folder as a site', async () => {
-    await button(ann, 'Add sample files').click();
+    await button(ann, 'Add a sample film').click();
     await button(bob, 'Film.webm').click();
     const video = bob.locator('video');
     assert.doesNotMatch((await video.getAttribute('src'))!, /^blob:/);
@@ -155,7 +156,7 @@ describe('the demo', () => {
     assert.ok(await untilTrue(shows, Boolean, 20_000));
   });
 
-  it('shows thumbnails, sorts, searches, and deletes a selection with one undo', async () => {
+  it('shows thumbnails, sorts, searches, and deletes or moves a selection with one undo', async () => {
     const names = (): Promise<string[]> => bob.locator('tr[data-file] bdi').allTextContents();
     await bob
       .locator('tr', { hasText: 'Ring.png' })
@@ -174,6 +175,12 @@ describe('the demo', () => {
     await button(ann, 'Ring.png').waitFor({ state: 'detached' });
     await button(bob, 'Undo').click();
     for (const name of ['Ring.png', 'Film.webm']) await button(ann, name).waitFor();
+    for (const name of ['Ring.png', 'Film.webm']) await bob.getByLabel(`Select ${name}`).check();
+    await button(bob, 'Ring.png').dragTo(button(bob, 'Site'));
+    await bob.getByText('Moved 2 items to “Site”.').waitFor();
+    await button(ann, 'Film.webm').waitFor({ state: 'detached' });
+    await button(bob, 'Undo').click();
+    await bob.getByText('Moved 2 items back.').waitFor();
   });
 
   it('backs a folder up, and restores it in another browser', async () => {

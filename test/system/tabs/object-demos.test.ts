@@ -17,7 +17,7 @@ describe('the demos of objects', () => {
   after(() => lab.close());
 
   it('move a voucher from desk to desk, and pay once through a kill', async () => {
-    const open = (): Promise<Tab> => browser.openTab('/demo/vouchers/');
+    const open = (): Promise<Tab> => browser.openTab('/demo/vouchers/?empty');
     const card = ({ page }: Tab, desk: string, number: number): Locator =>
       page.getByRole('region', { name: desk }).getByRole('listitem', { name: `Voucher ${number}` });
     const paid = ({ page }: Tab): Locator => page.locator('dt:text("Paid") + dd');

@@ -43,6 +43,11 @@ export class Arrangement {
     return this.#selected.has(id);
   }
 
+  /** The selected entries that the search does not hide. */
+  selectedOf(entries: readonly Entry[]): Entry[] {
+    return this.apply(entries).filter(entry => this.isSelected(entry));
+  }
+
   toggle({ id }: Entry): void {
     if (!this.#selected.delete(id)) this.#selected.add(id);
     this.#host.requestUpdate();

@@ -87,27 +87,35 @@ export async function remove(drive: Drive, { path, name }: Entry): Promise<Notic
   return { text: `Moved “${name}” to the trash.`, undo: () => undelete(drive, id) };
 }
 
-/** Goes on after an entry that fails, and names it. */
-export async function removeAll(
+/** Moves several entries to the trash, or into `folder`. It continues after an entry that fails, and names it. */
+export async function moveAll(
   drive: Drive,
   entries: readonly Entry[],
   job: Job,
+  folder?: string,
 ): Promise<Notice> {
-  const ids: string[] = [];
+  const target = folder === undefined ? 'the trash' : `“${folder || drive.name}”`;
+  const moved: { readonly name: string; readonly notice: Notice }[] = [];
   const problems: string[] = [];
-  for (const { path, name } of entries) {
+  const describe = (name: string, error: unknown): string =>
+    `“${name}” was not moved. ${describeError(error)}`;
+  for (const entry of entries) {
     if (job.signal.aborted) break;
-    job.report(`Moving “${name}” to the trash`, ids.length / entries.length);
-    await drive.remove(path).then(
-      ({ id }) => ids.push(id),
-      (error: unknown) => problems.push(`“${name}” was not moved. ${describeError(error)}`),
+    const { name } = entry;
+    job.report(`Moving “${name}” to ${target}`, moved.length / entries.length);
+    await (folder === undefined ? remove(drive, entry) : moveInto(drive, entry, folder)).then(
+      notice => moved.push({ name, notice }),
+      (error: unknown) => problems.push(describe(name, error)),
     );
   }
   const undo = async (): Promise<Notice> => {
-    for (const id of ids) await drive.undelete(id);
-    return { text: `Restored ${count(ids.length, 'item')}.` };
+    const failed: string[] = [];
+    for (const { name, notice } of moved) {
+      await notice.undo?.().catch((error: unknown) => failed.push(describe(name, error)));
+    }
+    return { text: `Moved ${count(moved.length - failed.length, 'item')} back.`, problems: failed };
   };
-  return { text: `Moved ${count(ids.length, 'item')} to the trash.`, problems, undo };
+  return { text: `Moved ${count(moved.length, 'item')} to ${target}.`, problems, undo };
 }
 
 export async function undelete(drive: Drive, id: string): Promise<Notice> {

@@ -6,7 +6,7 @@ import type { Drive } from '../drive.ts';
 import type { Entry, TrashEntry } from '../types.ts';
 import { Activity, type Notice } from './activity.ts';
 import { Arrangement } from './arrangement.ts';
-import { download, moveInto, removeAll, undelete, upload, type FolderAction } from './commands.ts';
+import { download, moveAll, moveInto, undelete, upload, type FolderAction } from './commands.ts';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines an element.
 import './entry-dialog.ts';
 import type { DialogContext } from './entry-dialog.ts';
@@ -166,11 +166,11 @@ export class RingDrive extends LitElement {
 
   #renderTools(drive: Drive, entries: readonly Entry[], isPaged: boolean): TemplateResult {
     const arrangement = this.#arrangement;
-    const selected = arrangement.apply(entries).filter(entry => arrangement.isSelected(entry));
+    const selected = arrangement.selectedOf(entries);
     const label = isPaged ? 'Search this page' : 'Search this folder';
     const trash = (): void => {
       arrangement.reset();
-      void this.#activity.run(job => removeAll(drive, selected, job));
+      void this.#activity.run(job => moveAll(drive, selected, job));
     };
     return html`<div class="buttons tools">
       <input
@@ -284,8 +284,18 @@ export class RingDrive extends LitElement {
     if (dataTransfer.types.includes('Files')) {
       void this.#activity.run(job => upload(drive, path, readDropped(dataTransfer), job));
     } else if (entry && path !== entry.path && path !== this.path) {
-      void this.#activity.run(() => moveInto(drive, entry, path));
+      this.#moveDragged(drive, entry, path);
     }
+  }
+
+  /** A selected entry takes the rest of the selection with it. */
+  #moveDragged(drive: Drive, entry: Entry, folder: string): void {
+    const selected = this.#arrangement.selectedOf(this.#folder.listing.entries ?? []);
+    if (!selected.includes(entry))
+      return void this.#activity.run(() => moveInto(drive, entry, folder));
+    this.#arrangement.reset();
+    const entries = selected.filter(({ path }) => path !== folder);
+    void this.#activity.run(job => moveAll(drive, entries, job, folder));
   }
 
   #markTarget(element: Element | undefined): void {

@@ -150,14 +150,17 @@ export const listStyles = css`
     margin: 0.5rem;
     accent-color: var(--_peer);
   }
+  tr:has(:checked) {
+    background: var(--_tint);
+  }
   .entry .name {
     min-inline-size: 0;
   }
   .name img {
     flex: none;
-    inline-size: 2rem;
-    block-size: 2rem;
-    margin-inline: -0.375rem;
+    inline-size: 1.75rem;
+    block-size: 1.75rem;
+    margin-inline: -0.375rem -0.125rem;
     border-radius: 0.25rem;
     object-fit: cover;
   }
@@ -317,10 +320,18 @@ export const listStyles = css`
 
   /* Two lines for each file: its name, then its size and status. */
   @container (max-width: 34rem) {
-    thead {
+    thead tr {
+      display: flex;
+    }
+    thead th:is(.size, .time) {
+      display: block;
+      inline-size: auto;
+    }
+    th:is(.safety, .more) {
       display: none;
     }
     table,
+    thead,
     tbody {
       display: block;
     }

@@ -24,7 +24,7 @@ export function renderLoop(loop: LoopStatus, view: LoopView): TemplateResult {
   const decisions = loop.journal.slice(view.isFeatured ? -FEATURED_DECISIONS_MAX : -1).toReversed();
   const policy = html`<div class="policy" role="group" aria-label="Policy of ${name}">
     ${renderMode(loop, view)} ${renderBound(loop, 'min', view)} ${renderBound(loop, 'max', view)}
-    <p class="muted unit">Limits for: ${label}</p>
+    ${label ? html`<p class="muted unit">Min and max: ${label}</p>` : nothing}
   </div>`;
   return html`<li
     part="loop"

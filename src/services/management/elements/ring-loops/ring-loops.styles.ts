@@ -48,6 +48,12 @@ export const styles = css`
     block-size: 8rem;
   }
 
+  [data-featured] [part='decision'] {
+    margin-block-start: 0.4rem;
+    color: inherit;
+    font-size: 1rem;
+  }
+
   summary {
     padding-block: 0.4rem;
     cursor: pointer;
