@@ -81,6 +81,7 @@ function tidyReference(folder) {
   for (const [name, text] of pages) {
     let sectionCount = 0;
     const tidy = text
+      .replaceAll(/<a id="[^"]*"><\/a> ?/g, '')
       .replaceAll(/^(#{1,6}) (.+)$/gm, (line, marks, title) => {
         if (title.includes(' {#')) return `${marks.slice(0, 4)} ${title}`;
         // An id made from the title could be that of an export.

@@ -1,5 +1,5 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -101,6 +101,9 @@ describe('npm start', () => {
         await tab.waitFor(() => document.querySelector('tab-ring')?.ring !== undefined);
         const signaling = await tab.evaluate(() => document.querySelector('tab-ring')!.signaling);
         expect(signaling).to.equal(`${url}signaling/`);
+        await tab.page.getByRole('link', { name: 'Manual' }).click();
+        const isBuilt = existsSync(join(ROOT, 'dist/manual'));
+        await tab.page.getByText(isBuilt ? 'Start with the tutorial' : 'not built yet').waitFor();
       } finally {
         await browser.close();
       }

@@ -291,8 +291,9 @@ export class RingDrive extends LitElement {
   /** A selected entry takes the rest of the selection with it. */
   #moveDragged(drive: Drive, entry: Entry, folder: string): void {
     const selected = this.#arrangement.selectedOf(this.#folder.listing.entries ?? []);
-    if (!selected.includes(entry))
+    if (!selected.includes(entry)) {
       return void this.#activity.run(() => moveInto(drive, entry, folder));
+    }
     this.#arrangement.reset();
     const entries = selected.filter(({ path }) => path !== folder);
     void this.#activity.run(job => moveAll(drive, entries, job, folder));

@@ -54,6 +54,11 @@ export const styles = css`
     font-size: 1rem;
   }
 
+  /* These inherit from the browser's own slot, not from the details element. */
+  details > * {
+    box-sizing: border-box;
+  }
+
   summary {
     padding-block: 0.4rem;
     cursor: pointer;
