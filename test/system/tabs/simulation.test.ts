@@ -76,7 +76,10 @@ describe('the page of the simulation', () => {
   it('is linked from the first page, and links back', () =>
     withBrowser({}, async browser => {
       const tab = await browser.openTab('/index.html?network=simulation-link');
-      await tab.page.getByRole('link', { name: 'Simulation', exact: true }).click();
+      await tab.page
+        .getByRole('navigation')
+        .getByRole('link', { name: 'Simulation', exact: true })
+        .click();
       await tab.page.getByRole('heading', { name: /simulated/ }).waitFor();
       await tab.page.getByRole('link', { name: 'Live ring' }).click();
       await tab.waitFor(() => document.querySelector('tab-ring') !== null);

@@ -129,7 +129,6 @@ export const listStyles = css`
     margin: -4px;
     padding: 4px;
     overflow-x: auto;
-    scrollbar-width: thin;
   }
   .toolbar .buttons button {
     flex: none;
