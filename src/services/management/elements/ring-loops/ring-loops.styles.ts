@@ -48,6 +48,17 @@ export const styles = css`
     block-size: 8rem;
   }
 
+  [data-featured] [part='decision'] {
+    margin-block-start: 0.4rem;
+    color: inherit;
+    font-size: 1rem;
+  }
+
+  /* These inherit from the browser's own slot, not from the details element. */
+  details > * {
+    box-sizing: border-box;
+  }
+
   summary {
     padding-block: 0.4rem;
     cursor: pointer;
