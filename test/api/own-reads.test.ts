@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring, Transaction } from '../../src/index.ts';
 import type { PeerMessage, Simulation, SimulationOptions } from '../../src/simulation/index.ts';
+import { task, tasksOf } from '../services/collections/tasks.ts';
 import { withOlderCores } from '../support/older-core.ts';
 import { NETWORK, withRings } from '../support/world.ts';
 
@@ -8,12 +9,18 @@ const typeOf = (message: PeerMessage): string =>
   'payload' in message ? message.payload.type : message.type;
 
 /** Four tabs. The replica of `behind` has 'old' under the key 'a' and in the row 'a', and has missed 'new'. */
-function withReplicaBehind(test: (behind: Tabring, other: Tabring) => Promise<void>) {
+function withReplicaBehind(
+  test: (behind: Tabring, other: Tabring, sent: string[]) => Promise<void>,
+) {
   let deaf: string | undefined;
-  const tamper: SimulationOptions['tamper'] = (_, to, message) =>
-    to === deaf && /^(transaction\.(prepare|decide)|replica\.(write|pullOk))$/.test(typeOf(message))
-      ? null
-      : message;
+  /** The types of the messages that `behind` has sent. */
+  const sent: string[] = [];
+  const tamper: SimulationOptions['tamper'] = (from, to, message) => {
+    const type = typeOf(message);
+    if (from.id === deaf) sent.push(type);
+    const isWrite = /^(transaction\.(prepare|decide)|replica\.(write|pullOk))$/.test(type);
+    return to === deaf && isWrite ? null : message;
+  };
   return withRings({ count: 4, tamper }, async ([other, , , behind], sim) => {
     const write = (value: string): Promise<unknown> =>
       Promise.all([other.put('a', value), other.partition('rows').put('a', value)]);
@@ -22,7 +29,7 @@ function withReplicaBehind(test: (behind: Tabring, other: Tabring) => Promise<vo
     deaf = behind.id;
     await write('new');
     expect(await behind.get('a', { consistency: 'local' })).to.equal('old');
-    await test(behind, other);
+    await test(behind, other, sent);
   });
 }
 
@@ -48,6 +55,17 @@ describe('a transaction whose own replica is behind', () => {
         expect(seen).to.deep.equal(['old', 'new']);
       }));
   }
+
+  it('runs again without a long search if it lacks a run of a collection', () =>
+    withReplicaBehind(async (behind, other, sent) => {
+      const [here, there] = [tasksOf(behind), tasksOf(other)];
+      await there.insert(task('a'));
+      await here.ready();
+      sent.length = 0;
+      expect(await behind.transaction(tx => here.in(tx).get('a'))).to.deep.equal(task('a'));
+      // Each of 50 looks at the directory would ask three owners.
+      expect(sent.filter(type => type === 'replica.readRange').length).to.be.within(3, 75);
+    }));
 
   it('keeps all its attempts', () =>
     withReplicaBehind(async (behind, other) => {

@@ -8,7 +8,8 @@ import type { TransactionSet } from './sets.ts';
 export interface TransactionOptions extends CallOptions {
   /**
    * Maximum number of times that the function runs when there are conflicts. Default 100, though the timeout usually
-   * comes first. A first run that has read this tab's own replica is not counted; with 1 there is no such run. A transaction with more failed attempts wins conflicts against one with fewer.
+   * comes first. A first run that has read this tab's own replica is not counted; with 1 there is no such run.
+   * A transaction with more failed attempts wins conflicts against one with fewer.
    */
   readonly attempts?: number;
 }

@@ -108,6 +108,7 @@ export class Collection<Row, Input = Row> extends Resource {
   #copy: LocalCopy | undefined;
   #searching: Promise<SearchIndex> | undefined;
   #opening: Promise<void> | undefined;
+  #didOpen = false;
   #hasWarned = false;
 
   constructor(ring: PartitionStore, name: string, options: UntypedOptions) {
@@ -501,9 +502,9 @@ export class Collection<Row, Input = Row> extends Resource {
       this.#opening = undefined; // The next call tries again.
       throw error;
     });
-    const { environment, hasSchema } = this.#layout;
-    if (options.consistency !== 'local' || !hasSchema)
-      return inTime(environment, this.#opening, options);
+    const { environment } = this.#layout;
+    const isLocal = options.consistency === 'local' && this.#didOpen;
+    if (!isLocal) return inTime(environment, this.#opening, options);
     // Checking the schema again takes a majority, which a local read must not wait for.
     this.#opening.catch((error: unknown) => reportLasting(environment, error));
   }
@@ -521,6 +522,7 @@ export class Collection<Row, Input = Row> extends Resource {
     // If the ring was away while indexes were built, the next call goes on with them.
     await this.#upkeep.open(() => (this.#opening = undefined));
     await declareConstraints(this.#context, this.#constraints);
+    this.#didOpen = true;
     if (this.#stops.length > 0) this.#reunion.start(); // Unless it was closed meanwhile.
   }
 

@@ -103,11 +103,6 @@ export class Layout {
     this.holds = Holds.of(store);
   }
 
-  /** Whether this tab has read a schema, which may be outdated. */
-  get hasSchema(): boolean {
-    return this.#known !== undefined;
-  }
-
   /** The rows, once the schema is known. */
   get rows(): SortedMap {
     return this.rowsOf(asSchema(this.#known));

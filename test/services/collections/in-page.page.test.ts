@@ -37,6 +37,23 @@ describe('two peers in a page', () => {
     await until(() => seen.rows === 2 && seen.hits === 1);
   });
 
+  it('apply changes to a live page, and read the same rows from either replica', async () => {
+    const [mine, theirs] = [here, there].map(ring => collection(ring, 'live', { row: TASK }));
+    await theirs!.insertAll([task('a'), task('b'), task('c')]);
+    const query = mine!.where({});
+    let shown: readonly { id: string; title: string }[] = [];
+    const stop = query.observe(rows => (shown = rows), { size: 2 });
+    await until(() => shown.length === 2);
+    await theirs!.delete('a');
+    await mine!.update('c', row => ({ ...row, title: 'changed' }));
+    await until(() => shown[1]?.title === 'changed');
+    stop();
+    expect(shown).to.deep.equal([task('b'), task('c', { title: 'changed' })]);
+    expect(await theirs!.where({}).all()).to.deep.equal(shown);
+    expect(await query.all()).to.deep.equal(shown);
+    expect(await query.all({ consistency: 'local' })).to.deep.equal(shown);
+  });
+
   it('import what they have exported', async () => {
     const from = collection(here, 'from', { row: TASK });
     const to = collection(there, 'to', { row: TASK });

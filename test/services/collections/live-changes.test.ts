@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
 import { isLong } from '../../support/scale.ts';
-import { withRings, World } from '../../support/world.ts';
+import { NETWORK, withRings, World } from '../../support/world.ts';
 import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, pause, task, tasksOf, untilQuiet } from './tasks.ts';
@@ -84,6 +84,33 @@ describe('a live query', () => {
       expect(readCount).to.equal(0);
     }));
 
+  it('does not go back to an own write that its observation reports late', () =>
+    inVirtualTime(async () => {
+      const store = new MemoryStore();
+      const tab = store.newTab();
+      let late: (() => void)[] | null = null;
+      const partition: PartitionStore['partition'] = name => ({
+        ...tab.partition(name),
+        observe: (range, tell) =>
+          tab
+            .partition(name)
+            .observe(range, all => (late ? late.push(() => tell(all)) : tell(all))),
+      });
+      const cards = cardsOf({ ...tab, partition });
+      await cards.insertAll(cardsUpTo(1));
+      const shown: unknown[] = [];
+      const show = ([card]: readonly Card[]): unknown =>
+        shown.at(-1) === card?.points || shown.push(card?.points);
+      const stop = cards.where({}).observe(show, { optimistic: true });
+      await untilQuiet(store);
+      late = [];
+      for (const points of [1, 0]) await cards.update('c0', { points }).then(() => pause(50));
+      for (const tell of late) await pause(50).then(tell);
+      await untilQuiet(store);
+      stop();
+      expect(shown).to.deep.equal([0, 1, 0]);
+    }));
+
   it('shows whole commits, and costs under 20 kB for one changed row of 100', () =>
     withRings({ count: 4, hasCodec: true }, async ([a, b], sim) => {
       const [writer, reader] = [cardsOf(a), cardsOf(b)];
@@ -140,12 +167,21 @@ describe("a query with consistency: 'local'", () => {
       expect(await query.count(LOCAL)).to.equal(2);
       expect(await here.get('3', LOCAL)).to.equal(undefined);
       expect(world.sim.nowMs - beganMs, 'virtual time').to.be.below(10);
-      expect(await codeOf(query.all({ timeoutMs: 500 }))).to.equal('no-majority');
+      expect(await codeOf(query.all())).to.equal('no-majority');
       expect(await codeOf(query.all({ consistency: 'any' as 'local' }))).to.equal(
         'invalid-argument',
       );
     });
   });
+
+  it('waits while another call creates the collection', () =>
+    withRings({ count: 4, network: NETWORK }, async ([a], sim) => {
+      const query = tasksOf(a).where({});
+      const counts = Array.from({ length: 20 }, (_, i) =>
+        sim.sleep(10 * i).then(() => query.count(LOCAL)),
+      );
+      expect([...new Set(await Promise.all(counts))]).to.deep.equal([0]);
+    }));
 
   it('asks one owner in a tab without replicas', async () => {
     const world = new World();

@@ -53,6 +53,8 @@ export class LiveRows<Rows> {
   #mustRead = false;
   /** See 1. */
   #isInStep = false;
+  /** Whether no change was reported since `refresh`. Equal rows prove nothing then: a write may have undone another. */
+  #isAhead = false;
   /** The runs of the last reading, without those of the backlog. */
   #runs: ReadonlySet<string> = new Set();
 
@@ -75,7 +77,13 @@ export class LiveRows<Rows> {
 
   /** Reads the rows again. */
   refresh(): Promise<void> {
+    this.#isAhead = true;
     return this.#update(true);
+  }
+
+  #onChange(mustRead: boolean): void {
+    this.#isAhead = false;
+    void this.#update(mustRead);
   }
 
   async #update(mustRead: boolean): Promise<void> {
@@ -146,7 +154,7 @@ export class LiveRows<Rows> {
       if (this.#observed.has(run)) continue;
       const { from, to } = backlog.has(run) ? WHOLE : this.#ports.range;
       const hasRows = this.#runs.has(run) && this.#ports.derive !== undefined;
-      const onChange = (isPlain: boolean): void => void this.#update(!(isPlain && hasRows));
+      const onChange = (isPlain: boolean): void => this.#onChange(!(isPlain && hasRows));
       const stop = observePart(this.#store, { run, from, to }, onChange);
       this.#observed.set(run, stop);
     }
@@ -156,7 +164,7 @@ export class LiveRows<Rows> {
       stop();
     }
     this.#tell(rows, true);
-    const again = this.#mustRead ? null : await this.#ports.derive?.(this.#runs);
+    const again = this.#mustRead || this.#isAhead ? null : await this.#ports.derive?.(this.#runs);
     this.#isInStep = isSameValue(again?.rows, rows);
   }
 

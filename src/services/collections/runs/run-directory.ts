@@ -54,8 +54,9 @@ export class RunDirectory {
     const { entries } = await this.#store.partition(this.name).range({ ...range, ...options });
     const [first] = entries;
     // The local copy may be older than the directory.
-    if (!first && options.consistency === 'local')
+    if (!first && options.consistency === 'local') {
       return this.#lookUp(key, isBelow, callOptions(options));
+    }
     if (!first) {
       throw new CollectionError(
         'not-found',

@@ -156,7 +156,7 @@ export class SortedMap {
     const { from, to, reverse = false } = range;
     if (compareKeys(from, to) >= 0) return { entries: [], rest: null };
     const [start, limit] = [reverse ? to : from, Math.min(range.limit, PAGE_SIZE_MAX)];
-    return this.#untilCurrent(start, reverse, {}, async entry => {
+    return this.#untilCurrentIn(start, reverse, async entry => {
       const run = tx.partition(entry.name);
       const [found, page] = await Promise.all([
         run.get(BOUNDS),
@@ -187,7 +187,7 @@ export class SortedMap {
 
   /** Where a key belongs, if it does not matter what is there. */
   async runOf(tx: StoreTransaction, key: string): Promise<RunPlace> {
-    return this.#untilCurrent(key, false, {}, async entry => {
+    return this.#untilCurrentIn(key, false, async entry => {
       const run = tx.partition(entry.name);
       const bounds = asBounds(await run.get(BOUNDS));
       if (bounds?.isRetired) await this.#onRetired?.();
@@ -197,7 +197,7 @@ export class SortedMap {
 
   /** Where a key is or belongs. What a transaction does there it does within these bounds, or not at all. */
   async locate(tx: StoreTransaction, key: string): Promise<Place> {
-    return this.#untilCurrent(key, false, {}, async entry => {
+    return this.#untilCurrentIn(key, false, async entry => {
       const run = tx.partition(entry.name);
       const [found, value] = await Promise.all([run.get(BOUNDS), run.get(key)]);
       const bounds = asBounds(found);
@@ -304,6 +304,27 @@ export class SortedMap {
       'busy',
       `${this.name} was reorganised ${STALE_COUNT_MAX} times during this call: try again later`,
     );
+  }
+
+  /**
+   * The same in a transaction, which reads a run's bounds only once, perhaps from a replica that is behind. If they are
+   * outdated, this throws, and the transaction runs again.
+   */
+  #untilCurrentIn<T>(
+    key: string,
+    isBelow: boolean,
+    attempt: (entry: RunEntry) => Promise<{ readonly result: T } | null>,
+  ): Promise<T> {
+    const tried = new Set<string>();
+    return this.#untilCurrent(key, isBelow, {}, async entry => {
+      if (!tried.has(entry.name)) {
+        tried.add(entry.name);
+        return attempt(entry);
+      }
+      const bounds = asBounds(await this.#store.partition(entry.name).get(BOUNDS));
+      if (!bounds || !isWithin(key, bounds, isBelow)) return null;
+      throw new CollectionError('busy', `${this.name} was reorganised during this transaction`);
+    });
   }
 }
 
