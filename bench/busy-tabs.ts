@@ -5,8 +5,8 @@ import type { Row } from './table.ts';
 
 /** Clients in all tabs together, how long they work, and how often that is measured. */
 const CLIENT_COUNTS = [1, 8, 64, 256];
-const LOAD_MS = 5_000;
-const RUN_COUNT = 5;
+const LOAD_MS = 2_500;
+const RUN_COUNT = 3;
 
 const IMPORT_COUNT = 10_000;
 /** What it is like at rest is measured for so long. */

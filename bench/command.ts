@@ -1,8 +1,8 @@
-import { integer, named, runCommand, UsageError } from '../scripts/arguments.ts';
+import { integer, named, runCommand } from '../scripts/arguments.ts';
 import { readOptions, USAGE, type BenchOptions } from './options.ts';
 import * as others from './others/options.ts';
+import { hasPlace, writeTable } from './results.ts';
 import { SimulatedRings } from './simulated-rings.ts';
-import { writeTable } from './table.ts';
 
 /** Resolves to the tables. */
 type Benchmark = () => Promise<string | null> | string;
@@ -13,7 +13,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
   const parts = words.length > 0 ? words : undefined;
   const countOf = (name: string) => integer(name, words[0], [1, 10_000_000]);
   return {
-    tabs: () => measureTabs(options),
+    tabs: async () => (await import('./real-tabs.ts')).measureTabs(options, parts),
     collections: async () => (await import('./collections.ts')).measureCollections(tabs, rows),
     objects: async () => (await import('./objects/measure.ts')).measure(),
     queues: async () => (await import('./queues/measure.ts')).measure(),
@@ -35,6 +35,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
       (await import('./imports.ts')).measurePriority(countOf('RECORDS') ?? 3_000),
     import: async () => (await import('./imports.ts')).measureBlocking(countOf('LINES') ?? 100_000),
     queries: async () => (await import('./queries.ts')).measure(words[0], options.count),
+    turns: async () => (await import('./turns/measure.ts')).measure(words[0] ?? 'HEAD'),
     access: async () => (await import('./access.ts')).measure(),
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
@@ -44,21 +45,18 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
   };
 }
 
-async function measureTabs(options: BenchOptions): Promise<string> {
-  const { isRestOnly, isWritten } = options;
-  if (isRestOnly && isWritten) throw new UsageError('--write needs the whole table, not --rest');
-  const table = await (await import('./real-tabs.ts')).measureTabs(options);
-  if (isWritten) writeTable('bench', table);
-  return table;
-}
-
 async function runOwn(args: readonly string[]): Promise<void> {
   const options = readOptions(args);
   if (!options) return console.log(USAGE);
   const rings = new SimulatedRings(options);
   for (const name of options.names) {
     const tables = await named('NAME', benchmarksOf(options, rings), name)();
-    if (tables) console.log(tables);
+    if (!tables) continue;
+    console.log(tables);
+    // Simulated rings write each row as soon as it is measured.
+    if (!options.isWritten || name in rings.measured) continue;
+    if (hasPlace(name)) writeTable(name, tables);
+    else console.error(`Not written: BENCHMARKS.md has no <!-- ${name} -->.`);
   }
   if (options.isJson) console.log(JSON.stringify(rings.measured));
 }

@@ -9,6 +9,8 @@ const STANDARD =
 
 /** The benchmarks that take further words after their name. */
 const WITH_WORDS = new Set([
+  'tabs',
+  'turns',
   'streams',
   'playback',
   'management',
@@ -32,9 +34,9 @@ export const USAGE = `npm run bench -- [NAME] [options]
 Measures tabring, and prints tables. Without a name, it runs all from tabs to commits. Most take minutes.
 
 Real tabs
-  tabs                one browser, next to a bare data channel and a bare IndexedDB put
+  tabs [PART …]       one browser, next to a bare data channel and a bare IndexedDB put;
+                      the parts are rest, calls, writes, import and reload
     --tabs N            tabs of the ring, 4 to 16 (default 8)
-    --rest              only what they cost at rest, and how long one more takes to join
     --samples N         operations of each kind, 10 to 10,000 (default 200)
   collections         a collection, next to put and get; also takes --tabs
     --rows N            rows with two indexes, 2,000 to 100,000 (default 10,000)
@@ -63,6 +65,7 @@ Simulated rings
 
 Only by name
   others              next to other libraries; \`others --help\` lists its options
+  turns [COMMIT]      single calls in real tabs, by turns with the code of that commit (default HEAD)
   priority [RECORDS]  a put during an import of the same tab (default 3,000 records)
   import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
   queries             a query in a transaction under writes into its range; --count is the number of seeds
@@ -77,7 +80,7 @@ Only by name
 
 Options
   --only LIST         several names, with commas
-  --write             put the tables of tabs and of simulated rings into BENCHMARKS.md
+  --write             put the tables into BENCHMARKS.md, without their targets
   --json              print the figures of simulated rings as the last line
   --help              this text
 
@@ -99,7 +102,6 @@ export function readOptions(args: readonly string[]) {
   return {
     names: name === undefined ? chosen(STANDARD, values.only) : [name],
     words,
-    isRestOnly: values.rest ?? false,
     tabs: integer('tabs', values.tabs, [4, 16]) ?? 8,
     samples: integer('samples', values.samples, [10, 10_000]) ?? 200,
     rows: integer('rows', values.rows, [2_000, 100_000]) ?? 10_000,
@@ -132,7 +134,6 @@ function parse(args: readonly string[]) {
       tabs: text,
       samples: text,
       rows: text,
-      rest: flag,
       nodes: text,
       arity: text,
       seed: text,

@@ -1,6 +1,3 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as v from 'valibot';
@@ -8,6 +5,7 @@ import { ROOT } from '../scripts/root.ts';
 import type * as Collections from '../src/services/collections/index.ts';
 import type * as Simulator from '../src/simulation/index.ts';
 import { runBusyRange, type BusyRangeOptions } from './busy-range.ts';
+import { withCheckout } from './checkout.ts';
 import { mean, median, medianAndMost, ms } from './quantile.ts';
 import { table } from './table.ts';
 
@@ -70,40 +68,28 @@ async function inserter(root: string): Promise<() => Promise<Cost>> {
 }
 
 /** The two versions take turns, so that the machine's load affects both alike. */
-async function compareInserts(commit: string): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'tabring-'));
-  try {
-    const archive = join(folder, 'source.tar');
-    const paths = ['src', 'signaling', 'package.json', 'tsconfig.json'];
-    execFileSync('git', ['archive', '--output', archive, '--end-of-options', commit, ...paths], {
-      cwd: ROOT,
-    });
-    execFileSync('tar', ['-xf', archive, '-C', folder]);
-    symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-    const versions = [
-      { name: commit, insert: await inserter(folder), costs: [] as Cost[] },
-      { name: 'this checkout', insert: await inserter(ROOT), costs: [] as Cost[] },
-    ];
-    for (let round = 0; round < WARM_ROUNDS + ROUNDS; round++) {
-      for (const { insert, costs } of round % 2 === 0 ? versions : versions.toReversed()) {
-        const cost = await insert();
-        if (round >= WARM_ROUNDS) costs.push(cost);
-      }
+async function compareInserts(commit: string, folder: string): Promise<string> {
+  const versions = [
+    { name: commit, insert: await inserter(folder), costs: [] as Cost[] },
+    { name: 'this checkout', insert: await inserter(ROOT), costs: [] as Cost[] },
+  ];
+  for (let round = 0; round < WARM_ROUNDS + ROUNDS; round++) {
+    for (const { insert, costs } of round % 2 === 0 ? versions : versions.toReversed()) {
+      const cost = await insert();
+      if (round >= WARM_ROUNDS) costs.push(cost);
     }
-    const rows = versions.map(({ name, costs }) => [
-      name,
-      `${median(costs.map(({ processorMs }) => processorMs)).toFixed(2)} ms`,
-      ms(median(costs.map(({ virtualMs }) => virtualMs))),
-    ]);
-    return table(['An insert without constraints', 'Processor time of all tabs', 'Latency'], rows);
-  } finally {
-    rmSync(folder, { recursive: true });
   }
+  const rows = versions.map(({ name, costs }) => [
+    name,
+    `${median(costs.map(({ processorMs }) => processorMs)).toFixed(2)} ms`,
+    ms(median(costs.map(({ virtualMs }) => virtualMs))),
+  ]);
+  return table(['An insert without constraints', 'Processor time of all tabs', 'Latency'], rows);
 }
 
 /** Without a commit: a query in a transaction against writes into its range. With one: inserts there and here. */
 export async function measure(commit: string | undefined, seedCount: number): Promise<string> {
-  if (commit !== undefined) return compareInserts(commit);
+  if (commit !== undefined) return withCheckout(commit, folder => compareInserts(commit, folder));
   const head = ['Writes a second', 'Committed', 'Time', 'Mean attempts', 'Time of a write'];
   return table(head, await busyRows(seedCount));
 }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerId, PeerRef } from '../src/core/kernel/machine.ts';
 import { ADOPTION_CONFIG } from '../src/runtime/adoption/adoption.ts';
-import { growStoreCrash } from '../src/simulation/verify/workloads/grow-store-crash.ts';
+import { named } from '../scripts/arguments.ts';
 import type { Lab, Tab, TabBrowser } from '../scripts/lab/lab.ts';
 import { table, type Row } from './table.ts';
 import { measureHotKey, measureImport, measureWrites } from './busy-tabs.ts';
@@ -119,7 +119,7 @@ async function measureLoad(tabs: readonly Tab[], clientCount: number): Promise<R
   return [
     `transfers between two of 1,000 accounts, ${clientCount === 1 ? 'one client' : `${clientCount} clients`}`,
     `${Math.round((1_000 * committed) / LOAD_MS)}/s`,
-    `${aborted} of the runs aborted, ${failed === 0 ? 'no call' : `${failed} calls`} in vain`,
+    `${aborted} of the runs aborted, ${failed === 0 ? 'no call' : `${failed} calls`} failed`,
   ];
 }
 
@@ -195,7 +195,7 @@ async function measure(lab: Lab, tabCount: number, samples: number): Promise<Row
       `${Math.round(median(traffic.map(t => t.messages)))}, ${(median(traffic.map(t => t.bytes)) / 1024).toFixed(1)} KiB`,
       'median, both directions',
     ],
-    ['tab killed until nobody stands next to it any more', spread(closings), 'detection included'],
+    ['tab killed until the ring has closed', spread(closings), 'detection included'],
     ['until its peer was back, run by another tab', spread(returns), 'one profile'],
     [
       'until that had handed everything over, and left',
@@ -264,45 +264,24 @@ async function measureRest(lab: Lab, tabCount: number): Promise<Row[]> {
   });
 }
 
-/** More work than the tabs can carry: a ring of its own, for it leaves much behind. */
-async function measureBusy(lab: Lab, tabCount: number): Promise<Row[]> {
-  const tabs = await openRing(lab, await lab.launch({ profile: true }), tabCount);
-  return [
-    ...(await measureWrites(tabs)),
-    await measureHotKey(tabs),
-    ...(await measureImport(tabs)),
-  ];
-}
-
-function simulated(): Row[] {
-  const report = growStoreCrash({
-    nodes: 64,
-    seed: 1,
-    keys: 64,
-    crashes: 8,
-    degree: 4,
-    hasCodec: true,
-    onProgress: () => undefined,
-  });
-  const relation = '64 simulated peers, delays of 1–20 ms';
-  return [
-    ['lookup, hops', `${report.lookupHopsMean} (most: ${report.lookupHopsMax})`, relation],
-    [
-      'messages a peer while a ring grows, upkeep included',
-      String(report.joinMessagesMean),
-      relation,
-    ],
-  ];
-}
-
-/** Measures real tabs of one browser. Returns a Markdown table. `isRestOnly` leaves out all that puts load on them. */
-export async function measureTabs({ tabs, samples, isRestOnly }: BenchOptions): Promise<string> {
-  const loaded: Part[] = [
-    lab => measure(lab, tabs, samples),
-    lab => measureBusy(lab, tabs),
-    measureOpening,
-  ];
-  const parts: Part[] = [lab => measureRest(lab, tabs), ...(isRestOnly ? [] : loaded)];
+/** Measures real tabs of one browser: these parts, or all. Returns a Markdown table. */
+export async function measureTabs(
+  { tabs, samples }: BenchOptions,
+  names?: readonly string[],
+): Promise<string> {
+  const ringIn = async (lab: Lab): Promise<Tab[]> =>
+    openRing(lab, await lab.launch({ profile: true }), tabs);
+  const all: Record<string, Part> = {
+    rest: lab => measureRest(lab, tabs),
+    calls: lab => measure(lab, tabs, samples),
+    writes: async lab => {
+      const ring = await ringIn(lab);
+      return [...(await measureWrites(ring)), await measureHotKey(ring)];
+    },
+    import: async lab => measureImport(await ringIn(lab)),
+    reload: measureOpening,
+  };
+  const parts = (names ?? Object.keys(all)).map(name => named('PART', all, name));
   const rows = await inLabs([PAGE, BARE_PAGE], parts, { signaling: true });
-  return table(['What', 'Measured', 'In relation'], isRestOnly ? rows : [...rows, ...simulated()]);
+  return table(['What', 'Measured', 'In relation'], rows);
 }

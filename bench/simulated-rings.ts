@@ -4,7 +4,8 @@ import { measureCommits } from './commits.ts';
 import { measureItemHeap, measureMoves } from './moves.ts';
 import type { BenchOptions } from './options.ts';
 import { measureClaims, measureRow, type Figures } from './rows.ts';
-import { tell, writeTable } from './table.ts';
+import { writeTable } from './results.ts';
+import { tell } from './table.ts';
 import { balanceTables, claimsTable, commitTables, movesTable, overlayTables } from './tables.ts';
 
 const FIGURES = new URL('figures.json', import.meta.url);

@@ -1,5 +1,3 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-
 /** A figure of a benchmark. The last column is its target, or what it compares with. */
 export type Row = readonly [what: string, measured: string, target: string];
 
@@ -21,15 +19,4 @@ export const whole = (value: number): string => Math.round(value).toLocaleString
 /** Reports progress, apart from the tables. */
 export function tell(text: string): void {
   console.error(`${String(Math.round(process.uptime())).padStart(5)} s  ${text}`);
-}
-
-/** Puts a table into BENCHMARKS.md, between `<!-- name -->` and `<!-- /name -->`. */
-export function writeTable(name: string, markdown: string): void {
-  const file = new URL('../BENCHMARKS.md', import.meta.url);
-  const text = readFileSync(file, 'utf8');
-  const [open, close] = [`<!-- ${name} -->`, `<!-- /${name} -->`];
-  const [from, to] = [text.indexOf(open), text.indexOf(close)];
-  if (from < 0 || to < from) throw new Error(`BENCHMARKS.md lacks ${open} or ${close}`);
-  const head = text.slice(0, from + open.length);
-  writeFileSync(file, `${head}\n\n${markdown}\n\n${text.slice(to)}`);
 }

@@ -20,3 +20,7 @@ export async function buildPage(script: string, name: string, outDir: string): P
     },
   });
 }
+
+/** The page that runs the script of `buildPage`. */
+export const pageOf = (name: string): string =>
+  `<!doctype html><link rel="icon" href="data:," /><script type="module" src="/${name}.js"></script>`;

@@ -1,6 +1,8 @@
 import type { Comparison } from './comparison.ts';
 import { LIBRARY, QUESTIONS } from './libraries.ts';
 import { MEASURES, measureRound } from './measure.ts';
+import { OFFLINE_LIBRARY, OFFLINE_QUESTIONS } from './offline/libraries.ts';
+import { measureOffline, OFFLINE_MEASURES } from './offline/measure.ts';
 import { TABLE_LIBRARY, TABLE_QUESTIONS } from './tables/libraries.ts';
 import { measureTables, TABLE_MEASURES } from './tables/measure.ts';
 
@@ -22,4 +24,14 @@ export const TABLES: Comparison = {
   questions: TABLE_QUESTIONS,
   measures: TABLE_MEASURES,
   measureRound: measureTables,
+};
+
+/** A list that one tab keeps on its disk. */
+export const OFFLINE: Comparison = {
+  marker: 'offline-others',
+  pages: 'offline/pages',
+  libraries: OFFLINE_LIBRARY,
+  questions: OFFLINE_QUESTIONS,
+  measures: OFFLINE_MEASURES,
+  measureRound: measureOffline,
 };

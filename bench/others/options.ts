@@ -1,6 +1,6 @@
 import { chosen, integer, parseArguments, UsageError } from '../../scripts/arguments.ts';
 import type { Comparison } from './comparison.ts';
-import { RECORDS, TABLES } from './comparisons.ts';
+import { OFFLINE, RECORDS, TABLES } from './comparisons.ts';
 
 const ROUNDS = 3;
 const ROUND_COUNT_MAX = 50;
@@ -14,9 +14,9 @@ Measures tabring next to ${othersOf(RECORDS)}, in real tabs of this machine, and
 Markdown. Nothing leaves the machine, except that the first run installs the others with npm. A round
 takes some minutes, and the machine should have nothing else to do.
   --tables      measures collections instead, next to tables of ${othersOf(TABLES)}
+  --offline     measures offline collections instead, next to ${othersOf(OFFLINE)}
   --rounds N    how often everything is measured, 1 to ${ROUND_COUNT_MAX} (default ${ROUNDS})
-  --only LIST   some of ${namesOf(RECORDS).join()}, or with --tables of
-                ${namesOf(TABLES).join()}
+  --only LIST   some of these libraries and tabring, with commas
   --write       puts the table into BENCHMARKS.md, if nothing is missing in it
   --help        this text
 
@@ -35,19 +35,21 @@ export function readOptions(args: readonly string[]): OthersOptions | null {
     args: [...args],
     options: {
       help: { type: 'boolean', short: 'h' },
+      offline: { type: 'boolean' },
       only: { type: 'string' },
       rounds: { type: 'string' },
       tables: { type: 'boolean' },
       write: { type: 'boolean' },
     },
   });
-  const { help = false, only, tables = false, write = false } = values;
+  const { help = false, offline = false, only, tables = false, write = false } = values;
   if (help) return null;
   const rounds = integer('rounds', values.rounds, [1, ROUND_COUNT_MAX]) ?? ROUNDS;
   if (write && only !== undefined) {
     throw new UsageError('--write needs the whole table, not --only');
   }
-  const comparison = tables ? TABLES : RECORDS;
+  if (tables && offline) throw new UsageError('give either --tables or --offline');
+  const comparison = offline ? OFFLINE : tables ? TABLES : RECORDS;
   const libraries = chosen(namesOf(comparison), only);
   return { comparison, libraries, rounds, isWritten: write };
 }

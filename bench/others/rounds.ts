@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { withLab } from '../../scripts/lab/lab.ts';
-import { tell, writeTable } from '../table.ts';
-import { buildPage } from './build-page.ts';
+import { writeTable } from '../results.ts';
+import { tell } from '../table.ts';
+import { buildPage, pageOf } from './build-page.ts';
 import type { Comparison, Figures } from './comparison.ts';
 import { installOthers } from './install.ts';
 import type { OthersOptions } from './options.ts';
@@ -18,9 +19,6 @@ async function prepare(pages: string, name: string, folder: string): Promise<str
   await buildPage(isOurs ? ours : join(installed, `${pages}/${name}.js`), name, folder);
   return installed;
 }
-
-const pageOf = (name: string): string =>
-  `<!doctype html><link rel="icon" href="data:," /><script type="module" src="/${name}.js"></script>`;
 
 async function measure(
   { pages, libraries, measureRound }: Comparison,

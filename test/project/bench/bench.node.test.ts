@@ -13,6 +13,8 @@ import { measureMerge } from '../../../bench/merge-time.ts';
 import type { Figures } from '../../../bench/rows.ts';
 import { measurePaths } from '../../../bench/commit-paths.ts';
 import { measureCost } from '../../../bench/commits.ts';
+import { withTables } from '../../../bench/results.ts';
+import { table } from '../../../bench/table.ts';
 import { makeSchedule } from '../../../bench/schedule.ts';
 import { runTwoPhase } from '../../../bench/two-phase.ts';
 import {
@@ -94,6 +96,22 @@ describe('npm run bench', () => {
     const help = bench('--help');
     assert.equal(help.status, 0);
     assert.match(help.stdout, /--linear-max N/);
+  });
+
+  it('writes a table without its targets, and its figures into the summary', () => {
+    const pageOf = (figure: string, tables: string): string => {
+      const rows = [
+        ['put', figure, '[Tabs](#tabs)'],
+        ['put', '7 ms', '[Others](#others)'],
+      ];
+      const summary = table(['What', 'Result', 'Details'], rows);
+      return `${summary}\n\n## Tabs\n\n<!-- tabs -->\n\n${tables}\n\n<!-- /tabs -->\n`;
+    };
+    const measured = table(['', 'result', 'target'], [['put', '1,200 ms (most: 2 s)', '1 s']]);
+    assert.equal(
+      withTables(pageOf('9 ms', 'old'), 'tabs', measured),
+      pageOf('1,200 ms', table(['', 'result'], [['put', '1,200 ms (most: 2 s)']])),
+    );
   });
 
   it('has written the tables of BENCHMARKS.md', () => {

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { ROOT } from '../../../support/runner/files.ts';
 import { UsageError } from '../../../../scripts/arguments.ts';
 import type { Figures } from '../../../../bench/others/comparison.ts';
-import { RECORDS, TABLES } from '../../../../bench/others/comparisons.ts';
+import { OFFLINE, RECORDS, TABLES } from '../../../../bench/others/comparisons.ts';
 import { readOptions } from '../../../../bench/others/options.ts';
 import { cell, othersTable } from '../../../../bench/others/table.ts';
 
@@ -38,6 +38,8 @@ describe('npm run bench -- others', () => {
         /--only must be a comma-separated list of tabring,tinybase,rxdb, got 'yjs'/,
       ],
       ['--only yjs --write', /--write needs the whole table, not --only/],
+      ['--tables --offline', /give either --tables or --offline/],
+      ['--offline --only yjs', /list of tabring,tinybase,rxdb,dexie, got 'yjs'/],
       ['--unknown', /unknown/i],
     ];
     for (const [args, message] of wrong) {
@@ -66,7 +68,7 @@ describe('npm run bench -- others', () => {
   });
 
   it('has an answer of each library to each question', () => {
-    for (const { libraries, questions } of [RECORDS, TABLES]) {
+    for (const { libraries, questions } of [RECORDS, TABLES, OFFLINE]) {
       for (const { title, promises } of Object.values(libraries)) {
         assert.equal(promises.filter(answer => answer !== '').length, questions.length, title);
         assert.doesNotMatch(title, /unknown/);
