@@ -47,12 +47,17 @@ export class SettledLedger {
 
   /** Whether the manager has restarted since: this run of it begins no more transactions. */
   isFormer({ manager, incarnation }: TransactionId): boolean {
-    return incarnation < (this.#latest.get(manager) ?? 0);
+    return incarnation < this.latestRun(manager);
+  }
+
+  /** 0 if no run of the peer is known. */
+  latestRun(peer: PeerId): number {
+    return this.#latest.get(peer) ?? 0;
   }
 
   /** Notes that this run of the manager exists. */
   meet({ manager, incarnation }: Pick<TransactionId, 'manager' | 'incarnation'>): void {
-    const latest = this.#latest.get(manager) ?? 0;
+    const latest = this.latestRun(manager);
     remember(this.#latest, manager, Math.max(latest, incarnation), RUN_COUNT_MAX);
   }
 

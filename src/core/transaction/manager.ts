@@ -9,7 +9,6 @@ import {
   type Plan,
   type PlannedItem,
   type TransactionId,
-  type Vote,
 } from '../replication/locks/plan.ts';
 import type { Written } from '../replication/locks/written.ts';
 import { viewKey } from '../replication/replica-parts.ts';
@@ -17,6 +16,7 @@ import { slotsOf } from '../replication/views/slot-runs.ts';
 import type { View } from '../replication/views/view.ts';
 import { BLOCK_SLOTS } from '../replication/views/view-finder.ts';
 import { MOVING_MS, type RoutingMoving } from '../routing/routing-message.ts';
+import { Absentees } from './absentees.ts';
 import type { LeadResult } from './ballots.ts';
 import { CommitLog } from './commit-log.ts';
 import type { Forgetting } from './forgetting.ts';
@@ -30,7 +30,11 @@ import type {
   TransactionOut,
   TransactionParts,
 } from './transaction-contract.ts';
-import type { TransactionMoved, TransactionPrepare } from './transaction-message.ts';
+import type {
+  TransactionMoved,
+  TransactionPrepare,
+  TransactionVote,
+} from './transaction-message.ts';
 
 /** One call of `commit`. */
 export type CommitCall = {
@@ -76,6 +80,8 @@ type Running = {
   readonly log: CommitLog;
   /** Participants that have lost some of the planned cells to other owners. */
   readonly moved: Set<PeerId>;
+  /** Participants that have asked for the short form of the outcome. */
+  readonly takingAgreed: Set<PeerId>;
   /** Items and owners that were told to refuse, since half of the item's cells have. */
   readonly withdrawn: Set<string>;
   /** Participants whose large prepare is on its way, and until when it is not repeated. */
@@ -109,6 +115,7 @@ export class TransactionManager {
   /** Time from a transaction's first message to each vote. */
   readonly #usualVote = new UsualTime();
   readonly #lateVotes = new Map<PeerId, number>();
+  readonly #absentees: Absentees;
   #nextCounter = 1;
   readonly #forgetting: Forgetting;
   /** Until when the views of each block of slots are not looked up again. */
@@ -119,6 +126,7 @@ export class TransactionManager {
     by: { readonly leader: Leader; readonly settler: Settler; readonly forgetting: Forgetting },
   ) {
     this.#parts = parts;
+    this.#absentees = new Absentees(parts);
     this.#leader = by.leader;
     this.#settler = by.settler;
     this.#forgetting = by.forgetting;
@@ -153,10 +161,11 @@ export class TransactionManager {
   }
 
   /** A participant has voted. */
-  onVotes(id: TransactionId, by: PeerId, votes: readonly Vote[], out: TransactionOut): void {
+  onVotes({ id, votes, takesAgreed }: TransactionVote, by: PeerId, out: TransactionOut): void {
     const { peer, incarnation } = this.#parts.replicas.ring.self;
     const isOwn = id.manager === peer && id.incarnation === incarnation;
     const sinceMs = isOwn ? this.#unsettled.get(id.counter) : undefined;
+    this.#absentees.onVote(by);
     // Votes that arrive after the decision are measured, too.
     if (sinceMs !== undefined) {
       if (out.now - sinceMs > this.#votePatienceMs) {
@@ -167,6 +176,7 @@ export class TransactionManager {
     const running = this.#running.get(textOf(id));
     if (!running) return;
     running.tally.add(by, votes);
+    if (takesAgreed) running.takingAgreed.add(by);
     const isRefusal = votes.some(({ counter }) => counter === null);
     running.log.add('accepted', by, out.now, { voters: [by], refusers: isRefusal ? [by] : [] });
     this.#look(running, out);
@@ -187,6 +197,7 @@ export class TransactionManager {
       (tally.halved.length > 0 || this.#silent(running).some(peer => !this.#isAway(running, peer)));
     const leftMs = running.askedMs + this.#votePatienceMs - out.now;
     if (isAwaited && leftMs > 0) return this.#parts.wake(leftMs);
+    if (isAwaited) for (const peer of this.#silent(running)) this.#absentees.onMissed(peer);
     running.isProposed = true;
     log.add('propose', null, out.now);
     this.#leader.propose({ id, plan }, wanted, out, result => this.#onLed(running, result, out));
@@ -231,8 +242,7 @@ export class TransactionManager {
 
   /** Whether no vote is to be expected from the peer. */
   #isAway({ moved }: Running, peer: PeerId): boolean {
-    const { post, replicas } = this.#parts;
-    return moved.has(peer) || (peer !== replicas.ring.self.peer && post.isSuspected(peer));
+    return moved.has(peer) || this.#absentees.has(peer);
   }
 
   /** A participant's cells have newer views than the plan: it will not vote. */
@@ -409,6 +419,7 @@ export class TransactionManager {
       deadlineMs,
       log: new CommitLog(id, plan, out.now),
       moved: new Set(),
+      takingAgreed: new Set(),
       withdrawn: new Set(),
       movingMs: new Map(),
       askedMs: out.now,
@@ -485,7 +496,7 @@ export class TransactionManager {
   }
 
   #decide(running: Running, outcome: Outcome, out: TransactionOut): void {
-    const { id, plan, log, tally } = running;
+    const { id, plan, log, tally, takingAgreed } = running;
     if (!this.#running.delete(textOf(id))) return;
     log.add('decided', null, out.now);
     const tookMs = out.now - running.sinceMs;
@@ -507,7 +518,10 @@ export class TransactionManager {
       plan.units && tally.refused,
     );
     out.emit({ type: 'transaction.traced', trace: log.trace(outcome.isCommitted, false) });
-    this.#settler.start({ id, plan, outcome }, out, {
+    // The last vote of a unanimous tally has led here at once, so the outcome is the tally's own.
+    const counters = takingAgreed.size > 0 ? tally.agreed : null;
+    const agreed = counters && { counters, peers: takingAgreed };
+    this.#settler.start({ id, plan, outcome, agreed }, out, {
       onAnswer: peer => log.add('acknowledged', peer, out.now),
       onSettled: told => {
         log.add('settled', null, out.now);

@@ -79,28 +79,37 @@ export class Orphans {
       const isOwn = part.id.manager === replicas.ring.self.peer && !ledger.isFormer(part.id);
       if (isOwn) continue; // This peer is its manager, which ends it anyway.
       // Asking the manager is cheap, and other transactions may wait for the lock.
-      const lockedMs = this.#isAlone(part) ? config.suspectMs : oldMs;
+      const lockedMs = this.#hasEnded(part) ? 0 : this.#isAlone(part) ? config.suspectMs : oldMs;
       const patienceMs = part.outcome ? TIDY_MS : lockedMs;
       if (out.now - part.sinceMs >= patienceMs + this.#rankMs(part)) this.#resolve(part, out);
     }
   }
 
   /** Staggers the owners by rank, as the first one mostly suffices. */
-  #rankMs({ plan }: Part): number {
+  #rankMs(part: Part): number {
+    const { id, plan } = part;
     const { replicas, config } = this.#parts;
     const home = plan.home === undefined ? undefined : plan.items[plan.home];
     if (!home) return 0;
     const view = replicas.slots.view(replicas.placement.slotOf(home.key));
-    const owners = view ? distinctOwners(view) : [];
+    const ended = this.#hasEnded(part) && !this.#parts.ledger.isFormer(id) ? id.manager : null;
+    const owners = view ? distinctOwners(view).filter(owner => owner !== ended) : [];
     const rank = owners.indexOf(replicas.ring.self.peer);
     return (rank < 0 ? owners.length : rank) * config.rankMs;
   }
 
-  /** Whether the run of the manager that began it is gone. */
-  #isAlone({ id }: Part): boolean {
-    const { post, ledger, replicas } = this.#parts;
-    const hasLeft = replicas.lastWords.hasEnded(id.manager, id.incarnation);
-    return hasLeft || post.isSuspected(id.manager) || ledger.isFormer(id);
+  /** Whether the run of the manager that began it seems to be gone. */
+  #isAlone(part: Part): boolean {
+    const { post, ledger } = this.#parts;
+    return this.#hasEnded(part) || post.isSuspected(part.id.manager) || ledger.isFormer(part.id);
+  }
+
+  /** Whether that run has said goodbye, or its browser has reported its end. Such a peer is no longer suspected. */
+  #hasEnded({ id, plan }: Part): boolean {
+    const { post, replicas } = this.#parts;
+    if (replicas.lastWords.hasEnded(id.manager, id.incarnation)) return true;
+    // A peer that has left the ring keeps its links until it has ended its transactions.
+    return replicas.ring.isOver(plan.by) && post.isGone(id.manager);
   }
 
   #resolve(part: Part, out: TransactionOut): void {

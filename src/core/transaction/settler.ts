@@ -16,6 +16,9 @@ const SILENT_COUNT_MAX = 1_024;
 /** Transactions whose outcome is told again at a time. */
 const AGAIN_COUNT_MAX = 16;
 
+/** The counters of a unanimous vote, and the participants for which they can stand in for the outcome. */
+type Agreed = { readonly counters: number[]; readonly peers: ReadonlySet<PeerId> };
+
 type Telling = {
   readonly id: TransactionId;
   readonly plan: Plan;
@@ -64,7 +67,12 @@ export class Settler {
   }
 
   start(
-    of: { readonly id: TransactionId; readonly plan: Plan; readonly outcome: Outcome },
+    of: {
+      readonly id: TransactionId;
+      readonly plan: Plan;
+      readonly outcome: Outcome;
+      readonly agreed?: Agreed | null;
+    },
     out: TransactionOut,
     on: {
       onAnswer?(peer: PeerId): void;
@@ -87,7 +95,7 @@ export class Settler {
       onSettled: told => on.onSettled(told),
     };
     this.#tellings.set(textOf(of.id), telling);
-    this.#tell(telling, out);
+    this.#tell(telling, out, of.agreed);
   }
 
   /**
@@ -120,7 +128,8 @@ export class Settler {
     this.#tellings.delete(textOf(id));
   }
 
-  #tell(telling: Telling, out: TransactionOut): void {
+  /** Only the first round has `agreed`: a peer that has lost the plan gets the whole outcome in the next. */
+  #tell(telling: Telling, out: TransactionOut, agreed?: Agreed | null): void {
     const { id, plan, outcome } = telling;
     const { post, config } = this.#parts;
     telling.roundCount += 1;
@@ -132,13 +141,16 @@ export class Settler {
     );
     // Participants know the plan; other peers need it to remember the outcome until it is settled.
     const isKnown = telling.roundCount === 1;
-    const message: TransactionDecide = {
+    const decide: TransactionDecide = {
       type: 'transaction.decide',
       id,
       outcome,
       ...(!isKnown && { plan }),
     };
     for (const [peer, near] of toTell) {
+      const message = agreed?.peers.has(peer)
+        ? ({ type: 'transaction.agreed', id, counters: agreed.counters } as const)
+        : decide;
       telling.told.add(peer);
       telling.open.add(peer);
       const onAnswer = (answer: TransactionRouted | null): void => {

@@ -61,6 +61,13 @@ export class VoteTally {
     return this.#plan.units && outcome?.isPartial ? null : outcome;
   }
 
+  /** The counter of each item, if all cells have agreed to all items. */
+  get agreed(): number[] | null {
+    const counts = this.#plan.items.map((item, number) => this.#count(item, number));
+    const isUnanimous = counts.every(one => one.yesCount === one.degree);
+    return isUnanimous ? counts.map(one => one.counter) : null;
+  }
+
   /** The outcome that a majority of each item's cells wants; null while missing votes could change it. */
   get wanted(): Outcome | null {
     return outcomeBy(this.#id, this.#plan, (item, number) => {
@@ -134,6 +141,16 @@ export function outcomeHeard(id: TransactionId, plan: Plan, votes: CastVotes): O
     counter: agreedBy(votes.get(number)?.values() ?? [], item),
   }));
   return outcome ?? aborted(plan);
+}
+
+/** The outcome of a plan whose cells have all agreed on these counters; null unless there is one for each item. */
+export function outcomeAgreed(
+  id: TransactionId,
+  plan: Plan,
+  counters: readonly number[],
+): Outcome | null {
+  if (counters.length !== plan.items.length) return null;
+  return outcomeBy(id, plan, (_, number) => ({ counter: counters[number] ?? null }));
 }
 
 export function aborted({ items }: Plan): Outcome {

@@ -57,6 +57,8 @@ export const transactionVote = v.object({
   votes,
   /** Other peers have foreground work here, so the manager should rest between large plans. */
   hasOthers: v.exactOptional(v.literal(true)),
+  /** The sender understands `transaction.agreed`, and the plan is large enough to gain from it. */
+  takesAgreed: v.exactOptional(v.literal(true)),
 });
 
 /** Manager to a participant that has agreed to an item: refuse it, too, as half of its cells have. */
@@ -171,6 +173,19 @@ export const transactionDecide = v.object({
   plan: v.exactOptional(plan),
 });
 
+/** Plans with fewer items have a small outcome anyway. */
+export const AGREED_ITEMS_MIN = 6;
+
+/**
+ * The short form of `transaction.decide`, after all cells have voted yes: the counter on which they agree for each
+ * item. The receiver has the plan, and derives the keys and versions from it.
+ */
+export const transactionAgreed = v.object({
+  type: v.literal('transaction.agreed'),
+  id: transactionId,
+  counters: v.pipe(v.array(count), v.maxLength(PLAN_ITEMS_MAX)),
+});
+
 /** These replicas have applied the outcome, in these epochs. */
 export const transactionDecideOk = v.object({
   type: v.literal('transaction.decideOk'),
@@ -257,6 +272,7 @@ const transactionRequests = [
   transactionLead,
   transactionPropose,
   transactionDecide,
+  transactionAgreed,
   transactionResolve,
   transactionAsk,
   transactionKnown,
@@ -292,6 +308,8 @@ export type TransactionLead = v.InferOutput<typeof transactionLead>;
 export type TransactionLeadOk = v.InferOutput<typeof transactionLeadOk>;
 export type TransactionPropose = v.InferOutput<typeof transactionPropose>;
 export type TransactionDecide = v.InferOutput<typeof transactionDecide>;
+export type TransactionAgreed = v.InferOutput<typeof transactionAgreed>;
+export type TransactionVote = v.InferOutput<typeof transactionVote>;
 export type TransactionDecideOk = v.InferOutput<typeof transactionDecideOk>;
 export type TransactionKnown = v.InferOutput<typeof transactionKnown>;
 export type TransactionKnownOk = v.InferOutput<typeof transactionKnownOk>;
@@ -312,7 +330,9 @@ function transactionHold({ type }: TransactionRouted, isAnswer: boolean): Hold {
 
 /** Whether the answer to this request is such an acknowledgement. */
 export function isAnsweredLazily({ type }: { readonly type: string }): boolean {
-  return type === 'transaction.decide' || type === 'transaction.forget';
+  return (
+    type === 'transaction.decide' || type === 'transaction.agreed' || type === 'transaction.forget'
+  );
 }
 
 export const TRANSACTION_MESSAGES: MessageFamily<never, TransactionRouted> = {

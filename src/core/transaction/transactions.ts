@@ -31,6 +31,7 @@ import { TransactionManager } from './manager.ts';
 import { Orphans } from './orphans.ts';
 import { Participant } from './participant.ts';
 import { Settler } from './settler.ts';
+import { outcomeAgreed } from './tally.ts';
 import {
   TRANSACTION_CONFIG,
   type OutcomeResult,
@@ -38,16 +39,18 @@ import {
   type TransactionOut,
   type TransactionParts,
 } from './transaction-contract.ts';
-import type {
-  SettledOf,
-  TransactionAnswer,
-  TransactionDecide,
-  TransactionKnown,
-  TransactionAccept,
-  TransactionClaim,
-  TransactionPrepare,
-  TransactionRequest,
-  TransactionRouted,
+import {
+  AGREED_ITEMS_MIN,
+  type TransactionAgreed,
+  type SettledOf,
+  type TransactionAnswer,
+  type TransactionDecide,
+  type TransactionKnown,
+  type TransactionAccept,
+  type TransactionClaim,
+  type TransactionPrepare,
+  type TransactionRequest,
+  type TransactionRouted,
 } from './transaction-message.ts';
 import {
   CASES_LOST_KEY,
@@ -303,7 +306,7 @@ export class Transactions {
       }
       case 'transaction.vote':
         if (payload.hasOthers) this.foreground.onReport(out.now);
-        return this.manager.onVotes(payload.id, by, payload.votes, out);
+        return this.manager.onVotes(payload, by, out);
       case 'transaction.moved':
         return this.manager.onMoved(payload, by, out);
       case 'transaction.withdraw':
@@ -323,6 +326,8 @@ export class Transactions {
         return this.#answer(delivery, this.#onKnown(payload));
       case 'transaction.decide':
         return this.#onDecide(payload, delivery);
+      case 'transaction.agreed':
+        return this.#onAgreed(payload, delivery);
       case 'transaction.runs': {
         const runs = this.#ledger.runsAfter(payload.after);
         return this.#answer(delivery, { type: 'transaction.runsOk', ...runs });
@@ -409,7 +414,8 @@ export class Transactions {
     const { by } = plan;
     this.#flush();
     const hasOthers = this.foreground.hasOthers(plan, this.#out.now);
-    const vote = { type: 'transaction.vote' as const, id, votes: [...votes] };
+    const short = plan.items.length >= AGREED_ITEMS_MIN && { takesAgreed: true as const };
+    const vote = { type: 'transaction.vote' as const, id, votes: [...votes], ...short };
     this.#tell(by.peer, by.position, { ...vote, ...(hasOthers && { hasOthers }) });
   }
 
@@ -447,6 +453,14 @@ export class Transactions {
   #onDecide(decide: TransactionDecide, from: From): void {
     const isSettled = this.#ledger.isSettled(decide.id);
     this.#answer(from, isSettled ? { type: 'transaction.settled' } : this.#onOutcome(decide));
+  }
+
+  /** Without the plan nothing is acknowledged, so the manager sends the whole outcome next. */
+  #onAgreed({ id, counters }: TransactionAgreed, from: From): void {
+    const plan = this.#parts.replicas.locks.get(id)?.plan;
+    const outcome = plan && outcomeAgreed(id, plan, counters);
+    if (outcome) this.#onDecide({ type: 'transaction.decide', id, outcome }, from);
+    else this.#answer(from, { type: 'transaction.decideOk', done: [] });
   }
 
   /** The outcome is known here: passes it to all three roles. */

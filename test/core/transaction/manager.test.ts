@@ -44,6 +44,27 @@ describe('TransactionManager', () => {
     expect(call.result).to.deep.equal({ type: 'committed', id: prepare.id, versions });
   });
 
+  it('waits only once for a silent owner without a link, and again after it has voted', () => {
+    const world = manager();
+    world.gone.add('C');
+    const commitWithoutC = (base: number) => {
+      const call = world.commit('X', [{ ...over4, base }]);
+      const prepare = prepared(world);
+      vote(world, prepare, [base, base]);
+      const isAwaited = world.takeAll('C', 'transaction.accept').length === 0;
+      accept(world);
+      expect(call.result?.type).to.equal('committed');
+      world.takeAll('C', 'transaction.accept');
+      world.takeAll('C', 'transaction.prepare');
+      return { prepare, isAwaited };
+    };
+    expect(commitWithoutC(4).isAwaited).to.equal(true);
+    const { prepare, isAwaited } = commitWithoutC(5);
+    expect(isAwaited).to.equal(false);
+    vote(world, prepare, [undefined, undefined, 5]);
+    expect(commitWithoutC(6).isAwaited).to.equal(true);
+  });
+
   it('is refused at once by most owners', () => {
     const world = manager();
     const call = world.commit('X', [over4]);
