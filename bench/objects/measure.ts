@@ -15,11 +15,13 @@ const CLIENTS: Readonly<Record<Load, number>> = {
   oneObject: 8,
   oneKey: 1,
   comlink: 8,
+  ownKey: 8,
   ownObject: 8,
 };
 const KILL = { tabCount: 5, callersInTab: 8, afterMs: 1_000 };
 
-type Sharing = 'shared' | 'single';
+/** `unshared` is `ownObject` with a transaction for each object. */
+const RATES = ['oneObject', 'oneKey', 'comlink', 'ownKey', 'ownObject', 'unshared'] as const;
 
 export interface Size {
   /** All kinds are measured in turns, so that a drift of the machine affects them alike. */
@@ -29,7 +31,7 @@ export interface Size {
   readonly killCount: number;
 }
 
-const FULL: Size = { roundCount: 3, sampleCount: 100, loadMs: 2_500, killCount: 3 };
+const FULL: Size = { roundCount: 3, sampleCount: 50, loadMs: 1_500, killCount: 2 };
 
 /** Opens tabs until there are eight, and waits until their replicas are in place. */
 async function fill(browser: TabBrowser, tabs: Tab[]): Promise<void> {
@@ -66,18 +68,18 @@ function measureSingles(caller: Tab, size: Size): Promise<Record<Single, number>
 /** Steps a second, of all tabs together. */
 async function measureLoad(tabs: readonly Tab[], kind: Load, forMs: number): Promise<number> {
   const given = [kind, CLIENTS[kind], forMs] as const;
+  const startMs = performance.now();
   const counts = await Promise.all(
     tabs.map(tab => tab.evaluate(all => window.objectsBench.load(...all), given)),
   );
-  return (1_000 * sum(counts)) / forMs;
+  return (1_000 * sum(counts)) / (performance.now() - startMs);
 }
 
-/** The rates of 64 objects, with and without shared transactions. */
-function measureSharing(tabs: readonly Tab[], size: Size): Promise<Record<Sharing, number>> {
-  return inRounds(['single', 'shared'], size.roundCount, async kind => {
-    const count = kind === 'shared' ? 32 : 1;
+function measureRates(tabs: readonly Tab[], size: Size) {
+  return inRounds(RATES, size.roundCount, async kind => {
+    const count = kind === 'unshared' ? 1 : 32;
     await Promise.all(tabs.map(tab => tab.evaluate(n => window.objectsBench.share(n), count)));
-    return measureLoad(tabs, 'ownObject', size.loadMs);
+    return measureLoad(tabs, kind === 'unshared' ? 'ownObject' : kind, size.loadMs);
   });
 }
 
@@ -127,10 +129,8 @@ async function measureIn(browser: TabBrowser, size: Size): Promise<string> {
     await tab.evaluate(own => window.objectsBench.connectComlink(own), i);
   }
   const one = await measureSingles(tabs[1]!, size);
-  const all = await inRounds(['oneObject', 'oneKey', 'comlink'], size.roundCount, kind =>
-    measureLoad(tabs, kind, size.loadMs),
-  );
-  const busy = await measureSharing(tabs, size);
+  const all = await measureRates(tabs, size);
+  await Promise.all(tabs.map(tab => tab.evaluate(() => window.objectsBench.share(32))));
   const kills: string[][] = [];
   for (let i = 1; i <= size.killCount; i++) {
     await fill(browser, tabs);
@@ -150,7 +150,9 @@ async function measureIn(browser: TabBrowser, size: Size): Promise<string> {
         row('a read', [one.read, one.get], '`get`', '≤ 1.5 ×'),
         row('64 callers of one object', [all.oneObject, all.oneKey], 'one key', '≥ 30 ×'),
         row('64 callers of one object', [all.oneObject, all.comlink], 'Comlink', ''),
-        row('64 busy objects', [busy.shared, busy.single], 'a transaction each', '≥ 1.7 ×'),
+        row('64 busy objects', [all.ownObject, all.unshared], 'a transaction each', '≥ 1.7 ×'),
+        row('64 busy objects', [all.ownObject, all.ownKey], '`put` of 64 keys', ''),
+        row('64 busy objects', [all.ownObject, all.oneObject], 'one object', '≥ 0.5 ×'),
       ],
     ),
     table(['host killed under 40 calls', 'longest call', '`put` after the kill', 'target'], kills),

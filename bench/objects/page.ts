@@ -62,6 +62,7 @@ const loads = {
       timeoutMs: 60_000,
     }),
   comlink: () => remote.add(),
+  ownKey: (client: number) => ring.put(`${ring.id} ${client}`, client),
   ownObject: (client: number) => space.get(Counter, `${ring.id} ${client}`).add(),
 };
 
@@ -110,14 +111,14 @@ const bench = {
 
   time: (kind: Single, count: number): Promise<number[]> => timed(count, singles[kind]),
 
-  /** Resolves to the number of steps that the clients finished in time. */
+  /** Resolves to the number of steps, when the last one that began in time has ended. */
   async load(kind: Load, clientCount: number, forMs: number): Promise<number> {
     const untilMs = nowMs() + forMs;
     let count = 0;
     const client = async (_: unknown, i: number): Promise<void> => {
       while (nowMs() < untilMs) {
         await loads[kind](i);
-        if (nowMs() <= untilMs) count += 1;
+        count += 1;
       }
     };
     await Promise.all(Array.from({ length: clientCount }, client));

@@ -21,8 +21,9 @@ import type { Job } from './turn.ts';
 import { isTimerDue, listSegments, WakeJob } from './wake-job.ts';
 
 const HOSTED_COUNT_MAX = 10_000;
-/** Objects gather while one shared transaction is under way, but not for longer than this. */
-const GATHER_MS_MAX = 250;
+/** Objects gather while one shared transaction is under way, for twice as long as the last one took. */
+const GATHER_MS_MIN = 250;
+const GATHER_MS_MAX = 1_000;
 /** A pause for a rival lasts for so many turns: it needs an answer, two reads and a commit. */
 const PAUSE_TURNS = 4;
 const PAUSE_MS_MIN = 20;
@@ -38,6 +39,7 @@ export class Host {
   readonly #activations: Activations;
   readonly #all = new Recent<Hosted>(HOSTED_COUNT_MAX, one => one.isIdle && !one.head?.isStanding);
   readonly #ready = new Set<Hosted>();
+  #gatherMs = GATHER_MS_MIN;
   #isSharing = false;
   #isScheduled = false;
 
@@ -195,13 +197,23 @@ export class Host {
   }
 
   async #commitShared(group: readonly Hosted[]): Promise<void> {
+    const { environment, signal } = this.#tab;
+    const startMs = environment.now();
     this.#isSharing = true;
     let cancel = (): void => undefined;
     const late = new Promise<void>(
-      resolve => (cancel = this.#tab.environment.after(GATHER_MS_MAX, resolve)),
+      resolve => (cancel = environment.after(this.#gatherMs, resolve)),
     );
-    await Promise.race([this.#commit(group), late]);
+    const committed = this.#commit(group).then(() => {
+      // A slow method or a failure says nothing about the next commit.
+      if (group.some(({ isAlone }) => isAlone)) return;
+      const wantedMs = Math.ceil(2 * (environment.now() - startMs));
+      this.#gatherMs = Math.min(Math.max(GATHER_MS_MIN, wantedMs), GATHER_MS_MAX);
+    });
+    await Promise.race([committed, late]);
     cancel();
+    // The callers that were just answered may join. Else two halves of the objects take turns for ever.
+    if (new Set([...group, ...this.#ready]).size > 1) await sleep(environment, 0, signal);
     this.#isSharing = false;
     this.#schedule();
   }
