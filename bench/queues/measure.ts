@@ -22,8 +22,8 @@ export interface Size {
 
 const FULL: Size = {
   roundCount: 3,
-  loadMs: 2_500,
-  sampleCount: 60,
+  loadMs: 1_500,
+  sampleCount: 40,
   killCount: 4,
   overloadMs: 8_000,
 };
@@ -136,6 +136,10 @@ async function runStream(
 ) {
   const start = (tab: Tab): Promise<void> => call(tab, 'startStream', name, 64 / TAB_COUNT);
   const reports: ReturnType<Bench['streamed']>[] = [];
+  // Creating the queue is not measured, and the first kill must find a consumer.
+  await call(tabs.at(-1)!, 'tally', name);
+  await tabs.at(-1)!.waitFor(() => window.queuesBench!.isConsuming(), WAIT);
+  await Promise.all(tabs.slice(0, -1).map(tab => call(tab, 'tally', name)));
   await Promise.all(tabs.map(start));
   const startMs = performance.now();
   for (let kill = 0; kill < run.kills; kill++) {
@@ -145,6 +149,7 @@ async function runStream(
     reports.push(await call(victim, 'streamed'));
     await victim.kill();
     tabs.push(await openTab(browser, PAGE, isReady));
+    await call(tabs.at(-1)!, 'tally', name);
     await start(tabs.at(-1)!);
   }
   await sleep(Math.max(0, startMs + run.ms - performance.now()));

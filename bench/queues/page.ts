@@ -93,8 +93,8 @@ const bench = {
     return times;
   },
 
-  /** Sends numbered messages until `endStream`, and tallies those of all tabs in transactions. */
-  startStream(name: string, clients: number): void {
+  /** Tallies the messages of all tabs in transactions. */
+  tally(name: string): void {
     consumer = named(name).transact(async ({ key, body: [number] }, tx) => {
       const tallies = tx.partition<Tally>(name);
       const tally = (await tallies.get(key)) ?? { next: 0, missing: 0, repeated: 0 };
@@ -102,6 +102,10 @@ const bench = {
       else tally.missing += number - tally.next;
       tallies.put(key, { ...tally, next: Math.max(tally.next, number + 1) });
     });
+  },
+
+  /** Sends numbered messages until `endStream`. */
+  startStream(name: string, clients: number): void {
     const send = (number: number): Promise<unknown> =>
       named(name)
         .send([number, TEXT], { key: sender })

@@ -49,6 +49,8 @@ const replySchema = v.variant('type', [
   v.object({ type: v.literal('summary'), summary }),
   /** `no-session`: the sender's row is gone. `yielding`: the lane will go to the tab that asks. */
   v.object({ type: v.picklist(['no-session', 'running', 'yielding']) }),
+  /** Nothing was done yet: send the segment again. Earlier releases take this for `unknown`. */
+  v.object({ type: v.literal('loading') }),
   /** `absent`: nothing was done. `unknown`: the request may have had its effect, or have it later. */
   v.object({ type: v.picklist(['absent', 'unknown']) }),
 ]);
@@ -63,9 +65,11 @@ export async function askHolder(
   holder: PeerId,
   request: Request,
   timeoutMs: number,
+  signal?: AbortSignal,
 ): Promise<Reply> {
   try {
-    const reply = await ring.request(holder, request as Value, { handler: HANDLER, timeoutMs });
+    const options = { handler: HANDLER, timeoutMs, ...(signal && { signal }) };
+    const reply = await ring.request(holder, request as Value, options);
     return v.is(replySchema, reply) ? reply : { type: 'unknown' };
   } catch (error) {
     if (!(error instanceof TabringError)) throw error;

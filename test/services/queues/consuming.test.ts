@@ -9,6 +9,7 @@ import {
 } from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
 import { long } from '../../support/scale.ts';
+import { NETWORK } from '../../support/world.ts';
 import { append, codeOf, consuming, drained, ignore, range, until, withTabs } from './world.ts';
 
 /** What both kinds of consumer must do alike. */
@@ -207,6 +208,24 @@ describe('transact', () => {
       await until(sim, async () => (await ring.get<number[]>('log'))?.length === 100);
       expect(ring.metrics().calls.background.writes.started).to.be.below(12);
     }));
+
+  it('grows its batches beyond the first reads of eight keys', () =>
+    withTabs(
+      3,
+      async ([ring], sim) => {
+        const jobs = queue<number>(ring, 'jobs');
+        await Promise.all(range(250).map(i => jobs.send(i)));
+        const batches = new Set<unknown>();
+        jobs.transact(async ({ body }, tx) => {
+          batches.add(tx);
+          // Unlike a key, a set is never read from the tab's own replica alone.
+          await tx.set(`set ${body % 8}`).values();
+        });
+        await drained(sim, jobs);
+        expect(batches.size).to.equal(8);
+      },
+      { network: NETWORK },
+    ));
 
   it('writes rows of a collection', () =>
     withTabs(1, async ([ring], sim) => {

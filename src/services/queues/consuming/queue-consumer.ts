@@ -206,6 +206,10 @@ export class QueueConsumer extends Resource implements Consumer, Route {
       seat.hold(request.forMs);
       return { type: 'running' };
     }
+    if (request.type === 'store' && seat.isLoading) {
+      await seat.awaitLoad();
+      if (seat.isLoading) return { type: 'loading' };
+    }
     if (!seat.lane) return { type: 'absent' };
     if (request.type === 'store') return seat.lane.intake.offer(request, context.deadlineMs);
     if (request.type === 'find') return { type: 'found', ids: seat.lane.findWaiting(request.ids) };

@@ -23,6 +23,10 @@ const CLAIM_MS = 5_000;
 /** The rest after losing a lane doubles this often, if the losses follow each other within `LOSS_MS`. */
 const REST_DOUBLINGS_MAX = 3;
 const LOSS_MS = 120_000;
+/** Senders wait for a new consumer's load for this time at most. Then they commit their segments themselves. */
+const LOAD_MS = 2_000;
+/** They get an answer after this time, before they would give the consumer up. */
+const LOAD_REPLY_MS = 400;
 
 /** The row of the control partition that is written when a lane is released. */
 export const RELEASED_KEY = 'released';
@@ -43,6 +47,8 @@ export class Seat {
   readonly #ports: SeatPorts;
   readonly #stopping = new AbortController();
   readonly #wakeup = new Wakeup();
+  readonly #loaded = new Wakeup();
+  #loadingUntilMs = -Infinity;
   #lane: Lane | null = null;
   /** `invited`: the holder will hand the lane to this tab. `holding` includes claiming and loading. */
   #state: 'standby' | 'invited' | 'holding' = 'standby';
@@ -65,6 +71,11 @@ export class Seat {
   /** The lane, while this tab runs it. */
   get lane(): Lane | null {
     return this.#lane?.isOpen ? this.#lane : null;
+  }
+
+  /** Whether senders should wait, because this tab is about to run the lane. */
+  get isLoading(): boolean {
+    return this.#settings.ring.environment.now() < this.#loadingUntilMs;
   }
 
   get isCounted(): boolean {
@@ -115,6 +126,11 @@ export class Seat {
       await this.#place().row.read({ timeoutMs: CLAIM_MS });
     }
     return { type: this.#heir === from ? 'yielding' : 'running' };
+  }
+
+  /** Holds a sender back for a moment. The load reads the lane again and again while senders write to it. */
+  awaitLoad(): Promise<void> {
+    return this.#loaded.waitAtMost(this.#settings.ring.environment, LOAD_REPLY_MS);
   }
 
   /** Keeps the claim, but does not run the lane for this time. */
@@ -217,7 +233,7 @@ export class Seat {
     this.#lane = lane;
     if (this.#stopping.signal.aborted) tenure.drain();
     try {
-      await lane.load();
+      await this.#load(lane);
       await this.#ports.run(lane);
     } catch (error) {
       tenure.abort(error);
@@ -233,6 +249,16 @@ export class Seat {
       if (isDrained && isLeaving) await this.#release(place, tenure.head, heir);
     } finally {
       this.#heir = null;
+    }
+  }
+
+  async #load(lane: Lane): Promise<void> {
+    this.#loadingUntilMs = this.#settings.ring.environment.now() + LOAD_MS;
+    try {
+      await lane.load();
+    } finally {
+      this.#loadingUntilMs = -Infinity;
+      this.#loaded.notify();
     }
   }
 

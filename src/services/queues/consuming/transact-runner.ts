@@ -13,9 +13,14 @@ import type { Lane } from './lane.ts';
 import type { Plan } from './plan.ts';
 
 const BATCH_COUNT_MAX = 1_000;
-/** The batch doubles while its handlers take less than this time, or than this many commits. */
+/**
+ * The batch doubles while its handlers take less than this time, or than this many commits. The first read of a key
+ * takes as long as a commit and later ones are free, so a batch must be able to outgrow the first reads of its keys.
+ */
 const BATCH_MS = 100;
-const COMMITS_PER_BATCH = 4;
+const COMMITS_PER_BATCH = 16;
+/** Handlers that never wait would keep the tab from voting and from sending heartbeats. It pauses after this time. */
+const SLICE_MS = 100;
 /** The lane's share of a transaction's 256 keys. */
 const BATCH_ROWS_MAX = 64;
 /** After a batch has exceeded a limit of transactions, this many do not grow. */
@@ -132,6 +137,7 @@ export class TransactRunner {
     const startMs = ring.environment.now();
     return new TransactionSends(ring, tx, { nextSegment, queue: definition.name }).buffer(
       async () => {
+        let sliceMs = startMs;
         for (const [index, item] of plan.items.entries()) {
           run.index = index;
           run.isInHandler = true;
@@ -141,6 +147,10 @@ export class TransactRunner {
           } finally {
             run.isInHandler = false;
             if (run.isOver) this.#lane.wakeup.notify();
+          }
+          if (ring.environment.now() - sliceMs >= SLICE_MS) {
+            await sleep(ring.environment, 0);
+            sliceMs = ring.environment.now();
           }
           if (run.isOver) return plan;
         }

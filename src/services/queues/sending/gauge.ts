@@ -10,6 +10,8 @@ const FRESH_MS = 1_000;
 const ADDED_FILL_MAX = 1 / 8;
 /** An older reading says nothing. */
 const FORGET_MS = 60_000;
+/** A tab that stands by replaces a lost consumer within this time, as a rule. */
+const TAKEOVER_MS = 2_000;
 
 /** What a sender knows of a lane: how full it is, and which tab consumes it. */
 export class Gauge {
@@ -23,7 +25,7 @@ export class Gauge {
   #isWatching = false;
   #head: Pick<Head, 'holder' | 'epoch' | 'stamp'> | null = null;
   /** The claim whose holder has not answered. `stamp` is null until the head has been read again. */
-  #silent: { readonly epoch: number; stamp: string | null } | null = null;
+  #silent: { readonly epoch: number; readonly atMs: number; stamp: string | null } | null = null;
   #reading: Promise<void> | null = null;
 
   constructor(definition: Definition, lane: number) {
@@ -45,6 +47,12 @@ export class Gauge {
     return this.#silent ? null : (this.#head?.holder ?? null);
   }
 
+  /** Whether the holder fell silent just now, so that the next reading may name another. */
+  get expectsHeir(): boolean {
+    const nowMs = this.#definition.ring.environment.now();
+    return this.#silent !== null && nowMs - this.#silent.atMs < TAKEOVER_MS;
+  }
+
   get #ageMs(): number {
     return this.#definition.ring.environment.now() - this.#readAtMs;
   }
@@ -63,8 +71,9 @@ export class Gauge {
 
   /** Stops using the holder until it commits again or is replaced. */
   onSilence(): void {
-    this.#silent = { epoch: this.#head?.epoch ?? 0, stamp: null };
-    this.#readAtMs = Math.min(this.#readAtMs, this.#definition.ring.environment.now() - FRESH_MS);
+    const atMs = this.#definition.ring.environment.now();
+    this.#silent = { epoch: this.#head?.epoch ?? 0, atMs, stamp: null };
+    this.#readAtMs = Math.min(this.#readAtMs, atMs - FRESH_MS);
   }
 
   refresh(options: CallOptions = {}): Promise<void> {

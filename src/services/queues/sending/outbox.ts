@@ -17,6 +17,7 @@ import type { SessionRow } from '../rows.ts';
 import { corrected, needsTime, untilTimeKnown } from '../stamps.ts';
 import type { SendResult } from '../types.ts';
 import type { Gauge } from './gauge.ts';
+import { HolderWatch } from './holder-watch.ts';
 import { gather, laneFull, outcomeUnknown, type Pending } from './pending.ts';
 import { storeSegments } from './store-segments.ts';
 import { searchLane } from './used-ids.ts';
@@ -51,6 +52,7 @@ export class Outbox {
   readonly #definition: Definition;
   readonly #gauge: Gauge;
   readonly #ports: OutboxPorts;
+  readonly #watch: HolderWatch;
   #waiting: Send[] = [];
   #session: Session | null = null;
   #hadSession = false;
@@ -64,6 +66,7 @@ export class Outbox {
     this.#definition = definition;
     this.#gauge = gauge;
     this.#ports = ports;
+    this.#watch = new HolderWatch(this.#ring);
   }
 
   /**
@@ -100,6 +103,7 @@ export class Outbox {
         else for (const send of this.#waiting.splice(0)) send.reject(error);
       }
     }
+    this.#watch.stop();
     this.#isRunning = false;
     this.#failureCount = 0;
     this.#obstacle = undefined;
@@ -108,7 +112,7 @@ export class Outbox {
   async #step(): Promise<void> {
     const gauge = this.#gauge;
     // A consumer refuses what does not fit, so a sender that knows one needs no reading.
-    const needsReading = !gauge.isFresh && gauge.holder === null;
+    const needsReading = gauge.holder === null && (!gauge.isFresh || gauge.expectsHeir);
     const [session] = await Promise.all([
       this.#openSession(),
       needsReading && gauge.refresh(this.#tryOptions),
@@ -196,15 +200,18 @@ export class Outbox {
     const place = { queue: this.#definition.name, lane: gauge.lane };
     const hasDroppable = sends.some(send => send.isDroppable);
     const request = { ...place, type: 'store', segment, hasDroppable } as const;
-    const reply = await askHolder(this.#ring, gauge.holder, request, SILENCE_MS).catch(error => {
+    const lost = this.#watch.signalFor(gauge.holder);
+    const asking = askHolder(this.#ring, gauge.holder, request, SILENCE_MS, lost);
+    const reply = await asking.catch(error => {
       for (const send of sends) send.reject(error); // An interceptor has refused the request.
       throw error;
     });
     if ('fill' in reply) gauge.set(reply.fill);
     if (reply.type === 'stored') return this.#confirm(sends, reply.duplicates);
-    if (reply.type === 'refused') return this.#putBack(sends);
+    if (reply.type === 'refused' || reply.type === 'loading') return this.#putBack(sends);
     if (reply.type === 'no-session') return this.#onSessionLost(sends, false);
     gauge.onSilence();
+    this.#watch.stop();
     if (reply.type === 'absent') return this.#putBack(sends);
     return this.#commit(segment, sends, true);
   }
