@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Tabring } from '../../../src/index.ts';
+import type { CallOptions, PeerId, Tabring, Value } from '../../../src/index.ts';
 import { queue } from '../../../src/services/queues/index.ts';
 import { NETWORK } from '../../support/world.ts';
 import { consuming, drained, range, until, withTabs } from './world.ts';
@@ -12,9 +12,9 @@ function keepSending(ring: Tabring) {
     counts.ownCommits += 1;
     return transaction(work, options);
   };
-  ring.request = ((peer, payload, options) =>
+  ring.request = ((peer: PeerId, payload: Value, options: CallOptions) =>
     request(peer, payload, options).finally(() => {
-      if (options?.signal?.aborted) counts.abortedRequests += 1;
+      if (options.signal?.aborted) counts.abortedRequests += 1;
     })) as Tabring['request'];
   const stopping = new AbortController();
   const run = async (): Promise<void> => {
