@@ -47,7 +47,7 @@ describe('the outcome of a large unanimous commit (simulated)', () => {
   });
 
   it('is told in full to owners that have not asked for the short form', () => {
-    const older = changing('transaction.vote', ({ takesAgreed: _, ...vote }) => vote);
+    const older = changing('transaction.vote', ({ type, id, votes }) => ({ type, id, votes }));
     expect(outcomeMessages(older)).to.deep.equal(['decide', 'decide']);
   });
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { objects, RingObject, type Ref } from '../../../src/services/objects/index.ts';
+import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import { withStaleReplica } from '../../support/stale-replica.ts';
 
 describe("a method that reads its host's outdated replica", () => {
@@ -20,7 +20,7 @@ describe("a method that reads its host's outdated replica", () => {
             const text = (await this.tx.get<string>('key')) ?? '';
             seen.push(text);
             this.add(text);
-            this.post(this.ref as Ref<Log>).add(`posted ${text}`);
+            this.post(this.ref).add(`posted ${text}`);
             if (text === 'old' && ending === 'throws') throw new Error('outdated');
             return text;
           }

@@ -13,7 +13,7 @@ describe("a handler that reads its tab's outdated replica", () => {
           const text = (await tx.get<string>('key')) ?? '';
           seen.push(text);
           await append(tx, 'log', text);
-          await next.in(tx).send(text);
+          next.in(tx).send(text);
           if (text === 'old' && ending === 'throws') throw new Error('outdated');
         });
         await consuming(sim, consumer);

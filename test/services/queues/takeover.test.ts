@@ -12,14 +12,15 @@ function keepSending(ring: Tabring) {
     counts.ownCommits += 1;
     return transaction(work, options);
   };
-  ring.request = ((peer: PeerId, payload: Value, options: CallOptions) =>
+  ring.request = (peer: PeerId, payload: Value, options: CallOptions) =>
     request(peer, payload, options).finally(() => {
       if (options.signal?.aborted) counts.abortedRequests += 1;
-    })) as Tabring['request'];
+    });
   const stopping = new AbortController();
   const run = async (): Promise<void> => {
-    while (!stopping.signal.aborted)
+    while (!stopping.signal.aborted) {
       await queue(ring, 'jobs').send(counts.sent++, { key: ring.id });
+    }
   };
   const running = run();
   const stop = (): Promise<void> => {
@@ -35,7 +36,7 @@ describe('a lane whose consumer is killed under load', () => {
       5,
       async ([victim, heir, ...others], sim) => {
         const consume = (ring: Tabring) =>
-          queue<number>(ring, 'jobs').transact(async ({ key = '', body }, tx) => {
+          queue<number>(ring, 'jobs').transact(async ({ key, body }, tx) => {
             tx.put(key, [...((await tx.get<number[]>(key)) ?? []), body]);
           });
         await consuming(sim, consume(victim));
