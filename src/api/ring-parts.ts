@@ -9,14 +9,13 @@ import type { Calls } from './calls/calls.ts';
 import { CLOCK_HANDLER, clockSources, type ClockSource } from './platform/clock-source.ts';
 import type { Environment } from './platform/environment.ts';
 import { OutdatedEvent, ProblemEvent, TransactionEvent } from './events.ts';
-import { joinedPart } from './joined-part.ts';
 import { LineageWatch } from './lifecycle/lineage.ts';
-import type { Meter } from './monitoring/meter.ts';
+import { Meter } from './monitoring/meter.ts';
 import type { Metrics } from './monitoring/metrics.ts';
-import type { PeerWatches } from './monitoring/peer-watch.ts';
+import { PeerWatches } from './monitoring/peer-watch.ts';
 import { Observations } from './data/observation.ts';
 import type { PipeSnapshot } from './pipes/pipe.ts';
-import type { PipeGate } from './pipes/pipe-gate.ts';
+import { PipeGate } from './pipes/pipe-gate.ts';
 import type { Tab } from './platform/platform.ts';
 import { closedAtLeave } from './lifecycle/closing.ts';
 import { withProblems } from './platform/reporting.ts';
@@ -124,7 +123,7 @@ export class RingParts implements ClockSource {
   }
 
   metrics(hasSlots: boolean): Metrics {
-    this.#meter ??= new (joinedPart.use().Meter)(this.environment, this.#wrongSuspicions);
+    this.#meter ??= new Meter(this.environment, this.#wrongSuspicions);
     if (this.supervisor.status === 'left') this.#meter.stop();
     return this.#meter.take(this.supervisor.session?.driver ?? null, hasSlots);
   }
@@ -132,7 +131,7 @@ export class RingParts implements ClockSource {
   peerWatches(): PeerWatches {
     const { supervisor } = this;
     supervisor.checkNotLeft();
-    return (this.#peerWatches ??= new (joinedPart.use().PeerWatches)({
+    return (this.#peerWatches ??= new PeerWatches({
       environment: this.environment,
       call: (op, callOptions) => this.calls.call(op, callOptions, 'repeatable'),
       heartbeatMs: () => supervisor.tuning.heartbeatMs,
@@ -146,7 +145,7 @@ export class RingParts implements ClockSource {
 
   pipes(): PipeGate {
     this.supervisor.checkNotLeft();
-    this.#pipes ??= new (joinedPart.use().PipeGate)(this.supervisor.pipePorts());
+    this.#pipes ??= new PipeGate(this.supervisor.pipePorts());
     return this.#pipes;
   }
 

@@ -13,6 +13,7 @@ import type { CallOptions, JoinOptions } from './options.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
 import { checkCall, giveUpAfter } from './calls/give-up.ts';
+import { checkTuning } from './check-tuning.ts';
 import {
   type AdoptionEvent,
   type LineageConflictEvent,
@@ -25,12 +26,14 @@ import {
   type TransactionEvent,
 } from './events.ts';
 import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
-import { joinedPart } from './joined-part.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
+import { takeSnapshot } from './monitoring/take-snapshot.ts';
 import { hasOtherMembers, memberHost } from './lifecycle/member-hook.ts';
+import { mergeWith } from './lifecycle/merge.ts';
 import { tellMemoryOnly } from './lifecycle/memory-only.ts';
 import type { BroadcastEvent, PeerMessageEvent } from './messages/messages.ts';
+import { withBudget } from './messages/limits.ts';
 import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
 import type { IceServersOption } from './platform/ice-servers.ts';
 import type { Platform } from './platform/platform.ts';
@@ -39,6 +42,7 @@ import { RingMessaging } from './ring-messaging.ts';
 import { RingParts } from './ring-parts.ts';
 import { callerStamp, warnOfHotReload } from './platform/hot-reload.ts';
 import { checkRole } from './lifecycle/roles.ts';
+import { relocate } from './lifecycle/relocation.ts';
 import type { RingMember, RingSnapshot, RingStatus } from './monitoring/snapshot.ts';
 
 /** Export and import of peers: rarely needed. */
@@ -138,7 +142,7 @@ export class Tabring extends RingMessaging {
   ): Promise<Tabring> {
     const checked = platform.check(options);
     const timeoutMs = checkTimeout(options.timeoutMs, JOIN_TIMEOUT_MS);
-    const loaded = Promise.all([platform.load(checked), joinedPart.load()]);
+    const loaded = platform.load(checked);
     loaded.catch(() => {}); // Handled by the supervisor, unless the page is never opened.
     const openTab = await platform.prepare(checked, options.signal);
     const deadline = platform.environment.timeout(timeoutMs);
@@ -288,7 +292,7 @@ export class Tabring extends RingMessaging {
    * @throws TabringError `invalid-argument`, `unreachable` (20 s by default), `aborted`, `left`.
    */
   async merge(ref: PeerRef, options: CallOptions = {}): Promise<void> {
-    await joinedPart.use().mergeWith(this.#parts.supervisor, ref, options);
+    await mergeWith(this.#parts.supervisor, ref, options);
   }
 
   /**
@@ -363,7 +367,7 @@ export class Tabring extends RingMessaging {
    */
   configure(changes: Partial<Tuning>): void {
     this.#parts.supervisor.checkNotLeft();
-    this.#parts.supervisor.tune(joinedPart.use().checkTuning(changes));
+    this.#parts.supervisor.tune(checkTuning(changes));
   }
 
   /**
@@ -374,7 +378,7 @@ export class Tabring extends RingMessaging {
   limit(peer: PeerId, budget: Budget | null): void {
     const { supervisor } = this.#parts;
     supervisor.checkNotLeft();
-    supervisor.limit(joinedPart.use().withBudget(supervisor.budgets, peer, budget));
+    supervisor.limit(withBudget(supervisor.budgets, peer, budget));
   }
 
   /**
@@ -385,12 +389,12 @@ export class Tabring extends RingMessaging {
    *   (it has not moved); `conflict` when the position is taken; `timeout` (30 s by default), `aborted`, `left`.
    */
   relocate(position: number, options: CallOptions = {}): Promise<void> {
-    return joinedPart.use().relocate(this.#parts.supervisor, position as Id, options);
+    return relocate(this.#parts.supervisor, position as Id, options);
   }
 
   /** The peer's state at this moment, as plain data. */
   snapshot(): RingSnapshot {
-    return joinedPart.use().takeSnapshot({
+    return takeSnapshot({
       network: this.network,
       status: this.#parts.supervisor.status,
       session: this.#parts.supervisor.session,

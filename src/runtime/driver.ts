@@ -15,16 +15,13 @@ import type { IceServers, Link } from './link/link.ts';
 import type { PipeLink } from './link/pipe-link.ts';
 import { OpenCalls, type CallResult, type Line } from './open-calls.ts';
 import type { PageProfile } from './page-profile.ts';
-import { Part } from './part.ts';
+import { upkeepPart } from './late-parts.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { PeerLinks, type Negotiate } from './peer-links.ts';
 import { isOnDemand, type PeerStore, type StoreImage } from './store/peer-store.ts';
 import { WriteGate } from '../core/peer/write-gate.ts';
 import { PageGateStore } from './store/gate-store.ts';
 import type { LinkTraffic, Traffic } from './traffic.ts';
-
-/** The code that keeps replicas: a peer needs it only once it has a place. */
-export const keepingPart = new Part(() => import('../core/peer/keeping.ts'));
 
 /**
  * After this long without a step another page may be running the peer: data that it has read and not yet sent could
@@ -95,13 +92,11 @@ export class PeerDriver {
   );
   readonly #inputs: PeerInput[] = [];
   readonly #gate: WriteGate;
+  readonly #stopWaiting: () => void;
   #nextCall = 1;
   #lastStepMs: number;
   #isStepping = false;
-  /**
-   * Inputs wait until the code that keeps replicas is loaded, or until the store has confirmed that this run still
-   * owns it.
-   */
+  /** Inputs wait until the store has confirmed that this run still owns it. */
   #isHeldUp = false;
   #isStopped = false;
 
@@ -149,10 +144,10 @@ export class PeerDriver {
       ...(version && { version }),
       ...(options.profile && { profile: options.profile.current }),
       takeBackVotes: id => this.#gate.takeBackVotes(id),
-      keeping: () => keepingPart.use(),
+      upkeep: upkeepPart.loaded,
     });
     this.#carryOut(this.peer.start());
-    if (keepingPart.loaded === null) this.#waitForKeeping();
+    this.#stopWaiting = upkeepPart.onLoad(code => this.step({ type: 'upkeep', code }));
   }
 
   get isStopped(): boolean {
@@ -233,6 +228,7 @@ export class PeerDriver {
     this.#timers.clear();
     this.#links.close();
     this.#gate.stop();
+    this.#stopWaiting();
     const waiting = new Set(this.#inputs.map(callOf));
     this.#calls.end(call => waiting.has(call) || this.peer.calls.isWaiting(call));
   }
@@ -253,19 +249,6 @@ export class PeerDriver {
     } finally {
       this.#isStepping = false;
     }
-  }
-
-  /**
-   * Holds inputs until the part is loaded; links are opened meanwhile. The owner of the run loads the part, too, and
-   * handles its failure.
-   */
-  #waitForKeeping(): void {
-    this.#isHeldUp = true;
-    const goOn = (): void => {
-      if (this.#wallMs() - this.#lastStepMs > STALL_MS) this.#checkStore();
-      else this.#goOn();
-    };
-    keepingPart.load().then(goOn, () => this.stop());
   }
 
   #goOn(): void {

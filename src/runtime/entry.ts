@@ -8,11 +8,12 @@ import type { Clock } from './clock.ts';
 import type { ContactFinder } from './contact-finder.ts';
 import type { HostedPeer } from './hosted-peer.ts';
 import type { Siblings } from './lifecycle/siblings.ts';
+import { webRtcPart } from './link/web-rtc.ts';
 import type { OwnStore } from './store/own-store.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
 import { claimPlaced, isAnyPlaced, type LockedStoreClaim } from './store/store-claims.ts';
 import { openStore } from './open-store.ts';
-import { pause } from './wait.ts';
+import { pause, unlessAborted } from './wait.ts';
 
 /** Pause between two attempts to join. */
 const RETRY_MS = 300;
@@ -211,11 +212,13 @@ export class Entry {
     contacts: Parameters<ContactFinder['contact']>[0],
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { finder, clock, onTrace } = this.#options;
+    const { finder, clock, isReturning, onTrace } = this.#options;
     const driver = running.then(own => own.driver);
     driver.catch(() => {}); // Reported by `running`.
+    // Other peers would wait in vain for a newcomer that cannot make links. A returning page may be offline.
+    const loaded = isReturning ? null : unlessAborted(webRtcPart.load(), signal);
     // A store that cannot be opened is reported at once, even while contacts are being called.
-    const [isMet, own] = await Promise.all([finder.contact(contacts, driver, signal), running]);
+    const [isMet, own] = await Promise.all([finder.contact(contacts, driver, signal), running, loaded]);
     if (isMet) {
       if (await own.join(signal)) return true;
       onTrace('bootstrap', 'the join was not accepted: looking for members again');

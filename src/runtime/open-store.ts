@@ -1,5 +1,4 @@
-import type { StoredRecords } from '../core/peer/records.ts';
-import { keepingPart } from './driver.ts';
+import { readInSteps, type StoredRecords } from '../core/peer/records.ts';
 import { Slices } from './slices.ts';
 import { supersededError, type PeerStore, type StoreImage } from './store/peer-store.ts';
 
@@ -12,7 +11,7 @@ export async function openStore(
 ): Promise<StoreImage & { readonly parsed?: StoredRecords }> {
   const image = await store.open();
   if (image.records.length <= FEW_COUNT) return image;
-  const steps = (await keepingPart.load()).readInSteps(image);
+  const steps = readInSteps(image);
   const slices = new Slices();
   let step = steps.next();
   for (; !step.done; step = steps.next()) if (slices.isOver) await slices.next();

@@ -7,6 +7,7 @@ import { assert } from '../core/kernel/machine.ts';
  */
 export class Part<Module> {
   readonly #import: () => Promise<Module>;
+  readonly #listeners = new Set<(module: Module) => void>();
   #loading: Promise<Module> | null = null;
   #module: Module | null = null;
 
@@ -32,10 +33,15 @@ export class Part<Module> {
     return this.#loading;
   }
 
+  /** Calls back if the part arrives from now on. Returns a function that removes the listener. */
+  onLoad(listener: (module: Module) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
   async #load(): Promise<Module> {
     try {
       this.#module = await this.#import();
-      return this.#module;
     } catch (cause) {
       this.#loading = null;
       throw new TabringError(
@@ -45,5 +51,7 @@ export class Part<Module> {
         { cause },
       );
     }
+    for (const listener of [...this.#listeners]) listener(this.#module);
+    return this.#module;
   }
 }

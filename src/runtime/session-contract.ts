@@ -56,6 +56,8 @@ export type SessionListener = Pick<DriverOptions, 'onEvent' | 'onMedia' | 'onPip
   onRestart(why: string): void;
   /** A page was found whose protocol this one does not speak; called once. */
   onOtherRelease(error: TabringError): void;
+  /** A file of the library that the peer needs later cannot be loaded. */
+  onCodeMissing?(error: TabringError): void;
   /** A member answers through the signaling server, but WebRTC finds no route to it. */
   onNoRoute?(error: TabringError): void;
   /** No member is online, and the page waits for the network's always-on peer instead of founding. */

@@ -4,9 +4,10 @@ import { Adoption, type AdoptionConfig, type Hosted } from './adoption/adoption.
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
 import { pageLocks } from './page-locks.ts';
 import { deadline, unlessAborted } from './wait.ts';
-import { keepingPart, type PagePeerOptions, type PeerDriver } from './driver.ts';
+import type { PagePeerOptions, PeerDriver } from './driver.ts';
 import { Entry } from './entry.ts';
 import { HostedPeer } from './hosted-peer.ts';
+import { loadLateParts } from './late-parts.ts';
 import { Siblings } from './lifecycle/siblings.ts';
 import { SuspendedPages } from './lifecycle/suspended-pages.ts';
 import type { IceServers } from './link/link.ts';
@@ -142,7 +143,7 @@ export class PageSession implements Session {
     // A suspended page looks like a member that never answers.
     const stopLooking = clock.after(SLOW_ENTRY_MS, () => void this.#suspended.rescue());
     const hasFounded = await this.#entry.enter(signal).finally(stopLooking);
-    await unlessAborted(keepingPart.load(), signal); // A founder has its place only after that.
+    loadLateParts(clock, this.#ended.signal, this.#options.onCodeMissing);
     const damagedCount = this.driver?.peer.counters.get('store.damaged') ?? 0;
     if (damagedCount > 0) {
       this.#options.onTrace(

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Id } from '../../src/core/kernel/identifier.ts';
 import type { Clock } from '../../src/runtime/clock.ts';
-import { keepingPart, PeerDriver } from '../../src/runtime/driver.ts';
+import { PeerDriver } from '../../src/runtime/driver.ts';
 import { LifeLocks } from '../../src/runtime/lifecycle/life-locks.ts';
 import { negotiateSimplePeer } from '../../src/runtime/link/simple-peer-link.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
@@ -19,7 +19,6 @@ async function setUp() {
   const told: string[] = [];
   const wall = { ms: 1_000 };
   const image = await store.open();
-  await keepingPart.load(); // Steps would wait for it.
   const driver = new PeerDriver({
     network: 'test',
     store,

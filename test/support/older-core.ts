@@ -17,11 +17,11 @@ function load(): (environment: PeerEnvironment) => Peer {
     `(() => { let keeping; ${text}; return { ...released, keepingOf: () => keeping }; })()`,
   ) as {
     simulation: { Simulation: typeof Simulation };
-    keepingOf: () => NonNullable<PeerEnvironment['keeping']>;
+    keepingOf: () => unknown;
   };
   const { peer } = new simulation.Simulation({ seed: 1 }).addPeer();
   const [Core, keeping] = [peer?.constructor as typeof Peer, keepingOf()];
-  return environment => new Core({ ...environment, keeping });
+  return environment => new Core({ ...environment, keeping } as PeerEnvironment);
 }
 
 let create: ReturnType<typeof load> | undefined;

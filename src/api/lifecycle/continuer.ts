@@ -2,7 +2,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Gathered } from '../../core/replication/lineage/gatherer.ts';
 import type { MissingPeer } from '../../core/replication/lineage/unknown-slots.ts';
 import type { AbsenceReason } from '../../core/replication/replica-contract.ts';
-import { keepingPart } from '../../runtime/driver.ts';
+import { upkeepPart } from '../../runtime/late-parts.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { pause } from '../../runtime/wait.ts';
 import { describe, invalid } from '../arguments.ts';
@@ -121,7 +121,7 @@ export class Continuer {
 
   /** Returns false if the page was paused before it could change its store. */
   async #move(gathered: Gathered, isForGood: boolean): Promise<boolean> {
-    const { continuationOf } = keepingPart.use();
+    const { continuationOf } = upkeepPart.use(); // The same part has gathered the data.
     const missing = gathered.missing.map(({ id, label }) => label ?? id.slice(0, 6));
     const names = missing.join(', ') || 'its former network';
     let moving: Promise<boolean> = Promise.resolve(false);

@@ -22,13 +22,13 @@ import {
   type TraceData,
   type TraceEntry,
 } from '../events.ts';
-import { joinedPart } from '../joined-part.ts';
 import { settleConflicts } from './lineage-conflicts.ts';
 import { MajorityWatch } from './majority-watch.ts';
 import type { CallOptions, CheckedOptions } from '../options.ts';
 import type { PipePorts } from '../pipes/ports.ts';
 import type { Tab } from '../platform/platform.ts';
 import type { RingStatus } from '../monitoring/snapshot.ts';
+import { describeEvent } from '../monitoring/describe-event.ts';
 
 /** Default timeout of `leave`, within which the peer hands its data over. */
 const LEAVE_TIMEOUT_MS = 10_000;
@@ -232,10 +232,11 @@ export class Supervisor {
 
   /** Starts the first session. Rejects as `Tabring.join` does; the peer has left then. */
   async join({ loaded, signal, deadline, timeoutMs, isEarly }: FirstJoin): Promise<void> {
+    if (isEarly) loaded.catch((thrown: unknown) => this.#reportOnceJoined(asTabringError(thrown)));
     try {
-      const begun = isEarly ? this.#beginEarly(signal) : this.#beginFirst(signal);
-      // Other peers would wait in vain for a peer that cannot make links.
-      await Promise.all([begun, unlessAborted(loaded, signal)]);
+      if (isEarly) return await this.#beginEarly(signal);
+      // Other devices would never find a peer that lacks the client of the signaling server.
+      await Promise.all([this.#beginFirst(signal), unlessAborted(loaded, signal)]);
     } catch (error) {
       this.#finish(null);
       const refusal = this.#session?.refusal;
@@ -340,6 +341,7 @@ export class Supervisor {
       onStoreRoom: () => isCurrent() && this.#onStoreRoom(),
       onFatal: error => isCurrent() && !this.#isOver() && this.#finish(error),
       onRestart: why => isCurrent() && !this.#isOver() && void this.#restart(why),
+      onCodeMissing: error => this.#reportOnceJoined(error),
       onOtherRelease: onObstacle,
       onAlwaysOnAway: onObstacle,
       onNoRoute: error => this.#hasJoined || this.#options.onObstacle?.(error),
@@ -447,7 +449,7 @@ export class Supervisor {
     if (event.type === 'calls.waiting') return this.calls.onWaiting();
     if (event.type === 'lineage.replaced') return this.continuer.startUnasked();
     if (this.#ports.onEvent(event)) return;
-    const line = joinedPart.loaded?.describeEvent(event); // Before that part is loaded there are no listeners.
+    const line = describeEvent(event);
     if (line) this.trace(line.topic, line.text, line.data);
     this.#updateStatus();
     this.changed();

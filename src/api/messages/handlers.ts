@@ -10,9 +10,9 @@ import {
   isQuestion,
   reasonOf,
 } from '../arguments.ts';
-import { joinedPart } from '../joined-part.ts';
 import type { Environment } from '../platform/environment.ts';
 import { HandlerRun } from './handler-context.ts';
+import { toErrorData } from './error-data.ts';
 import {
   requestsOf,
   runThrough,
@@ -103,7 +103,7 @@ export class Handlers {
       if (error === missing) return { type: 'noHandler' };
       // An error thrown by the application is sent to the requester as the reply.
       const isBusy = !didRun && error instanceof TabringError && error.code === 'busy';
-      const data = joinedPart.loaded?.toErrorData(error);
+      const data = toErrorData(error);
       return { type: 'threw', text: reasonOf(error), isBusy, ...(data && { error: encode(data) }) };
     } finally {
       this.#running.delete(run);

@@ -24,6 +24,8 @@ import {
 } from '../arguments.ts';
 import type { Environment } from '../platform/environment.ts';
 import { Group } from './group.ts';
+import { decodeError } from './error-data.ts';
+import { askResult, refuseQuestion } from './ask.ts';
 import {
   BroadcastEvent,
   PeerMessageEvent,
@@ -41,7 +43,6 @@ import {
   type InterceptedRequest,
   type Interceptor,
 } from './interceptors.ts';
-import { joinedPart } from '../joined-part.ts';
 import type { AskOptions, CallOptions, RequestOptions, SendOptions } from '../options.ts';
 
 type AskingEvent = Extract<MessagingEvent, { type: 'message.request' | 'message.question' }>;
@@ -181,7 +182,6 @@ export class Services {
   async ask(question: Value, options: AskOptions): Promise<AskResult> {
     const handler = checkHandlerName(options?.handler);
     const payload = encodeQuestion(question);
-    const { askResult, refuseQuestion } = joinedPart.use();
     if (!this.handlers.canMerge(handler)) refuseQuestion(handler);
     const result = await this.#call({ type: 'ask', handler, payload }, options, false);
     if (result.type !== 'spread') throw strange(result);
@@ -417,7 +417,7 @@ function failure(
     case 'running':
       return new TabringError('timeout', 'the handler was still running at the timeout');
     case 'handler': {
-      const cause = joinedPart.use().decodeError(error);
+      const cause = decodeError(error);
       return new TabringError('handler-failed', text, cause && { cause });
     }
     case 'noHandler':

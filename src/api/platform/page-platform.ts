@@ -1,11 +1,11 @@
 import type { TabringError } from '../../core/kernel/errors.ts';
 import type { Role } from '../../core/ring/traits.ts';
+import { signalingPart } from '../../runtime/bootstrap/late-server.ts';
 import { openBootstrap } from '../../runtime/bootstrap/open-bootstrap.ts';
 import { pageClock } from '../../runtime/clock.ts';
 import type { ClosedNetwork } from '../../runtime/closed-network.ts';
 import { keepProcessForGoodbye } from '../../runtime/keep-process.ts';
 import { watchPageLifecycle, whenOpened } from '../../runtime/lifecycle/page-lifecycle.ts';
-import { loadToJoin } from '../../runtime/load-to-join.ts';
 import { pageLocks } from '../../runtime/page-locks.ts';
 import { PageProfile } from '../../runtime/page-profile.ts';
 import { Part } from '../../runtime/part.ts';
@@ -55,7 +55,9 @@ export const PAGE_PLATFORM: Platform = {
     checkBrowser();
     return checkOptions(options);
   },
-  load: ({ signaling }) => loadToJoin({ hasSignaling: signaling !== null }),
+  async load({ signaling }) {
+ if (signaling !== null) await signalingPart.load();
+},
   async prepare(options, signal) {
     await whenOpened(signal);
     if (signal?.aborted) throw aborted(signal);

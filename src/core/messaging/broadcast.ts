@@ -2,7 +2,7 @@ import { distance, inClosedOpen, inOpenOpen, toId, type Id } from '../kernel/ide
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
-import type { AnswerSum, MergeAnswers } from './answer-sum.ts';
+import { AnswerSum, type MergeAnswers } from './answer-sum.ts';
 import { BroadcastLimits } from './broadcast-limits.ts';
 import type { BroadcastDelegate, BroadcastDone, Interval, Question } from './broadcast-message.ts';
 import { isLibraryName, type Budgets } from './budgets.ts';
@@ -14,7 +14,7 @@ import type {
   OnResult,
 } from './messaging-contract.ts';
 import { originOf } from './origin.ts';
-import type { OwnAnswers } from './own-answers.ts';
+import { OwnAnswers } from './own-answers.ts';
 import { Repeats, type RepeatsConfig } from './repeats.ts';
 
 export type BroadcastConfig = {
@@ -41,13 +41,6 @@ export const BROADCAST_CONFIG: BroadcastConfig = {
   merge: () => null,
 };
 
-/** The modules that answer questions: loaded after all that a peer needs to find its place. */
-export type QuestionParts = {
-  readonly AnswerSum: typeof AnswerSum;
-  readonly OwnAnswers: typeof OwnAnswers;
-};
-
-export type BroadcastParts = MessagingParts & { questions(): QuestionParts };
 
 /** With less time left than this no part is given to another peer. */
 const RETRY_MS_MIN = 300;
@@ -128,7 +121,7 @@ type NewJob = Pick<Job, 'name' | 'content' | 'hops' | 'deadlineMs' | 'isAgain' |
  */
 export class Broadcast {
   readonly #ring: RingState;
-  readonly #parts: BroadcastParts;
+  readonly #parts: MessagingParts;
   readonly #config: BroadcastConfig;
   readonly #delivered: Repeats;
   readonly #limits: BroadcastLimits;
@@ -141,7 +134,7 @@ export class Broadcast {
   #nextTask = 0;
 
   constructor(
-    parts: BroadcastParts,
+    parts: MessagingParts,
     budgets: Budgets,
     config: BroadcastConfig,
     repeats: RepeatsConfig,
@@ -318,7 +311,7 @@ export class Broadcast {
       if (isBegun) this.#concludeIfDone(job, out);
     };
     const asked = { name, from: origin.peer, payload, untilMs, isNew };
-    this.#own ??= new (this.#parts.questions().OwnAnswers)(this.#config.jobCountMax);
+    this.#own ??= new OwnAnswers(this.#config.jobCountMax);
     const isWanted = this.#own.want(asked, answers.question, onOutcome, out);
     if (!isWanted) answers.isAwaited = false;
     isBegun = true;
@@ -503,7 +496,7 @@ export class Broadcast {
   #newJob(out: MessagingOut, { question, ...fields }: NewJob): Job {
     const path = question && [...question.path, this.#nextNumber(out)];
     const answers =
-      path && new (this.#parts.questions().AnswerSum)({ ...question, path }, this.#config.merge);
+      path && new AnswerSum({ ...question, path }, this.#config.merge);
     const job: Job = {
       ...fields,
       answers: answers ?? null,

@@ -5,7 +5,6 @@ import {
   Broadcast,
   BROADCAST_CONFIG,
   type BroadcastConfig,
-  type BroadcastParts,
 } from './broadcast.ts';
 import { Budgets, isLibraryName } from './budgets.ts';
 import { Courier, COURIER_CONFIG, type CourierConfig } from './courier.ts';
@@ -59,7 +58,7 @@ export class Messaging {
   #hasExpiry = false;
 
   constructor(
-    parts: BroadcastParts,
+    parts: MessagingParts,
     config: MessagingConfig = {},
     courier: CourierConfig = { ...COURIER_CONFIG, ...config.courier },
   ) {

@@ -54,7 +54,7 @@ import type {
 } from '../transaction/transaction-contract.ts';
 import type { BulkReport } from './bulk-queue.ts';
 import type { Waited } from './call-queue.ts';
-import type * as keeping from './keeping.ts';
+import type * as upkeep from './upkeep.ts';
 import type { StoredContent, StoredRecords } from './records.ts';
 import type { PaceConfig } from './pace.ts';
 import type { PeerMessage } from './protocol.ts';
@@ -186,6 +186,7 @@ export type PeerInput =
   | { readonly type: 'timer'; readonly name: string }
   /** The result of the effect of this name. */
   | { readonly type: 'read'; readonly of: OnDisk; readonly bytes: Uint8Array }
+  | { readonly type: 'upkeep'; readonly code: Upkeep }
   | { readonly type: 'command'; readonly command: PeerCommand }
   | {
       readonly type: 'linkUp';
@@ -271,8 +272,8 @@ export type PeerConfig = {
   readonly onLineageConflict?: OnLineageConflict;
 };
 
-/** The classes of `keeping.ts`. */
-export type Keeping = typeof keeping;
+/** The classes of `upkeep.ts`. */
+export type Upkeep = typeof upkeep;
 
 /** What the driver of a peer provides. */
 export type PeerEnvironment = StoredContent & {
@@ -297,6 +298,6 @@ export type PeerEnvironment = StoredContent & {
   takeBackVotes?(id: TransactionId): boolean;
   /** The records as `readRecords` returns them, if the driver has parsed them already. */
   readonly parsed?: StoredRecords;
-  /** The modules that keep replicas; first requested when the peer has its place. */
-  keeping(): Keeping;
+  /** Null if this code arrives later, by the input of the same name. */
+  readonly upkeep: Upkeep | null;
 };

@@ -1,3 +1,4 @@
+import { Late } from '../kernel/late.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import { LAST_WORDS_KEY } from '../replication/views/last-words-message.ts';
 import { ACQUAINTANCES_KEY } from '../replication/lineage/acquaintances.ts';
@@ -7,7 +8,7 @@ import {
   type PlacementPorts,
   type Whereabouts,
 } from '../replication/replica-contract.ts';
-import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
+import { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { ReplicaRouted } from '../replication/replica-message.ts';
 import { deletionOf, FORGOTTEN_KEY } from '../replication/views/slot-records.ts';
 import type { LinkTable } from '../ring/link-table.ts';
@@ -15,11 +16,11 @@ import type { Ring } from '../ring/ring.ts';
 import type { ModuleRouter } from '../routing/router.ts';
 import { TRANSACTION_CONFIG } from '../transaction/transaction-contract.ts';
 import type { TransactionRouted } from '../transaction/transaction-message.ts';
-import type { Transactions } from '../transaction/transactions.ts';
-import type { PeerEnvironment } from './contract.ts';
+import { Transactions } from '../transaction/transactions.ts';
+import type { PeerEnvironment, Upkeep } from './contract.ts';
 import type { PeerOutbox } from './outbox.ts';
 import { PLACE_KEY } from './place.ts';
-import type { StoredRecords } from './records.ts';
+import { readRecords, type StoredRecords } from './records.ts';
 
 type Parts = {
   readonly ring: Ring;
@@ -38,6 +39,7 @@ export class Holdings {
   transactions: Transactions | null = null;
   /** Whether the peer's network has ended: then nothing more may be written to its store. */
   isWiped = false;
+  readonly upkeep: Late<Upkeep>;
   readonly #environment: PeerEnvironment;
   readonly #parts: Parts;
   readonly #out: PeerOutbox;
@@ -45,6 +47,7 @@ export class Holdings {
 
   constructor(environment: PeerEnvironment, parts: Parts, out: PeerOutbox) {
     this.#environment = environment;
+    this.upkeep = new Late(environment.upkeep);
     this.#parts = parts;
     this.#out = out;
   }
@@ -52,7 +55,7 @@ export class Holdings {
   get #records(): StoredRecords {
     if (this.#stored) return this.#stored;
     const environment = this.#environment;
-    this.#stored = environment.parsed ?? environment.keeping().readRecords(environment);
+    this.#stored = environment.parsed ?? readRecords(environment);
     for (let i = 0; i < this.#stored.damagedCount; i++) this.#out.count('store.damaged');
     return this.#stored;
   }
@@ -68,10 +71,10 @@ export class Holdings {
   start(isNew: boolean): void {
     const { ring, links, whereabouts, placing, replicaRouter, transactionRouter } = this.#parts;
     const out = this.#out;
-    const { ReplicaKeeper, Transactions } = this.#environment.keeping();
+    const { upkeep } = this;
     const { onDisk, config = {} } = this.#environment;
     const keeper = new ReplicaKeeper(
-      { ring: ring.state, router: replicaRouter, whereabouts, placing },
+      { ring: ring.state, router: replicaRouter, whereabouts, placing, upkeep },
       this.#records.replicas,
       {
         write: (item, deadlineMs, onDone) => this.transactions?.write(item, deadlineMs, onDone),
@@ -95,6 +98,7 @@ export class Holdings {
         register,
         router: transactionRouter,
         whereabouts,
+        upkeep,
         takeBackVotes: id => this.#environment.takeBackVotes?.(id) ?? false,
       },
       this.#records.transactions,

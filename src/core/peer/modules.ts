@@ -119,7 +119,6 @@ export class PeerModules {
         directory: this.directory,
         router: moduleRouterOf<MessagingRouted>(routing),
         shortcuts: () => this.fingers.refs(),
-        questions: () => environment.keeping(),
       },
       config.messaging,
       tunable.courier,

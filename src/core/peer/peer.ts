@@ -136,6 +136,8 @@ export class Peer {
         return onTimer(this.#modules, input.name);
       case 'read':
         return this.keeper?.parts.values.onRead(input.of, input.bytes);
+      case 'upkeep':
+        return this.#modules.holdings.upkeep.provide(input.code);
       case 'command':
         return this.#onCommand(input.command);
       case 'linkUp':

@@ -1,15 +1,14 @@
 import type { Roster } from '../ring/roster.ts';
+import type { Late } from '../kernel/late.ts';
 import type { Delivery } from '../routing/router.ts';
-import type { BusyCollector } from './content/busy-collector.ts';
-import type { Collector } from './content/collector.ts';
 import type { ContentServer } from './content/content-server.ts';
 import type { ManyReader } from './content/read-post.ts';
 import type { Absences } from './lineage/absences.ts';
-import type { Dissolver } from './lineage/dissolver.ts';
 import type { MergeReports } from './lineage/merge-reports.ts';
 import type { ObserveClient } from './observation/observe-client.ts';
 import type { ObserveServer } from './observation/observe-server.ts';
 import type { ReplicaOut } from './replica-contract.ts';
+import type { ReplicaUpkeep } from './replica-upkeep.ts';
 import type { ReplicaRouted } from './replica-message.ts';
 import type { ReplicaParts } from './replica-parts.ts';
 import type { Planner } from './views/planner.ts';
@@ -25,9 +24,7 @@ export type ReplicaServers = {
   readonly retainer: Retainer;
   readonly content: ContentServer;
   readonly reader: ManyReader;
-  readonly collector: Collector;
-  readonly busyCollector: BusyCollector;
-  readonly dissolver: Dissolver;
+  readonly upkeep: Late<ReplicaUpkeep>;
   readonly absences: Absences;
   readonly reports: MergeReports;
   readonly observed: ObserveServer;
@@ -40,7 +37,7 @@ export function handleDelivery(
   delivery: Delivery<ReplicaRouted>,
   out: ReplicaOut,
 ): void {
-  const { parts } = servers;
+  const { parts, upkeep } = servers;
   const { payload } = delivery;
   switch (payload.type) {
     case 'view.ask':
@@ -82,15 +79,15 @@ export function handleDelivery(
     case 'replica.inspect':
       return servers.content.onInspect(payload, delivery, out);
     case 'collect.raise':
-      return servers.collector.onRaise(payload, delivery, out);
+      return upkeep.run(({ collector }) => collector.onRaise(payload, delivery, out));
     case 'collect.drop':
-      return servers.collector.onDrop(payload, delivery, out);
+      return upkeep.run(({ collector }) => collector.onDrop(payload, delivery, out));
     case 'collect.sync':
-      return servers.busyCollector.onSync(payload, delivery, out);
+      return upkeep.run(({ busyCollector }) => busyCollector.onSync(payload, delivery, out));
     case 'lineage.mark':
-      return servers.dissolver.onMark(payload, delivery, out);
+      return upkeep.run(({ dissolver }) => dissolver.onMark(payload, delivery, out));
     case 'lineage.survey':
-      return servers.dissolver.onSurvey(payload, delivery, out);
+      return upkeep.run(({ dissolver }) => dissolver.onSurvey(payload, delivery, out));
     case 'lineage.blocked':
       return servers.absences.onBlocked(payload, out);
     case 'lineage.report':

@@ -1,15 +1,13 @@
 import { Alarm } from '../kernel/alarm.ts';
+import type { Late, LateCode } from '../kernel/late.ts';
 import { assert, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { RingState } from '../ring/ring-state.ts';
-import { BusyCollector } from './content/busy-collector.ts';
-import { Collector } from './content/collector.ts';
 import { ContentServer } from './content/content-server.ts';
 import { Copier } from './content/copier.ts';
 import { Absences } from './lineage/absences.ts';
 import { Acquaintances } from './lineage/acquaintances.ts';
-import { Dissolver } from './lineage/dissolver.ts';
-import { Gatherer } from './lineage/gatherer.ts';
+import type { Gatherer } from './lineage/gatherer.ts';
 import { RollCall } from './lineage/roll-call.ts';
 import { tableOf, type ItemTable } from './content/item-table.ts';
 import { LargeValues } from './content/large-values.ts';
@@ -17,7 +15,6 @@ import type { LastWordsMessage } from './views/last-words-message.ts';
 import { Confirmations } from './views/confirmations.ts';
 import { LastWords } from './views/last-words.ts';
 import { Learner } from './content/learner.ts';
-import { LineageHost } from './lineage/lineage-host.ts';
 import { LineageNotes } from './lineage/lineage-notes.ts';
 import { lineageOf } from './lineage/lineage-tag.ts';
 import { MergeReports } from './lineage/merge-reports.ts';
@@ -30,7 +27,6 @@ import type { Cell, Placement } from './views/placement.ts';
 import { Quorums } from './content/quorum.ts';
 import { ManyReader, ReadPost } from './content/read-post.ts';
 import { RegisterClient } from './content/register-client.ts';
-import { Repair } from './content/repair.ts';
 import { StoredItems } from './content/stored-items.ts';
 import { Drain } from './drain.ts';
 import {
@@ -45,6 +41,7 @@ import {
   type SlotView,
   type Whereabouts,
 } from './replica-contract.ts';
+import type { ReplicaUpkeep } from './replica-upkeep.ts';
 import { handleDelivery, type ReplicaServers } from './replica-handlers.ts';
 import type { ReplicaRouted } from './replica-message.ts';
 import type { KeeperPorts, ReplicaParts } from './replica-parts.ts';
@@ -78,13 +75,12 @@ export class ReplicaKeeper {
   readonly register: RegisterClient;
   readonly readPost: ReadPost;
   readonly partitions: PartitionReader;
-  /** Takes in networks that merge into this one. */
-  readonly host: LineageHost;
+  readonly upkeep: Late<ReplicaUpkeep>;
   readonly reports: MergeReports;
-  /** Merges this network into an older one. */
-  readonly dissolver: Dissolver;
   readonly absences: Absences;
-  readonly gatherer: Gatherer;
+  readonly gatherer: Pick<Gatherer, 'start'> = {
+ start: (...request) => this.upkeep.run(({ gatherer }) => gatherer.start(...request)),
+};
   readonly rollCall: RollCall;
   /** Observes keys and ranges for this peer. */
   readonly observing: ObserveClient;
@@ -109,9 +105,6 @@ export class ReplicaKeeper {
   readonly #ownerLinks: OwnerLinks | null;
   readonly #learner: Learner;
   readonly #retainer: Retainer;
-  readonly #repair: Repair;
-  readonly #collector: Collector;
-  readonly #busyCollector: BusyCollector;
   readonly #quorums: Quorums;
   /** Records of another network, to be deleted. */
   #strange: ReplicaRecords | null;
@@ -124,6 +117,7 @@ export class ReplicaKeeper {
       router: ReplicaRouter;
       whereabouts: Whereabouts;
       placing?: PlacementPorts;
+      upkeep: LateCode<{ readonly ReplicaUpkeep: typeof ReplicaUpkeep }>;
     },
     records: ReplicaRecords,
     ports: KeeperPorts,
@@ -195,26 +189,20 @@ export class ReplicaKeeper {
       patienceMs: () => this.#changer.patienceMs(),
     });
     this.#retainer = new Retainer(this.parts);
-    this.#repair = new Repair(this.parts, copier);
-    this.#collector = new Collector(this.parts);
-    this.#busyCollector = new BusyCollector(this.parts, copier);
     this.#quorums = new Quorums(this.parts, finder);
     this.register = new RegisterClient(this.parts, this.#quorums);
     this.partitions = new PartitionReader(this.parts, this.#quorums, this.register);
-    this.host = new LineageHost(this.parts, this.register, ports.write);
     this.reports = new MergeReports(router, placing?.roster ?? null);
-    this.dissolver = new Dissolver(
-      this.parts,
-      { changer: this.#changer, copier, finder },
-      new LineageNotes(lineage, records.notes ?? null),
-      onLineageConflict,
-    );
     const rollCall = new RollCall(this.parts, finder);
     this.rollCall = rollCall;
     const known = new Acquaintances(records.acquaintances ?? null);
     this.absences = new Absences(this.parts, ports, { rollCall, known, half: this.#half });
     const { absences, register } = this;
-    this.gatherer = new Gatherer(this.parts, { absences, rollCall, copier, register });
+    const notes = new LineageNotes(lineage, records.notes ?? null);
+    const tools = { absences, changer: this.#changer, copier, finder, notes, register, rollCall };
+    this.upkeep = parts.upkeep.map(
+      code => new code.ReplicaUpkeep(this.parts, { ...tools, write: ports.write, onLineageConflict }),
+    );
     this.observed = new ObserveServer(this.parts, OBSERVE_CONFIG);
     this.observing = new ObserveClient(this.parts, OBSERVE_CONFIG, {
       register: this.register,
@@ -235,9 +223,7 @@ export class ReplicaKeeper {
       retainer: this.#retainer,
       content: new ContentServer(this.parts),
       reader: new ManyReader(this.parts),
-      collector: this.#collector,
-      busyCollector: this.#busyCollector,
-      dissolver: this.dissolver,
+      upkeep: this.upkeep,
       absences,
       reports: this.reports,
       observed: this.observed,
@@ -421,14 +407,14 @@ export class ReplicaKeeper {
         return this.#tick(out);
       case 'replica.repair':
         out.setTimer('replica.repair', this.#config.repairMs * (0.75 + out.random() / 2));
-        this.#repair.start(out);
+        this.upkeep.value?.repair.start(out);
         this.#steward.lookAround(out);
         this.#planner?.refresh();
         this.parts.lastWords.tidy(out);
         this.parts.confirmations.tidy();
         this.#sweep(out);
-        this.#busyCollector.start(out);
-        this.#collector.start(out);
+        this.upkeep.value?.busyCollector.start(out);
+        this.upkeep.value?.collector.start(out);
         return this.#wake(out);
       case 'replica.absence':
         return this.absences.onTimer(out);
@@ -490,7 +476,7 @@ export class ReplicaKeeper {
 
   /** Drops items of slots that other peers own now and that are not retained for them. */
   #sweep(out: ReplicaOut): void {
-    if (this.gatherer.isBusy) return;
+    if (this.upkeep.value?.gatherer.isBusy) return;
     const strange: number[] = [];
     for (const slot of this.items.slots()) {
       const known = this.#slots.get(slot);

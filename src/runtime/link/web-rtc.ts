@@ -2,7 +2,7 @@ import { Part } from '../part.ts';
 import { throwIfAborted, unlessAborted } from '../wait.ts';
 import type { Link, LinkNegotiation, LinkNegotiationOptions } from './link.ts';
 
-/** simple-peer and the code that makes links with it: a fifth of the library. */
+/** simple-peer and the code that makes links with it. A tab that is alone loads them after it has joined. */
 export const webRtcPart = new Part(() => import('./simple-peer-link.ts'));
 
 /** Maximum number of signals that wait for the part: a description and the candidates of two hosts are far fewer. */

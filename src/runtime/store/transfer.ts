@@ -1,13 +1,11 @@
 import { TabringError } from '../../core/kernel/errors.ts';
+import { SETTLED_PREFIX } from '../../core/transaction/ledger.ts';
+import { CASES_LOST_KEY } from '../../core/transaction/transaction-records.ts';
+import { LAST_WORDS_KEY } from '../../core/replication/views/last-words-message.ts';
+import { FORGOTTEN_KEY } from '../../core/replication/views/slot-records.ts';
 import type { PortableStore, PeerStore, StoreRecord } from './peer-store.ts';
 // Imported from the module that a joining page loads: otherwise bundlers would create another file for the shared
 // code.
-import {
-  CASES_LOST_KEY,
-  FORGOTTEN_KEY,
-  LAST_WORDS_KEY,
-  SETTLED_PREFIX,
-} from '../../core/peer/keeping.ts';
 import { readStoreFile, writeStoreFile, type StoreFile } from './store-file.ts';
 
 export interface ImportOptions {

@@ -6,7 +6,7 @@ import type {
   PeerEnvironment,
   PeerEvent,
 } from '../../core/peer/contract.ts';
-import * as keeping from '../../core/peer/keeping.ts';
+import * as upkeep from '../../core/peer/upkeep.ts';
 import { Peer } from '../../core/peer/peer.ts';
 import type { Profile, Tenure } from '../../core/ring/traits.ts';
 import { FirstContacts } from './first-contacts.ts';
@@ -74,7 +74,7 @@ export class PeerRuns {
       ...(owner?.version && { version: owner.version }),
       profile: host.profile,
       takeBackVotes: (id): boolean => run.disk.takeBackVotes(id),
-      keeping: () => keeping,
+      upkeep,
     };
     const peer = options.coreOf?.(host, environment) ?? new Peer(environment);
     const process = this.steps.busy?.processOf(host.number) ?? null;

@@ -1,4 +1,3 @@
-import { joinedPart } from '../../api/joined-part.ts';
 import { checkOptions, type CheckedOptions, type JoinOptions } from '../../api/options.ts';
 import { pipesPart } from '../../api/pipes/pipe-gate.ts';
 import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform/platform.ts';
@@ -6,7 +5,7 @@ import { simulatedStorages } from '../../api/platform/simulated-storage.ts';
 import { joinOn, type Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Role } from '../../core/ring/traits.ts';
-import { keepingPart } from '../../runtime/driver.ts';
+import { upkeepPart } from '../../runtime/late-parts.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { STORE_TABLES } from '../../runtime/store/changes.ts';
 import { MemoryDisk, MemoryStore } from '../../runtime/store/memory-store.ts';
@@ -18,9 +17,9 @@ import type { SimulatedPeer } from './peer-run.ts';
 import { SimulatedSession } from './simulated-session.ts';
 import { SimulatedStore } from './simulated-store.ts';
 
-/** Loads the parts of the library that a page loads while it joins, and that of pipes. */
+/** Loads the parts of the library that a page loads after it has joined, and that of pipes. */
 export async function loadParts(): Promise<void> {
-  await Promise.all([joinedPart.load(), keepingPart.load(), pipesPart.load()]);
+  await Promise.all([upkeepPart.load(), pipesPart.load()]);
 }
 
 /** Checks the options of `Simulation.join`. Throws `TabringError` `invalid-argument`. */

@@ -1,8 +1,10 @@
 import * as v from 'valibot';
 import { encode } from '../../../src/core/kernel/codec.ts';
+import { Late } from '../../../src/core/kernel/late.ts';
 import { toId, type Id } from '../../../src/core/kernel/identifier.ts';
 import type { Change, Durability, PeerId } from '../../../src/core/kernel/machine.ts';
 import { readRecords } from '../../../src/core/peer/records.ts';
+import * as upkeep from '../../../src/core/peer/upkeep.ts';
 import { Placement } from '../../../src/core/replication/views/placement.ts';
 import {
   lastWords,
@@ -562,7 +564,7 @@ export class HandmadeReplicas {
     const whereabouts = this.#whereabouts();
     const out = this.#outOf(actor);
     const keeper = new ReplicaKeeper(
-      { ring, router: this.#routerOf(actor), whereabouts },
+      { ring, router: this.#routerOf(actor), whereabouts, upkeep: new Late(upkeep) },
       replicas,
       {
         write: (item, deadlineMs, onDone) => actor.transactions.write(item, deadlineMs, onDone),
@@ -575,7 +577,7 @@ export class HandmadeReplicas {
     actor.keeper = keeper;
     const { parts, finder, register } = keeper;
     actor.transactions = new Transactions(
-      { replicas: parts, finder, register, router: this.#routerOf(actor), whereabouts },
+      { replicas: parts, finder, register, router: this.#routerOf(actor), whereabouts, upkeep: new Late(upkeep) },
       transactions,
       out,
       this.#transactionConfig,

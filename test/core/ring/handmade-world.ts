@@ -15,7 +15,7 @@ import type {
   PeerOp,
   PeerResult,
 } from '../../../src/core/peer/contract.ts';
-import * as keeping from '../../../src/core/peer/keeping.ts';
+import * as upkeep from '../../../src/core/peer/upkeep.ts';
 import { Peer } from '../../../src/core/peer/peer.ts';
 import { decodeMessage, encodeMessage, type PeerMessage } from '../../../src/core/peer/protocol.ts';
 import type { RingState } from '../../../src/core/ring/ring-state.ts';
@@ -406,7 +406,7 @@ export class HandmadeWorld {
       now: () => this.nowMs,
       random: () => random.next(),
       config: this.#config,
-      keeping: () => keeping,
+      upkeep,
     });
   }
 

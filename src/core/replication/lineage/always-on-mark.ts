@@ -29,9 +29,10 @@ export class AlwaysOnMark {
   /** Starts an attempt, unless one is in progress or the network lacks its majority. */
   advance(out: ReplicaOut): void {
     const keeper = this.#parts.keeper();
-    if (!keeper || out.now < this.#nextMs || keeper.awaited().share > 0) return;
+    const host = keeper?.upkeep.value?.host;
+    if (!keeper || !host || out.now < this.#nextMs || keeper.awaited().share > 0) return;
     this.#nextMs = Infinity;
-    keeper.host.markAlwaysOn(isWritten => {
+    host.markAlwaysOn(isWritten => {
       this.#isWritten = isWritten;
       this.#nextMs = out.now + RETRY_MS;
     }, out);

@@ -362,7 +362,8 @@ export class Lineages {
     if (this.#isOver) return;
     if (contact === null) return this.#seek(own, heir, out);
     this.#ask(contact, own, out);
-    if (isReady) keeper?.dissolver.advance(this.#gate(contact, heir.lineage, out), out);
+    const dissolver = keeper?.upkeep.value?.dissolver;
+    if (isReady) dissolver?.advance(this.#gate(contact, heir.lineage, out), out);
   }
 
   /** Our network is blocked, and another one has replaced it. New peers go there, and so does this tab if it can. */
@@ -496,16 +497,18 @@ export class Lineages {
     };
     const keeper = this.#parts.keeper();
     if (!keeper) return answer(null, true);
+    const host = keeper.upkeep.value?.host;
+    if (!host) return keeper.upkeep.run(() => this.#parts.links.isOpen(from) && this.#onAsk(from, ask, out));
     // Other slots of this network may lack their majority, even if none of this peer's does. A network that merged into
     // it would wait for those.
     const answerAsStaying = (): void =>
-      keeper.host.isOver(
+      host.isOver(
         of,
         (isOver, isRetired) => {
           if (isOver !== false) return answer(isOver, isOver, { isRetired });
           const onKnown = (isReplaced: boolean | null): void =>
             answer(false, true, isReplaced ? { isReplaced } : {});
-          keeper.host.hasReplaced(of, onKnown, out);
+          host.hasReplaced(of, onKnown, out);
         },
         out,
       );
@@ -541,7 +544,7 @@ export class Lineages {
     if (keeper.awaited().share > 0) return onDecided(null);
     const { ring, roster } = this.#parts;
     const isOutnumbered = isLarger(size, browserCount(ring, roster)) && this.#parts.isSettled(of);
-    keeper.host.stays([own, of], !isOutnumbered || hasAlwaysOn(roster), onDecided, out);
+    host.stays([own, of], !isOutnumbered || hasAlwaysOn(roster), onDecided, out);
   }
 
   /** The oldest known network that is older than the asker's, which may know only ours. */
@@ -618,7 +621,7 @@ export class Lineages {
       out.send(from, { type: 'lineage.settleOk', batch, outcomes });
       keeper.reports.onSettled(settle, outcomes, out);
     };
-    keeper.host.settle(settle, onDone, out);
+    keeper.upkeep.run(({ host }) => host.settle(settle, onDone, out));
   }
 
   /** All data of our network is in `lineage`, or a restore has retired it: ends this peer, and tells the neighbours. */

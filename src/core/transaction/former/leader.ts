@@ -7,7 +7,8 @@ import {
 } from '../../replication/locks/plan.ts';
 import { compareBallots, type Ballot } from '../../replication/views/view.ts';
 import { proveAborted } from './fence.ts';
-import { majorityOf, placesOf, VoteTally } from './tally.ts';
+import { placesOf } from './places.ts';
+import { majorityOf, VoteTally } from './tally.ts';
 import type { LeadResult } from '../ballots.ts';
 import { Ballots } from '../ballots.ts';
 import { aborted } from '../tally.ts';

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { anyOf, type Change, type PeerId } from '../../kernel/machine.ts';
+import type { Late } from '../../kernel/late.ts';
 import { parserOf } from '../../kernel/schema.ts';
 import {
   managersOf,
@@ -19,8 +20,8 @@ import {
   type Ballot,
 } from '../../replication/views/view.ts';
 import type { FormerLeader } from './leader.ts';
+import { placesOf } from './places.ts';
 import { ORPHAN_COUNT } from '../orphans.ts';
-import { placesOf } from './tally.ts';
 import type { TransactionOut, TransactionParts } from '../transaction-contract.ts';
 import {
   type TransactionLead,
@@ -73,7 +74,7 @@ export const parseCase = parserOf(caseRecord);
  */
 export class ReplicatedManager {
   readonly #parts: TransactionParts;
-  readonly #leader: FormerLeader;
+  readonly #leader: Late<FormerLeader>;
   readonly #cases = new Map<string, Case>();
   readonly #dirty = new Set<string>();
   /** Unknown cases may have been lost. */
@@ -83,7 +84,7 @@ export class ReplicatedManager {
 
   constructor(
     parts: TransactionParts,
-    leader: FormerLeader,
+    leader: Late<FormerLeader>,
     records: {
       readonly cases: readonly CaseRecord[];
       readonly lost: readonly TransactionId[];
@@ -177,7 +178,7 @@ export class ReplicatedManager {
 
   /** The transaction is settled. */
   forget(id: TransactionId): void {
-    this.#leader.forget(id);
+    this.#leader.value?.forget(id);
     if (this.#cases.delete(textOf(id))) this.#dirty.add(textOf(id));
   }
 
@@ -240,7 +241,7 @@ export class ReplicatedManager {
   }
 
   #lead(id: TransactionId, plan: Plan, out: TransactionOut): void {
-    this.#leader.lead(id, plan, out, result => {
+    this.#leader.value?.lead(id, plan, out, result => {
       if (result.type === 'settled') this.#onSettled(id);
       if (result.type === 'decided') this.#onLed(id, plan, result.outcome);
       this.#parts.wake(0);

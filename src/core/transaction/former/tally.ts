@@ -10,11 +10,7 @@ import {
 } from '../../replication/locks/plan.ts';
 import { aborted, mostAgreed } from '../tally.ts';
 import { commitOf } from '../../replication/content/version.ts';
-
-/** The places that a peer has among the replicated managers. */
-export function placesOf(plan: Plan, peer: PeerId): number[] {
-  return managersOf(plan).flatMap((manager, place) => (manager === peer ? [place] : []));
-}
+import { placesOf } from './places.ts';
 
 export function majorityOf(plan: Plan): number {
   return Math.floor(managersOf(plan).length / 2) + 1;

@@ -1,6 +1,8 @@
 import type { Id } from '../../../core/kernel/identifier.ts';
+import { Late } from '../../../core/kernel/late.ts';
 import type { Change, PeerId } from '../../../core/kernel/machine.ts';
 import { holdOf } from '../../../core/peer/protocol.ts';
+import * as upkeep from '../../../core/peer/upkeep.ts';
 import { readRecords } from '../../../core/peer/records.ts';
 import { hash } from '../../../core/replication/content/hash.ts';
 import {
@@ -302,14 +304,14 @@ export class CommitPeer {
       isConnected: () => true,
     };
     this.keeper = new ReplicaKeeper(
-      { ring: this.#ring, router: this.#routerOf(), whereabouts },
+      { ring: this.#ring, router: this.#routerOf(), whereabouts, upkeep: new Late(upkeep) },
       replicas,
       ports,
       CONFIG,
     );
     const { parts, finder, register } = this.keeper;
     this.transactions = new Transactions(
-      { replicas: parts, finder, register, router: this.#routerOf(), whereabouts },
+      { replicas: parts, finder, register, router: this.#routerOf(), whereabouts, upkeep: new Late(upkeep) },
       transactions,
       this.#out,
     );

@@ -2,7 +2,7 @@ import { fnv } from '../../../core/kernel/bytes.ts';
 import { inOpenOpen, randomId, type Id } from '../../../core/kernel/identifier.ts';
 import type { PeerId, SessionId } from '../../../core/kernel/machine.ts';
 import type { PeerConfig, PeerEffect, PeerEvent, PeerInput } from '../../../core/peer/contract.ts';
-import * as keeping from '../../../core/peer/keeping.ts';
+import * as upkeep from '../../../core/peer/upkeep.ts';
 import { Peer } from '../../../core/peer/peer.ts';
 import type { PeerMessage } from '../../../core/peer/protocol.ts';
 import { DETECTOR_CONFIG } from '../../../core/ring/failure-detector.ts';
@@ -204,7 +204,7 @@ export class ExploredWorld implements World {
       now: () => this.#nowMs,
       random: () => random.next(),
       config,
-      keeping: () => keeping,
+      upkeep,
     });
   }
 

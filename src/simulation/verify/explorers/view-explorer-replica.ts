@@ -1,4 +1,6 @@
 import type { Change, PeerId } from '../../../core/kernel/machine.ts';
+import * as upkeep from '../../../core/peer/upkeep.ts';
+import { Late } from '../../../core/kernel/late.ts';
 import { parseItem } from '../../../core/replication/content/item-table.ts';
 import { Placement } from '../../../core/replication/views/placement.ts';
 import type {
@@ -276,7 +278,7 @@ export class ExploredReplica implements ExploredNode {
       locate: (_: unknown, onFound: (position: null) => void) => onFound(null),
     };
     const keeper = new ReplicaKeeper(
-      { ring, router: this.#newRouter(), whereabouts },
+      { ring, router: this.#newRouter(), whereabouts, upkeep: new Late(upkeep) },
       {
         items: item ? [item] : [],
         slots: slot ? [slot] : [],

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { Observations } from '../../../../src/api/data/observation.ts';
-import { keepingPart } from '../../../../src/runtime/driver.ts';
 import {
   ObservedCommits,
   type KeyChange,
@@ -172,7 +171,6 @@ describe('ObservedCommits', () => {
 });
 
 describe('Observations', () => {
-  before(() => keepingPart.load()); // As a page does while it joins.
 
   it('compare nothing with versions of a network that is over', async () => {
     const asked: PeerOp[] = [];

@@ -1,0 +1,4 @@
+/** Repair, the merging of networks, and the transactions of release 0.1.0. A page loads them after it has joined. */
+export { ReplicaUpkeep } from '../replication/replica-upkeep.ts';
+export { FormerLeader } from '../transaction/former/leader.ts';
+export { continuationOf } from './continuation.ts';

@@ -1,0 +1,47 @@
+import { BusyCollector } from './content/busy-collector.ts';
+import { Collector } from './content/collector.ts';
+import type { Copier } from './content/copier.ts';
+import type { RegisterClient } from './content/register-client.ts';
+import { Repair } from './content/repair.ts';
+import type { Absences } from './lineage/absences.ts';
+import { Dissolver } from './lineage/dissolver.ts';
+import { Gatherer } from './lineage/gatherer.ts';
+import { LineageHost } from './lineage/lineage-host.ts';
+import type { LineageNotes } from './lineage/lineage-notes.ts';
+import type { RollCall } from './lineage/roll-call.ts';
+import type { OnLineageConflict } from './replica-contract.ts';
+import type { KeeperPorts, ReplicaParts } from './replica-parts.ts';
+import type { ViewChanger } from './views/view-changer.ts';
+import type { ViewFinder } from './views/view-finder.ts';
+
+type Tools = Pick<KeeperPorts, 'write'> & {
+  readonly absences: Absences;
+  readonly changer: ViewChanger;
+  readonly copier: Copier;
+  readonly finder: ViewFinder;
+  readonly notes: LineageNotes;
+  readonly register: RegisterClient;
+  readonly rollCall: RollCall;
+  readonly onLineageConflict: OnLineageConflict | null;
+};
+
+/** The modules of the replica keeper that no read, vote or change of view needs. */
+export class ReplicaUpkeep {
+  readonly repair: Repair;
+  readonly collector: Collector;
+  readonly busyCollector: BusyCollector;
+  /** Takes in networks that merge into this one. */
+  readonly host: LineageHost;
+  /** Merges this network into an older one. */
+  readonly dissolver: Dissolver;
+  readonly gatherer: Gatherer;
+
+  constructor(parts: ReplicaParts, tools: Tools) {
+    this.repair = new Repair(parts, tools.copier);
+    this.collector = new Collector(parts);
+    this.busyCollector = new BusyCollector(parts, tools.copier);
+    this.host = new LineageHost(parts, tools.register, tools.write);
+    this.dissolver = new Dissolver(parts, tools, tools.notes, tools.onLineageConflict);
+    this.gatherer = new Gatherer(parts, tools);
+  }
+}
