@@ -1,3 +1,4 @@
+import * as v from 'valibot';
 import { CollectionError } from '../errors.ts';
 import type { StoredRow } from '../values/stored-row.ts';
 import type { Device, DiskTransaction } from './device.ts';
@@ -6,15 +7,18 @@ import {
   actionSchema,
   idOf,
   metaSchema,
+  pagesSchema,
   parseRecord,
   rejectionSchema,
   rowRecordSchema,
   tableSchema,
   type Action,
   type Meta,
+  type PagesRecord,
   type Rejection,
   type Retry,
   type SavedAction,
+  type SavedPage,
 } from './records.ts';
 
 /** A tab that has missed more revisions of a table, or a larger one, reads all its rows. */
@@ -27,6 +31,7 @@ const padded = (position: number): string => String(position).padStart(16, '0');
 const actionKey = (position: number): string => `action/${padded(position)}`;
 const rejectedKey = (position: number): string => `rejected/${padded(position)}`;
 const tableKey = (name: string): string => `table/${name}`;
+const pagesKey = (name: string): string => `pages/${name}`;
 const rowPrefix = (name: string): string => `row/${JSON.stringify(name)}`;
 const rowKeyOf = (name: string, key: string): string => `${rowPrefix(name)}/${key}`;
 
@@ -99,6 +104,21 @@ export class Disk {
         rejected,
         tables,
       };
+    });
+  }
+
+  /** The saved pages of a table that are up to date. */
+  readPages(name: string): Promise<readonly SavedPage[]> {
+    return this.#device.transact('readonly', async tx => (await pagesOf(tx, name))?.pages ?? []);
+  }
+
+  /** Adds pages to those of other tabs, unless the rows or actions have changed since they were made. */
+  savePages(name: string, { stamp, pages }: PagesRecord, countMax: number): Promise<void> {
+    return this.#device.transact('readwrite', async tx => {
+      const before = await pagesOf(tx, name);
+      if (before?.stamp !== stamp) return;
+      const others = before.pages.filter(other => pages.every(page => page.name !== other.name));
+      tx.put(pagesKey(name), { stamp, pages: [...pages, ...others].slice(0, countMax) });
     });
   }
 
@@ -203,6 +223,23 @@ export class Disk {
   }
 }
 
+/** Changes with a table's rows and with the pending actions, also if a tab of an earlier release writes them. */
+export function stampOf({ browser, last, settled, cancelled }: Meta, revision: number): string {
+  return JSON.stringify([browser, last, settled, cancelled, revision]);
+}
+
+/** The present stamp, and the pages that have it. Null if the database is empty. */
+async function pagesOf(tx: DiskTransaction, name: string): Promise<PagesRecord | null> {
+  const [meta, { revision }, record] = await Promise.all([
+    tx.get(META),
+    tableOf(tx, name),
+    tx.get(pagesKey(name)),
+  ]);
+  if (meta === undefined) return null;
+  const stamp = stampOf(parseRecord(metaSchema, meta), revision);
+  return v.is(pagesSchema, record) && record.stamp === stamp ? record : { stamp, pages: [] };
+}
+
 function putActions(
   tx: DiskTransaction,
   { last }: Meta,
@@ -295,6 +332,7 @@ async function writeTable(
     if (row) tx.put(rowKeyOf(name, key), [key, row]);
     else tx.delete(rowKeyOf(name, key));
   }
+  tx.delete(pagesKey(name)); // They may have a deleted row.
   const log = rows.size > LOG_KEYS_MAX ? [] : [...before.log, [...rows.keys()]];
   tx.put(tableKey(name), { revision: revision + 1, lineage, log: log.slice(-LOG_LENGTH_MAX) });
 }

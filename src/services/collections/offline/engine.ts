@@ -22,6 +22,7 @@ import { OfflineCollection, PATIENCE_MS, TIMEOUT_MS } from './offline-collection
 import { OutboxStates } from './outbox-states.ts';
 import { PageDevice } from './page-device.ts';
 import { idOf, type Intent } from './records.ts';
+import { SavedPages } from './saved-pages.ts';
 import { Synchronizer } from './synchronizer.ts';
 import { Table } from './table.ts';
 
@@ -44,6 +45,7 @@ export class Engine {
   readonly #onError: (error: unknown) => void;
   /** How many `Collection` objects use each table. */
   readonly #userCounts = new Map<Table, number>();
+  readonly #pages = new Map<Table, SavedPages>();
   /** Why the last action could not be saved. */
   #saveError: unknown = null;
   #isStopped = false;
@@ -106,7 +108,12 @@ export class Engine {
     if (known && !isSameDeclaration(known.port, port)) known.redeclare(port);
     this.#catalog.tables.set(table.name, table);
     this.#userCounts.set(table, (this.#userCounts.get(table) ?? 0) + 1);
+    const pages =
+      this.#pages.get(table) ??
+      new SavedPages(table, { disk: this.#disk, mirror: this.#mirror, catalog: this.#catalog });
+    this.#pages.set(table, pages);
     return new OfflineCollection(table, port, {
+      pages,
       environment: this.#environment,
       mirror: this.#mirror,
       intake: this.#intake,
@@ -219,6 +226,8 @@ export class Engine {
     const count = (this.#userCounts.get(table) ?? 0) - 1;
     if (count > 0) return void this.#userCounts.set(table, count);
     this.#userCounts.delete(table);
+    this.#pages.get(table)?.stop();
+    this.#pages.delete(table);
     this.#catalog.tables.delete(table.name);
     table.ring.stop();
     void this.#mirror.changeCatalog();
@@ -274,6 +283,7 @@ export class Engine {
     this.#synchronizer.suspend();
     this.#intake.stop();
     this.#device.close();
+    for (const pages of this.#pages.values()) pages.stop();
     for (const table of this.#catalog.tables.values()) table.ring.stop();
     this.#onChange();
     await this.#synchronizer.running;

@@ -74,6 +74,11 @@ export class Intake {
     this.#writer = randomHex(ports.environment, 8);
   }
 
+  /** Whether this tab has called an action. */
+  get isUsed(): boolean {
+    return this.#count + this.#waitingCount > 0;
+  }
+
   /** Saves an action, or refuses it if it fails on the local rows. */
   write(prepare: () => Intent | Promise<Intent>, options: WaitOptions): Promise<DraftRun> {
     return withTimeout(this.#ports.environment, options, CollectionError, signal => {

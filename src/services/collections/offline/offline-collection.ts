@@ -76,6 +76,9 @@ export class OfflineCollection implements OfflineRows {
   ): Promise<RowPage> {
     const { environment, mirror, synchronizer } = this.#ports;
     const table = this.#table;
+    const saved =
+      table.revision < 0 && (await unlessAborted(this.#savedPage(request, optimistic), signal));
+    if (saved) return saved;
     await unlessAborted(this.#ready(), signal);
     if (this.#ports.hasLeft()) return request.read(); // It rejects, as for any collection.
     if (table.failure !== null) throw table.failure;
@@ -142,6 +145,14 @@ export class OfflineCollection implements OfflineRows {
   close(): void {
     this.#table.listeners.delete(this.#onChange);
     this.#ports.detach();
+  }
+
+  /** Null if the read must see a write of this tab, or can ask the ring. */
+  async #savedPage({ order, window }: FindRequest, isOptimistic: boolean): Promise<RowPage | null> {
+    if (window.after !== undefined) return null;
+    const page = await this.#ports.pages.follow({ order, size: window.size, isOptimistic });
+    const isForRing = this.#ports.hasLeft() || (this.#isOnline && !isOptimistic);
+    return isForRing || this.#ports.intake.isUsed ? null : page;
   }
 
   async #ready(): Promise<void> {

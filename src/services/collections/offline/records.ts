@@ -81,6 +81,16 @@ export const tableSchema = v.object({
 
 export const rowRecordSchema = v.tuple([v.string(), rowSchema]);
 
+export const pagesSchema = v.object({
+  /** Names the rows and pending actions from which the pages were made. */
+  stamp: v.string(),
+  pages: v.array(
+    v.object({ name: v.string(), rows: v.array(rowSchema), pending: v.array(v.string()) }),
+  ),
+});
+
+export type PagesRecord = v.InferOutput<typeof pagesSchema>;
+export type SavedPage = PagesRecord['pages'][number];
 export type SeenRow = v.InferOutput<typeof seenRowSchema>;
 export type SavedAction = v.InferOutput<typeof actionSchema>;
 export type Action = Omit<SavedAction, 'position'>;

@@ -3,11 +3,13 @@ import type { RowPage } from '../queries/row-order.ts';
 import type { ObserveRequest, RowFeed, RowSink } from './contract.ts';
 import { selectRows } from './local-rows.ts';
 import type { Mirror } from './mirror.ts';
+import type { SavedPages } from './saved-pages.ts';
 import type { Synchronizer } from './synchronizer.ts';
 import type { Table } from './table.ts';
 
 export interface TableFeedPorts {
   readonly mirror: Mirror;
+  readonly pages: SavedPages;
   readonly synchronizer: Synchronizer;
   /** Resolves when the table has been read from disk, or that has failed. */
   readonly loaded: Promise<void>;
@@ -32,6 +34,13 @@ export class TableFeed implements RowFeed {
     this.#sink = sink;
     this.#ports = ports;
     this.refresh();
+    ports.pages.follow(request).then(
+      page => {
+        const isFirst = !this.#isOver && !table.listeners.has(this.#onChange);
+        if (page && isFirst) sink.beginReading()(page);
+      },
+      (error: unknown) => sink.onError(error),
+    );
   }
 
   refresh(): void {

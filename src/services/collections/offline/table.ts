@@ -130,19 +130,22 @@ export class Table {
     this.hasCopy = revision > 0;
   }
 
+  /** A stored row as this version of the page reads it. */
+  current(stored: StoredRow): Promise<StoredRow> {
+    const { validator, layout } = this.port.context;
+    return validator.current(stored).catch((error: unknown) => {
+      layout.environment.reportError(error); // One row that cannot be upgraded must not hide all others.
+      return stored;
+    });
+  }
+
   /** Changes committed rows. */
   async apply(rows: RowChanges): Promise<void> {
-    const { validator, layout } = this.port.context;
-    const current = async (stored: StoredRow): Promise<StoredRow> =>
-      validator.current(stored).catch((error: unknown) => {
-        layout.environment.reportError(error); // One row that cannot be upgraded must not hide all others.
-        return stored;
-      });
     const changes = await Promise.all(
       Array.from(rows, async ([key, stored]) => ({
         key,
         stored,
-        row: stored && (await current(stored)),
+        row: stored && (await this.current(stored)),
       })),
     );
     // All old values first: a unique value may move from one of these rows to another.
