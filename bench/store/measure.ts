@@ -4,9 +4,8 @@ import { median, ms } from '../quantile.ts';
 import { inLabs, type Part } from '../lab.ts';
 import { table, type Row } from '../table.ts';
 import { withTasks, type Timing } from './longest-task.ts';
-import type {} from './page.ts';
+import { firstRows, joins, PAGE, ROWS_PAGE } from './start.ts';
 
-const PAGE = 'bench/store/page.html';
 const SMALL_BYTES = 100;
 const LARGE_BYTES = 1_000_000;
 
@@ -17,10 +16,12 @@ const FULL: Size = { smallCount: 50_000, largeCount: 500 };
 /** Measures the start of tabs with large stores, in a profile on disk. Resolves to a Markdown table. Linux only. */
 export async function measure(size: Size = FULL): Promise<string> {
   const parts: Part[] = [
+    lab => firstRows(lab, [size.smallCount / 10, size.smallCount]),
+    lab => joins(lab, size.smallCount, SMALL_BYTES),
     lab => manyItems(lab, size.smallCount),
     lab => largeValues(lab, size.largeCount),
   ];
-  return table(['a large store', 'result', 'target'], await inLabs([PAGE], parts));
+  return table(['a large store', 'result', 'target'], await inLabs([PAGE, ROWS_PAGE], parts));
 }
 
 async function manyItems(lab: Lab, count: number): Promise<Row[]> {

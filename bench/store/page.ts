@@ -30,6 +30,14 @@ const storeBench = {
       await ring.get('key 0');
     }),
 
+  /** Resolves to the times from the call of `join` until it resolves, and until a key is read. */
+  async join(): Promise<{ joinMs: number; readMs: number }> {
+    const joinMs = await timed(async () => {
+      ring = await Tabring.join({ network: 'store', timeoutMs: 120_000 });
+    });
+    return { joinMs, readMs: joinMs + (await timed(() => ring.get('key 0'))) };
+  },
+
   /** Writes `count` values of this size; resolves to the time that it took. */
   async fill(count: number, bytes: number): Promise<number> {
     const began = performance.now();

@@ -61,12 +61,8 @@ const ENTRIES = {
   snapshots: 'src/snapshots/index.ts',
 };
 
-/** The parts that are loaded before `join` resolves: see `src/runtime/load-to-join.ts`. */
-const JOIN_PARTS = [
-  'src/core/peer/keeping.ts',
-  'src/runtime/link/simple-peer-link.ts',
-  'src/api/joined.ts',
-];
+/** A tab that finds other tabs loads this before `join` resolves; the first tab does so afterwards. */
+const LINK_PARTS = ['src/runtime/link/simple-peer-link.ts'];
 const SIGNALING_PARTS = [
   'src/runtime/bootstrap/server-bootstrap.ts',
   'src/runtime/bootstrap/peerjs-peer.ts',
@@ -142,7 +138,8 @@ async function bundle(name: string, path: string, { out, split = false }: Bundle
         license: { fileName: `${name}.licenses.md` },
         rolldownOptions: {
           input: { [name]: join(ROOT, path) },
-          preserveEntrySignatures: 'exports-only',
+          // As in an application, whose first file may export what its later files need.
+          preserveEntrySignatures: split ? 'allow-extension' : 'exports-only',
           output: { codeSplitting: split, entryFileNames: '[name].js', format: 'es' },
         },
       },
@@ -222,9 +219,9 @@ async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
   const chunks = await bundle('library', ENTRIES.index, { split: true });
   const sizes = {
     library: sizeOf(await bundleAsOne('library', ENTRIES.index)),
-    libraryAtStart: sizeOf(...fetchedWith(chunks, [])),
-    joined: sizeOf(...fetchedWith(chunks, JOIN_PARTS)),
-    joinedSignaling: sizeOf(...fetchedWith(chunks, [...JOIN_PARTS, ...SIGNALING_PARTS])),
+    joined: sizeOf(...fetchedWith(chunks, [])),
+    joinedOthers: sizeOf(...fetchedWith(chunks, LINK_PARTS)),
+    joinedSignaling: sizeOf(...fetchedWith(chunks, [...LINK_PARTS, ...SIGNALING_PARTS])),
     elements: sizeOf(elements),
   };
   writeFileSync(join(out, 'sizes.json'), `${JSON.stringify(sizes, null, 2)}\n`);

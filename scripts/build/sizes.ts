@@ -8,21 +8,22 @@ export interface Size {
 }
 
 /**
- * `library` is all of it, `libraryAtStart` what a page loads before it joins: simple-peer and what keeps
- * replicas follow while it does, the client of the signaling server if there is one, and peers as files
- * when they are asked for. `elements` is the one file that has everything.
+ * `library` is all of it. `joined` is what the first tab has fetched when `join` resolves. A tab that finds others has
+ * `joinedOthers`, or `joinedSignaling` with a signaling server. `elements` is the one file that has everything.
  */
-export type EntryName = 'library' | 'libraryAtStart' | 'elements';
+export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling' | 'elements';
 
 /**
- * Brotli bytes that an entry point may have. About half of them are given: peerjs with its
+ * Brotli bytes that an entry point may have. Dependencies take a quarter: peerjs with its
  * webrtc-adapter is 24 kB, simple-peer 24, MessagePack 9, valibot, SHA-256 and idb 5, scrypt and HMAC for closed
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 236_000,
-  libraryAtStart: 130_000,
-  elements: 270_000,
+  library: 240_000,
+  joined: 177_000,
+  joinedOthers: 205_000,
+  joinedSignaling: 231_000,
+  elements: 274_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

@@ -9,16 +9,19 @@ import type {
   PeerInput,
   PeerOp,
 } from '../core/peer/contract.ts';
+import { UnreadableItem } from '../core/replication/content/unread-item.ts';
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
 import type { IceServers, Link } from './link/link.ts';
 import type { PipeLink } from './link/pipe-link.ts';
 import { OpenCalls, type CallResult, type Line } from './open-calls.ts';
+import type { OpenedImage } from './open-store.ts';
+import { Slices } from './slices.ts';
 import type { PageProfile } from './page-profile.ts';
 import { upkeepPart } from './late-parts.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { PeerLinks, type Negotiate } from './peer-links.ts';
-import { isOnDemand, type PeerStore, type StoreImage } from './store/peer-store.ts';
+import { isOnDemand, type PeerStore } from './store/peer-store.ts';
 import { WriteGate } from '../core/peer/write-gate.ts';
 import { PageGateStore } from './store/gate-store.ts';
 import type { LinkTraffic, Traffic } from './traffic.ts';
@@ -31,6 +34,10 @@ export const STALL_MS = 2_000;
 
 /** The size of the large values that a peer keeps in memory besides on disk. */
 const CACHE_BYTES = 16 * 2 ** 20;
+
+/** The page's first calls come before the items that no call has needed. */
+const READ_AHEAD_AFTER_MS = 100;
+const READ_AHEAD_COUNT = 128;
 
 /** Options that all peers of a page share. */
 export type PagePeerOptions = {
@@ -49,7 +56,7 @@ export type PagePeerOptions = {
 export type DriverOptions = PagePeerOptions & {
   readonly store: PeerStore;
   /** The content of the store when it was opened, just now. */
-  readonly image: StoreImage;
+  readonly image: OpenedImage;
   readonly negotiate: Negotiate;
   /** The bootstrap's id of this page, if newcomers are sent to this peer. */
   readonly contactPage?: string;
@@ -148,6 +155,11 @@ export class PeerDriver {
     });
     this.#carryOut(this.peer.start());
     this.#stopWaiting = upkeepPart.onLoad(code => this.step({ type: 'upkeep', code }));
+    if (image.unread)
+      this.#timers.set(
+        'driver.readAhead',
+        clock.after(READ_AHEAD_AFTER_MS, () => void this.#readAhead()),
+      );
   }
 
   get isStopped(): boolean {
@@ -241,13 +253,34 @@ export class PeerDriver {
         this.#carryOut(this.peer.step(next));
       }
     } catch (cause) {
-      // A fault of our own, not of another peer: the further steps of this peer could not be trusted.
-      this.stop();
-      this.#options.onFatal(
-        new TabringError('store-failed', `the peer has stopped: ${messageOf(cause)}`, { cause }),
-      );
+      this.#onFault(cause);
     } finally {
       this.#isStepping = false;
+    }
+  }
+
+  /** A fault of our own, not of another peer: the further steps of this peer could not be trusted. */
+  #onFault(cause: unknown): void {
+    const { store } = this.#options;
+    const text = `the peer has stopped: ${messageOf(cause)}`;
+    const error = new TabringError('store-failed', text, { cause });
+    this.stop();
+    if (!(cause instanceof UnreadableItem && isOnDemand(store)))
+      return this.#options.onFatal(error);
+    store.suspect(); // The next run finds the damage at its start.
+    this.#options.onStoreLost(error);
+  }
+
+  /** Decodes the remaining items in short tasks, so that a step which needs many slots finds them ready. */
+  async #readAhead(): Promise<void> {
+    const items = this.#options.image.parsed?.replicas.itemTable;
+    const slices = new Slices();
+    try {
+      while (!this.#isStopped && items?.readAhead(READ_AHEAD_COUNT)) {
+        if (slices.isOver) await slices.next();
+      }
+    } catch (cause) {
+      this.#onFault(cause);
     }
   }
 

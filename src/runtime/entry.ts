@@ -10,7 +10,7 @@ import type { HostedPeer } from './hosted-peer.ts';
 import type { Siblings } from './lifecycle/siblings.ts';
 import { webRtcPart } from './link/web-rtc.ts';
 import type { OwnStore } from './store/own-store.ts';
-import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import type { LazyImage, PeerStore, StoreImage } from './store/peer-store.ts';
 import { claimPlaced, isAnyPlaced, type LockedStoreClaim } from './store/store-claims.ts';
 import { openStore } from './open-store.ts';
 import { pause, unlessAborted } from './wait.ts';
@@ -26,7 +26,7 @@ const IN_USE_MS = 10_000;
 /** The page's own store, with its content when it was opened. */
 type Opened = {
   readonly store: PeerStore;
-  readonly image: StoreImage;
+  readonly image: LazyImage;
   /** Whether the peer has a place on a ring to which it can return. */
   readonly hasPlace: boolean;
 };
@@ -218,7 +218,11 @@ export class Entry {
     // Other peers would wait in vain for a newcomer that cannot make links. A returning page may be offline.
     const loaded = isReturning ? null : unlessAborted(webRtcPart.load(), signal);
     // A store that cannot be opened is reported at once, even while contacts are being called.
-    const [isMet, own] = await Promise.all([finder.contact(contacts, driver, signal), running, loaded]);
+    const [isMet, own] = await Promise.all([
+      finder.contact(contacts, driver, signal),
+      running,
+      loaded,
+    ]);
     if (isMet) {
       if (await own.join(signal)) return true;
       onTrace('bootstrap', 'the join was not accepted: looking for members again');
@@ -247,7 +251,7 @@ export class Entry {
     const { store, onTrace } = this.#options;
     this.#own?.stop();
     this.#own = null;
-    const isEmpty = image.records.length === 0 && image.damaged.length === 0;
+    const isEmpty = image.records.length === 0 && image.damaged.length === 0 && !image.unread;
     try {
       await (isEmpty ? store.destroy() : store.letGo());
     } catch {

@@ -141,8 +141,9 @@ export class HostedPeer {
     const either = AbortSignal.any([signal, this.stopped]);
     if (either.aborted) return false;
     const { keeper } = this.driver.peer;
+    const { records, unread } = this.#options.image;
     // The peer is on no ring yet, but may have been on one in a former run: its data then stays in its store.
-    if (!keeper) return this.#options.image.records.length === 0;
+    if (!keeper) return records.length === 0 && !unread;
     return new Promise(resolve => {
       either.addEventListener('abort', () => resolve(false), { once: true });
       this.#onDrained = resolve;

@@ -1,16 +1,18 @@
 import { readInSteps, type StoredRecords } from '../core/peer/records.ts';
 import { Slices } from './slices.ts';
-import { supersededError, type PeerStore, type StoreImage } from './store/peer-store.ts';
+import { isOnDemand, supersededError, type LazyImage, type PeerStore } from './store/peer-store.ts';
 
 /** A peer reads so many records within one of its steps. */
 const FEW_COUNT = 1_024;
 
-/** Opens a store for a run of its peer. Many records are parsed and indexed here, without blocking the page. */
-export async function openStore(
-  store: PeerStore,
-): Promise<StoreImage & { readonly parsed?: StoredRecords }> {
-  const image = await store.open();
-  if (image.records.length <= FEW_COUNT) return image;
+export type OpenedImage = LazyImage & { readonly parsed?: StoredRecords };
+
+/** Opens a store for a run of its peer. Many records are indexed here, without blocking the page. */
+export async function openStore(store: PeerStore, { isLazy = true } = {}): Promise<OpenedImage> {
+  const image: LazyImage = await (isLazy && isOnDemand(store)
+    ? store.open(FEW_COUNT)
+    : store.open());
+  if (image.records.length <= FEW_COUNT && !image.unread) return image;
   const steps = readInSteps(image);
   const slices = new Slices();
   let step = steps.next();

@@ -12,6 +12,7 @@ import { Siblings } from './lifecycle/siblings.ts';
 import { SuspendedPages } from './lifecycle/suspended-pages.ts';
 import type { IceServers } from './link/link.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
+import { inNextTask } from './next-task.ts';
 import { PagePeers } from './page-peers.ts';
 import { ContactFinder } from './contact-finder.ts';
 import type { Session, SessionListener } from './session-contract.ts';
@@ -59,6 +60,7 @@ export class PageSession implements Session {
   readonly #finder: ContactFinder;
   readonly #entry: Entry;
   #iceServers: IceServers = [];
+  #isLoading = false;
   #adoption: Adoption | null = null;
   /** The start of the session: its store is released only after it has settled. */
   #starting: Promise<void> | null = null;
@@ -143,7 +145,6 @@ export class PageSession implements Session {
     // A suspended page looks like a member that never answers.
     const stopLooking = clock.after(SLOW_ENTRY_MS, () => void this.#suspended.rescue());
     const hasFounded = await this.#entry.enter(signal).finally(stopLooking);
-    loadLateParts(clock, this.#ended.signal, this.#options.onCodeMissing);
     const damagedCount = this.driver?.peer.counters.get('store.damaged') ?? 0;
     if (damagedCount > 0) {
       this.#options.onTrace(
@@ -163,6 +164,13 @@ export class PageSession implements Session {
     }
     signal.throwIfAborted();
     this.#suspended.offerStores();
+    inNextTask(() => this.#loadLateParts()); // After `join` has resolved.
+  }
+
+  #loadLateParts(): void {
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    loadLateParts(this.#options.clock, this.#ended.signal, this.#options.onCodeMissing);
   }
 
   /**
@@ -293,6 +301,8 @@ export class PageSession implements Session {
   }
 
   #onEvent(event: PeerEvent): void {
+    // A founder still waits for the peers that it adopts, and they may be of another network.
+    if (event.type === 'link.up' && this.#own?.hasPlace) this.#loadLateParts();
     if (event.type === 'ring.isolated') void this.#finder.onIsolated();
     if (event.type === 'ring.probe') void this.#finder.probe();
     const isSilent = event.type === 'detector.suspect' || event.type === 'link.down';

@@ -56,8 +56,8 @@ export const PAGE_PLATFORM: Platform = {
     return checkOptions(options);
   },
   async load({ signaling }) {
- if (signaling !== null) await signalingPart.load();
-},
+    if (signaling !== null) await signalingPart.load();
+  },
   async prepare(options, signal) {
     await whenOpened(signal);
     if (signal?.aborted) throw aborted(signal);

@@ -1,5 +1,4 @@
 import { sha256 } from '@noble/hashes/sha2.js';
-import { utf8ToBytes } from '@noble/hashes/utils.js';
 
 /**
  * A point of the identifier circle: an integer in `[0, SPACE)`. Held as a number: `SPACE` is below
@@ -21,13 +20,29 @@ export function isId(value: unknown): value is Id {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < SPACE;
 }
 
+// A start hashes every stored key, and new buffers would cost five times as much as the hash itself.
+const [EMPTY_HASH, scratchHash] = [sha256.create(), sha256.create()];
+const encoder = new TextEncoder();
+const scratch = new Uint8Array(1_024);
+const digest = new Uint8Array(new ArrayBuffer(sha256.outputLen));
+const view = new DataView(digest.buffer);
+
+/** The result is valid until the next call. */
+function utf8Of(text: string): Uint8Array {
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit >= 0x80 || at === scratch.length) return encoder.encode(text);
+    scratch[at] = unit;
+  }
+  return scratch.subarray(0, text.length);
+}
+
 /**
  * The identifier of a key: `⌊105·v/128⌋`, v the first 52 bits, big-endian, of the SHA-256 of its
  * UTF-8 bytes. Computed in two parts, since `105·v` does not fit a double exactly.
  */
 export function idOf(text: string): Id {
-  const hash = sha256(utf8ToBytes(text));
-  const view = new DataView(hash.buffer, hash.byteOffset);
+  EMPTY_HASH._cloneInto(scratchHash).update(utf8Of(text)).digestInto(digest);
   const v = view.getUint32(0) * 2 ** 20 + Math.floor(view.getUint32(4) / 2 ** 12);
   const low = v % 128;
   return (105 * ((v - low) / 128) + Math.floor((105 * low) / 128)) as Id;

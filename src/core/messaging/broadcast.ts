@@ -41,7 +41,6 @@ export const BROADCAST_CONFIG: BroadcastConfig = {
   merge: () => null,
 };
 
-
 /** With less time left than this no part is given to another peer. */
 const RETRY_MS_MIN = 300;
 
@@ -495,8 +494,7 @@ export class Broadcast {
 
   #newJob(out: MessagingOut, { question, ...fields }: NewJob): Job {
     const path = question && [...question.path, this.#nextNumber(out)];
-    const answers =
-      path && new AnswerSum({ ...question, path }, this.#config.merge);
+    const answers = path && new AnswerSum({ ...question, path }, this.#config.merge);
     const job: Job = {
       ...fields,
       answers: answers ?? null,

@@ -1,17 +1,19 @@
 import { unreachable, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
-import {
-  Broadcast,
-  BROADCAST_CONFIG,
-  type BroadcastConfig,
-} from './broadcast.ts';
+import { Broadcast, BROADCAST_CONFIG, type BroadcastConfig } from './broadcast.ts';
 import { Budgets, isLibraryName } from './budgets.ts';
 import { Courier, COURIER_CONFIG, type CourierConfig } from './courier.ts';
 import { GroupKeeper, GROUP_KEEPER_CONFIG, type GroupKeeperConfig } from './group-keeper.ts';
 import { Groups, GROUPS_CONFIG, type GroupsConfig } from './groups.ts';
 import { Mailbox } from './mailbox.ts';
-import type { MessagingOp, MessagingOut, MessagingRouter, OnResult } from './messaging-contract.ts';
+import type {
+  MessagingOp,
+  MessagingOut,
+  MessagingRouter,
+  OnResult,
+  MessagingParts,
+} from './messaging-contract.ts';
 import type { MessagingMessage, MessagingRouted } from './messaging-message.ts';
 import { originOf } from './origin.ts';
 import { REPEATS_CONFIG, type RepeatsConfig } from './repeats.ts';

@@ -62,9 +62,10 @@ export class Holdings {
 
   /** Whether the store holds, or may hold, data of a network. */
   get isAny(): boolean {
-    const { items, slots, damagedKeys, damagedSlots, isAllDamaged } = this.#records.replicas;
-    const count = items.length + slots.length + damagedKeys.length + damagedSlots.length;
-    return count > 0 || isAllDamaged;
+    const { items, unread, slots, damagedKeys, damagedSlots, isAllDamaged } =
+      this.#records.replicas;
+    const lists = [items, unread, slots, damagedKeys, damagedSlots];
+    return lists.some(({ length }) => length > 0) || isAllDamaged;
   }
 
   /** Called when the peer has its place. `isNew`: it never had one before. */
@@ -122,10 +123,10 @@ export class Holdings {
     this.isWiped = true;
     const hasData = this.keeper ? this.keeper.items.size > 0 : this.isAny;
     if (mayLoseData && hasData && this.#environment.canSetAside) return false;
-    const { items, slots, damagedKeys, damagedSlots } = this.#records.replicas;
+    const { items, unread, slots, damagedKeys, damagedSlots } = this.#records.replicas;
     const kept = [...(this.keeper?.items.all() ?? [])].map(({ item }) => item);
     const changes = deletionOf(
-      [...items, ...damagedKeys.map(key => ({ key })), ...kept],
+      [...items, ...unread, ...damagedKeys.map(key => ({ key })), ...kept],
       [...slots, ...damagedSlots.map(slot => ({ slot })), ...(this.keeper?.slots() ?? [])],
     );
     for (const key of [PLACE_KEY, NOTES_KEY, ACQUAINTANCES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY]) {

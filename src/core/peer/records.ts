@@ -1,6 +1,7 @@
 import type { StoreTable } from '../kernel/machine.ts';
 import { ItemTable, parseHeld } from '../replication/content/item-table.ts';
 import type { HeldItem } from '../replication/content/large-values.ts';
+import type { UnreadItem } from '../replication/content/unread-item.ts';
 import {
   LAST_WORDS_KEY,
   parseLastWords,
@@ -29,6 +30,8 @@ export type StoredContent = {
     readonly key: string;
     readonly value: unknown;
   }[];
+  /** Items that are not among the records. */
+  readonly unread?: readonly UnreadItem[];
   /** Records that failed the store's check; without a key when that is lost, too. */
   readonly damaged?: readonly { readonly table: StoreTable; readonly key: string | null }[];
 };
@@ -62,6 +65,11 @@ export function* readInSteps(content: StoredContent): Generator<void, StoredReco
     else others.push(record);
     if (i % SLICE_COUNT === 0) yield;
   }
+  let count = 0;
+  for (const item of content.unread ?? []) {
+    table?.load(item);
+    if (++count % SLICE_COUNT === 0) yield;
+  }
   return readOthers({ ...content, records: others }, items, table);
 }
 
@@ -74,7 +82,7 @@ function takeItem(record: StoredContent['records'][number], items: HeldItem[]): 
 }
 
 function readOthers(
-  { records, damaged = [] }: StoredContent,
+  { records, unread = [], damaged = [] }: StoredContent,
   items: readonly HeldItem[],
   itemTable: ItemTable | null,
 ) {
@@ -114,7 +122,7 @@ function readOthers(
     if (last && !damage.isAllDamaged && !damagedAgain.has(slot)) lastChosen.set(slot, last);
   }
   for (const slot of forgotten.keys()) damage.damagedSlots.push(slot);
-  const kept = { items, itemTable, slots, notes, lastWords, parts, areLocksDamaged };
+  const kept = { items, unread, itemTable, slots, notes, lastWords, parts, areLocksDamaged };
   const met = records.find(({ table, key }) => table === 'meta' && key === ACQUAINTANCES_KEY);
   const replicas = {
     ...kept,

@@ -79,8 +79,8 @@ export class ReplicaKeeper {
   readonly reports: MergeReports;
   readonly absences: Absences;
   readonly gatherer: Pick<Gatherer, 'start'> = {
- start: (...request) => this.upkeep.run(({ gatherer }) => gatherer.start(...request)),
-};
+    start: (...request) => this.upkeep.run(({ gatherer }) => gatherer.start(...request)),
+  };
   readonly rollCall: RollCall;
   /** Observes keys and ranges for this peer. */
   readonly observing: ObserveClient;
@@ -137,9 +137,9 @@ export class ReplicaKeeper {
     this.#strange = records.slots.some(({ view }) => !isSameLineage(view.lineage, lineage))
       ? records
       : null;
-    const { items, slots } = this.#strange ? { items: [], slots: [] } : records;
+    const { slots, ...items } = this.#strange ? { items: [], slots: [] } : records;
     this.#slots = new SlotTable(ring.self.peer, slots, damage, lineage);
-    this.items = tableOf(terms, items, this.#strange ? null : records.itemTable);
+    this.items = tableOf(terms, items);
     const { placement } = this.items;
     this.placement = placement;
     const ownParts = records.parts?.filter(({ plan }) => isPlanOf(plan, lineage));
@@ -201,7 +201,8 @@ export class ReplicaKeeper {
     const notes = new LineageNotes(lineage, records.notes ?? null);
     const tools = { absences, changer: this.#changer, copier, finder, notes, register, rollCall };
     this.upkeep = parts.upkeep.map(
-      code => new code.ReplicaUpkeep(this.parts, { ...tools, write: ports.write, onLineageConflict }),
+      code =>
+        new code.ReplicaUpkeep(this.parts, { ...tools, write: ports.write, onLineageConflict }),
     );
     this.observed = new ObserveServer(this.parts, OBSERVE_CONFIG);
     this.observing = new ObserveClient(this.parts, OBSERVE_CONFIG, {
@@ -434,7 +435,8 @@ export class ReplicaKeeper {
   #start(out: ReplicaOut): void {
     if (this.#strange) {
       out.count('replica.otherLineage');
-      out.persist(deletionOf(this.#strange.items, this.#strange.slots), 'strict');
+      const { items, unread = [], slots } = this.#strange;
+      out.persist(deletionOf([...items, ...unread], slots), 'strict');
       this.#strange = null;
     }
     out.setTimer('replica.repair', this.#config.repairMs * out.random());

@@ -1,5 +1,4 @@
-import type { ItemTable } from './content/item-table.ts';
-import type { HeldItem } from './content/large-values.ts';
+import type { StoredItemRecords } from './content/item-table.ts';
 import type { AcquaintancesRecord } from './lineage/acquaintances.ts';
 import type { NotesRecord } from './lineage/lineage-notes.ts';
 import type { PartRecord } from './locks/lock-table.ts';
@@ -8,10 +7,7 @@ import type { SlotRecord } from './views/slot-records.ts';
 import type { View } from './views/view.ts';
 
 /** The contents of the store, and which of its records are damaged. */
-export type ReplicaRecords = {
-  readonly items: readonly HeldItem[];
-  /** The same items, if they have been indexed already by the stored terms of the ring. */
-  readonly itemTable?: ItemTable | null;
+export type ReplicaRecords = StoredItemRecords & {
   readonly slots: readonly SlotRecord[];
   /** Keys and slots whose records are damaged; `isAllDamaged` if it is unknown which ones are. */
   readonly damagedKeys: readonly string[];

@@ -207,7 +207,9 @@ export class AdoptedPeer {
     const { claim, own, page, clock, config, onEvent } = this.#options;
     const { signal } = this.#ended;
     this.#isOpening = true;
-    const image = await openStore(claim.store).finally(() => (this.#isOpening = false));
+    // It hands all its slots over, so it would decode them in one long step.
+    const opening = openStore(claim.store, { isLazy: false });
+    const image = await opening.finally(() => (this.#isOpening = false));
     if (signal.aborted) return false;
     const run: HostedPeer = new HostedPeer({
       ...this.#options,

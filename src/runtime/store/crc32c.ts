@@ -52,7 +52,7 @@ function tableAt(zeroCount: number, word: number): number {
 }
 
 /** Reads four bytes as a little-endian number. */
-function wordAt(bytes: Uint8Array, at: number): number {
+export function wordAt(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at] ?? 0) |
     ((bytes[at + 1] ?? 0) << 8) |

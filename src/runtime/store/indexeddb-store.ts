@@ -23,6 +23,7 @@ import {
 import {
   closedError,
   supersededError,
+  type LazyImage,
   type OnDemandStore,
   type PortableStore,
   type StoreContent,
@@ -74,7 +75,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   #ownedAtMs = 0;
   /** There are writes that a loss of power may undo. */
   #isFlushDue = false;
-  /** A large value could not be read, so the next `open` checks all of them. */
+  /** An item could not be read, so the next `open` checks all of them. */
   #isSuspect = false;
   #wasConnected = false;
   /** Just created, for a first run that has not begun: there is nothing to take over or to read. */
@@ -130,7 +131,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     }
   }
 
-  async open(): Promise<StoreImage> {
+  async open(decodedCountMax = Infinity): Promise<LazyImage> {
     this.#stopFolding();
     await this.#writes?.drain();
     // A database that has disappeared is not created again: the same identity would start without its data.
@@ -148,9 +149,14 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       // No other page's writes can come in between: they are refused by now.
       const ownedAtMs = Date.now();
       const journal = new Journal(number, this.#layout);
-      const { bytes, ...found } = await loadInSlices(
+      const { bytes, unread, ...found } = await loadInSlices(
         isNew ? NOTHING : await readPages(database),
-        { journal, largeBytes: this.largeBytes, values: this.#isSuspect ? 'check' : 'skip' },
+        {
+          journal,
+          largeBytes: this.largeBytes,
+          values: this.#isSuspect ? 'check' : 'skip',
+          decodedCountMax,
+        },
         keys => readEach(database, 'items', keys),
       );
       if (!isNew) await this.#reserve.load(database, bytes);
@@ -164,7 +170,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       this.#writes = new WriteQueue((changes, durability) =>
         this.#commit({ database, peer: this.peer, incarnation, journal, changes, durability }),
       );
-      return { peer: this.peer, incarnation, ...found };
+      return { peer: this.peer, incarnation, ...found, ...(unread.length > 0 && { unread }) };
     } catch (error) {
       if (nameOf(error) === 'QuotaExceededError') this.#reclaimer.onRefusal();
       throw storeError(error, 'the store cannot be read');

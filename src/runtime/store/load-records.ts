@@ -1,9 +1,11 @@
 import type { StoreTable } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
+import type { UnreadItem } from '../../core/replication/content/unread-item.ts';
+import { isOriginsKey } from '../../core/replication/lineage/origins-key.ts';
 import { BLOCKS } from './blocks.ts';
 import { JOURNAL, JOURNALED, type Journal } from './journal.ts';
 import type { DamagedRecord, StoreRecord } from './peer-store.ts';
-import { HEADS, sealHead, unseal } from './sealed-record.ts';
+import { HEADS, sealHead, unreadItem, unseal } from './sealed-record.ts';
 
 export type TableName = StoreTable | typeof JOURNAL | typeof BLOCKS;
 
@@ -19,10 +21,13 @@ export type LoadOptions = {
   readonly largeBytes: number;
   /** Large items: `skip` returns their heads; `check` reads them, and returns their heads; `keep` returns them. */
   readonly values: 'skip' | 'check' | 'keep';
+  /** With more items than this, the small ones are returned as `unread`. */
+  readonly decodedCountMax?: number;
 };
 
 export type Loaded = {
   readonly records: StoreRecord[];
+  readonly unread: UnreadItem[];
   readonly damaged: DamagedRecord[];
   /** The approximate size of the items and transactions. */
   bytes: number;
@@ -35,9 +40,12 @@ type Steps<T> = Generator<readonly string[], T, readonly Pair<string>[]>;
 const SLICE_COUNT = 256;
 const READ_COUNT = 32;
 
+/** A step of the peer that needs all slots decodes all unread items, and blocks the page meanwhile. */
+const UNREAD_COUNT_MAX = 65_536;
+
 /** Combines tables, blocks and journal to the content of a store, and separates valid from damaged records. */
 export function* loadRecords(found: Found, options: LoadOptions): Steps<Loaded> {
-  const loaded: Loaded = { records: [], damaged: [], bytes: 0 };
+  const loaded: Loaded = { records: [], unread: [], damaged: [], bytes: 0 };
   // No peer writes other keys, and no damage turns text into a number: another script wrote such a record.
   const tableOf = (table: StoreTable): Map<string, unknown> =>
     new Map(found.get(table)?.filter((pair): pair is Pair<string> => typeof pair[0] === 'string'));
@@ -51,8 +59,8 @@ export function* loadRecords(found: Found, options: LoadOptions): Steps<Loaded> 
     inTable.delete(key);
   }
   yield* unsealAll('meta', tableOf('meta'), loaded);
-  const unread = yield* unsealItems(sealed.items, inTable, options, loaded);
-  yield* readItems(unread, options, loaded);
+  const wanted = yield* unsealItems(sealed.items, inTable, options, loaded);
+  yield* readItems(wanted, options, loaded);
   yield* unsealAll('cells', tableOf('cells'), loaded);
   yield* unsealAll('transactions', sealed.transactions, loaded);
   return loaded;
@@ -95,24 +103,31 @@ function* replay(
 function* unsealItems(
   rows: ReadonlyMap<string, unknown>,
   inTable: ReadonlyMap<string, unknown>,
-  { journal, largeBytes, values }: LoadOptions,
+  { journal, largeBytes, values, decodedCountMax = Infinity }: LoadOptions,
   loaded: Loaded,
 ): Steps<string[]> {
-  const unread = [...inTable.keys()].filter(key => !rows.has(key));
+  const wanted = [...inTable.keys()].filter(key => !rows.has(key));
   // A lost record of the journal may have had a later head.
   const isTrusted = values === 'skip' && !loaded.damaged.some(({ key }) => key === null);
+  const isLazy = isTrusted && rows.size > decodedCountMax;
   let count = 0;
   for (const [key, row] of rows) {
     if (++count % SLICE_COUNT === 0) yield [];
-    const item = unseal('items', key, row);
     const isInTable = inTable.has(key);
+    const mayWait = isLazy && loaded.unread.length < UNREAD_COUNT_MAX;
+    const checked = mayWait && !isInTable && !isOriginsKey(key) && unreadItem(key, row);
+    if (checked) {
+      loaded.unread.push(checked);
+      continue;
+    }
+    const item = unseal('items', key, row);
     const head = !item && isInTable && isTrusted ? unseal(HEADS, key, row)?.value : null;
     if (item && isInTable) journal.loadItem({ table: 'items', key, value: row as Uint8Array });
     if (head) loaded.bytes += largeBytes;
     if (item || head || !isInTable) add(loaded, 'items', key, head ?? item?.value);
-    else unread.push(key);
+    else wanted.push(key);
   }
-  return unread;
+  return wanted;
 }
 
 function* readItems(keys: readonly string[], options: LoadOptions, loaded: Loaded): Steps<void> {

@@ -1,6 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Change, Durability, PeerId, StoreTable } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
+import type { UnreadItem } from '../../core/replication/content/unread-item.ts';
 
 export interface StoreRecord {
   readonly table: StoreTable;
@@ -74,6 +75,9 @@ export interface PeerStore {
   destroy(): Promise<void>;
 }
 
+/** `unread` has the items that are not among the records. */
+export type LazyImage = StoreImage & { readonly unread?: readonly UnreadItem[] };
+
 /**
  * A store that leaves large values on disk: in place of such an item, `open` returns its head (see `headOf`). Stores
  * of applications are not of this kind.
@@ -82,10 +86,13 @@ export interface OnDemandStore extends PeerStore {
   /** Values above this size stay on disk. */
   readonly largeBytes: number;
 
+  /** With more items than `decodedCountMax`, the small ones are checked, but not decoded. */
+  open(decodedCountMax?: number): Promise<LazyImage>;
+
   /** Reads a large item as the completed writes have left it, whatever is written later; undefined if it cannot. */
   readItem(key: string): Promise<Value | undefined>;
 
-  /** Makes the next `open` check all large items, and report the damaged ones. */
+  /** Makes the next `open` read and decode all items, and report the damaged ones. */
   suspect(): void;
 }
 

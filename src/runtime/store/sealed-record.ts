@@ -3,8 +3,9 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Change, StoreTable } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import { headOf } from '../../core/replication/content/item-head.ts';
+import type { UnreadItem } from '../../core/replication/content/unread-item.ts';
 import { STORE_TABLES, copyValue } from './changes.ts';
-import { crc32c, crc32cOfText } from './crc32c.ts';
+import { crc32c, crc32cOfText, wordAt } from './crc32c.ts';
 
 const CHECKSUM_BYTES = 4;
 
@@ -43,10 +44,43 @@ export function unseal(
   key: string,
   stored: unknown,
 ): { readonly value: Value } | null {
+  const body = bodyOf(table, key, stored);
+  return body && decodeBody(body);
+}
+
+/** Checks an item now, and leaves its decoding for later. Null if it is damaged. */
+export function unreadItem(key: string, stored: unknown): UnreadItem | null {
+  const body = bodyOf('items', key, stored);
+  return body && new CheckedItem(key, body);
+}
+
+class CheckedItem implements UnreadItem {
+  readonly key: string;
+  readonly length: number;
+  #body: Uint8Array | null;
+  #value: Value | undefined;
+
+  constructor(key: string, body: Uint8Array) {
+    this.key = key;
+    this.length = body.length;
+    this.#body = body;
+  }
+
+  decode(): Value | undefined {
+    if (this.#body) this.#value = decodeBody(this.#body)?.value;
+    this.#body = null; // It is a view of a whole block.
+    return this.#value;
+  }
+}
+
+/** Null unless the checksum is right. */
+function bodyOf(table: string, key: string, stored: unknown): Uint8Array | null {
   if (!(stored instanceof Uint8Array) || stored.length <= CHECKSUM_BYTES) return null;
   const body = stored.subarray(CHECKSUM_BYTES);
-  const view = new DataView(stored.buffer, stored.byteOffset, CHECKSUM_BYTES);
-  if (view.getUint32(0, true) !== checksum(table, key, body)) return null;
+  return wordAt(stored, 0) >>> 0 === checksum(table, key, body) ? body : null;
+}
+
+function decodeBody(body: Uint8Array): { readonly value: Value } | null {
   const decoded = decode(body);
   // Decoded bytes are views of the record, which would keep the whole record in memory.
   return decoded && { value: copyValue(decoded.value) };
@@ -82,5 +116,5 @@ export function sealHead(
 
 function checksum(table: string, key: string, body: Uint8Array): number {
   // Names of tables contain no space, so no two places give the same text.
-  return crc32c(body, crc32cOfText(`${table} ${key}`));
+  return crc32c(body, crc32cOfText(key, crc32cOfText(' ', crc32cOfText(table))));
 }

@@ -577,7 +577,14 @@ export class HandmadeReplicas {
     actor.keeper = keeper;
     const { parts, finder, register } = keeper;
     actor.transactions = new Transactions(
-      { replicas: parts, finder, register, router: this.#routerOf(actor), whereabouts, upkeep: new Late(upkeep) },
+      {
+        replicas: parts,
+        finder,
+        register,
+        router: this.#routerOf(actor),
+        whereabouts,
+        upkeep: new Late(upkeep),
+      },
       transactions,
       out,
       this.#transactionConfig,

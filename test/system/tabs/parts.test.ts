@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { Deferred } from '../../../src/runtime/wait.ts';
 import { sleep } from '../../support/promises.ts';
 import { long } from '../../support/scale.ts';
 import type { BrowserContext, Route } from 'playwright-core';
@@ -7,7 +8,8 @@ import { withBrowser } from './harness.ts';
 import { get, openPeer, put, ringPath, untilPerfect, withServer } from './rings.ts';
 
 /** Files that a page loads only when it joins, by how their names begin. */
-const PARTS = ['simple-peer-link', 'keeping', 'server-bootstrap'];
+const PARTS = ['simple-peer-link', 'server-bootstrap'];
+const LATE_PARTS = ['simple-peer-link', 'upkeep'];
 
 /** Longer than a driver may stand still without asking whose its store is. */
 const LATE_MS = 2_500;
@@ -22,10 +24,49 @@ async function onPart(context: BrowserContext, part: string, handle: (route: Rou
   return () => count;
 }
 
+function untilLoaded(context: BrowserContext, part: string): Promise<unknown> {
+  return context.waitForEvent('requestfinished', request => request.url().includes(`/${part}-`));
+}
+
+describe('parts of the library that the first tab loads after it has joined', () => {
+  it('delay neither the join nor a write, and are there when the server is gone', () =>
+    withBrowser({}, async browser => {
+      const { context } = browser;
+      const served = new Deferred<void>();
+      for (const part of LATE_PARTS) {
+        await onPart(context, part, route => served.reached.then(() => route.continue()));
+      }
+      const first = await openPeer(browser);
+      await put(first, 'greeting', 'hello');
+      const loaded = Promise.all(LATE_PARTS.map(part => untilLoaded(context, part)));
+      served.reach();
+      await loaded;
+      await first.page.route('**/*', route => route.abort());
+      await first.evaluate(() => window.ring!.continueWithout());
+      assert.equal(await get(await openPeer(browser), 'greeting'), 'hello');
+    }));
+
+  it('are reported as a problem if they are missing', () =>
+    withBrowser({}, async browser => {
+      await onPart(browser.context, 'upkeep', route => route.fulfill({ status: 404 }));
+      const tab = await browser.openTab(ringPath({ wait: '' }));
+      const message = await tab.evaluate(async () => {
+        const ring = await window.Tabring.join({ network: 'test' });
+        return new Promise<string>(resolve =>
+          ring.on('problem', ({ error }) => resolve(error.message)),
+        );
+      });
+      assert.match(message, /a file of tabring cannot be loaded: load the page again/);
+    }));
+});
+
 describe('parts of the library that are loaded while a page joins', () => {
   for (const part of PARTS) {
     it(`are missed with a clear error: ${part}`, () =>
       withBrowser({ signaling: true }, async (browser, lab) => {
+        const loaded = untilLoaded(browser.context, part);
+        await openPeer(browser, withServer(lab)); // The first tab needs no link to join.
+        await loaded;
         const asked = await onPart(browser.context, part, route => route.fulfill({ status: 404 }));
         const tab = await browser.openTab(ringPath({ ...withServer(lab), wait: '' }));
         assert.equal(asked(), 0, 'nothing is loaded before the page joins');

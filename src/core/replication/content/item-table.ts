@@ -1,17 +1,29 @@
 import { utf8Length } from '../../kernel/bytes.ts';
+import { pushTo } from '../../kernel/machine.ts';
 import { parserOf } from '../../kernel/schema.ts';
 import { hash } from './hash.ts';
 import { isOnDisk, type HeldItem } from './large-values.ts';
+import { isOriginsKey } from '../lineage/origins-key.ts';
 import { Placement } from '../views/placement.ts';
 import { item as itemSchema } from '../replica-message.ts';
 import { digestOfItems, PartitionIndex, textOfItem } from './partition-index.ts';
 import { partitionOf, type ElementRange } from './partition-key.ts';
 import { WHOLE } from './sort-key.ts';
 import { contentOf } from './set-key.ts';
+import { UnreadableItem, type UnreadItem } from './unread-item.ts';
 import { compareVersions, type Version } from './version.ts';
 
 /** The approximate size of an item without its key and value. */
 const ITEM_OVERHEAD_BYTES = 64;
+
+/** The items that a store had when it was opened. */
+export type StoredItemRecords = {
+  readonly items: readonly HeldItem[];
+  /** Further items, with other keys. */
+  readonly unread?: readonly UnreadItem[];
+  /** Both together, if they have been indexed already by the stored terms of the ring. */
+  readonly itemTable?: ItemTable | null;
+};
 
 type Entry = { readonly item: HeldItem; readonly sinceMs: number };
 
@@ -21,10 +33,14 @@ type Bucket = { readonly entries: Map<string, Entry>; high: number; low: number 
 /**
  * The items that a peer holds, each stored once however many cells of its slot the peer owns. Never replaces an item by
  * an older one, and keeps a digest of each slot.
+ *
+ * Invariant: nothing is told of a slot, or changed in it, before its unread items are decoded. Only the totals count
+ * unread items by their records. Any method that decodes can throw `UnreadableItem`.
  */
 export class ItemTable {
   readonly placement: Placement;
   readonly #buckets = new Map<number, Bucket>();
+  readonly #unread = new Map<number, UnreadItem[]>();
   readonly #partitions = new Map<string, PartitionIndex>();
   readonly #requestCounts = new Map<number, number>();
   #size = 0;
@@ -50,7 +66,7 @@ export class ItemTable {
     return this.#bytes - this.#diskBytes;
   }
 
-  /** `size` without the deletions. */
+  /** `size` without the deletions and the unread items. */
   get valueCount(): number {
     return this.#valueCount;
   }
@@ -69,6 +85,19 @@ export class ItemTable {
     this.#requestCounts.set(slot, (this.#requestCounts.get(slot) ?? 0) + 1);
   }
 
+  /** Adds an item of the store, before the table is used. Never a record of origins: all slots are asked for those. */
+  load(item: UnreadItem): void {
+    pushTo(this.#unread, this.placement.slotOf(item.key), item);
+    this.#countUnread(item, 1);
+  }
+
+  /** Decodes up to this many unread items. False if none was left. */
+  readAhead(count: number): boolean {
+    const [slot] = this.#unread.keys();
+    if (slot !== undefined) this.#read(slot, count);
+    return slot !== undefined;
+  }
+
   get(key: string): HeldItem | null {
     return this.#bucketOf(key)?.entries.get(key)?.item ?? null;
   }
@@ -80,6 +109,13 @@ export class ItemTable {
   /** Stores the item unless the one here is as new or newer; returns whether anything changed. */
   put(item: HeldItem, nowMs = 0): boolean {
     const slot = this.placement.slotOf(item.key);
+    this.#read(slot);
+    const isNewer = this.#store(slot, item, nowMs);
+    if (isNewer) this.#sequence += 1;
+    return isNewer;
+  }
+
+  #store(slot: number, item: HeldItem, nowMs: number): boolean {
     const bucket = this.#buckets.get(slot) ?? { entries: new Map(), high: 0, low: 0 };
     const known = bucket.entries.get(item.key);
     if (known && compareVersions(known.item.version, item.version) >= 0) return false;
@@ -88,13 +124,12 @@ export class ItemTable {
     bucket.entries.set(item.key, { item, sinceMs: nowMs });
     this.#count(bucket, item, 1);
     this.#buckets.set(slot, bucket);
-    this.#sequence += 1;
     return true;
   }
 
   remove(key: string): boolean {
     const slot = this.placement.slotOf(key);
-    const bucket = this.#buckets.get(slot);
+    const bucket = this.#bucket(slot);
     const known = bucket?.entries.get(key);
     if (!bucket || !known) return false;
     this.#count(bucket, known.item, -1);
@@ -107,16 +142,17 @@ export class ItemTable {
 
   /** Slots that have items here. */
   slots(): Iterable<number> {
-    return this.#buckets.keys();
+    const read = this.#buckets.keys();
+    return this.#unread.size === 0 ? read : new Set([...read, ...this.#unread.keys()]);
   }
 
   countIn(slot: number): number {
-    return this.#buckets.get(slot)?.entries.size ?? 0;
+    return this.#bucket(slot)?.entries.size ?? 0;
   }
 
   /** The items of one slot. */
   *in(slot: number): Iterable<HeldItem> {
-    for (const { item } of this.#buckets.get(slot)?.entries.values() ?? []) yield item;
+    for (const { item } of this.#bucket(slot)?.entries.values() ?? []) yield item;
   }
 
   /** The items of a partition's range in order, including deletions that are not forgotten yet. */
@@ -130,6 +166,7 @@ export class ItemTable {
 
   /** The number and size of the partition's items that have a value. */
   sizeOf(partition: string): PartitionIndex['live'] {
+    this.#read(this.placement.slotOf(partition));
     return this.#partitions.get(partition)?.live ?? { count: 0, bytes: 0 };
   }
 
@@ -168,6 +205,7 @@ export class ItemTable {
 
   /** All items, with their slots. */
   *all(): Iterable<{ readonly item: HeldItem; readonly slot: number }> {
+    for (const slot of this.#unread.keys()) this.#read(slot);
     for (const [slot, { entries }] of this.#buckets) {
       for (const { item } of entries.values()) yield { item, slot };
     }
@@ -175,6 +213,7 @@ export class ItemTable {
 
   /** The highest counter of the slot's deletions that have been here since before `sinceMs`; or 0. */
   deletedBefore(slot: number, sinceMs: number): number {
+    if (this.#unread.has(slot)) return 0; // Collectors ask this of all slots, and come again.
     const deletions = this.deletionsBefore(slot, sinceMs);
     return deletions.reduce((highest, { version }) => Math.max(highest, version.counter), 0);
   }
@@ -182,7 +221,7 @@ export class ItemTable {
   /** The slot's deletions that have been here since before `sinceMs`. */
   deletionsBefore(slot: number, sinceMs: number): HeldItem[] {
     const deletions: HeldItem[] = [];
-    for (const { item, sinceMs: hereMs } of this.#buckets.get(slot)?.entries.values() ?? []) {
+    for (const { item, sinceMs: hereMs } of this.#bucket(slot)?.entries.values() ?? []) {
       if (item.value === null && hereMs < sinceMs) deletions.push(item);
     }
     return deletions;
@@ -190,14 +229,35 @@ export class ItemTable {
 
   /** Equal for slots that hold the same versions of the same keys; empty when there are none. */
   digest(slot: number): string {
-    const bucket = this.#buckets.get(slot);
+    const bucket = this.#bucket(slot);
     if (!bucket) return '';
     const { entries, high, low } = bucket;
     return `${entries.size}.${(high >>> 0).toString(36)}.${(low >>> 0).toString(36)}`;
   }
 
   #bucketOf(key: string): Bucket | undefined {
-    return this.#buckets.get(this.placement.slotOf(key));
+    const slot = this.placement.slotOf(key);
+    return isOriginsKey(key) ? this.#buckets.get(slot) : this.#bucket(slot);
+  }
+
+  #bucket(slot: number): Bucket | undefined {
+    this.#read(slot);
+    return this.#buckets.get(slot);
+  }
+
+  #read(slot: number, count = Infinity): void {
+    const unread = this.#unread.get(slot);
+    if (!unread) return;
+    // Nothing changes if one of them cannot be decoded, so the slot never looks complete without it.
+    const items = unread.slice(0, count).map(decoded);
+    for (const item of unread.splice(0, count)) this.#countUnread(item, -1);
+    for (const item of items) this.#store(slot, item, 0);
+    if (unread.length === 0) this.#unread.delete(slot);
+  }
+
+  #countUnread({ length }: UnreadItem, sign: 1 | -1): void {
+    this.#size += sign;
+    this.#bytes += sign * length;
   }
 
   /** Counts an item that was added (1) or removed (-1). A second XOR removes its hash. */
@@ -228,15 +288,21 @@ export function parseHeld(record: unknown): HeldItem | null {
   return item && { ...item, value: { key: item.key, version: item.version, length } };
 }
 
-/** A table of these items; `filled` itself if it was made for the same terms. */
+function decoded(unread: UnreadItem): HeldItem {
+  const item = parseItem(unread.decode());
+  if (item?.key !== unread.key) throw new UnreadableItem(unread.key);
+  return item;
+}
+
+/** A table of these items; their own if it was made for the same terms. */
 export function tableOf(
   terms: Pick<Placement, 'degree' | 'slotCount'>,
-  items: readonly HeldItem[],
-  filled?: ItemTable | null,
+  { items, unread = [], itemTable: filled }: StoredItemRecords,
 ): ItemTable {
   const { degree, slotCount } = filled?.placement ?? {};
   if (filled && degree === terms.degree && slotCount === terms.slotCount) return filled;
   const table = new ItemTable(new Placement(terms));
   for (const item of items) table.put(item);
+  for (const item of unread) table.load(item);
   return table;
 }

@@ -311,7 +311,14 @@ export class CommitPeer {
     );
     const { parts, finder, register } = this.keeper;
     this.transactions = new Transactions(
-      { replicas: parts, finder, register, router: this.#routerOf(), whereabouts, upkeep: new Late(upkeep) },
+      {
+        replicas: parts,
+        finder,
+        register,
+        router: this.#routerOf(),
+        whereabouts,
+        upkeep: new Late(upkeep),
+      },
       transactions,
       this.#out,
     );

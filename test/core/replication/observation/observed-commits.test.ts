@@ -171,7 +171,6 @@ describe('ObservedCommits', () => {
 });
 
 describe('Observations', () => {
-
   it('compare nothing with versions of a network that is over', async () => {
     const asked: PeerOp[] = [];
     const observations = new Observations({
