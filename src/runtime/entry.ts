@@ -23,6 +23,9 @@ const LOOK_MS = 100;
 /** A tab that has had a store of the network for this long, and neither joins nor releases it, is frozen. */
 const IN_USE_MS = 10_000;
 
+/** The head start of offline rows. Each of their requests would otherwise queue behind those of a large store. */
+const FIRST_ROWS_MS = 60;
+
 /** The page's own store, with its content when it was opened. */
 type Opened = {
   readonly store: PeerStore;
@@ -47,6 +50,8 @@ export type EntryOptions = {
   readonly ended: AbortSignal;
   /** The page's peer was on the ring until just now: other peers know its id. */
   readonly isReturning: boolean;
+  /** `join` resolves at `onClaimed`, and the page then reads its offline rows. */
+  readonly isEarly?: boolean;
   /** Begins a run of the page's own peer. */
   run(store: PeerStore, image: StoreImage): HostedPeer;
   /**
@@ -187,6 +192,7 @@ export class Entry {
     if (claim.peer) {
       siblings.keep(claim.peer);
       this.#options.onClaimed?.(claim.peer);
+      if (this.#options.isEarly) await pause(this.#options.clock, FIRST_ROWS_MS, signal);
     }
     const image = await openStore(claim.store);
     signal.throwIfAborted();

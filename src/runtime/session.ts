@@ -43,6 +43,8 @@ export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> &
     readonly bootstrap: Bootstrap;
     /** Whether the peer was on the ring until just now. */
     readonly isReturning?: boolean;
+    /** Whether `join` resolves as soon as the store is claimed. */
+    readonly isEarly?: boolean;
     /** Provides the peer's store, and takes it back when the session has ended. */
     readonly store: OwnStore;
   };

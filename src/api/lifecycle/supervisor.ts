@@ -328,6 +328,7 @@ export class Supervisor {
       config: this.#config(),
       mayFound: this.#options.mayFound && tab.role !== 'guest' && !hasNetwork,
       isReturning: this.#hasJoined,
+      isEarly: this.#hasJoined && this.#session === null,
       onEvent: event => isCurrent() && this.#onEvent(event),
       onMedia: (from, bytes) => isCurrent() && onMedia(from, bytes),
       onPipeFrame: (link, frame) => isCurrent() && onPipeFrame(link, frame),

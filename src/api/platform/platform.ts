@@ -50,6 +50,8 @@ export type SessionRequest = SessionListener & {
   readonly mayFound: boolean;
   /** Whether the peer was on the ring until just now. */
   readonly isReturning: boolean;
+  /** Whether `join` resolves as soon as this session has claimed its store. */
+  readonly isEarly: boolean;
 };
 
 export interface TabListener extends PageLifecycleListener {

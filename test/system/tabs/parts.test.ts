@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { Deferred } from '../../../src/runtime/wait.ts';
 import { sleep } from '../../support/promises.ts';
 import { long } from '../../support/scale.ts';
-import type { BrowserContext, Route } from 'playwright-core';
+import type { BrowserContext, Request, Route } from 'playwright-core';
 import { withBrowser } from './harness.ts';
 import { get, openPeer, put, ringPath, untilPerfect, withServer } from './rings.ts';
 
@@ -24,7 +24,7 @@ async function onPart(context: BrowserContext, part: string, handle: (route: Rou
   return () => count;
 }
 
-function untilLoaded(context: BrowserContext, part: string): Promise<unknown> {
+function untilLoaded(context: BrowserContext, part: string): Promise<Request> {
   return context.waitForEvent('requestfinished', request => request.url().includes(`/${part}-`));
 }
 
@@ -40,7 +40,9 @@ describe('parts of the library that the first tab loads after it has joined', ()
       await put(first, 'greeting', 'hello');
       const loaded = Promise.all(LATE_PARTS.map(part => untilLoaded(context, part)));
       served.reach();
-      await loaded;
+      // The page has fetched them by itself. This waits for the files that they import.
+      for (const request of await loaded)
+        await first.page.evaluate(`import('${request.url()}').then(() => {})`);
       await first.page.route('**/*', route => route.abort());
       await first.evaluate(() => window.ring!.continueWithout());
       assert.equal(await get(await openPeer(browser), 'greeting'), 'hello');

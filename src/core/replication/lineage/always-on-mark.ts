@@ -29,12 +29,12 @@ export class AlwaysOnMark {
   /** Starts an attempt, unless one is in progress or the network lacks its majority. */
   advance(out: ReplicaOut): void {
     const keeper = this.#parts.keeper();
-    const host = keeper?.upkeep.value?.host;
-    if (!keeper || !host || out.now < this.#nextMs || keeper.awaited().share > 0) return;
+    if (!keeper || out.now < this.#nextMs || keeper.awaited().share > 0) return;
     this.#nextMs = Infinity;
-    host.markAlwaysOn(isWritten => {
+    const onDone = (isWritten: boolean): void => {
       this.#isWritten = isWritten;
       this.#nextMs = out.now + RETRY_MS;
-    }, out);
+    };
+    keeper.upkeep.run(({ host }) => host.markAlwaysOn(onDone, out));
   }
 }
