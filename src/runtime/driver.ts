@@ -155,11 +155,12 @@ export class PeerDriver {
     });
     this.#carryOut(this.peer.start());
     this.#stopWaiting = upkeepPart.onLoad(code => this.step({ type: 'upkeep', code }));
-    if (image.unread)
+    if (image.unread) {
       this.#timers.set(
         'driver.readAhead',
         clock.after(READ_AHEAD_AFTER_MS, () => void this.#readAhead()),
       );
+    }
   }
 
   get isStopped(): boolean {
@@ -265,8 +266,9 @@ export class PeerDriver {
     const text = `the peer has stopped: ${messageOf(cause)}`;
     const error = new TabringError('store-failed', text, { cause });
     this.stop();
-    if (!(cause instanceof UnreadableItem && isOnDemand(store)))
+    if (!(cause instanceof UnreadableItem && isOnDemand(store))) {
       return this.#options.onFatal(error);
+    }
     store.suspect(); // The next run finds the damage at its start.
     this.#options.onStoreLost(error);
   }
@@ -274,9 +276,10 @@ export class PeerDriver {
   /** Decodes the remaining items in short tasks, so that a step which needs many slots finds them ready. */
   async #readAhead(): Promise<void> {
     const items = this.#options.image.parsed?.replicas.itemTable;
+    if (!items) return;
     const slices = new Slices();
     try {
-      while (!this.#isStopped && items?.readAhead(READ_AHEAD_COUNT)) {
+      while (!this.#isStopped && items.readAhead(READ_AHEAD_COUNT)) {
         if (slices.isOver) await slices.next();
       }
     } catch (cause) {

@@ -41,8 +41,9 @@ describe('parts of the library that the first tab loads after it has joined', ()
       const loaded = Promise.all(LATE_PARTS.map(part => untilLoaded(context, part)));
       served.reach();
       // The page has fetched them by itself. This waits for the files that they import.
-      for (const request of await loaded)
+      for (const request of await loaded) {
         await first.page.evaluate(`import('${request.url()}').then(() => {})`);
+      }
       await first.page.route('**/*', route => route.abort());
       await first.evaluate(() => window.ring!.continueWithout());
       assert.equal(await get(await openPeer(browser), 'greeting'), 'hello');

@@ -498,8 +498,9 @@ export class Lineages {
     const keeper = this.#parts.keeper();
     if (!keeper) return answer(null, true);
     const host = keeper.upkeep.value?.host;
-    if (!host)
+    if (!host) {
       return keeper.upkeep.run(() => this.#parts.links.isOpen(from) && this.#onAsk(from, ask, out));
+    }
     // Other slots of this network may lack their majority, even if none of this peer's does. A network that merged into
     // it would wait for those.
     const answerAsStaying = (): void =>
