@@ -9,22 +9,22 @@ import type {
   PeerInput,
   PeerOp,
 } from '../core/peer/contract.ts';
+import { UnreadableItem } from '../core/replication/content/unread-item.ts';
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
 import type { IceServers, Link } from './link/link.ts';
 import type { PipeLink } from './link/pipe-link.ts';
 import { OpenCalls, type CallResult, type Line } from './open-calls.ts';
+import type { OpenedImage } from './open-store.ts';
+import { Slices } from './slices.ts';
 import type { PageProfile } from './page-profile.ts';
-import { Part } from './part.ts';
+import { upkeepPart } from './late-parts.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { PeerLinks, type Negotiate } from './peer-links.ts';
-import { isOnDemand, type PeerStore, type StoreImage } from './store/peer-store.ts';
+import { isOnDemand, type PeerStore } from './store/peer-store.ts';
 import { WriteGate } from '../core/peer/write-gate.ts';
 import { PageGateStore } from './store/gate-store.ts';
 import type { LinkTraffic, Traffic } from './traffic.ts';
-
-/** The code that keeps replicas: a peer needs it only once it has a place. */
-export const keepingPart = new Part(() => import('../core/peer/keeping.ts'));
 
 /**
  * After this long without a step another page may be running the peer: data that it has read and not yet sent could
@@ -34,6 +34,10 @@ export const STALL_MS = 2_000;
 
 /** The size of the large values that a peer keeps in memory besides on disk. */
 const CACHE_BYTES = 16 * 2 ** 20;
+
+/** The page's first calls come before the items that no call has needed. */
+const READ_AHEAD_AFTER_MS = 100;
+const READ_AHEAD_COUNT = 128;
 
 /** Options that all peers of a page share. */
 export type PagePeerOptions = {
@@ -52,7 +56,7 @@ export type PagePeerOptions = {
 export type DriverOptions = PagePeerOptions & {
   readonly store: PeerStore;
   /** The content of the store when it was opened, just now. */
-  readonly image: StoreImage;
+  readonly image: OpenedImage;
   readonly negotiate: Negotiate;
   /** The bootstrap's id of this page, if newcomers are sent to this peer. */
   readonly contactPage?: string;
@@ -95,13 +99,11 @@ export class PeerDriver {
   );
   readonly #inputs: PeerInput[] = [];
   readonly #gate: WriteGate;
+  readonly #stopWaiting: () => void;
   #nextCall = 1;
   #lastStepMs: number;
   #isStepping = false;
-  /**
-   * Inputs wait until the code that keeps replicas is loaded, or until the store has confirmed that this run still
-   * owns it.
-   */
+  /** Inputs wait until the store has confirmed that this run still owns it. */
   #isHeldUp = false;
   #isStopped = false;
 
@@ -149,10 +151,16 @@ export class PeerDriver {
       ...(version && { version }),
       ...(options.profile && { profile: options.profile.current }),
       takeBackVotes: id => this.#gate.takeBackVotes(id),
-      keeping: () => keepingPart.use(),
+      upkeep: upkeepPart.loaded,
     });
     this.#carryOut(this.peer.start());
-    if (keepingPart.loaded === null) this.#waitForKeeping();
+    this.#stopWaiting = upkeepPart.onLoad(code => this.step({ type: 'upkeep', code }));
+    if (image.unread) {
+      this.#timers.set(
+        'driver.readAhead',
+        clock.after(READ_AHEAD_AFTER_MS, () => void this.#readAhead()),
+      );
+    }
   }
 
   get isStopped(): boolean {
@@ -233,6 +241,7 @@ export class PeerDriver {
     this.#timers.clear();
     this.#links.close();
     this.#gate.stop();
+    this.#stopWaiting();
     const waiting = new Set(this.#inputs.map(callOf));
     this.#calls.end(call => waiting.has(call) || this.peer.calls.isWaiting(call));
   }
@@ -245,27 +254,37 @@ export class PeerDriver {
         this.#carryOut(this.peer.step(next));
       }
     } catch (cause) {
-      // A fault of our own, not of another peer: the further steps of this peer could not be trusted.
-      this.stop();
-      this.#options.onFatal(
-        new TabringError('store-failed', `the peer has stopped: ${messageOf(cause)}`, { cause }),
-      );
+      this.#onFault(cause);
     } finally {
       this.#isStepping = false;
     }
   }
 
-  /**
-   * Holds inputs until the part is loaded; links are opened meanwhile. The owner of the run loads the part, too, and
-   * handles its failure.
-   */
-  #waitForKeeping(): void {
-    this.#isHeldUp = true;
-    const goOn = (): void => {
-      if (this.#wallMs() - this.#lastStepMs > STALL_MS) this.#checkStore();
-      else this.#goOn();
-    };
-    keepingPart.load().then(goOn, () => this.stop());
+  /** A fault of our own, not of another peer: the further steps of this peer could not be trusted. */
+  #onFault(cause: unknown): void {
+    const { store } = this.#options;
+    const text = `the peer has stopped: ${messageOf(cause)}`;
+    const error = new TabringError('store-failed', text, { cause });
+    this.stop();
+    if (!(cause instanceof UnreadableItem && isOnDemand(store))) {
+      return this.#options.onFatal(error);
+    }
+    store.suspect(); // The next run finds the damage at its start.
+    this.#options.onStoreLost(error);
+  }
+
+  /** Decodes the remaining items in short tasks, so that a step which needs many slots finds them ready. */
+  async #readAhead(): Promise<void> {
+    const items = this.#options.image.parsed?.replicas.itemTable;
+    if (!items) return;
+    const slices = new Slices();
+    try {
+      while (!this.#isStopped && items.readAhead(READ_AHEAD_COUNT)) {
+        if (slices.isOver) await slices.next();
+      }
+    } catch (cause) {
+      this.#onFault(cause);
+    }
   }
 
   #goOn(): void {

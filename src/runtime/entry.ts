@@ -8,11 +8,12 @@ import type { Clock } from './clock.ts';
 import type { ContactFinder } from './contact-finder.ts';
 import type { HostedPeer } from './hosted-peer.ts';
 import type { Siblings } from './lifecycle/siblings.ts';
+import { webRtcPart } from './link/web-rtc.ts';
 import type { OwnStore } from './store/own-store.ts';
-import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import type { LazyImage, PeerStore, StoreImage } from './store/peer-store.ts';
 import { claimPlaced, isAnyPlaced, type LockedStoreClaim } from './store/store-claims.ts';
 import { openStore } from './open-store.ts';
-import { pause } from './wait.ts';
+import { pause, unlessAborted } from './wait.ts';
 
 /** Pause between two attempts to join. */
 const RETRY_MS = 300;
@@ -22,10 +23,13 @@ const LOOK_MS = 100;
 /** A tab that has had a store of the network for this long, and neither joins nor releases it, is frozen. */
 const IN_USE_MS = 10_000;
 
+/** The head start of offline rows. Each of their requests would otherwise queue behind those of a large store. */
+const FIRST_ROWS_MS = 60;
+
 /** The page's own store, with its content when it was opened. */
 type Opened = {
   readonly store: PeerStore;
-  readonly image: StoreImage;
+  readonly image: LazyImage;
   /** Whether the peer has a place on a ring to which it can return. */
   readonly hasPlace: boolean;
 };
@@ -46,6 +50,8 @@ export type EntryOptions = {
   readonly ended: AbortSignal;
   /** The page's peer was on the ring until just now: other peers know its id. */
   readonly isReturning: boolean;
+  /** `join` resolves at `onClaimed`, and the page then reads its offline rows. */
+  readonly isEarly?: boolean;
   /** Begins a run of the page's own peer. */
   run(store: PeerStore, image: StoreImage): HostedPeer;
   /**
@@ -186,6 +192,7 @@ export class Entry {
     if (claim.peer) {
       siblings.keep(claim.peer);
       this.#options.onClaimed?.(claim.peer);
+      if (this.#options.isEarly) await pause(this.#options.clock, FIRST_ROWS_MS, signal);
     }
     const image = await openStore(claim.store);
     signal.throwIfAborted();
@@ -211,11 +218,17 @@ export class Entry {
     contacts: Parameters<ContactFinder['contact']>[0],
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { finder, clock, onTrace } = this.#options;
+    const { finder, clock, isReturning, onTrace } = this.#options;
     const driver = running.then(own => own.driver);
     driver.catch(() => {}); // Reported by `running`.
+    // Other peers would wait in vain for a newcomer that cannot make links. A returning page may be offline.
+    const loaded = isReturning ? null : unlessAborted(webRtcPart.load(), signal);
     // A store that cannot be opened is reported at once, even while contacts are being called.
-    const [isMet, own] = await Promise.all([finder.contact(contacts, driver, signal), running]);
+    const [isMet, own] = await Promise.all([
+      finder.contact(contacts, driver, signal),
+      running,
+      loaded,
+    ]);
     if (isMet) {
       if (await own.join(signal)) return true;
       onTrace('bootstrap', 'the join was not accepted: looking for members again');
@@ -244,7 +257,7 @@ export class Entry {
     const { store, onTrace } = this.#options;
     this.#own?.stop();
     this.#own = null;
-    const isEmpty = image.records.length === 0 && image.damaged.length === 0;
+    const isEmpty = image.records.length === 0 && image.damaged.length === 0 && !image.unread;
     try {
       await (isEmpty ? store.destroy() : store.letGo());
     } catch {

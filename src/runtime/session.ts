@@ -4,13 +4,15 @@ import { Adoption, type AdoptionConfig, type Hosted } from './adoption/adoption.
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
 import { pageLocks } from './page-locks.ts';
 import { deadline, unlessAborted } from './wait.ts';
-import { keepingPart, type PagePeerOptions, type PeerDriver } from './driver.ts';
+import type { PagePeerOptions, PeerDriver } from './driver.ts';
 import { Entry } from './entry.ts';
 import { HostedPeer } from './hosted-peer.ts';
+import { loadLateParts } from './late-parts.ts';
 import { Siblings } from './lifecycle/siblings.ts';
 import { SuspendedPages } from './lifecycle/suspended-pages.ts';
 import type { IceServers } from './link/link.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
+import { inNextTask } from './next-task.ts';
 import { PagePeers } from './page-peers.ts';
 import { ContactFinder } from './contact-finder.ts';
 import type { Session, SessionListener } from './session-contract.ts';
@@ -41,6 +43,8 @@ export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> &
     readonly bootstrap: Bootstrap;
     /** Whether the peer was on the ring until just now. */
     readonly isReturning?: boolean;
+    /** Whether `join` resolves as soon as the store is claimed. */
+    readonly isEarly?: boolean;
     /** Provides the peer's store, and takes it back when the session has ended. */
     readonly store: OwnStore;
   };
@@ -58,6 +62,7 @@ export class PageSession implements Session {
   readonly #finder: ContactFinder;
   readonly #entry: Entry;
   #iceServers: IceServers = [];
+  #isLoading = false;
   #adoption: Adoption | null = null;
   /** The start of the session: its store is released only after it has settled. */
   #starting: Promise<void> | null = null;
@@ -142,7 +147,6 @@ export class PageSession implements Session {
     // A suspended page looks like a member that never answers.
     const stopLooking = clock.after(SLOW_ENTRY_MS, () => void this.#suspended.rescue());
     const hasFounded = await this.#entry.enter(signal).finally(stopLooking);
-    await unlessAborted(keepingPart.load(), signal); // A founder has its place only after that.
     const damagedCount = this.driver?.peer.counters.get('store.damaged') ?? 0;
     if (damagedCount > 0) {
       this.#options.onTrace(
@@ -162,6 +166,13 @@ export class PageSession implements Session {
     }
     signal.throwIfAborted();
     this.#suspended.offerStores();
+    inNextTask(() => this.#loadLateParts()); // After `join` has resolved.
+  }
+
+  #loadLateParts(): void {
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    loadLateParts(this.#options.clock, this.#ended.signal, this.#options.onCodeMissing);
   }
 
   /**
@@ -292,6 +303,8 @@ export class PageSession implements Session {
   }
 
   #onEvent(event: PeerEvent): void {
+    // A founder still waits for the peers that it adopts, and they may be of another network.
+    if (event.type === 'link.up' && this.#own?.hasPlace) this.#loadLateParts();
     if (event.type === 'ring.isolated') void this.#finder.onIsolated();
     if (event.type === 'ring.probe') void this.#finder.probe();
     const isSilent = event.type === 'detector.suspect' || event.type === 'link.down';

@@ -31,9 +31,10 @@ export class AlwaysOnMark {
     const keeper = this.#parts.keeper();
     if (!keeper || out.now < this.#nextMs || keeper.awaited().share > 0) return;
     this.#nextMs = Infinity;
-    keeper.host.markAlwaysOn(isWritten => {
+    const onDone = (isWritten: boolean): void => {
       this.#isWritten = isWritten;
       this.#nextMs = out.now + RETRY_MS;
-    }, out);
+    };
+    keeper.upkeep.run(({ host }) => host.markAlwaysOn(onDone, out));
   }
 }
