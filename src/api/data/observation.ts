@@ -10,9 +10,12 @@ import {
   type ObservedRows,
 } from '../../core/replication/observation/observe-contract.ts';
 import type { ElementRange } from '../../core/replication/content/partition-key.ts';
+import { toSortKey } from '../../core/replication/content/partition-page.ts';
 import type { Version } from '../../core/replication/content/version.ts';
-import type { KeyChange } from '../../core/replication/observation/observed-commits.ts';
-import { keepingPart } from '../../runtime/driver.ts';
+import {
+  ObservedCommits,
+  type KeyChange,
+} from '../../core/replication/observation/observed-commits.ts';
 import { checkFunction, checkKey, invalid } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
 
@@ -139,7 +142,7 @@ export class Observations {
     const distinct = [...new Set(keys.map(checkKey))];
     if (distinct.length === 0) throw invalid('keys must not be empty');
     this.#check(observer, distinct.length);
-    const commits = new (keepingPart.use().ObservedCommits)(distinct, {
+    const commits = new ObservedCommits(distinct, {
       read: (key, onVersion) => void this.#readVersion(key).then(onVersion),
       after: (delayMs, callback) => this.#ports.after(delayMs, callback),
       tell: changes =>
@@ -163,7 +166,6 @@ export class Observations {
     options: Pick<ObserveOptions, 'signal'>,
   ): () => void {
     this.#check(observer, 1);
-    const { toSortKey } = keepingPart.use().partitions;
     const tell = (changes: readonly KeyChange[]): void =>
       observer(
         changes.map(({ key, value, version, isGap }) => {

@@ -1,7 +1,13 @@
 import { assert } from '../../core/kernel/machine.ts';
 import type { Storable, Value } from '../../core/kernel/value.ts';
-import type { RangeOptions } from '../../core/replication/content/partition-page.ts';
-import { keepingPart } from '../../runtime/driver.ts';
+import {
+  ReadRanges,
+  checkPage,
+  checkRange,
+  checkSortKey,
+  partitionKey,
+  type RangeOptions,
+} from '../../core/replication/content/partition-page.ts';
 import { checkPartitionName, decodeValue, encodeValue, isLocalRead } from '../arguments.ts';
 import type { Calls } from '../calls/calls.ts';
 import type { Versioned } from './key-version.ts';
@@ -84,7 +90,6 @@ export class RingPartition<T = Value> implements Partition<T> {
   }
 
   async size(options: CallOptions = {}): Promise<PartitionSize> {
-    const { partitionKey, checkRange } = keepingPart.use().partitions;
     const partition = partitionKey(this.name);
     const all = { partition, range: checkRange({}), isReverse: false, countMax: ALL_ROWS };
     const result = await this.#ports.read({ type: 'getRange', ...all, wantsSize: true }, options);
@@ -108,7 +113,7 @@ export class RingPartition<T = Value> implements Partition<T> {
 
   /** Reads through a transaction, which need not commit if the range was read as a snapshot. */
   async range(range: RangeOptions & GetOptions = {}): Promise<RangePage<T>> {
-    keepingPart.use().partitions.checkPage(range);
+    checkPage(range);
     if (isLocalRead(range)) return this.#localRange(range);
     return runTransaction(
       this.#ports,
@@ -122,14 +127,12 @@ export class RingPartition<T = Value> implements Partition<T> {
     observer: (changes: readonly ObservedRowChange<T>[]) => void,
     options: Pick<ObserveOptions, 'signal'> = {},
   ): () => void {
-    const { partitionKey, checkRange } = keepingPart.use().partitions;
     const tell = observer as (changes: readonly ObservedRowChange[]) => void;
     const partition = partitionKey(this.name);
     return this.#observations.observeRange(partition, checkRange(range), tell, options);
   }
 
   async #localRange(options: RangeOptions & CallOptions): Promise<RangePage<T>> {
-    const { partitionKey, ReadRanges } = keepingPart.use().partitions;
     const ranges = new ReadRanges(async query => {
       const result = await this.#ports.read({ type: 'getRange', ...query, isLocal: true }, options);
       assert(result.type === 'rows', 'a read of a range is answered with rows');
@@ -140,7 +143,6 @@ export class RingPartition<T = Value> implements Partition<T> {
   }
 
   #keyOf(sortKey: string): string {
-    const { partitionKey, checkSortKey } = keepingPart.use().partitions;
     return partitionKey(this.name) + checkSortKey(sortKey);
   }
 }

@@ -6,9 +6,13 @@ import type { Priority } from '../../core/peer/call-lanes.ts';
 import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
 import { PLAN_ITEMS_MAX } from '../../core/replication/locks/plan.ts';
 import { isItemOf } from '../../core/replication/content/partition-key.ts';
-import type { RangeOptions, ReadRanges } from '../../core/replication/content/partition-page.ts';
+import {
+  ReadRanges,
+  checkSortKey,
+  partitionKey,
+  type RangeOptions,
+} from '../../core/replication/content/partition-page.ts';
 import { contentOf, elementKey, setKey } from '../../core/replication/content/set-key.ts';
-import { keepingPart } from '../../runtime/driver.ts';
 import { pause } from '../../runtime/wait.ts';
 import {
   checkFunction,
@@ -329,7 +333,6 @@ class TransactionRun implements Transaction {
 
   partition(name: string): TransactionPartition {
     this.#check();
-    const { partitionKey, checkSortKey } = keepingPart.use().partitions;
     const partition = partitionKey(checkPartitionName(name));
     const keyOf = (sortKey: string): string => partition + checkSortKey(sortKey);
     return {
@@ -357,7 +360,7 @@ class TransactionRun implements Transaction {
     this.#check();
     this.#openCount += 1;
     try {
-      this.#ranges ??= new (keepingPart.use().partitions.ReadRanges)(async query => {
+      this.#ranges ??= new ReadRanges(async query => {
         this.#checkCount();
         const result = await this.#call({ type: 'getRange', ...query }, 'repeatable');
         if (result.type !== 'rows') throw this.#refusalOfRead(result);
@@ -513,7 +516,6 @@ function versionsOf(
   lineage: string,
 ): Commit<unknown>['versionOf'] {
   return (name: string, sortKey?: string) => {
-    const { partitionKey, checkSortKey } = keepingPart.use().partitions;
     const key =
       sortKey === undefined
         ? checkKey(name)

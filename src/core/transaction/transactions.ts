@@ -1,4 +1,5 @@
 import { Alarm } from '../kernel/alarm.ts';
+import type { LateCode } from '../kernel/late.ts';
 import type { Change, PeerId } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
@@ -21,7 +22,7 @@ import { TransactionClient } from './client.ts';
 import { Foreground } from './foreground.ts';
 import { Forgetting } from './forgetting.ts';
 import { Acceptor } from './acceptor.ts';
-import { FormerLeader } from './former/leader.ts';
+import type { FormerLeader } from './former/leader.ts';
 import { CASE_PREFIX, ReplicatedManager } from './former/replicated-manager.ts';
 import type { LeadResult } from './ballots.ts';
 import { HeldRequests } from './held-requests.ts';
@@ -91,6 +92,7 @@ export class Transactions {
       readonly register: RegisterClient;
       readonly router: NameRouter<TransactionRequest, TransactionRouted>;
       readonly whereabouts: Whereabouts;
+      readonly upkeep: LateCode<{ readonly FormerLeader: typeof FormerLeader }>;
       readonly takeBackVotes?: (id: TransactionId) => boolean;
     },
     records: TransactionRecords,
@@ -142,11 +144,11 @@ export class Transactions {
     });
     this.#held = new HeldRequests(replicas);
     this.#acceptor = new Acceptor(this.#parts, id => this.#participant.endOf(id));
-    const formerLeader = new FormerLeader(this.#parts);
+    const formerLeader = by.upkeep.map(code => new code.FormerLeader(this.#parts));
     this.#orphans = new Orphans(this.#parts, {
       orphaned: (id, plan) => {
         if (plan.home !== undefined) return this.#lead(id, plan);
-        formerLeader.lead(id, plan, out, result => this.#onLeadEnd(id, plan, result));
+        formerLeader.value?.lead(id, plan, out, result => this.#onLeadEnd(id, plan, result));
       },
       untold: (id, plan, outcome) => this.#onLed(id, plan, outcome),
       decided: (id, outcome) => this.#onOutcome({ id, outcome }),

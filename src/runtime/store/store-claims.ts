@@ -1,5 +1,6 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
+import { COLOUR_COUNT, colourIndexOf } from '../../core/kernel/peer-colour.ts';
 import { pageLocks } from '../page-locks.ts';
 import { tryStorage } from '../web-storage.ts';
 import { withinDeadline } from './deadline.ts';
@@ -52,7 +53,7 @@ export async function claimStore(options: ClaimStoreOptions): Promise<LockedStor
   return (
     (await claimAnyOrphan(from, peers, held)) ??
     (await takeOver(from, await seek(null, held))) ??
-    (await createStore(locks, network))
+    (await createStore(locks, network, distinctPeerId(peers)))
   );
 }
 
@@ -277,8 +278,19 @@ export async function makeStoreOf(options: {
   }
 }
 
-async function createStore(locks: LockManager, network: string): Promise<LockedStoreClaim> {
-  const peer = createPeerId();
+/** A new id whose colour none of these peers has, while one is free, so that a user can tell the tabs apart. */
+function distinctPeerId(others: readonly PeerId[]): PeerId {
+  const taken = new Set(others.map(colourIndexOf));
+  let peer = createPeerId();
+  while (taken.size < COLOUR_COUNT && taken.has(colourIndexOf(peer))) peer = createPeerId();
+  return peer;
+}
+
+async function createStore(
+  locks: LockManager,
+  network: string,
+  peer: PeerId,
+): Promise<LockedStoreClaim> {
   const lock = await tryLock(locks, storeNameOf(network, peer));
   if (lock === null) {
     throw new TabringError('store-failed', 'the Web Lock for a new peer id is already held');

@@ -90,10 +90,9 @@ async function runAndFlush(workspace: Workspace, invocation: Invocation): Promis
 /** Implements `Space.inspect`. */
 export async function inspect(tab: Tab, ref: Ref, options: WaitOptions): Promise<Inspection> {
   const wait = sharedDeadline(tab.environment, checkWait(options));
-  const [found, { count: backlog }] = await Promise.all([
-    readObject(tab, ref, wait),
-    readBacklog(tab.ring, ref, wait),
-  ]);
+  // One after the other: a parallel read that waits in line would outlast the failure of the first.
+  const found = await readObject(tab, ref, wait);
+  const { count: backlog } = await readBacklog(tab.ring, ref, wait);
   const isDeleted = found.head?.status === 'deleted' || !reaches(ref, found.head);
   const { head, state } = isDeleted ? { head: null, state: null } : found;
   const rows = rowsOf(tab, ref, wait);

@@ -66,9 +66,9 @@ const quorums = mutantsOf({
       why: 'Two peers answer for one cell.',
     },
     'answers-counted-across-epochs': {
-      source: `    this.#view = view;
+      source: `    this.#beganMs = out.now;
     this.#answers.clear();`,
-      replacement: `    this.#view = view;`,
+      replacement: `    this.#beganMs = out.now;`,
       why: 'Half a majority of the old group and half of one of the new.',
     },
     'answer-of-any-epoch-counted': {
@@ -77,7 +77,7 @@ const quorums = mutantsOf({
       why: 'The same, when an answer comes late.',
     },
     'peers-counted-for-cells': {
-      source: `if (this.#answers.size >= this.#question.neededCount) return this.#finish();`,
+      source: `if (this.#answers.size >= this.#question.neededCount) return this.#onEnough(view, out);`,
       replacement: `const peers = new Set([...this.#answers.keys()].map(replica => view.owners[replica]));
     if (peers.size > new Set(view.owners).size / 2) return this.#finish();`,
       why: 'Most of the peers may own the fewest of the cells.',

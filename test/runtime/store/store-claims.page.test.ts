@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
+import { peerColour } from '../../../src/elements/shared/names.ts';
 import type { StoreClaim } from '../../../src/runtime/store/peer-store.ts';
 import { claimOrphans, claimPlaced, claimStore } from '../../../src/runtime/store/store-claims.ts';
 import {
@@ -80,6 +81,16 @@ describe('claims of stores', () => {
   async function peersOf(some: readonly StoreClaim[]): Promise<string[]> {
     return Promise.all(some.map(async ({ store }) => (await store.open()).peer));
   }
+
+  it('gives the tabs of a browser different colours, until all twelve are taken', async () => {
+    const colours: string[] = [];
+    for (let i = 0; i < 13; i++) {
+      const one = (await claimStore({ network }))!;
+      claims.push(one);
+      colours.push(peerColour(one.peer));
+    }
+    expect(new Set(colours.slice(0, 12)).size).to.equal(12);
+  });
 
   it('makes a new store, in IndexedDB, when there is none', async () => {
     const one = await claim();

@@ -55,8 +55,9 @@ describe('a client that was offline for long', () => {
       const { db, id, client } = await club.admit('writer', { offline: true });
       await db.comments.insert(text('a', id));
       post.door.isDown = true;
-      for (let count = 1; count <= 300; count++)
+      for (let count = 1; count <= 300; count++) {
         await db.comments.update('a', { text: `${count}` });
+      }
       await club.sim.sleep(120_000);
       post.door.isDown = false;
       await outbox(client).flush();

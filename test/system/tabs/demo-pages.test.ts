@@ -30,6 +30,29 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await checkInvitation(page);
   },
 
+  /** Without a signaling server. `rooms.test.ts` has guests in other browsers. */
+  async Rooms(page) {
+    await assertOnFirstScreen(page.getByText('Choir practice'));
+    const [guest] = await Promise.all([
+      page.waitForEvent('popup'),
+      page.getByRole('button', { name: 'Open a guest’s window' }).click(),
+    ]);
+    await guest.getByText('You are invited').waitFor();
+    await assertAccessible(guest, 'invited');
+    await guest.getByRole('button', { name: 'Accept the invitation' }).click();
+    await guest.getByText('Choir practice').waitFor();
+    await page.getByRole('button', { name: 'Invite', exact: true }).click();
+    await page.getByText('The link works once').waitFor();
+    await page.getByRole('button', { name: /^Remove/ }).click();
+    await page.getByText('Level and 1 device').click();
+    await page.getByRole('switch').check();
+    await page.getByText('Refused by the gateway').nth(3).waitFor();
+    await assertAccessible(page, 'with a guest');
+    await page.getByRole('button', { name: 'Remove for good' }).click();
+    await guest.getByText('Your access was removed').waitFor();
+    await guest.close();
+  },
+
   async Bank(page) {
     await page.getByRole('button', { name: 'Transfer' }).click();
     await page.getByText(', committed.').first().waitFor();

@@ -46,6 +46,8 @@ export type RangeResult =
       readonly rows: readonly RangeRow[];
       /** Whether all rows were there at one moment of the read. */
       readonly isSnapshot: boolean;
+      /** The read took several portions, so it is no snapshot even if nothing was being written. */
+      readonly isPieced?: true;
       /** Deletions up to this counter may be forgotten. */
       readonly collected: number;
       /** With `wantsSize`: the largest size that a replica has reported. */
@@ -258,7 +260,8 @@ export class PartitionReader {
     const isSnapshot =
       reading.portionCount === 1 && areSame(told, upTo(reading.left, end, isReverse));
     const collected = Math.max(0, ...told.map(one => ('collected' in one ? one.collected : 0)));
-    reading.onResult({ rows, isSnapshot, collected });
+    const pieced = reading.portionCount > 1 && { isPieced: true as const };
+    reading.onResult({ rows, isSnapshot, collected, ...pieced });
   }
 
   /** Writes the newest versions to replicas that lack them. */

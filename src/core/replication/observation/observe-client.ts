@@ -273,6 +273,8 @@ export class ObserveClient {
     );
     // Owners that report other keys already come first.
     fit.sort((a, b) => Number(this.#sources.has(b)) - Number(this.#sources.has(a)));
+    // An owner whose tab has ended is not suspected, but it has no link.
+    fit.sort((a, b) => Number(post.isGone(a)) - Number(post.isGone(b)));
     for (const role of observation.range ? (['teller'] as const) : ROLES) {
       if (observation[role]) continue;
       const owner = fit.find(one => one !== observation.teller?.owner);

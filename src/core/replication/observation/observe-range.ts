@@ -130,7 +130,8 @@ export class ObservedRange {
     const query = { partition, range, isReverse: false, countMax: Number.MAX_SAFE_INTEGER };
     const onResult = (result: RangeResult): void => {
       if (turn !== this.#turn) return;
-      const isDone = result.type === 'rows' && (result.isSnapshot || count >= READ_COUNT_MAX);
+      const isDone =
+        result.type === 'rows' && (result.isSnapshot || result.isPieced || count >= READ_COUNT_MAX);
       if (isDone) return this.#open(result, out);
       const pauseMs = READ_PAUSE_MS * Math.min(count + 1, READ_COUNT_MAX);
       const next = result.type === 'rows' ? count + 1 : count;

@@ -3,7 +3,7 @@ import type { RingOutbox } from './ring-outbox/ring-outbox.ts';
 
 /** `<ring-outbox>` in React's JSX. */
 export interface ReactCollectionElements {
-  'ring-outbox': ReactProps<RingOutbox, 'ring' | 'describe'>;
+  'ring-outbox': ReactProps<RingOutbox, 'ring' | 'client' | 'describe'>;
 }
 
 /** @ts-ignore: an application may lack React's types. */

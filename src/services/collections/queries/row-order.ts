@@ -42,6 +42,15 @@ export class RowOrder {
     this.#fields = [{ fields: [...equal.keys(), ...ranges.keys(), ...order, ...indexed] }];
   }
 
+  /** Equal only for orders that select the same rows in the same sequence. */
+  get name(): string {
+    const { equal, ranges, order } = this.#spec;
+    const values = Array.from(equal, ([field, value]) => [field, encodeKey([value])]);
+    const spans = Array.from(ranges, ([field, range]) => [field, intervalOf(range)]);
+    const index = this.#plan && (this.#plan.index?.fields ?? []);
+    return JSON.stringify([this.#key, values, spans, order, index, this.isReversed]);
+  }
+
   idOf(row: StoredRow): RowId {
     return row[this.#key] as RowId;
   }
