@@ -204,6 +204,11 @@ export class Tabring extends RingMessaging {
     return this.#parts.network;
   }
 
+  /** Whether this is a closed network: `join` was given a `secret`. */
+  get hasSecret(): boolean {
+    return this.#parts.options.secret !== null;
+  }
+
   /** The options `signaling` and `iceServers` of `join`, or null, for a layer that opens links of its own. */
   get contactOptions(): { signaling: string | null; iceServers: IceServersOption | null } {
     const { signaling, iceServers } = this.#parts.options;

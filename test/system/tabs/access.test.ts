@@ -29,6 +29,7 @@ describe('a client and a gateway in two browsers', () => {
         ),
         text,
       );
+    assert.match(await peer('serveOpen', lab.signaling.url), /needs a closed network/);
     const { address, secret } = await peer('serve', lab.signaling.url);
     const id = await client('connect', lab.signaling.url, address, secret);
     assert.equal(await client('insert', 'a', id, 900_000), 'committed');

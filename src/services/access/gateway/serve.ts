@@ -41,6 +41,12 @@ export async function serveWith(
   checkCrypto();
   const reporter = reporterOf(ring.environment, onError);
   const isSimulated = simulatedStorage(ring, 'access', () => true) ?? false;
+  if (!isSimulated && ring.contactOptions.signaling !== null && !ring.hasSecret) {
+    throw new AccessError(
+      'invalid-argument',
+      'a gateway needs a closed network, or any client could join as a peer and bypass the rules: pass secret to Tabring.join, or TABRING_SECRET to tabring-member',
+    );
+  }
   const parts: GatewayParts = {
     ring,
     version,

@@ -29,6 +29,12 @@ const access = {
     const { address } = await gateway.create();
     return { address, secret: (await gateway.invite({ level: 'writer' })).secret };
   },
+  async serveOpen(signaling: string) {
+    const ring = await Tabring.join({ network: 'open', signaling });
+    const outcome = await serve(ring, { rules: [] }).then(({ status }) => status, String);
+    await ring.leave();
+    return outcome;
+  },
   async connect(signaling: string, address: string, secret: string) {
     client = await connect({ network: 'access', address, signaling });
     notes = collection(client, 'notes', { row });
