@@ -39,6 +39,12 @@ import { WriteQueue } from './write-queue.ts';
 
 const NOTHING: Found = new Map();
 
+/**
+ * The names of stores with an item that could not be read, whose next `open` checks all items. A peer that restarts
+ * while it joins gets a new object for the same store.
+ */
+const suspects = new Set<string>();
+
 /** How long replaced and deleted values may stay in the journal and the blocks. */
 const FOLD_AFTER_MS = 10_000;
 
@@ -75,8 +81,6 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   #ownedAtMs = 0;
   /** There are writes that a loss of power may undo. */
   #isFlushDue = false;
-  /** An item could not be read, so the next `open` checks all of them. */
-  #isSuspect = false;
   #wasConnected = false;
   /** Just created, for a first run that has not begun: there is nothing to take over or to read. */
   #isNew = false;
@@ -154,7 +158,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
         {
           journal,
           largeBytes: this.largeBytes,
-          values: this.#isSuspect ? 'check' : 'skip',
+          values: suspects.has(this.#name) ? 'check' : 'skip',
           decodedCountMax,
         },
         keys => readEach(database, 'items', keys),
@@ -164,7 +168,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       const isLate = Math.abs(Date.now() - ownedAtMs) >= FENCED_MS;
       if (isLate && !(await this.#isOwner())) throw supersededError();
       if (this.#isClosed) throw closedError();
-      this.#isSuspect = false;
+      suspects.delete(this.#name);
       this.#journal = journal;
       this.#foldSoon();
       this.#writes = new WriteQueue((changes, durability) =>
@@ -188,7 +192,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   }
 
   suspect(): void {
-    this.#isSuspect = true;
+    suspects.add(this.#name);
   }
 
   async makeRoom(changes: readonly Change[]): Promise<void> {

@@ -3,6 +3,7 @@ import { Tabring } from '../../../src/index.ts';
 import { openStore } from '../../../src/runtime/open-store.ts';
 import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { expectCode } from '../../support/errors.ts';
+import { until } from '../../support/promises.ts';
 
 const KEYS = Array.from({ length: 1_100 }, (_, i) => `key ${i}`);
 
@@ -20,17 +21,16 @@ describe('a store with many items', () => {
     await ring.export(); // Flushes: until then, a value may be on disk only in its transaction's record.
     await ring.leave();
 
+    new IndexedDbStore({ network, peer: ring.id }).suspect();
     const store = new IndexedDbStore({ network, peer: ring.id });
+    expect((await openStore(store)).unread, 'after a suspicion').to.equal(undefined);
     expect((await openStore(store)).unread).to.have.length(KEYS.length);
     await store.write([{ table: 'items', key: 'forged', value: 'no item' }], 'strict');
     await store.close();
     ring = await Tabring.join({ network });
-    const found = new Promise<void>(resolve =>
-      ring.on('trace', ({ entry }) => entry.text.startsWith('damaged records') && resolve()),
-    );
     const stop = new AbortController();
     const reading = ring.get('forged', { signal: stop.signal });
-    await found;
+    await until(() => ring.snapshot().counters['store.damaged'] === 1);
     expect(await ring.get('key 0')).to.equal('key 0');
     stop.abort();
     await expectCode(reading, 'aborted');
