@@ -99,6 +99,7 @@ export class Supervisor {
   #budgets: ReadonlyMap<PeerId, Budget> = new Map();
   /** The place that the peer asks for during `restartAt`. */
   #relocation: PeerConfig['relocation'] | null = null;
+  #destination: PeerConfig['destination'] | null = null;
   #ending: Promise<void> = Promise.resolve();
 
   constructor(options: CheckedOptions, ports: SupervisorPorts) {
@@ -358,6 +359,7 @@ export class Supervisor {
       onLineageConflict: settleConflicts(onLineageConflict, dispatch),
       ...config,
       ...(this.#relocation && { relocation: this.#relocation }),
+      ...(this.#destination && { destination: this.#destination }),
       messaging: { ...config?.messaging, broadcast: { merge, ...config?.messaging?.broadcast } },
     };
   }
@@ -449,6 +451,9 @@ export class Supervisor {
   #onEvent(event: PeerEvent): void {
     if (event.type === 'calls.waiting') return this.calls.onWaiting();
     if (event.type === 'lineage.replaced') return this.continuer.startUnasked();
+    if (event.type === 'lineage.over') {
+      this.#destination = { peer: this.self.peer, lineage: event.lineage };
+    }
     if (this.#ports.onEvent(event)) return;
     const line = describeEvent(event);
     if (line) this.trace(line.topic, line.text, line.data);

@@ -54,6 +54,7 @@ import type {
 } from '../transaction/transaction-contract.ts';
 import type { BulkReport } from './bulk-queue.ts';
 import type { Waited } from './call-queue.ts';
+import type { Lineage } from '../replication/views/view.ts';
 import type * as upkeep from './upkeep.ts';
 import type { StoredContent, StoredRecords } from './records.ts';
 import type { PaceConfig } from './pace.ts';
@@ -259,6 +260,8 @@ export type PeerConfig = {
   readonly transactions?: Partial<TransactionConfig>;
   /** This peer asks for this position instead of the one in its store. Other peers of the page ignore it. */
   readonly relocation?: { readonly peer: PeerId; readonly position: Id };
+  /** The network for which this peer has last emptied its store. Other peers of the page ignore it. */
+  readonly destination?: { readonly peer: PeerId; readonly lineage: Lineage };
   /** How long a browser that is new to the network is on probation. */
   readonly probationMs?: number;
   /** The age from which a larger network may displace an older one. */

@@ -213,7 +213,9 @@ export class PeerModules {
 
   #makeLineages(environment: PeerEnvironment): Lineages {
     const out = this.out;
+    const { destination } = environment.config ?? {};
     return new Lineages({
+      destination: destination?.peer === environment.peer ? destination.lineage : null,
       ring: this.ring.state,
       links: this.links,
       roster: this.roster,

@@ -36,6 +36,8 @@ export interface LineageParts {
   readonly roster: Roster;
   /** Whether the network is old enough to displace an older one. */
   isSettled(lineage: Lineage): boolean;
+  /** The network for which an earlier run has emptied this peer's store. */
+  readonly destination: Lineage | null;
   /** Null until the peer has a place in the ring, and always for a peer without replicas. */
   keeper(): ReplicaKeeper | null;
   isSuspected(peer: PeerId): boolean;

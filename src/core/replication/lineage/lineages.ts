@@ -450,6 +450,14 @@ export class Lineages {
     // A guest cannot continue by itself and has nothing to put back, so it becomes a new peer, too.
     const isGuest = this.#parts.roster.own.traits.role === 'guest';
     if (isGuest && !this.#hasPart()) this.#restart(own, out);
+    else this.#leaveIfAstray(own, out);
+  }
+
+  /** After a merge, a third network that is blocked may admit this peer before it learns to send new peers away. */
+  #leaveIfAstray(own: Lineage, out: Out): void {
+    const { destination } = this.#parts;
+    if (this.#isOver || !destination || isSameLineage(destination, own)) return;
+    if (this.#parts.keeper()?.awaited().share && !this.#hasPart()) this.#restart(destination, out);
   }
 
   #onKin(message: LineageKin, out: Out): void {
@@ -536,6 +544,7 @@ export class Lineages {
         this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
         // A new peer asks whoever is next to its future place, and the other network may not have a link to that one.
         this.#tellAway(own, out);
+        this.#leaveIfAstray(own, out);
       }
       // Too few of our peers are present to know: the others may have merged into that network while we were gone.
       this.#ask(from, own, out);
