@@ -51,6 +51,11 @@ export class CallLanes {
     return this.#queues.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
   }
 
+  /** Counts a call that was answered without entering a queue. */
+  count(priority: Priority): void {
+    this.#lanes[priority].started += 1;
+  }
+
   load(priority: Priority, nowMs: number): QueueLoad {
     const { queue, started, totalWaitMs } = this.#lanes[priority];
     const { waitingCount: waiting, begunCount: running, oldestMs } = queue;

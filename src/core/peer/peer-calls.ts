@@ -115,7 +115,9 @@ export class PeerCalls {
     const end: Done = result => out.emit({ type: 'call.done', call, result });
     // A read of the own copy asks nothing of the ring, so it neither waits nor counts for the pace.
     const isTentative = op.type === 'get' && op.willConfirm;
-    if (isTentative && this.#parts.replicas()?.keeper.register.getOwn(op.key, end)) return;
+    if (isTentative && this.#parts.replicas()?.keeper.register.getOwn(op.key, end)) {
+      return this.#reads.count(op.priority ?? 'normal');
+    }
     const queue = this.#queueOf(op);
     if (!queue) return this.#carryOut(op, timeoutMs, end);
     const begin = (): void => {
