@@ -103,6 +103,11 @@ export class Joiner {
   readonly #nonces = new Set<number>();
   /** How often each owner has refused or not answered. */
   readonly #inVain = new Map<PeerId, number>();
+  /**
+   * How often each owner has sent this peer away, in all searches of this run. A tab of release 0.3.0 can do that for
+   * good, while the other peers of its network would accept this one.
+   */
+  readonly #sentAway = new Map<PeerId, number>();
   /** Contacts of another network than that of this peer's store. */
   readonly #foreign = new Set<PeerId>();
   #lastContact: PeerId | null = null;
@@ -117,6 +122,7 @@ export class Joiner {
     this.#fixed = this.#isHomeLost ? null : wish.position;
     this.#races = 0;
     this.#inVain.clear();
+    for (const [owner, count] of this.#sentAway) this.#inVain.set(owner, count);
     // A network that sent a new peer away may accept it the next time.
     if (!this.#parts.state.former) this.#foreign.clear();
     this.#attempt(out);
@@ -157,7 +163,10 @@ export class Joiner {
     if (mode.mode !== 'asking' || mode.nonce !== message.nonce) {
       return out.count('ring.refusalLate'); // It answers an earlier attempt.
     }
-    if (message.type === 'ring.otherLineage') return this.#onForeign(mode.contact, message, out);
+    if (message.type === 'ring.otherLineage') {
+      if (mode.owner) this.#sentAway.set(mode.owner, (this.#sentAway.get(mode.owner) ?? 0) + 1);
+      return this.#onForeign(mode.contact, message, out);
+    }
     const isRaceLost = message.type === 'ring.joinLater' && message.retryMs === 0;
     if (isRaceLost && this.#isRacing) return this.#onRaceLost(mode.contact, out);
     this.#countVain(mode.owner);
