@@ -26,7 +26,7 @@ export const QUOTES: readonly Quote[] = [
   inRow('joined', 'code fetched when `join` resolves'),
   inRow('joined', 'fetched when `join` resolves'),
   inRow('joinedSignaling', 'fetched when `join` resolves, with `signaling`'),
-  inRow('joined', 'the part of that fetched by the `import` statement'),
+  inRow('joinedOthers', 'fetched when `join` resolves, with other tabs'),
   inRow('library', 'the whole `tabring` entry point as one file'),
   inRow('elements', '`tabring-elements.js`: the library and the elements'),
 ];

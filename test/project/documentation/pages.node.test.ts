@@ -105,7 +105,8 @@ describe('the documentation', () => {
     assert.ok(rows.length > 0);
     for (const [, figure = '', title = ''] of rows) {
       const section = sections.find(text => text.startsWith(title));
-      assert.ok(section?.includes(`| ${figure} `), `${figure} is not in "${title}"`);
+      const isThere = [' ', ', '].some(end => section?.includes(`| ${figure}${end}`));
+      assert.ok(isThere, `${figure} is not in "${title}"`);
     }
     for (const [, figure = ''] of read('README.md').matchAll(/\*\*(\d[\d.]*) (?!kB)/g)) {
       const isQuoted = rows.some(([, quoted = '']) => parseFloat(quoted) === Number(figure));
