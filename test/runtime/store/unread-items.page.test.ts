@@ -17,6 +17,7 @@ describe('a store with many items', () => {
     await ring.leave();
     ring = await Tabring.join({ network });
     expect(await Promise.all(KEYS.map(key => ring.get(key)))).to.deep.equal(KEYS);
+    await ring.export(); // Flushes: until then, a value may be on disk only in its transaction's record.
     await ring.leave();
 
     const store = new IndexedDbStore({ network, peer: ring.id });
