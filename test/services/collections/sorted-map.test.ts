@@ -5,7 +5,9 @@ import {
   type MapEntry,
 } from '../../../src/services/collections/runs/sorted-map.ts';
 import { compareKeys, encodeKey } from '../../../src/services/collections/runs/sort-key.ts';
+import { TabringError } from '../../../src/core/kernel/errors.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
+import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 
 const NAME = 'map';
@@ -124,4 +126,45 @@ describe('a sorted map', () => {
     expect(runCount(store)).to.be.above(6);
     expect(await all(map)).to.have.length(30);
   });
+});
+
+describe('a sorted map that makes room for an import', () => {
+  const planned = (from: number) =>
+    Array.from({ length: 1_000 }, (_, index) => ({ key: encodeKey([from + index]), byteCount: 1 }));
+
+  async function mostInOneRun(map: SortedMap, from: number): Promise<number> {
+    const counts = new Map<string, number>();
+    for (const { key } of planned(from)) {
+      const { name } = await map.knownRunOf(key);
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+    }
+    return Math.max(...counts.values());
+  }
+
+  for (const code of ['timeout', 'outcome-unknown'] as const) {
+    it(`has room although a split ends with ${code}`, () =>
+      inVirtualTime(async () => {
+        const { store, map } = await newMap(1);
+        const transaction = store.transaction.bind(store);
+        let count = 0;
+        store.transaction = async (work, options) => {
+          if (++count !== 2) return transaction(work, options); // The first one claims the run.
+          if (code === 'outcome-unknown') await transaction(work, options);
+          throw new TabringError(code, 'the ring is busy');
+        };
+        await map.makeRoom(planned(0));
+        expect(await mostInOneRun(map, 0)).to.be.at.most(240);
+      }));
+  }
+
+  for (const where of ['the same', 'another']) {
+    it(`has room although ${where} tab splits the run for other rows`, () =>
+      inVirtualTime(async () => {
+        const { store, map } = await newMap(1);
+        const other = where === 'another' ? new SortedMap(store, NAME) : map;
+        await Promise.all([map.makeRoom(planned(0)), other.makeRoom(planned(1_000))]);
+        expect(await mostInOneRun(map, 0)).to.be.at.most(240);
+        expect(await mostInOneRun(other, 1_000)).to.be.at.most(240);
+      }));
+  }
 });

@@ -66,6 +66,11 @@ interface Place {
   readonly journal: RunJournal | null;
 }
 
+/** Whether these writes alone are too many for one run. They cannot leave the split to a later call. */
+export function overfills(writes: readonly PlannedWrite[]): boolean {
+  return writes.length > RUN_ROWS_MAX;
+}
+
 /**
  * Splits a run until it is within its limits with what is about to be written there. Returns the runs that it has
  * become, and how many more entries they have room for.
@@ -78,11 +83,11 @@ export async function makeRoomIn(
   const bounds = journal?.isActive ? asBounds(await store.partition(name).get(BOUNDS)) : undefined;
   let isInherited = bounds !== undefined && journal?.isInherited(bounds) === true;
   const room = new Map<string, number>();
+  const options = overfills(writes) ? {} : { timeoutMs: UPKEEP_TIMEOUT_MS };
   let coming = writes;
   // A partition has at most 10,000 entries: as many splits are enough for any run.
   for (let count = 0; count < 100; count++) {
-    const range = { to: KEY_END, timeoutMs: UPKEEP_TIMEOUT_MS };
-    const entries = await entriesOf(store.partition(name), range);
+    const entries = await entriesOf(store.partition(name), { to: KEY_END, ...options });
     const all = withComing(entries, coming);
     if (isInherited && all.length <= INHERITED_ROWS_MAX && bytesIn(all) <= INHERITED_BYTES_MAX) {
       return room.set(name, INHERITED_ROWS_MAX - all.length);
@@ -100,7 +105,7 @@ export async function makeRoomIn(
     const origin = (bounds && (await journal?.beforeSplit({ name, bounds }))) ?? null;
     const split = (tx: StoreTransaction): Promise<RunEntry[]> =>
       splitAt(tx, place, feasible(cuts, entries), origin);
-    const runs = await store.transaction(split, { timeoutMs: UPKEEP_TIMEOUT_MS });
+    const runs = await store.transaction(split, options);
     if (origin) await journal?.afterSplit(origin, runs);
     for (const { name: upper, low, high } of runs) {
       const taken = countBelow(all, high) - countBelow(all, low);

@@ -5,7 +5,7 @@ import { CollectionError } from '../errors.ts';
 import { isWithin, RunDirectory, type RunEntry } from './run-directory.ts';
 import { RunJournal } from './run-journal.ts';
 import { RunLooks } from './run-looks.ts';
-import { makeRoomIn, type PlannedWrite } from './run-split.ts';
+import { makeRoomIn, overfills, type PlannedWrite } from './run-split.ts';
 import { asBounds, BOUNDS, createFirstRun, dropIfEmpty, type Bounds } from './run-upkeep.ts';
 import { behind, compareKeys, KEY_END, KEY_START } from './sort-key.ts';
 import {
@@ -25,6 +25,9 @@ const LOCAL_COUNT_MAX = 2;
 
 /** With more keys the whole directory is read, in a few pages. */
 const MANY_COUNT = 200;
+
+/** How often an import tries to split a run that it would overfill. */
+const SPLIT_ROUNDS_MAX = 3;
 
 const PAGE_SIZE_MAX = 1_000;
 
@@ -58,6 +61,11 @@ export interface RunPlace {
 /** The same with what is stored under the key. */
 export interface Place extends RunPlace {
   readonly value: Value | undefined;
+}
+
+interface RunWrites {
+  readonly run: RunEntry;
+  readonly writes: PlannedWrite[];
 }
 
 interface MapOptions {
@@ -213,7 +221,22 @@ export class SortedMap {
    * In transactions of its own, whatever the caller's is.
    */
   async makeRoom(writes: readonly PlannedWrite[]): Promise<void> {
-    const runs = new Map<string, { readonly run: RunEntry; readonly writes: PlannedWrite[] }>();
+    let due = (await this.#byRun(writes)).filter(one =>
+      this.#looks.isDue(one.run.name, one.writes),
+    );
+    for (let round = 0; round < SPLIT_ROUNDS_MAX && due.length > 0; round++) {
+      for (let at = 0; at < due.length; at += RUNS_AT_ONCE) {
+        const some = due.slice(at, at + RUNS_AT_ONCE);
+        await Promise.all(some.map(one => this.#makeRoomOnce(one.run, one.writes)));
+      }
+      // The split may have failed, or another call may have split the run for its own writes.
+      const crowded = due.flatMap(one => (overfills(one.writes) ? one.writes : []));
+      due = (await this.#byRun(crowded)).filter(one => overfills(one.writes));
+    }
+  }
+
+  async #byRun(writes: readonly PlannedWrite[]): Promise<RunWrites[]> {
+    const runs = new Map<string, RunWrites>();
     // One look at the directory, instead of one for each run that this tab does not know.
     if (writes.length > MANY_COUNT) await this.#directory.list(KEY_START, KEY_END, {});
     for (const write of writes) {
@@ -222,11 +245,7 @@ export class SortedMap {
       known.writes.push(write);
       runs.set(run.name, known);
     }
-    const due = [...runs.values()].filter(one => this.#looks.isDue(one.run.name, one.writes));
-    for (let at = 0; at < due.length; at += RUNS_AT_ONCE) {
-      const some = due.slice(at, at + RUNS_AT_ONCE);
-      await Promise.all(some.map(one => this.#makeRoomOnce(one.run, one.writes)));
-    }
+    return [...runs.values()];
   }
 
   /** Calls at the same time wait for the first of them. */
