@@ -9,9 +9,9 @@ Runs a layer on simulated tabs under faults, and checks the outcome. --seed is t
 and --count the number of seeds (1). The layers and their options:
 
   transactions      the workloads append, bank, set and range in turn, on 5 to 7 peers
-    --older         every second peer runs the core of release 849a641
+    --older         every second peer runs the core of release 0.3.0
   collections       rows, splits and a new index
-    --older         every second tab runs the core of release 849a641
+    --older         every second tab runs the core of release 0.3.0
     --rows N        no faults, but 1,000 to 1,000,000 rows, and what calls cost among them
   queries           queries in transactions against a model, and constraints
     --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds

@@ -34,7 +34,7 @@ export const lineageMet = v.object({
 export const lineageAway = v.object({
   type: v.literal('lineage.away'),
   of: lineage,
-  /** The other network is not one that ours has replaced. Peers of releases without recoveries cannot tell. */
+  /** The other network is not one that ours has replaced. Peers of 0.3.0 and earlier cannot tell. */
   isChecked: v.exactOptional(v.boolean()),
 });
 

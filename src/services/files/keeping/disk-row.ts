@@ -27,7 +27,7 @@ const rowSchema = v.object({
   /** The share of time that the disk is present. */
   presence: v.pipe(amountSchema, v.maxValue(1)),
   seenAt: amountSchema,
-  /** The version of the rules by which the serving tab repairs. Release 849a641 writes none. */
+  /** The version of the rules by which the serving tab repairs. Release 0.3.0 writes none. */
   rules: v.exactOptional(v.number()),
 });
 
