@@ -131,6 +131,7 @@ export class Planner {
       for (const slot of slotsOf(runs)) {
         if (slot >= placement.slotCount) break;
         slots.adopt(slot, offer.view, null);
+        if (!mayReplace(this.#validOffer(slot, out.now), priority)) continue;
         this.#offered.set(slot, {
           ...offer,
           priority,
@@ -190,8 +191,10 @@ export class Planner {
       }
       if (!move || awaited.length > 0) continue;
       const { peer, ...wish } = move;
-      if (peer === ring.self.peer) wishes.set(slot, { isPlanned: true, ...wish });
-      else {
+      if (peer === ring.self.peer) {
+        if (!mayReplace(wishes.get(slot), wish.priority)) continue;
+        wishes.set(slot, { isPlanned: true, ...wish });
+      } else {
         const groups = offers.get(peer) ?? new SlotGroups<Offer>();
         const key = `${viewKey(view)} ${wish.replicas.join()} ${wish.renewed.join()}`;
         groups.add(key, slot, { view, ...wish });
@@ -218,11 +221,16 @@ export class Planner {
     const wishes = new Map<number, Wish>();
     const isWilling = this.isEligible && this.#parts.ring.standing === 'member';
     for (const [slot, offer] of this.#offered) {
-      const isCurrent = isSameEpoch(offer.view, this.#parts.slots.view(slot));
-      if (isWilling && isCurrent && offer.untilMs > nowMs) wishes.set(slot, offer);
+      if (isWilling && this.#validOffer(slot, nowMs)) wishes.set(slot, offer);
       else this.#offered.delete(slot);
     }
     return wishes;
+  }
+
+  #validOffer(slot: number, nowMs: number): Offer | undefined {
+    const offer = this.#offered.get(slot);
+    const isCurrent = offer && isSameEpoch(offer.view, this.#parts.slots.view(slot));
+    return isCurrent && offer.untilMs > nowMs ? offer : undefined;
   }
 
   #send(peer: PeerId, asked: number[], offers: SlotGroups<Offer> | undefined, out: ReplicaOut) {
@@ -343,6 +351,14 @@ export class Planner {
     });
     return { candidates, lastSlot };
   }
+}
+
+/**
+ * Several hosts can choose this peer for cells of one slot. An urgent wish goes first: the others need the senior's
+ * turn, and the senior may be the absent owner that the urgent one replaces.
+ */
+function mayReplace(known: Wish | undefined, priority: Wish['priority']): boolean {
+  return known?.priority !== 'urgent' || priority === 'urgent';
 }
 
 function fits(verdict: Verdict, slot: number, view: View, hosted: readonly number[]): boolean {
