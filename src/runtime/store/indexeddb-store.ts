@@ -6,7 +6,14 @@ import { parsePlace, PLACE_KEY } from '../../core/peer/place.ts';
 import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';
-import { emptyRecord, Journal, JOURNAL, LAYOUT, type Layout } from './journal.ts';
+import {
+  emptyRecord,
+  Journal,
+  JOURNAL,
+  LAYOUT,
+  type Layout,
+  type StoreRequest,
+} from './journal.ts';
 import type { Found } from './load-records.ts';
 import {
   DATABASE_TABLES,
@@ -330,14 +337,23 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   async #commit(changed: Group): Promise<void> {
     const isTight = this.#isTight;
     const reserve = isTight ? [] : this.#reserve.requestsBefore(changed.changes);
-    // In a transaction of its own: refused values would take room in Chromium, and a refused reserve takes none.
-    if (reserve.length > 0) {
-      await this.#writeGroup({ ...changed, changes: [], durability: 'relaxed', reserve });
-      this.#reserve.onWritten(reserve);
-    }
+    if (reserve.length > 0) await this.#resizeReserve(changed, reserve);
+    const { journal } = changed;
+    // Only without changes: a failure to shrink the reserve must not reject changes that are stored.
+    const mayShrink = journal.isFolding && changed.changes.length === 0 && !isTight;
     await this.#writeGroup(changed);
+    if (mayShrink && !journal.isFolding && !journal.isFilled) {
+      const surplus = this.#reserve.requestsAfter(journal.folded);
+      if (surplus.length > 0) await this.#resizeReserve(changed, surplus);
+    }
     if (!isTight && this.#journal?.isDue) void this.#fold();
     else this.#foldSoon();
+  }
+
+  /** In a transaction of its own: refused values would take room in Chromium, and a refused reserve takes none. */
+  async #resizeReserve(group: Group, reserve: readonly StoreRequest[]): Promise<void> {
+    await this.#writeGroup({ ...group, changes: [], durability: 'relaxed', reserve });
+    this.#reserve.onWritten(reserve);
   }
 
   async #writeGroup(group: Group): Promise<void> {

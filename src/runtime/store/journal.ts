@@ -58,7 +58,7 @@ export type StoreRequest =
       readonly key: string | number;
       readonly value: Uint8Array;
     }
-  | { readonly type: 'delete'; readonly table: StoreTable; readonly key: string }
+  | { readonly type: 'delete'; readonly table: StoreTable | 'self'; readonly key: string }
   /** Deletes the records of the journal from one number up to another, both included. */
   | {
       readonly type: 'cut';
@@ -131,6 +131,11 @@ export class Journal {
 
   get isFolding(): boolean {
     return this.#foldUpTo !== null;
+  }
+
+  /** What the store holds outside the journal: the size of its blocks, and the number of separate records. */
+  get folded(): { readonly blockBytes: number; readonly recordCount: number } {
+    return { blockBytes: this.#blocks.bytes, recordCount: this.#inTable.size };
   }
 
   /** The changes that only the journal has. */

@@ -1,5 +1,5 @@
 import { withinDeadline } from './deadline.ts';
-import type { StoreRequest } from './journal.ts';
+import type { Journal, StoreRequest } from './journal.ts';
 import type { PeerDatabase } from './peer-database.ts';
 import type { SealedChange } from './sealed-record.ts';
 
@@ -24,7 +24,7 @@ const RANDOM_BYTES_MAX = 65_536;
 /**
  * Keeps a store's reserve in step with its data. Values without a file of their own take more room than Chromium counts
  * while it admits them, so it may refuse the first write only when it is megabytes above the quota. The reserve
- * therefore grows with these values.
+ * therefore grows and shrinks with these values.
  */
 export class Reserve {
   #pieceCount = 0;
@@ -47,17 +47,27 @@ export class Reserve {
       if (value.length < OWN_FILE_BYTES) this.#smallBytes += value.length;
     }
     if (this.#dataBytes === bytesBefore || this.#dataBytes <= RESERVE_FROM_BYTES) return [];
-    const wanted = Math.min(1 + Math.floor(this.#smallBytes / PIECE_BYTES), PIECE_COUNT_MAX);
-    if (wanted <= this.#pieceCount) return [];
+    const keys = pieceKeys(this.#pieceCount, this.#wantedCount);
+    if (keys.length === 0) return [];
     const value = randomPiece();
-    return Array.from({ length: wanted - this.#pieceCount }, (_, at) => {
-      const key = `${RESERVE_KEY}${this.#pieceCount + at || ''}`;
-      return { type: 'put', table: 'self', key, value };
-    });
+    return keys.map(key => ({ type: 'put', table: 'self', key, value }));
+  }
+
+  /** The pieces to delete after a compaction has emptied the journal. Each separate record may be a small value. */
+  requestsAfter({ blockBytes, recordCount }: Journal['folded']): StoreRequest[] {
+    this.#smallBytes = Math.min(this.#smallBytes, blockBytes + recordCount * OWN_FILE_BYTES);
+    const keys = pieceKeys(this.#wantedCount, this.#pieceCount);
+    return keys.map(key => ({ type: 'delete', table: 'self', key }));
+  }
+
+  get #wantedCount(): number {
+    return Math.min(1 + Math.floor(this.#smallBytes / PIECE_BYTES), PIECE_COUNT_MAX);
   }
 
   onWritten(requests: readonly StoreRequest[]): void {
-    this.#pieceCount += requests.length;
+    for (const { type } of requests) this.#pieceCount += type === 'put' ? 1 : -1;
+    // The reserve may have been released during a deletion.
+    this.#pieceCount = Math.max(0, this.#pieceCount);
   }
 
   release(database: PeerDatabase): Promise<void> {
@@ -69,6 +79,13 @@ export class Reserve {
 /** Deletes the reserve in a transaction of its own: browsers allow one that only deletes, even over the quota. */
 export function releaseReserve(database: PeerDatabase): Promise<void> {
   return withinDeadline('making room', database.delete('self', allPieces()));
+}
+
+function pieceKeys(from: number, to: number): string[] {
+  return Array.from(
+    { length: Math.max(0, to - from) },
+    (_, at) => `${RESERVE_KEY}${from + at || ''}`,
+  );
 }
 
 function allPieces(): IDBKeyRange {

@@ -37,6 +37,30 @@ describe('a store that is not written any more', () => {
   });
 });
 
+describe('the reserve of a store', () => {
+  it('shrinks when the values are deleted, and grows again', async () => {
+    const options = { network: 'reserve', peer: createPeerId(), layout: { journalBytes: 1 } };
+    const store = new IndexedDbStore(options);
+    await store.open();
+    const database = await openDB(storeNameOf(options.network, options.peer));
+    const pieceCount = () => database.count('self', IDBKeyRange.bound('reserve', 'reserve~'));
+    const writeAll = (value: string | undefined) =>
+      store.write(
+        Array.from({ length: 40 }, (_, i) => item(`key ${i}`, value)),
+        'strict',
+      );
+    await writeAll('x'.repeat(50_000));
+    expect(await pieceCount()).to.equal(8);
+    await writeAll(undefined);
+    while ((await pieceCount()) > 1) await sleep(50);
+    expect(await pieceCount()).to.equal(1);
+    await writeAll('x'.repeat(50_000));
+    expect(await pieceCount()).to.equal(8);
+    database.close();
+    await store.destroy();
+  }).timeout(60_000);
+});
+
 describe('a store that is being filled', () => {
   it('writes its items straight into blocks, where the next opener can change them', async () => {
     const options = { network: 'filling', peer: createPeerId() };
