@@ -4,6 +4,7 @@ import { Slices } from '../slices.ts';
 import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';
+import { commitEarly } from './early-commit.ts';
 import { JOURNAL } from './journal.ts';
 import {
   loadRecords,
@@ -74,10 +75,7 @@ export function readAtOnce(database: PeerDatabase): Promise<Found> {
   });
 }
 
-/**
- * Reads these records, in a transaction that begins at once. It ends without the page, so a frozen page does not
- * block the next opener. Rejects if one cannot be read.
- */
+/** Reads these records, in a transaction that begins at once. Rejects if one cannot be read. */
 export async function readNow<Key extends IDBValidKey>(
   database: PeerDatabase,
   name: TableName,
@@ -85,7 +83,7 @@ export async function readNow<Key extends IDBValidKey>(
 ): Promise<Pair<Key>[]> {
   const records = unwrap(database).transaction(name).objectStore(name);
   const requests = keys.map(key => records.get(key));
-  records.transaction.commit();
+  commitEarly(records.transaction, keys.length);
   return zip(keys, await withinDeadline('reading', Promise.all(requests.map(resultOf<unknown>))));
 }
 

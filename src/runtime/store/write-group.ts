@@ -1,6 +1,7 @@
 import { unwrap } from 'idb';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Durability, PeerId } from '../../core/kernel/machine.ts';
+import { commitEarly } from './early-commit.ts';
 import type { Journal, StoreRequest } from './journal.ts';
 import { FLUSH_KEY, incarnationOf, nameOf, SELF_KEY, type PeerDatabase } from './peer-database.ts';
 import { supersededError } from './peer-store.ts';
@@ -24,7 +25,7 @@ export type Group = {
   readonly journal: Journal;
   readonly changes: readonly SealedChange[];
   readonly durability: Durability;
-  /** The requests that add to the store's reserve. */
+  /** The requests that resize the store's reserve. */
   readonly reserve?: readonly StoreRequest[];
   /** Something must be written even if there are no changes: otherwise browsers flush nothing. */
   readonly isFlush?: boolean;
@@ -86,21 +87,16 @@ export function writeGroup(group: Group): Promise<void> {
         };
       }
       if (isFlush && requests.length === 0) transaction.objectStore('self').put(null, FLUSH_KEY);
-      if (isFenced && isOneSmallRecord(requests)) transaction.commit();
-      else interruptions.add(interrupt);
+      const needsPage = !isFenced || !requests.every(isSmall);
+      if (needsPage || !commitEarly(transaction, requests.length)) interruptions.add(interrupt);
     } catch (error) {
       abort(error);
     }
   });
 }
 
-/**
- * Whether the browser can be told to commit at once, instead of asking the page again when the request is done. It then
- * ends the transaction by itself, also for a frozen page. And if the record's number is taken, there is nothing else
- * that it would have to take back.
- */
-function isOneSmallRecord([first, second]: readonly StoreRequest[]): boolean {
-  return first?.type === 'add' && first.value.length <= AT_ONCE_BYTES_MAX && !second;
+function isSmall(request: StoreRequest): boolean {
+  return !('value' in request) || request.value.length <= AT_ONCE_BYTES_MAX;
 }
 
 function issue(request: StoreRequest, records: IDBObjectStore): void {

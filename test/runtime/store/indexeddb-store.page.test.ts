@@ -515,12 +515,13 @@ describe('IndexedDbStore', () => {
       return store;
     }
 
-    for (const [what, change] of [
-      ['of several requests', put('meta', 'b', 1)],
-      ['of a large record', put('transactions', 'b', new Uint8Array(100_000))],
+    for (const [what, change, isChromium] of [
+      ['of several requests outside Chromium', put('meta', 'b', 1), false],
+      ['of a large record', put('transactions', 'b', new Uint8Array(100_000)), true],
     ] as const) {
       it(`takes back a write ${what} when the page is about to stand still`, async () => {
         const store = await journaled();
+        if (!isChromium) stubs.replace(navigator, 'userAgentData', undefined);
         const write = tabringCodeOf(store.write([change], 'strict'));
         interruptWrites();
         expect(await write).to.equal('store-failed');
@@ -529,23 +530,27 @@ describe('IndexedDbStore', () => {
       });
     }
 
-    it('leaves a write of one small record to the browser, which ends it without the page', async () => {
-      const store = await journaled();
-      const write = store.write([put('items', 'b', 1)], 'strict');
-      interruptWrites();
-      await write;
-      const { records } = await next().open();
-      expect(records.map(({ key }) => key)).to.deep.equal(['a', 'b']);
-    });
+    for (const table of ['items', 'cells'] as const) {
+      it(`leaves a small write of ${table} to the browser, which ends it without the page`, async () => {
+        const store = await journaled();
+        const write = store.write([put(table, 'b', 1)], 'strict');
+        interruptWrites();
+        await write;
+        const { records } = await next().open();
+        expect(records.map(({ key }) => key)).to.have.members(['a', 'b']);
+      });
 
-    it('refuses such a write, too, once another page has the store', async () => {
-      const store = await journaled();
-      const other = next();
-      await other.open();
-      await expectCode(store.write([put('items', 'b', 1)], 'strict'), 'superseded');
-      const { records } = await other.read();
-      expect(records.map(({ key }) => key)).to.deep.equal(['a']);
-    });
+      it(`refuses such a write of ${table} once another page has the store`, async () => {
+        const nowMs = Date.now();
+        stubs.replace(Date, 'now', () => nowMs); // Only the journal's number fences the write.
+        const store = await journaled();
+        const other = next();
+        await other.open();
+        await expectCode(store.write([put(table, 'b', 1)], 'strict'), 'superseded');
+        const { records } = await other.read();
+        expect(records.map(({ key }) => key)).to.deep.equal(['a']);
+      });
+    }
 
     it('rejects a write that never ends with `store-failed`', async () => {
       const store = await storeWith('a');
