@@ -58,7 +58,7 @@ export const LIBRARY: Readonly<Record<string, Library>> = {
     promises: [
       'this tab has it; nothing is confirmed',
       'what has reached it so far',
-      'merged alike everywhere; nobody is told of a conflict',
+      'merged; no conflict is reported',
       'in memory, in all tabs (y-indexeddb is not used)',
     ],
   },
@@ -67,7 +67,7 @@ export const LIBRARY: Readonly<Record<string, Library>> = {
     serve: serveTrystero,
     isConfirming: false,
     promises: [
-      'it is on its way; nothing is confirmed',
+      'it is sent; nothing is confirmed',
       'messages, no values',
       'up to the application',
       'nowhere: messages only',
@@ -79,8 +79,8 @@ export const LIBRARY: Readonly<Record<string, Library>> = {
     isConfirming: true,
     promises: [
       'the nearest peers were told',
-      'what the peers have that it asks, maybe an old value',
-      'one of them stays; nobody is told of a conflict',
+      'a possibly old value',
+      'one of them stays; no conflict is reported',
       'in memory, at the 20 nearest peers',
     ],
   },

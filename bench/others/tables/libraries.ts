@@ -31,7 +31,7 @@ export const TABLE_LIBRARY: Readonly<Record<string, Library>> = {
     promises: [
       'this tab has it; nothing is confirmed',
       'what has reached it so far',
-      'merged alike everywhere, cell by cell; nobody is told of a conflict',
+      'merged cell by cell; no conflict is reported',
       'in memory, in all tabs (no persister is used)',
       'no',
       'no: each tab has indexes of what has reached it',
@@ -42,8 +42,8 @@ export const TABLE_LIBRARY: Readonly<Record<string, Library>> = {
     isConfirming: true,
     promises: [
       'the IndexedDB that all tabs of the browser share has it',
-      'that database; a row it has read before, as it was until it is told of a change',
-      'the later one is refused, or made anew from the newer row; no transactions of several rows',
+      'that database, or a cached row until a change arrives',
+      'the later one is refused, or retried on the newer row; no transactions of several rows',
       'on disk, once for all tabs of the browser',
       'no',
       'no',
