@@ -537,7 +537,7 @@ describe('IndexedDbStore', () => {
         interruptWrites();
         await write;
         const { records } = await next().open();
-        expect(records.map(({ key }) => key)).to.have.members(['a', 'b']);
+        expect(records.map(({ key }) => key)).to.deep.equal(['a', 'b']);
       });
 
       it(`refuses such a write of ${table} once another page has the store`, async () => {
