@@ -4,6 +4,7 @@ import type { RingFix, RingNewSuccAck, RingPredAlive } from './ring-message.ts';
 import {
   askForPlace,
   isUsable,
+  networkTag,
   pathThroughNeighbour,
   sendFix,
   speaksForItself,
@@ -194,7 +195,8 @@ export class Predecessors {
 
   query(ref: PeerRef, out: RingOut): void {
     const { self, pred } = this.#parts.state;
-    out.send(ref.peer, { type: 'ring.predQuery', src: self, dead: pred.peer });
+    const net = networkTag(this.#parts.state);
+    out.send(ref.peer, { type: 'ring.predQuery', src: self, net, dead: pred.peer });
   }
 
   /** Records a suspicion against the predecessor; the stronger suspicion stands. */

@@ -14,6 +14,12 @@ export const CONTINUED_COUNT_MAX = 4;
 /** When a network was founded, milliseconds since the epoch, and by which peer. */
 const founding = { foundedAtMs: quantity, founder: peerId };
 
+/**
+ * The sender's `networkTag`, in each message that can make two peers neighbours. The receiver may have restarted in
+ * another network since the sender heard of it. Releases up to 0.3.0 neither send nor check the tag.
+ */
+const net = v.exactOptional(count);
+
 /** The settings that the founder of a network fixed for good; they travel with every join. */
 export const ringTerms = v.object({
   ...founding,
@@ -88,6 +94,7 @@ export const ringPositionTaken = v.object({
 export const ringNewSucc = v.object({
   type: v.literal('ring.newSucc'),
   src: peerRef,
+  net,
   successors: peerRefs,
 });
 
@@ -111,6 +118,7 @@ export const ringPlaceRefused = v.object({
 export const ringFix = v.object({
   type: v.literal('ring.fix'),
   src: peerRef,
+  net,
   /** The peer between us that is gone, if one is. */
   dead: v.nullable(peerId),
   /** The sender's predecessor, the predecessor of that, and so on: the peers that come next if the sender goes. */
@@ -140,6 +148,7 @@ export const ringSuccessors = v.object({
 export const ringPredQuery = v.object({
   type: v.literal('ring.predQuery'),
   src: peerRef,
+  net,
   dead: peerId,
 });
 

@@ -1,3 +1,4 @@
+import { fnv } from '../kernel/bytes.ts';
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
 import type { Connector } from './connector.ts';
 import type { LinkTable, WayFinder } from './link-table.ts';
@@ -27,6 +28,11 @@ export function isConnected(parts: RingParts): boolean {
 /** How long a suspected peer is filtered out of what other peers report. */
 export const GONE_MS = 4_000;
 
+/** A hash of the founding of this peer's network. It is short enough for every round of stabilization. */
+export function networkTag({ terms }: RingState): number {
+  return terms ? fnv(`${terms.foundedAtMs}/${terms.founder}`) >>> 0 : 0;
+}
+
 /** Tells a peer that it is our successor; `dead` is the peer between us that is gone, if any. */
 export function sendFix(
   { state }: RingParts,
@@ -36,7 +42,8 @@ export function sendFix(
 ): void {
   const { self, branchHeight } = state;
   const chain = state.chainToTell();
-  out.send(to.peer, { type: 'ring.fix', src: self, dead, chain, branchHeight });
+  const net = networkTag(state);
+  out.send(to.peer, { type: 'ring.fix', src: self, net, dead, chain, branchHeight });
 }
 
 /**

@@ -30,6 +30,7 @@ import {
   GONE_MS,
   isConnected,
   isUsable,
+  networkTag,
   pathThroughNeighbour,
   sendFix,
   speaksForItself,
@@ -215,6 +216,9 @@ export class Ring {
       else out.count('ring.deferredOverflow');
       return;
     }
+    // Peers of two networks on one ring would never notice each other, so they would never merge.
+    const isForeign = 'net' in message && message.net !== networkTag(this.state);
+    if (isForeign) return out.count('ring.otherNetwork');
     const isFromPlace = message.type === 'ring.fix' || message.type === 'ring.fixOk';
     if (standing === 'isolated' && isFromPlace && message.src.peer === from) {
       this.#comeBack(message.src, out);
@@ -558,6 +562,7 @@ export class Ring {
         return out.send(ref.peer, {
           type: 'ring.newSucc',
           src: this.state.self,
+          net: networkTag(this.state),
           successors: successorList(this.#parts),
         });
       case 'fix':

@@ -45,6 +45,24 @@ const ROWS: readonly Row[] = [
     message: ({ succ }) => ({ type: 'ring.newSucc', src: succ, successors: [] }),
   },
   {
+    when: 'a new successor of another network',
+    counter: 'ring.otherNetwork',
+    from: 'far',
+    message: ({ far }) => ({ type: 'ring.newSucc', src: far, net: 1, successors: [] }),
+  },
+  {
+    when: 'a fix from another network',
+    counter: 'ring.otherNetwork',
+    from: 'far',
+    message: ({ far }) => ({ ...fixOf(far), net: 1 }),
+  },
+  {
+    when: 'a question for a lost peer from another network',
+    counter: 'ring.otherNetwork',
+    from: 'far',
+    message: ({ far, pred }) => ({ type: 'ring.predQuery', src: far, net: 1, dead: pred.peer }),
+  },
+  {
     when: 'a fix that speaks for another',
     counter: 'ring.strangeSource',
     from: 'far',

@@ -409,6 +409,22 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
+  it('a peer that restarts in another network does not connect the two rings', () => {
+    const world = new HandmadeWorld({ allowsOverlap: true }).grow({ a: 0.1, b: 0.5 });
+    world.found('x', 0.8);
+    // The newcomer learns that a is its predecessor, but reaches only the next run of a.
+    world.holdOpenings();
+    world.join('n', 0.3, ['b']);
+    world.flow();
+    world.close('a');
+    world.rejoin('a', 0.2, ['x']);
+    world.flow();
+    world.openLink('n', 'a');
+    world.run(20_000);
+    const successors = ['a', 'x', 'b', 'n'].map(name => world.state(name).succ);
+    expect(successors).to.deep.equal(['x', 'a', 'n', 'b'].map(name => refOf(world, name)));
+  });
+
   it('a peer that comes back is not taken for its former run', () => {
     const world = perfectRing();
     const former = refOf(world, 'p');
