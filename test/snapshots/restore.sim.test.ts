@@ -136,7 +136,8 @@ describe('a restored network', () => {
       assert.deepEqual([await now.has(here.id), await now.has(away.id)], [true, false]);
     }));
 
-  for (const seed of seedsTo(10)) {
+  // In seeds 2 and 76, restarted tabs reach tabs that have missed the end of their network.
+  for (const seed of new Set([2, 76, ...seedsTo(10)])) {
     for (const count of [4, 1]) {
       const which = count === 4 ? 'with their majority' : 'without a majority';
       it(`takes in old browsers that return ${which}, but none of their data (seed ${seed})`, () =>

@@ -100,6 +100,7 @@ export class Supervisor {
   /** The place that the peer asks for during `restartAt`. */
   #relocation: PeerConfig['relocation'] | null = null;
   #destination: PeerConfig['destination'] | null = null;
+  #endNotice: PeerConfig['endNotice'] | null = null;
   #ending: Promise<void> = Promise.resolve();
 
   constructor(options: CheckedOptions, ports: SupervisorPorts) {
@@ -360,6 +361,7 @@ export class Supervisor {
       ...config,
       ...(this.#relocation && { relocation: this.#relocation }),
       ...(this.#destination && { destination: this.#destination }),
+      ...(this.#endNotice && { endNotice: this.#endNotice }),
       messaging: { ...config?.messaging, broadcast: { merge, ...config?.messaging?.broadcast } },
     };
   }
@@ -453,6 +455,7 @@ export class Supervisor {
     if (event.type === 'lineage.replaced') return this.continuer.startUnasked();
     if (event.type === 'lineage.over') {
       this.#destination = { peer: this.self.peer, lineage: event.lineage };
+      if (event.endNotice) this.#endNotice = event.endNotice;
     }
     if (this.#ports.onEvent(event)) return;
     const line = describeEvent(event);

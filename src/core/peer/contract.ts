@@ -27,6 +27,7 @@ import type {
 import type { OnDisk, ValueDisk } from '../replication/content/large-values.ts';
 import type { GatherResult } from '../replication/lineage/gatherer.ts';
 import type { LineageEvent } from '../replication/lineage/lineage-contract.ts';
+import type { LineageMet } from '../replication/lineage/lineage-message.ts';
 import type {
   OnLineageConflict,
   ReplicaConfig,
@@ -262,6 +263,8 @@ export type PeerConfig = {
   readonly relocation?: { readonly peer: PeerId; readonly position: Id };
   /** The network for which this peer has last emptied its store. Other peers of the page ignore it. */
   readonly destination?: { readonly peer: PeerId; readonly lineage: Lineage };
+  /** Says that the tab's former network is over. A peer sends it to each contact before it asks for a place. */
+  readonly endNotice?: LineageMet;
   /** How long a browser that is new to the network is on probation. */
   readonly probationMs?: number;
   /** The age from which a larger network may displace an older one. */

@@ -213,9 +213,10 @@ export class PeerModules {
 
   #makeLineages(environment: PeerEnvironment): Lineages {
     const out = this.out;
-    const { destination } = environment.config ?? {};
+    const { destination, endNotice = null } = environment.config ?? {};
     return new Lineages({
       destination: destination?.peer === environment.peer ? destination.lineage : null,
+      endNotice,
       ring: this.ring.state,
       links: this.links,
       roster: this.roster,

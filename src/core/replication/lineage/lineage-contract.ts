@@ -5,6 +5,7 @@ import type { RingState } from '../../ring/ring-state.ts';
 import type { Roster } from '../../ring/roster.ts';
 import type { ReplicaKeeper } from '../replica-keeper.ts';
 import type { Lineage } from '../views/view.ts';
+import type { LineageMet } from './lineage-message.ts';
 
 export type LineageEvent =
   /** Another network of the same name exists, and stays: this one is about to merge into it. */
@@ -20,6 +21,8 @@ export type LineageEvent =
       readonly retired?: Lineage;
       /** The store was left as it is, because the other network may lack its data. No peer may run it again. */
       readonly isSetAside?: true;
+      /** Tells other peers that the network is over. Missing if only this peer leaves it. */
+      readonly endNotice?: LineageMet;
     }
   /**
    * This peer's network is blocked, so it cannot merge into the one that has continued it for good. The tab has to
@@ -38,6 +41,8 @@ export interface LineageParts {
   isSettled(lineage: Lineage): boolean;
   /** The network for which an earlier run has emptied this peer's store. */
   readonly destination: Lineage | null;
+  /** See `PeerConfig.endNotice`. */
+  readonly endNotice: LineageMet | null;
   /** Null until the peer has a place in the ring, and always for a peer without replicas. */
   keeper(): ReplicaKeeper | null;
   isSuspected(peer: PeerId): boolean;

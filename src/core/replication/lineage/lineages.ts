@@ -168,6 +168,8 @@ export class Lineages {
   }
 
   onLinkUp(peer: PeerId, out: Out): void {
+    // The restart may have cut off the first notice. Its addressee would then admit this peer to the ended network.
+    if (this.#parts.endNotice && !this.own) out.send(peer, this.#parts.endNotice);
     if (peer === this.#refused?.kin && this.#parts.ring.standing === 'idle') {
       this.#refused = null;
       return this.#parts.join();
@@ -646,16 +648,20 @@ export class Lineages {
   }
 
   /** Empties the store, so that the peer starts again as a new one. */
-  #restart(lineage: Lineage, out: Out, { isRetired }: End = { isRetired: false }): void {
+  #restart(lineage: Lineage, out: Out, end?: End): void {
+    const { isRetired } = end ?? { isRetired: false };
     this.#isOver = true;
     this.#post.clear();
     // A peer of an earlier release does not say why the network is over. Only a merge closes its slots.
     const isWiped = this.#parts.wipe(isRetired ?? !this.#parts.keeper()?.isClosing);
     const terms = this.#parts.ring.terms ?? this.#parts.ring.former;
+    const of = terms && lineageOf(terms);
+    const heir = { lineage, contact: null };
     out.emit({
       type: 'lineage.over',
       lineage,
-      ...(isRetired && terms && { retired: lineageOf(terms) }),
+      ...(isRetired && of && { retired: of }),
+      ...(end && of && { endNotice: { type: 'lineage.met', of, heir, isOver: true, ...end } }),
       ...(!isWiped && { isSetAside: true }),
     });
   }
