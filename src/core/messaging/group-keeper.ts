@@ -1,6 +1,7 @@
-import { idOf, inOpenClosed, type Id } from '../kernel/identifier.ts';
+import { idOf, inOpenClosed, inOpenOpen, type Id } from '../kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../kernel/machine.ts';
 import { REFS_MAX } from '../kernel/schema.ts';
+import type { LinkTable } from '../ring/link-table.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { Courier, Errand } from './courier.ts';
@@ -13,7 +14,7 @@ import {
   type GroupRecords,
   type GroupRequest,
 } from './group-message.ts';
-import type { MessagingOut, MessagingRouter } from './messaging-contract.ts';
+import type { MessagingOut, MessagingParts, MessagingRouter } from './messaging-contract.ts';
 import { originOf } from './origin.ts';
 import { symmetricPoints } from './symmetric-points.ts';
 
@@ -57,6 +58,8 @@ type Kept = {
   completeMs: number;
   /** When the members may be checked again. */
   checkMs: number;
+  /** The start of a lost range whose members wait for a link to the predecessor. */
+  unsentFrom: Id | null;
 };
 
 /** A publication on its way to the members. */
@@ -85,6 +88,7 @@ export function groupPoints(group: string, degree: number): Id[] {
  */
 export class GroupKeeper {
   readonly #ring: RingState;
+  readonly #links: LinkTable;
   readonly #router: MessagingRouter;
   readonly #courier: Courier;
   readonly #config: GroupKeeperConfig;
@@ -93,12 +97,12 @@ export class GroupKeeper {
   #recordCount = 0;
 
   constructor(
-    ring: RingState,
-    router: MessagingRouter,
+    { ring, links, router }: MessagingParts,
     courier: Courier,
     config: GroupKeeperConfig,
   ) {
     this.#ring = ring;
+    this.#links = links;
     this.#router = router;
     this.#courier = courier;
     this.#config = config;
@@ -133,25 +137,46 @@ export class GroupKeeper {
     }
   }
 
-  onRecords({ group, refs }: GroupRecords, out: MessagingOut): void {
+  onRecords({ group, refs, from }: GroupRecords, out: MessagingOut): void {
     for (const ref of refs) this.#recordUnlessKnown(group, ref, out);
+    // When two rings merge, several peers can share the range that the sender has lost.
+    if (from !== undefined) this.#handOver(group, refs, from, out);
   }
 
-  /**
-   * The range between `from`, the former predecessor, and `pred` now belongs to `pred`: sends it the members of
-   * the groups there.
-   */
-  onRangeLost(pred: PeerRef, from: PeerRef, out: MessagingOut): void {
-    const { terms } = this.#ring;
-    if (!terms) return;
+  /** The predecessor is now closer than `from`, the former one. */
+  onRangeLost(from: PeerRef, out: MessagingOut): void {
+    this.#sendUnsent(out);
     for (const group of this.#groups.keys()) {
-      const isLost = (id: Id) => inOpenClosed(id, from.position, pred.position);
-      if (!groupPoints(group, terms.degree).some(isLost)) continue;
-      const refs = this.#members(group, out);
-      for (let i = 0; i < refs.length; i += REFS_MAX) {
-        const part = refs.slice(i, i + REFS_MAX);
-        out.send(pred.peer, { type: 'group.records', group, refs: part });
-      }
+      this.#handOver(group, this.#members(group, out), from.position, out);
+    }
+  }
+
+  onLinkUp(peer: PeerId, out: MessagingOut): void {
+    if (peer === this.#ring.pred.peer) this.#sendUnsent(out);
+  }
+
+  #sendUnsent(out: MessagingOut): void {
+    for (const [group, kept] of this.#groups) {
+      const from = kept.unsentFrom;
+      kept.unsentFrom = null;
+      if (from !== null) this.#handOver(group, this.#members(group, out), from, out);
+    }
+  }
+
+  /** Sends members to the predecessor if the group has a point between `from` and that peer. */
+  #handOver(group: string, refs: readonly PeerRef[], from: Id, out: MessagingOut): void {
+    const { self, pred, terms } = this.#ring;
+    if (!terms || !inOpenOpen(pred.position, from, self.position)) return;
+    const isLost = (id: Id): boolean => inOpenClosed(id, from, pred.position);
+    if (!groupPoints(group, terms.degree).some(isLost)) return;
+    if (!this.#links.isOpen(pred.peer)) {
+      const kept = this.#groups.get(group);
+      if (kept) kept.unsentFrom ??= from;
+      return;
+    }
+    for (let i = 0; i < refs.length; i += REFS_MAX) {
+      const part = refs.slice(i, i + REFS_MAX);
+      out.send(pred.peer, { type: 'group.records', group, refs: part, from });
     }
   }
 
@@ -194,7 +219,8 @@ export class GroupKeeper {
   }
 
   #newKept(out: MessagingOut): Kept {
-    return { members: new Map(), completeMs: out.now + this.#config.completeMs, checkMs: 0 };
+    const completeMs = out.now + this.#config.completeMs;
+    return { members: new Map(), completeMs, checkMs: 0, unsentFrom: null };
   }
 
   #remove(group: string, peer: PeerId): void {

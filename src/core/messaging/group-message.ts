@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { MessageOf } from '../kernel/message-family.ts';
-import { count, key, peerId, peerRef, peerRefs, quantity } from '../kernel/schema.ts';
+import { count, id, key, peerId, peerRef, peerRefs, quantity } from '../kernel/schema.ts';
 import { payloadBytes } from './mail-message.ts';
 
 /** Maximum number of members of one group. */
@@ -81,6 +81,8 @@ export const groupRecords = v.object({
   type: v.literal('group.records'),
   group: key,
   refs: peerRefs,
+  /** The start of the range that the sender has lost. Releases up to 0.3.0 neither send nor use it. */
+  from: v.exactOptional(id),
 });
 
 export const groupRoutedSchemas = [

@@ -79,7 +79,7 @@ export class Messaging {
     this.broadcast = new Broadcast(parts, this.budgets, broadcastConfig, repeats);
     this.#groups = new Groups(ring, router, { ...GROUPS_CONFIG, ...config.groups }, repeats);
     const keeperConfig = { ...GROUP_KEEPER_CONFIG, ...config.groupKeeper };
-    this.groupKeeper = new GroupKeeper(ring, router, this.courier, keeperConfig);
+    this.groupKeeper = new GroupKeeper(parts, this.courier, keeperConfig);
   }
 
   call(op: MessagingOp, timeoutMs: number, onResult: OnResult, out: MessagingOut): void {
@@ -190,11 +190,11 @@ export class Messaging {
   }
 
   onRangeChanged(
-    change: { readonly from: PeerRef; readonly pred: PeerRef; readonly isGained: boolean },
+    change: { readonly from: PeerRef; readonly isGained: boolean },
     out: MessagingOut,
   ): void {
     if (change.isGained) this.groupKeeper.onRangeGained(out);
-    else this.groupKeeper.onRangeLost(change.pred, change.from, out);
+    else this.groupKeeper.onRangeLost(change.from, out);
   }
 
   /** Called when a peer is suspected, or its link is gone. */

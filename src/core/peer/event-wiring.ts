@@ -17,6 +17,7 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
       lineages.onLinkUp(event.peer, out);
       keeper?.onLinkUp(event.peer, event.incarnation, out);
       modules.transactions?.onLinkUp(event.peer, event.incarnation);
+      messaging.groupKeeper.onLinkUp(event.peer, out);
       router.onLinkUp(event.peer, out);
       return fingers.onLinkUp(event.peer, event.incarnation, out);
     case 'link.down':

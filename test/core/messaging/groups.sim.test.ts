@@ -190,7 +190,10 @@ describe('groups (simulated)', function () {
         expect(published(sim.await(from, publish('awake'))).delivered).to.equal(3);
       }
     });
+  }
 
+  // Seed 35: the new keeper is not the predecessor of the former one. Seed 72: there is no link to the predecessor yet.
+  for (const seed of [...seedsTo(3), 35, 72]) {
     it(`reaches the members of both sides once two rings are one (seed ${seed})`, () => {
       const sim = grow(12, { seed, hasCodec: false });
       const groups = [sim.members.slice(0, 3), sim.members.slice(3)];
