@@ -18,6 +18,7 @@ import { partitionOf } from '../replication/content/partition-key.ts';
 import { compareVersions, type Version } from '../replication/content/version.ts';
 import { isSameEpoch } from '../replication/views/view.ts';
 import { activeCells } from './active-cells.ts';
+import { rivalsOf } from './rivals.ts';
 import { hasRoom, isWithinLimits } from './room.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type {
@@ -249,7 +250,6 @@ export class Participant {
     // Cells of one peer that vote later vote like the earlier ones, or refuse.
     const [earlier] = locks.get(id)?.votes.get(number)?.values() ?? [];
     const isSame = earlier === undefined || earlier === counter;
-    const isRead = item.op === 'read';
     const written = values.find(one => one.item === number);
     const rows = written?.batch && writesOf(item.key, written).map(({ key }) => key);
     let isYes = isSame && (item.op === 'blind' || this.#isAsRead(item, counter));
@@ -259,9 +259,7 @@ export class Participant {
       !(hasRoom(items, prepare, number) && isWithinLimits(this.#parts.replicas, prepare, number));
     if (isFull) return { counter: null, isFull: true };
     if (isYes) {
-      const rivals = (rows ?? [item.key]).flatMap(key =>
-        locks.rivals(key, isRead, id, item.ranges),
-      );
+      const rivals = rivalsOf(locks, prepare, number);
       const isFirst = rivals.every(rival => comparePriorities(prepare, rival) > 0);
       // A transaction with priority over all holders of the lock waits for them, as they never wait for it.
       const again = (): void => this.#onFree(prepare, number, out);

@@ -1,0 +1,35 @@
+import { partitionOf } from '../replication/content/partition-key.ts';
+import type { LockTable, Part } from '../replication/locks/lock-table.ts';
+import type { Plan } from '../replication/locks/plan.ts';
+import { writesOf } from '../replication/locks/written.ts';
+import type { TransactionPrepare } from './transaction-message.ts';
+
+/** Larger plans lock item by item, because the joint check takes quadratic time. */
+const JOINT_ITEMS_MAX = 64;
+
+/** The transactions whose locks keep this one from locking the item. */
+export function rivalsOf(
+  locks: LockTable,
+  { id, plan, values }: TransactionPrepare,
+  number: number,
+): Part[] {
+  return lockedWith(plan, number).flatMap(other => {
+    const item = plan.items[other];
+    if (!item) return [];
+    const written = other === number && values.find(one => one.item === number);
+    const rows = written && written.batch ? writesOf(item.key, written) : [item];
+    return rows.flatMap(({ key }) => locks.rivals(key, item.op === 'read', id, item.ranges));
+  });
+}
+
+/**
+ * The items that must be free before this one is locked. In a partition of which the plan reads a range, these are all
+ * of its items. Locks on different rows do not exclude each other, but each blocks the range. So in a crowd that checks
+ * a range and inserts into it, the losers would always hold some row, and no transaction would get the range.
+ */
+function lockedWith({ items }: Plan, number: number): number[] {
+  if (items.length > JOINT_ITEMS_MAX) return [number];
+  const partition = partitionOf(items[number]?.key ?? '');
+  if (partition === null || !items.some(({ key }) => key === partition)) return [number];
+  return items.flatMap(({ key }, other) => (key.startsWith(partition) ? [other] : []));
+}
