@@ -61,6 +61,13 @@ const units = mutantsOf({
 });
 
 const batches = mutantsOf({
+  'src/core/transaction/rivals.ts': {
+    'batch-ignores-locks-of-later-rows': {
+      source: `writesOf(item.key, written)`,
+      replacement: `[item]`,
+      why: 'Two batches insert the same row.',
+    },
+  },
   'src/core/transaction/participant.ts': {
     'batch-replaces-a-row': {
       source: `!items.get(row)?.value && `,
@@ -71,11 +78,6 @@ const batches = mutantsOf({
       source: ` && counterOf(replicas, row) === counter`,
       replacement: ``,
       why: 'A committed row is older than its deletion, and never appears.',
-    },
-    'batch-ignores-locks-of-later-rows': {
-      source: `(rows ?? [item.key])`,
-      replacement: `[item.key]`,
-      why: 'Two batches insert the same row.',
     },
     'batch-fetches-its-first-row': {
       source: `if (isBatch) return replicas.copy(owner, slot, out, next);`,
