@@ -181,7 +181,7 @@ export class TabFiles extends Resource implements api.Files {
   #begin(id: api.FileId, { holders, wait = false }: api.FetchOptions): Fetch {
     const { swarm, keeping } = this.#parts;
     const probe = async (): Promise<Probe> => {
-      const { absence, sources } = await keeping.inspect(id);
+      const { absence, sources } = await keeping.inspect(id, { isDoubted: true });
       return { absence, peers: sources.map(({ peer }) => peer) };
     };
     const origin = holders

@@ -61,9 +61,9 @@ export class Keeping {
   }
 
   /** Probes the disks that have a file. Rejects with `not-found` or `gone`. */
-  async inspect(id: FileId): Promise<Inspection> {
+  async inspect(id: FileId, { isDoubted = false } = {}): Promise<Inspection> {
     const record = await readLiveRecord(this.#context.port, id);
-    return inspect(this.#context, this.#roster, { id, record });
+    return inspect(this.#context, this.#roster, { id, record }, isDoubted);
   }
 
   async status(id: FileId): Promise<FileStatus> {

@@ -82,13 +82,14 @@ export class Roster {
     return { bytes, peers: holders.filter(one => one.id !== disk.id).map(({ peer }) => peer) };
   }
 
-  /** Whether the disk answers now. Takes at most two seconds. */
-  async probe({ id, peer }: Holder): Promise<boolean> {
+  /** Whether the disk answers now. A ping takes at most two seconds. With `isDoubted`, an earlier yes does not count. */
+  async probe({ id, peer }: Holder, isDoubted = false): Promise<boolean> {
     const { port, disk } = this.#context;
     if (id === disk.id) return true;
     const ping = async (): Promise<boolean> =>
       (await ask(port, peer, { type: 'ping', disk: id })) === 'yes';
-    return this.#probes.get(`${id}/${peer}`, ping);
+    const isPresent = await this.#probes.get(`${id}/${peer}`, ping);
+    return isPresent && isDoubted ? ping() : isPresent;
   }
 
   async #readStates(): Promise<DiskStates> {

@@ -25,16 +25,23 @@ export interface Inspection {
   readonly sources: readonly DiskState[];
 }
 
-/** Probes the disks that have a file. Takes at most two seconds more than reading their rows. */
+/**
+ * Probes the disks that have a file. Takes about two seconds more than reading their rows if one is absent.
+ * `isDoubted`: a read has not reached the disks, so their recent answers do not count.
+ */
 export async function inspect(
   context: Context,
   roster: Roster,
   { id, record }: Subject,
+  isDoubted = false,
 ): Promise<Inspection> {
   const { disk, port } = context;
   const { size, copies } = record;
   const holders = (await roster.holders(record)).filter(({ role }) => role !== 'partial');
-  const probes = holders.map(async one => ({ ...one, isPresent: await roster.probe(one) }));
+  const probes = holders.map(async one => ({
+    ...one,
+    isPresent: await roster.probe(one, isDoubted),
+  }));
   const [probed, sources] = await Promise.all([
     Promise.all(probes),
     otherSources(context, roster, { id, record }, probes),

@@ -60,6 +60,15 @@ describe('keeping files (simulated)', () => {
       expect(isSame(await waiting, sample(3_000))).to.equal(true);
     }));
 
+  it('names an absent keeper that has answered just before its crash', () =>
+    simulateFiles(4, async ({ files, crash }) => {
+      const [reader, keeper] = [files[0]!, files[3]!];
+      const { id } = await keeper.add(sample(3_000), { copies: 1 });
+      await reader.status(id);
+      crash(keeper);
+      expect(await reader.blob(id).catch(String)).to.include(`absent disks: ${keeper.diskId}`);
+    }));
+
   it('touches only the row of each disk, once, in five idle minutes', () =>
     simulateFiles(2, async ({ simulation, files, rings }) => {
       const added = await Promise.all(
