@@ -255,9 +255,9 @@ export class WriteGate {
     this.#lane = this.#options.store.makeRoom ? new DeletionLane() : null;
     for (const write of this.#pending) this.#note(write);
     this.#release(({ message }) => this.#isTrueAnyway(message));
-    if (!this.#lane || !mayUseReserve(this.#latestChanges())) this.#tellFull(error);
-    // The store may be full of replaced values only.
-    if (this.#lane && !this.#isStopped) this.#retry(true);
+    // The store may be full of deleted or replaced values only. Callers hear of it only if freeing these does not help.
+    if (!this.#lane) this.#tellFull(error);
+    else if (!this.#isStopped) this.#retry(true);
   }
 
   #note({ changes }: Write): void {

@@ -81,6 +81,18 @@ describe('WriteGate', () => {
     expect(sent).to.have.length(3);
   });
 
+  it('reports a full store only if freeing its deleted values does not help', async () => {
+    for (const problemAfter of [null, FULL]) {
+      const store = new ReservedStore();
+      const { gate, told } = await setUp(store);
+      store.problem = FULL;
+      store.makeRoom = async () => void (store.problem = problemAfter);
+      gate.write([change('a', 20_000)], 'strict');
+      await turn();
+      expect(told).to.deep.equal([problemAfter ? 'store-full' : 'room']);
+    }
+  });
+
   describe('with writes that nobody waits for', () => {
     /** And notes each call of the store: how durable, and what. */
     async function setUpNoted() {
