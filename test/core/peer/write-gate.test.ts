@@ -84,9 +84,9 @@ describe('WriteGate', () => {
   it('reports a full store only if freeing its deleted values does not help', async () => {
     for (const problemAfter of [null, FULL]) {
       const store = new ReservedStore();
+      store.makeRoom = async () => void (store.problem = problemAfter);
       const { gate, told } = await setUp(store);
       store.problem = FULL;
-      store.makeRoom = async () => void (store.problem = problemAfter);
       gate.write([change('a', 20_000)], 'strict');
       await turn();
       expect(told).to.deep.equal([problemAfter ? 'store-full' : 'room']);
