@@ -222,6 +222,10 @@ describe('a network that goes on without its majority (simulated)', () => {
     expectAll(sim, expected);
   });
 
+  it('does not merge into a former network of which some slots are blocked (seeds 67, 75, 82)', () => {
+    for (const seed of [67, 75, 82]) expect(storm(seed, 3), `seed ${seed}`).to.equal(true);
+  });
+
   for (const degree of seeds([4, 3, 5])) {
     it(`loses nothing that either side has confirmed, whoever goes on, and when (degree ${degree})`, () => {
       const seeds = Array.from({ length: 8 }, (_, i) => i + 1);

@@ -78,7 +78,8 @@ describe('who tells an observer (simulated)', function () {
   }
 
   it('hears of changes a second later at most when whoever tells of them is gone', () => {
-    const sim = grow(12, { seed: 3, slotCount: SLOT_COUNT });
+    // With this seed the observer would not notice the crash by itself.
+    const sim = grow(12, { seed: 4, slotCount: SLOT_COUNT });
     const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
     const trial = new ObserveTrial(sim, 4, keys);
     const [observer, writer] = sim.members;
