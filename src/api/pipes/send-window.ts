@@ -77,6 +77,7 @@ export class SendWindow {
   /** The last round trip without its waiting time; null before the first. */
   #pathMs: number | null = null;
   #waitMs = 0;
+  #drainEndMs = -Infinity;
 
   constructor(priority: PipePriority) {
     this.#config = CONFIGS[priority];
@@ -152,8 +153,11 @@ export class SendWindow {
 
   #limit(nowMs: number): number {
     const { targetMs, bytesMin } = this.#config;
-    const isDraining = this.#isBulk && nowMs % PERIOD_MS < DRAIN_MS && this.#waitMs > targetMs / 4;
-    return isDraining ? bytesMin : this.#bytes;
+    // A pipe that stopped draining early would fill the queue again before the other pipes have measured.
+    if (this.#isBulk && this.#waitMs > targetMs / 4) {
+      this.#drainEndMs = nowMs - (nowMs % PERIOD_MS) + DRAIN_MS;
+    }
+    return nowMs < this.#drainEndMs ? bytesMin : this.#bytes;
   }
 }
 

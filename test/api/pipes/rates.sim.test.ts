@@ -69,20 +69,27 @@ describe('the rates of pipes (simulated)', function () {
     });
   });
 
-  it('are equal for pipes that share an uplink, whenever they began', async () => {
-    await simulate(4, async ({ simulation, rings: [a, ...others] }) => {
-      simulation.setBandwidth(a!, { uplinkKbps: 1_500 });
-      const counts = [];
-      for (const other of others) {
-        counts.push(await floodedPipe(a!, other));
-        await simulation.sleep(3_000);
-      }
-      await simulation.sleep(25_000);
-      const rates = await kbpsOf(simulation, counts, 10_000);
-      for (const kbps of rates) expect(kbps, String(rates)).to.be.within(400, 600);
-      expect(roundTripOf(a!)).to.be.below(250);
+  // Each seed fails if a pipe stops draining as soon as its own delay is low.
+  for (const seed of seeds([11, 12, 1, 24])) {
+    it(`are equal for pipes that share an uplink, whenever they began (seed ${seed})`, async () => {
+      await simulate(
+        4,
+        async ({ simulation, rings: [a, ...others] }) => {
+          simulation.setBandwidth(a!, { uplinkKbps: 1_500 });
+          const counts = [];
+          for (const other of others) {
+            counts.push(await floodedPipe(a!, other));
+            await simulation.sleep(3_000);
+          }
+          await simulation.sleep(25_000);
+          const rates = await kbpsOf(simulation, counts, 10_000);
+          for (const kbps of rates) expect(kbps, String(rates)).to.be.within(400, 600);
+          expect(roundTripOf(a!)).to.be.below(250);
+        },
+        { seed },
+      );
     });
-  });
+  }
 
   it('do not fall when the receiver fills its own uplink', async () => {
     await simulate(3, async ({ simulation, rings: [a, b, c] }) => {
