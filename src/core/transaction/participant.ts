@@ -259,7 +259,7 @@ export class Participant {
       !(hasRoom(items, prepare, number) && isWithinLimits(this.#parts.replicas, prepare, number));
     if (isFull) return { counter: null, isFull: true };
     if (isYes) {
-      const rivals = rivalsOf(locks, prepare, number);
+      const rivals = rivalsOf(locks, prepare, number, rows);
       const isFirst = rivals.every(rival => comparePriorities(prepare, rival) > 0);
       // A transaction with priority over all holders of the lock waits for them, as they never wait for it.
       const again = (): void => this.#onFree(prepare, number, out);

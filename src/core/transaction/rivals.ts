@@ -1,24 +1,23 @@
 import { partitionOf } from '../replication/content/partition-key.ts';
 import type { LockTable, Part } from '../replication/locks/lock-table.ts';
 import type { Plan } from '../replication/locks/plan.ts';
-import { writesOf } from '../replication/locks/written.ts';
 import type { TransactionPrepare } from './transaction-message.ts';
 
 /** Larger plans lock item by item, because the joint check takes quadratic time. */
 const JOINT_ITEMS_MAX = 64;
 
-/** The transactions whose locks keep this one from locking the item. */
+/** The transactions whose locks keep this one from locking the item. `rows` are the item's keys if it is a batch. */
 export function rivalsOf(
   locks: LockTable,
-  { id, plan, values }: TransactionPrepare,
+  { id, plan }: TransactionPrepare,
   number: number,
+  rows: readonly string[] | undefined,
 ): Part[] {
   return lockedWith(plan, number).flatMap(other => {
     const item = plan.items[other];
     if (!item) return [];
-    const written = other === number && values.find(one => one.item === number);
-    const rows = written && written.batch ? writesOf(item.key, written) : [item];
-    return rows.flatMap(({ key }) => locks.rivals(key, item.op === 'read', id, item.ranges));
+    const keys = other === number && rows ? rows : [item.key];
+    return keys.flatMap(key => locks.rivals(key, item.op === 'read', id, item.ranges));
   });
 }
 

@@ -63,8 +63,8 @@ const units = mutantsOf({
 const batches = mutantsOf({
   'src/core/transaction/rivals.ts': {
     'batch-ignores-locks-of-later-rows': {
-      source: `writesOf(item.key, written)`,
-      replacement: `[item]`,
+      source: `other === number && rows ? rows : [item.key]`,
+      replacement: `[item.key]`,
       why: 'Two batches insert the same row.',
     },
   },
