@@ -3,7 +3,7 @@ import type { Entry } from '../types.ts';
 
 export type SortField = 'name' | 'size' | 'modifiedAt';
 
-/** What the user has searched, sorted and selected among the entries that are shown. */
+/** What the user has searched, sorted and selected in a folder. */
 export class Arrangement {
   search = '';
   field: SortField = 'name';
@@ -13,6 +13,11 @@ export class Arrangement {
 
   constructor(host: ReactiveControllerHost) {
     this.#host = host;
+  }
+
+  /** Whether an entry from any page of the folder could come first. */
+  get needsAllEntries(): boolean {
+    return this.search.trim() !== '' || this.field !== 'name' || this.isDescending;
   }
 
   /** `entries` must be sorted by name. Folders stay first. */

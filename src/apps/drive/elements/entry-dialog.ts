@@ -39,10 +39,11 @@ export class EntryDialog extends LitElement {
   @state() problem = '';
   @query('dialog') dialog!: HTMLDialogElement;
 
-  readonly #targets = new FolderController(this, () => [
-    this.mode === 'move' ? this.context.drive : undefined,
-    this.target,
-  ]);
+  readonly #targets = new FolderController(this, () => ({
+    drive: this.mode === 'move' ? this.context.drive : undefined,
+    path: this.target,
+    pageCount: Infinity, // Any page may have a folder.
+  }));
   #isBusy = false;
 
   protected override updated(changed: PropertyValues<this>): void {

@@ -10,7 +10,7 @@ import { download, moveAll, moveInto, undelete, upload, type FolderAction } from
 // oxlint-disable-next-line import/no-unassigned-import -- It defines an element.
 import './entry-dialog.ts';
 import type { DialogContext } from './entry-dialog.ts';
-import { FolderController, type Listing } from './folder-controller.ts';
+import { FolderController, PAGE_ENTRIES, type Listing } from './folder-controller.ts';
 import { itemOfFile, readDropped } from './picked.ts';
 import { renderCrumbs, renderEntries, renderTrash, type ListContext } from './render-parts.ts';
 import { StatusController } from './status-controller.ts';
@@ -44,12 +44,16 @@ export class RingDrive extends LitElement {
   /** Extra buttons for folders. */
   @property({ attribute: false }) actions: readonly FolderAction[] = [];
 
-  /** The `after` of each page beyond the first, up to the one shown. */
-  @state() private pages: readonly string[] = [];
+  /** How many pages of entries are shown. */
+  @state() private pageCount = 1;
   @state() private trash: { entries: readonly TrashEntry[]; isAsking?: boolean } | undefined;
   @state() private dialog: { entry: Entry | undefined; context: DialogContext } | undefined;
 
-  readonly #folder = new FolderController(this, () => [this.drive, this.path, this.pages.at(-1)]);
+  readonly #folder = new FolderController(this, () => ({
+    drive: this.drive,
+    path: this.path,
+    pageCount: this.#arrangement.needsAllEntries ? Infinity : this.pageCount,
+  }));
   readonly #status = new StatusController(this, () => this.drive?.files);
   readonly #activity = new Activity(this);
   readonly #arrangement = new Arrangement(this);
@@ -76,7 +80,7 @@ export class RingDrive extends LitElement {
     this.#focused = this.shadowRoot?.activeElement;
     if (!changed.has('path') && !changed.has('drive')) return;
     this.path = (this.path ?? '').replace(/^\/|\/$/g, ''); // Null after the attribute is removed.
-    this.pages = [];
+    this.pageCount = 1;
     this.#arrangement.reset();
     this.trash = this.dialog = undefined;
   }
@@ -139,35 +143,15 @@ export class RingDrive extends LitElement {
   }
 
   #renderFolder(drive: Drive): TemplateResult {
-    const { entries, next, error } = this.#folder.listing;
-    const { pages } = this;
+    const { entries, error } = this.#folder.listing;
     return html`${error ? html`<p class="error" role="alert">${describeError(error)}</p>` : nothing}
-    ${entries?.length ? this.#renderTools(drive, entries, next !== undefined || pages.length > 0) : nothing}
-    ${this.#renderEntries(entries)}
-    ${
-      next === undefined && pages.length === 0
-        ? nothing
-        : html`<div class="buttons pages">
-            <button
-              ?disabled=${pages.length === 0}
-              @click=${() => (this.pages = pages.slice(0, -1))}
-            >
-              Previous page
-            </button>
-            <button
-              ?disabled=${next === undefined}
-              @click=${() => (this.pages = [...pages, next ?? ''])}
-            >
-              Next page
-            </button>
-          </div>`
-    }`;
+    ${entries?.length ? this.#renderTools(drive, entries) : nothing}
+    ${this.#renderEntries(this.#folder.listing)}`;
   }
 
-  #renderTools(drive: Drive, entries: readonly Entry[], isPaged: boolean): TemplateResult {
+  #renderTools(drive: Drive, entries: readonly Entry[]): TemplateResult {
     const arrangement = this.#arrangement;
     const selected = arrangement.selectedOf(entries);
-    const label = isPaged ? 'Search this page' : 'Search this folder';
     const trash = (): void => {
       arrangement.reset();
       void this.#activity.run(job => moveAll(drive, selected, job));
@@ -175,8 +159,8 @@ export class RingDrive extends LitElement {
     return html`<div class="buttons tools">
       <input
         type="search"
-        aria-label=${label}
-        placeholder=${label}
+        aria-label="Search this folder"
+        placeholder="Search this folder"
         .value=${arrangement.search}
         @input=${({ target }: Event) => arrangement.find((target as HTMLInputElement).value)}
       />
@@ -184,17 +168,27 @@ export class RingDrive extends LitElement {
     </div>`;
   }
 
-  #renderEntries(entries: Listing['entries']): TemplateResult {
-    if (entries === undefined) return html`<p class="empty">Reading the folder…</p>`;
+  #renderEntries({ entries, hasMore = false }: Listing): TemplateResult {
+    const reading = html`<p class="empty">Reading the folder…</p>`;
+    if (entries === undefined) return reading;
     if (entries === null) {
       return html`<p class="empty">
         <b>This folder does not exist</b>It may have been moved or deleted.
       </p>`;
     }
     const found = this.#arrangement.apply(entries);
-    if (found.length > 0) return renderEntries(found, this.#list);
-    if (entries.length > 0) return html`<p class="empty">No name contains this text.</p>`;
-    return html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
+    if (found.length === 0) {
+      if (hasMore) return reading;
+      if (entries.length > 0) return html`<p class="empty">No name contains this text.</p>`;
+      return html`<p class="empty"><b>This folder is empty</b>Drop files or folders here.</p>`;
+    }
+    const shown = found.slice(0, this.pageCount * PAGE_ENTRIES);
+    const more = html`<div class="buttons pages">
+      <button @click=${() => (this.pageCount += 1)}>Show more</button>
+    </div>`;
+    const isReading = hasMore && this.#arrangement.needsAllEntries;
+    return html`${renderEntries(shown, this.#list)}
+    ${isReading ? reading : hasMore || shown.length < found.length ? more : nothing}`;
   }
 
   #renderTrashButtons(drive: Drive): TemplateResult | typeof nothing {
