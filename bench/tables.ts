@@ -177,7 +177,15 @@ export function balanceTables(rows: readonly BalanceRow[]): string {
 export function movesTable(rows: readonly MovesRow[], itemHeapKiB: number): string {
   const kib = (bytes: number): string => tenths(bytes / 1_024);
   const moves = table(
-    ['N', '', 'cells that move', 'messages', 'KiB sent', 'KiB that must move', 'until all serve'],
+    [
+      'N',
+      'event',
+      'cells that move',
+      'messages',
+      'KiB sent',
+      'KiB that must move',
+      'until all serve',
+    ],
     rows.flatMap(({ nodes, moves: byKind }) =>
       MOVES.map(kind => {
         const { cells, messages, bytes, dueBytes, ms } = byKind[kind];

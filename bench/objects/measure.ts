@@ -143,7 +143,7 @@ async function measureIn(browser: TabBrowser, size: Size): Promise<string> {
   };
   return [
     table(
-      ['', 'objects', 'compared with', 'ratio', 'target'],
+      ['measure', 'objects', 'compared with', 'ratio', 'target'],
       [
         row('a call from another tab', [one.call, one.put], '`put`', '≤ 2.5 ×'),
         row('a call from another tab', [one.call, one.comlink], 'Comlink', ''),

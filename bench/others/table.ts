@@ -32,7 +32,7 @@ export function othersTable(
 ): string {
   const columns = [...measured].map(([name, rounds]) => ({ library: libraries[name], rounds }));
   return table(
-    ['', ...columns.map(({ library }) => library?.title ?? '')],
+    ['measure', ...columns.map(({ library }) => library?.title ?? '')],
     [
       ...questions.map((question, i) => [
         question,

@@ -61,6 +61,11 @@ describe('the documentation site', { skip }, () => {
       await page.getByRole('heading', { name: /^DescribeAction/ }).waitFor();
       assert.match(await page.locator('main').innerText(), /Describes an action to the user/);
       await assertAccessible(page, 'the reference');
+      for (const name of ['benchmarks.html', '404.html']) {
+        await page.goto(new URL(`/manual/${name}`, server.url).href);
+        await page.waitForFunction(() => '__vue_app__' in document.querySelector('#app')!);
+        await assertAccessible(page, name);
+      }
       assert.deepEqual(
         requests.filter(url => !url.startsWith(server.url)),
         [],

@@ -105,7 +105,7 @@ describe('npm run bench -- others', () => {
     );
     const rows = table.split('\n').map(line => line.split('|').map(text => text.trim()));
     const rowOf = (start: string) => rows.findIndex(([, name]) => name?.startsWith(start));
-    assert.match(rows[0]?.join('|') ?? '', /^\|\|tabring\|libp2p [\d.]+, kad-dht [\d.]+\|$/);
+    assert.match(rows[0]?.join('|') ?? '', /^\|measure\|tabring\|libp2p [\d.]+, kad-dht [\d.]+\|$/);
     assert.ok(rowOf('a write is done when') < rowOf('joining'));
     const [, , ours, theirs] = rows[rowOf('1,000 records')] ?? [];
     assert.deepEqual([ours, theirs], ['1,234 ms (1,234–1,234)', '–']);
