@@ -30,7 +30,6 @@ export const playerStyles = css`
     overflow: hidden;
     border-radius: 0.6rem;
     outline: 1px solid var(--_line);
-    outline-offset: -1px;
     background: #10161f;
     color: #e9edf4;
   }
