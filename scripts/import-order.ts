@@ -12,13 +12,14 @@ export const ORDER: readonly string[] = [
   ...inFolder('apps', 'drive backup sites cache grants'),
   'src/react',
   'src/snapshots',
+  'src/data-browser',
 ];
 
 /** From here on, a folder uses only the kit and the public entries of other folders. */
 const FIRST_ON_PUBLIC_API = ORDER.indexOf('src/services/collections');
 
-/** The exception: it works on the stored items of the core, of collections and of files. */
-const READS_ALL_FORMATS = 'src/snapshots';
+/** From here on, a folder works on the stored items of other layers, and may import their internals. */
+const FIRST_ON_STORED_ITEMS = ORDER.indexOf('src/snapshots');
 
 const PUBLIC = new Set([
   ...Object.values(tsconfig.compilerOptions.paths).flatMap(paths => paths.map(posix.normalize)),
@@ -61,7 +62,7 @@ function objection(file: string, target: string): string | null {
   if (rank === targetRank) return null;
   if (targetRank < 0 || targetRank > rank) return 'a folder imports only from those before it';
   const isPublic = PUBLIC.has(target) || target.startsWith('src/kit/');
-  const isInner = rank < FIRST_ON_PUBLIC_API || ORDER[rank] === READS_ALL_FORMATS;
+  const isInner = rank < FIRST_ON_PUBLIC_API || rank >= FIRST_ON_STORED_ITEMS;
   return isInner || isPublic ? null : 'use a public entry, or the kit';
 }
 

@@ -39,7 +39,7 @@ const ENTRIES = {
   simulation: 'src/simulation/index.ts',
   collections: 'src/services/collections/index.ts',
   'collections-elements': 'src/services/collections/elements/index.ts',
-  'ring-data': 'src/services/collections/elements/ring-data/index.ts',
+  'ring-data': 'src/data-browser/index.ts',
   react: 'src/react/index.ts',
   objects: 'src/services/objects/index.ts',
   queues: 'src/services/queues/index.ts',

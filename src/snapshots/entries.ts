@@ -45,6 +45,16 @@ export async function* readSnapshot(
   }
 }
 
+/** The names of the collections in a snapshot, sorted. Reads the source only once. */
+export async function collectionsIn(
+  source: SnapshotSource,
+  options: SnapshotOptions = {},
+): Promise<string[]> {
+  const partitions: Partitions = new Map();
+  await scan(source, options, item => noteRun(item, partitions));
+  return [...new Set(partitions.values())].filter(name => name !== null).sort();
+}
+
 /** Keys have only the hashes of long partition names. The entries of a directory have the names of its runs. */
 function noteRun([key, bytes]: StoredItem, partitions: Partitions): void {
   const partition = partitionOf(key);

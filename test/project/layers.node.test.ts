@@ -21,10 +21,10 @@ const OUTER = [
   'src/react',
 ];
 
-/** It may import any file of the others. */
-const SNAPSHOTS = 'src/snapshots';
+/** These may import any file of those before them. */
+const ON_STORED_ITEMS = ['src/snapshots', 'src/data-browser'];
 
-const SOURCES = [...INNER, ...OUTER, SNAPSHOTS];
+const SOURCES = [...INNER, ...OUTER, ...ON_STORED_ITEMS];
 
 /** The other folders, and what each may import. */
 const OUTSIDE: Readonly<Record<string, readonly string[]>> = {

@@ -12,7 +12,7 @@ export class OpenedNames extends EventTarget {
 
 const namesOf = /* @__PURE__ */ perStore<OpenedNames>();
 
-/** The names of the collections that this page has opened. A ring cannot list its keys, so it has no such list. */
+/** The names of the collections that this page has opened. */
 export function openedNames(store: PartitionStore): OpenedNames {
   return namesOf(store, 'names', () => new OpenedNames());
 }

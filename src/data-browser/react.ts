@@ -1,4 +1,4 @@
-import type { ReactProps } from '../../../../elements/index.ts';
+import type { ReactProps } from '../elements/index.ts';
 import type { RingData } from './ring-data.ts';
 
 /** `<ring-data>` in React's JSX. */

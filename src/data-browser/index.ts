@@ -1,5 +1,5 @@
 // oxlint-disable-next-line import/no-unassigned-import -- It defines <ring-outbox>.
-import '../ring-outbox/ring-outbox.ts';
+import '../services/collections/elements/ring-outbox/ring-outbox.ts';
 
 export { RingData } from './ring-data.ts';
 export type { ReactDataElements } from './react.ts';

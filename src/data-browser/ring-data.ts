@@ -1,16 +1,17 @@
 import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
-import { controls, customElement, RingController, theme } from '../../../../elements/index.ts';
-import type { Tabring } from '../../../../index.ts';
-import { messageOf } from '../../../../kit/errors.ts';
-import { openedNames } from '../../opened-names.ts';
-import type { StoredRow } from '../../values/stored-row.ts';
+import { controls, customElement, RingController, theme } from '../elements/index.ts';
+import type { Tabring } from '../index.ts';
+import { messageOf } from '../kit/errors.ts';
+import { openedNames } from '../services/collections/opened-names.ts';
+import type { StoredRow } from '../services/collections/values/stored-row.ts';
 import { describeIndexes, renderRows } from './render-rows.ts';
 import { styles } from './ring-data.styles.ts';
 import {
   deleteRow,
   editableFields,
+  findCollections,
   readPage,
   runSql,
   saveRow,
@@ -18,6 +19,8 @@ import {
 } from './stored-data.ts';
 
 interface View {
+  /** The result of the last search for collections. */
+  readonly found?: readonly string[];
   readonly page?: StoredPage;
   /** The `after` of each page beyond the first, up to the one shown. */
   readonly afters?: readonly string[];
@@ -55,6 +58,8 @@ export class RingData extends LitElement {
   #isBusy = false;
   /** Generation counter; the result of an older command is ignored. */
   #generation = 0;
+  /** Ends the search for collections that is under way. */
+  #finding: AbortController | undefined;
 
   readonly #onOpened = (): void => this.requestUpdate();
 
@@ -73,7 +78,7 @@ export class RingData extends LitElement {
     const ring = this.isConnected ? this.#rings.ring : undefined;
     if (ring !== this.#followed) this.#follow(ring);
     if (!ring || this.#view.page || this.#isBusy || this.#error) return;
-    const [first] = openedNames(ring).names;
+    const [first] = this.#namesOf(ring);
     if (first !== undefined) void this.#run(() => this.#read(ring, first));
   }
 
@@ -82,6 +87,7 @@ export class RingData extends LitElement {
     if (ring) openedNames(ring).addEventListener('change', this.#onOpened);
     this.#followed = ring;
     this.#generation += 1;
+    this.#finding?.abort();
     this.#visited.clear();
     this.#view = {};
     this.#error = '';
@@ -91,8 +97,8 @@ export class RingData extends LitElement {
   protected override render(): TemplateResult {
     const ring = this.#followed;
     if (!ring) return html`<p class="muted">Not on a ring yet.</p>`;
-    const { page, result } = this.#view;
-    const names = new Set([...openedNames(ring).names, ...this.#visited]);
+    const { page, result, found } = this.#view;
+    const names = this.#namesOf(ring);
     const show = (name: string): Promise<void> => this.#run(() => this.#read(ring, name));
     const query = (text: string): Promise<void> => {
       this.#view = { ...this.#view, result: undefined };
@@ -101,10 +107,12 @@ export class RingData extends LitElement {
     return html`<div class="buttons" role="group" aria-label="Collections">
         ${[...names].map(name => html`<button aria-pressed=${name === page?.name} @click=${() => show(name)}>${name}</button>`)}
       </div>
+      ${names.size === 0 ? html`<p class="muted">${found ? 'This ring has no collections.' : 'This page has opened no collection.'}</p>` : nothing}
       ${page ? this.#renderPage(ring, page) : nothing}
       <form @submit=${(event: SubmitEvent) => show(submitted(event))}>
         <label>Another collection <input name="text" required autocomplete="off" /></label>
         <button>Open</button>
+        <button type="button" @click=${() => this.#find(ring)}>Find all collections</button>
       </form>
       <form @submit=${(event: SubmitEvent) => query(submitted(event))}>
         <label
@@ -118,10 +126,37 @@ export class RingData extends LitElement {
         </label>
         <button>Run</button>
       </form>
-      <p class="muted" role="status">${this.#isBusy ? 'Working…' : ''}</p>
+      <p class="muted" role="status">${this.#status()}</p>
       ${this.#error ? html`<p role="alert">${this.#error}</p>` : nothing}
       ${result ? renderRows('Result', result) : nothing}
       <ring-outbox .ring=${ring}></ring-outbox>`;
+  }
+
+  #namesOf(ring: Tabring): ReadonlySet<string> {
+    return new Set([...openedNames(ring).names, ...(this.#view.found ?? []), ...this.#visited]);
+  }
+
+  #status(): string {
+    if (this.#finding) return 'Reading the whole network…';
+    if (this.#isBusy) return 'Working…';
+    const { found } = this.#view;
+    return found?.length ? `Collections found: ${found.length}.` : '';
+  }
+
+  /** Runs beside the other commands, because a large network takes minutes. */
+  async #find(ring: Tabring): Promise<void> {
+    if (this.#finding) return;
+    const { signal } = (this.#finding = new AbortController());
+    this.#error = '';
+    this.requestUpdate();
+    try {
+      const found = await findCollections(ring, signal);
+      if (!signal.aborted) this.#view = { ...this.#view, found };
+    } catch (error) {
+      if (!signal.aborted) this.#error = messageOf(error); // Otherwise the element has another ring now.
+    }
+    this.#finding = undefined;
+    this.requestUpdate();
   }
 
   #renderPage(ring: Tabring, page: StoredPage): TemplateResult {

@@ -1,14 +1,22 @@
-import type { Tabring } from '../../../../index.ts';
-import { isRecord } from '../../../../kit/checks.ts';
-import { invalid } from '../../errors.ts';
-import { collection, sql, type Collection, type RowId, type StandardSchema } from '../../index.ts';
-import { Layout, type IndexRecord, type SchemaRecord } from '../../layout.ts';
-import { openedNames } from '../../opened-names.ts';
-import { WHOLE } from '../../runs/sorted-map.ts';
-import { behind } from '../../runs/sort-key.ts';
-import { visible } from '../../schema/row-validator.ts';
-import { isSameValue } from '../../values/same-value.ts';
-import type { StoredRow } from '../../values/stored-row.ts';
+import type { Tabring } from '../index.ts';
+import { isRecord } from '../kit/checks.ts';
+import { invalid } from '../services/collections/errors.ts';
+import {
+  collection,
+  sql,
+  type Collection,
+  type RowId,
+  type StandardSchema,
+} from '../services/collections/index.ts';
+import { Layout, type IndexRecord, type SchemaRecord } from '../services/collections/layout.ts';
+import { openedNames } from '../services/collections/opened-names.ts';
+import { WHOLE } from '../services/collections/runs/sorted-map.ts';
+import { behind } from '../services/collections/runs/sort-key.ts';
+import { visible } from '../services/collections/schema/row-validator.ts';
+import { isSameValue } from '../services/collections/values/same-value.ts';
+import type { StoredRow } from '../services/collections/values/stored-row.ts';
+import { backUp } from '../snapshots/back-up.ts';
+import { collectionsIn } from '../snapshots/entries.ts';
 
 const PAGE_ROWS = 25;
 
@@ -38,6 +46,11 @@ async function storedSchema(layout: Layout, name: string): Promise<SchemaRecord>
   const schema = await layout.readSchema();
   if (schema.number > 0 || openedNames(layout.store).names.has(name)) return schema;
   throw invalid(`this ring has no collection named "${name}"`);
+}
+
+/** A ring has no list of its keys, so this reads a snapshot of the whole network. */
+export function findCollections(ring: Tabring, signal: AbortSignal): Promise<string[]> {
+  return collectionsIn(() => backUp(ring, { signal }));
 }
 
 /** Reads rows as they are stored, without opening the collection. */

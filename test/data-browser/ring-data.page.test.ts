@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { Tabring } from '../../../src/index.ts';
-import { RingData } from '../../../src/services/collections/elements/ring-data/index.ts';
-import { collection } from '../../../src/services/collections/index.ts';
-import { until } from './tasks.ts';
+import { Tabring } from '../../src/index.ts';
+import { RingData } from '../../src/data-browser/index.ts';
+import { collection } from '../../src/services/collections/index.ts';
+import { until } from '../services/collections/tasks.ts';
 
 const NOTE = v.object({ n: v.number(), text: v.string(), bytes: v.instance(Uint8Array) });
 const MARKUP = '<img src=x>';
@@ -65,6 +65,23 @@ describe('<ring-data>', () => {
     await later.insert({ n: 77 });
     click('Refresh');
     await shows('td', '77');
+  });
+
+  it('finds the collections that only another tab has opened, also empty ones', async () => {
+    const empty = collection(ring, 'an/empty one', { row: NOTE, key: 'n' });
+    await empty.ready();
+    const other = await Tabring.join({ network: ring.network, store: 'memory' });
+    try {
+      element.ring = other;
+      await shows('p', 'This page has opened no collection.');
+      click('Find all collections');
+      await shows('[role=status]', 'Collections found: 2.');
+      expect(texts('[aria-label=Collections] button')).to.deep.equal(['an/empty one', 'my-notes']);
+      click('my-notes');
+      await shows('td', MARKUP);
+    } finally {
+      await other.leave({ timeoutMs: 2_000 });
+    }
   });
 
   it('runs SQL, and creates no collection for a mistyped name', async () => {
