@@ -364,6 +364,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       const [ownedAtMs, beganAtMs] = [group.reserve ? 0 : this.#ownedAtMs, Date.now()];
       await withinDeadline('writing', writeGroup({ ...group, isFlush, ownedAtMs }));
       this.#ownedAtMs = beganAtMs;
+      this.#reclaimer.onWritten();
       if (isStrict) this.#isFlushDue = false;
       else if (group.changes.length > 0) this.#isFlushDue = true;
     } catch (error) {

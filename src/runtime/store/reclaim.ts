@@ -14,7 +14,7 @@ const MISS_COUNT = 150;
 const ROUND_COUNT = 4;
 const ROUND_PAUSE_MS = 250;
 
-/** Without deletions, there is little new to reclaim. */
+/** Without writes, there is little new to reclaim. */
 const REST_MS = 60_000;
 
 /**
@@ -27,19 +27,26 @@ export class Reclaimer {
   #dueCount = 0;
   #isRunning = false;
   #startMs = -Infinity;
+  #hasWritten = false;
 
   /** `database` returns null while the store is not connected. */
   constructor(database: () => PeerDatabase | null) {
     this.#database = database;
   }
 
+  /** Any write may have replaced values, also one that only compacts the journal. */
+  onWritten(): void {
+    this.#hasWritten = true;
+  }
+
   onRefusal(): void {
-    if (performance.now() - this.#startMs > REST_MS) this.onDeletion();
+    if (this.#hasWritten || performance.now() - this.#startMs > REST_MS) this.onDeletion();
   }
 
   /** A full store has deleted values. */
   onDeletion(): void {
     this.#startMs = performance.now();
+    this.#hasWritten = false;
     this.#dueCount = ROUND_COUNT;
     if (this.#isRunning) return;
     this.#isRunning = true;

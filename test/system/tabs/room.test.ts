@@ -54,6 +54,16 @@ describe('deleting on a full disk', () => {
       assert.equal(await putCode(tab, 'afterwards', VALUE_BYTES, WRITE_MS), 'done');
     }));
 
+  it('frees the room of replaced values each time that they fill the disk', () =>
+    withLab({}, async lab => {
+      const tab = await openWithQuota(lab);
+      // Twice the quota in all, of which only one value counts.
+      for (let i = 0; i < 150; i++) {
+        assert.match(await putCode(tab, 'value', SMALL_BYTES, WRITE_MS), /^(done|store-full)$/);
+        await tab.waitFor(() => window.ring?.snapshot().store.isFull === false);
+      }
+    }));
+
   long(it)('works after a reload', () =>
     withLab({}, async lab => {
       const tab = await openWithQuota(lab);
