@@ -183,7 +183,8 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       );
       return { peer: this.peer, incarnation, ...found, ...(unread.length > 0 && { unread }) };
     } catch (error) {
-      if (nameOf(error) === 'QuotaExceededError') this.#reclaimer.onRefusal();
+      // The reserve is gone, so nothing else can make room for a deletion.
+      if (nameOf(error) === 'QuotaExceededError') this.#reclaimer.start();
       throw storeError(error, 'the store cannot be read');
     }
   }
@@ -208,7 +209,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       await this.#reserve.release(this.#connected());
       await this.write(changes, 'strict');
       await this.#fold();
-      if (changes.some(({ table }) => table === 'items')) this.#reclaimer.onDeletion();
+      if (changes.some(({ table }) => table === 'items')) this.#reclaimer.start();
     } catch (error) {
       throw storeError(error, 'the store cannot be written');
     } finally {

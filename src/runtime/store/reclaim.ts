@@ -10,8 +10,8 @@ const SCRATCH_NAME = 'tabring-reclaim';
 /** LevelDB compacts a file after about so many reads that have searched it in vain. */
 const MISS_COUNT = 150;
 
-/** Each round moves deletions down one level of LevelDB. */
-const ROUND_COUNT = 4;
+/** Each round but the last moves deletions down one level of LevelDB. */
+const ROUND_COUNT = 5;
 const ROUND_PAUSE_MS = 250;
 
 /** Without writes, there is little new to reclaim. */
@@ -40,11 +40,11 @@ export class Reclaimer {
   }
 
   onRefusal(): void {
-    if (this.#hasWritten || performance.now() - this.#startMs > REST_MS) this.onDeletion();
+    if (this.#hasWritten || performance.now() - this.#startMs > REST_MS) this.start();
   }
 
-  /** A full store has deleted values. */
-  onDeletion(): void {
+  /** Runs all rounds from now on, also if some are under way. */
+  start(): void {
     this.#startMs = performance.now();
     this.#hasWritten = false;
     this.#dueCount = ROUND_COUNT;
@@ -60,6 +60,8 @@ export class Reclaimer {
     while (this.#dueCount-- > 0 && this.#database()) {
       (await openDB(SCRATCH_NAME)).close();
       await deleteDB(SCRATCH_NAME);
+      // Files that were compacted during a read stay until the next compaction, and double the usage.
+      if (this.#dueCount === 0) return;
       for (const table of [JOURNAL, BLOCKS, 'items', 'transactions'] as const) {
         const database = this.#database();
         if (database) await readNow(database, table, missing);

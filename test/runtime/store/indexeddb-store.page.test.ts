@@ -6,6 +6,7 @@ import { IndexedDbStore } from '../../../src/runtime/store/indexeddb-store.ts';
 import { seal, unseal } from '../../../src/runtime/store/sealed-record.ts';
 import { createPeerId, storeNameOf } from '../../../src/runtime/store/store-name.ts';
 import { interruptWrites } from '../../../src/runtime/store/write-group.ts';
+import { until } from '../../services/collections/tasks.ts';
 import { asMap, put, remove, runStoreConformance } from '../../support/conformance/store.ts';
 import { errorOf, expectCode, tabringCodeOf } from '../../support/errors.ts';
 import { Stubs } from '../../support/stubs.ts';
@@ -471,6 +472,21 @@ describe('IndexedDbStore', () => {
       await expectCode(store.open(), 'store-full');
       stubs.restore();
       expect((await store.open()).incarnation).to.equal(1);
+    });
+
+    it('reclaims room again whenever an `open` finds none, without a write in between', async () => {
+      const store = await storeWith('a');
+      refuseWrites(stubs);
+      const original = indexedDB.deleteDatabase.bind(indexedDB);
+      let roundCount = 0;
+      stubs.replace(indexedDB, 'deleteDatabase', scratch => {
+        if (scratch === 'tabring-reclaim') roundCount += 1;
+        return original(scratch);
+      });
+      for (const wantedCount of [5, 7]) {
+        await expectCode(store.open(), 'store-full');
+        await until(() => roundCount >= wantedCount);
+      }
     });
   });
 
