@@ -180,6 +180,8 @@ describe('Rooms in three browsers, 100 ms apart', WITH_FIREFOX, () => {
     assert.ok((await call(firefoxGuest, 'linkCount', 'Removal: in flight')) > 0);
     await post(chromiumGuest, 'Removal: another guest');
     await shows(host, COMMENTS, ['Removal: before', 'Removal: another guest'], 'Removal');
+    // The host shows the comment before its confirmation has reached the guest.
+    await shows(chromiumGuest, OUTBOX, ['All changes saved']);
     assert.deepEqual(await call(firefoxGuest, 'errors'), []);
     await firefoxGuest.close();
   });
