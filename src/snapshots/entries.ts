@@ -46,12 +46,9 @@ export async function* readSnapshot(
 }
 
 /** The names of the collections in a snapshot, sorted. Reads the source only once. */
-export async function collectionsIn(
-  source: SnapshotSource,
-  options: SnapshotOptions = {},
-): Promise<string[]> {
+export async function collectionsIn(source: SnapshotSource): Promise<string[]> {
   const partitions: Partitions = new Map();
-  await scan(source, options, item => noteRun(item, partitions));
+  await scan(source, {}, item => noteRun(item, partitions));
   return [...new Set(partitions.values())].filter(name => name !== null).sort();
 }
 
