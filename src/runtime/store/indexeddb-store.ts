@@ -41,7 +41,7 @@ import { Reclaimer } from './reclaim.ts';
 import { releaseReserve, Reserve } from './reserve.ts';
 import { seal, sealChanges, unseal, type SealedChange } from './sealed-record.ts';
 import { storeNameOf } from './store-name.ts';
-import { FENCED_MS, writeGroup, type Group } from './write-group.ts';
+import { isRecent, readIncarnation, writeGroup, type Group } from './write-group.ts';
 import { WriteQueue } from './write-queue.ts';
 
 const NOTHING: Found = new Map();
@@ -172,8 +172,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       );
       if (!isNew) await this.#reserve.load(database, bytes);
       // Reading took many transactions, between which a later opener may have compacted the store.
-      const isLate = Math.abs(Date.now() - ownedAtMs) >= FENCED_MS;
-      if (isLate && !(await this.#isOwner())) throw supersededError();
+      if (!isRecent(ownedAtMs) && !(await this.#isOwner())) throw supersededError();
       if (this.#isClosed) throw closedError();
       suspects.delete(this.#name);
       this.#journal = journal;
@@ -225,8 +224,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   async #isOwner(): Promise<boolean> {
     const database = this.#connected();
     try {
-      const self = await withinDeadline('reading', database.get('self', SELF_KEY));
-      return incarnationOf(self, this.peer) === this.#incarnation;
+      return (await readIncarnation(database, this.peer)) === this.#incarnation;
     } catch (error) {
       throw await this.#failure(error, 'the store cannot be read');
     }

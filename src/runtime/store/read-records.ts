@@ -78,7 +78,7 @@ export function readAtOnce(database: PeerDatabase): Promise<Found> {
 /** Reads these records, in a transaction that begins at once. Rejects if one cannot be read. */
 export async function readNow<Key extends IDBValidKey>(
   database: PeerDatabase,
-  name: TableName,
+  name: TableName | 'self',
   keys: readonly Key[],
 ): Promise<Pair<Key>[]> {
   const records = unwrap(database).transaction(name).objectStore(name);

@@ -5,6 +5,7 @@ import { commitEarly } from './early-commit.ts';
 import type { Journal, StoreRequest } from './journal.ts';
 import { FLUSH_KEY, incarnationOf, nameOf, SELF_KEY, type PeerDatabase } from './peer-database.ts';
 import { supersededError } from './peer-store.ts';
+import { readNow } from './read-records.ts';
 import type { SealedChange } from './sealed-record.ts';
 
 /** Browsers keep larger values as blobs, which the page may still have to deliver. */
@@ -12,10 +13,10 @@ const AT_ONCE_BYTES_MAX = 32 * 1024;
 
 /**
  * For this long after an opener last owned the store, the next journal number fences its writes. Later a new opener may
- * have deleted that record from the journal, so the incarnation is read as well. A page that takes a store from a live
+ * have deleted that record from the journal, so the incarnation is read again. A page that takes a store from a live
  * page writes nothing for longer than this.
  */
-export const FENCED_MS = 1_000;
+const FENCED_MS = 1_000;
 
 /** Changes that are written in one transaction, and the opener of the store that writes them. */
 export type Group = {
@@ -44,11 +45,36 @@ export function interruptWrites(): void {
   for (const interrupt of interruptions) interrupt();
 }
 
+/** Reads the incarnation of the store's latest opener. */
+export async function readIncarnation(
+  database: PeerDatabase,
+  peer: PeerId,
+): Promise<number | null> {
+  const [[, self] = []] = await readNow(database, 'self', [SELF_KEY]);
+  return incarnationOf(self, peer);
+}
+
+/** Writes all changes in one transaction, or none if this opener no longer owns the store. */
+export async function writeGroup(group: Group): Promise<void> {
+  if (group.reserve || isRecent(group.ownedAtMs)) return transact(group);
+  // A check inside the write would need the page, so a page that is suspended there would block its store.
+  const ownedAtMs = Date.now();
+  let isInterrupted = false;
+  const interrupt = (): void => void (isInterrupted = true);
+  interruptions.add(interrupt);
+  const incarnation = await readIncarnation(group.database, group.peer).finally(() =>
+    interruptions.delete(interrupt),
+  );
+  if (isInterrupted) throw interruptedError();
+  if (incarnation !== group.incarnation) throw supersededError();
+  return transact({ ...group, ownedAtMs });
+}
+
 /**
- * Writes all changes in one transaction, or none if this opener no longer owns the store. Uses plain requests: every
- * commit waits for this at each owner, and a promise for each request would cost more than its record.
+ * Uses plain requests: every commit waits for this at each owner, and a promise for each request would cost more than
+ * its record.
  */
-export function writeGroup(group: Group): Promise<void> {
+function transact(group: Group): Promise<void> {
   return new Promise((resolve, reject) => {
     const { database, peer, incarnation, journal, changes, durability, isFlush = false } = group;
     const requests = journal.write(changes);
@@ -62,8 +88,7 @@ export function writeGroup(group: Group): Promise<void> {
       failure ??= reason;
       abortIfRunning(transaction);
     };
-    const interrupt = (): void =>
-      abort(new TabringError('store-failed', 'the page is about to be frozen or unloaded'));
+    const interrupt = (): void => abort(interruptedError());
     transaction.onerror = ({ target }) => {
       const { error } = target as IDBRequest;
       // Only the journal's numbers can be taken.
@@ -78,8 +103,7 @@ export function writeGroup(group: Group): Promise<void> {
     try {
       for (const request of requests) issue(request, transaction.objectStore(request.table));
       // The clock is read after the requests are issued: the page may be suspended at any point before.
-      const isFenced =
-        requests.length > 0 && Math.abs(Date.now() - (group.ownedAtMs ?? 0)) < FENCED_MS;
+      const isFenced = requests.length > 0 && isRecent(group.ownedAtMs);
       if (!isFenced) {
         const reading = transaction.objectStore('self').get(SELF_KEY);
         reading.onsuccess = () => {
@@ -93,6 +117,15 @@ export function writeGroup(group: Group): Promise<void> {
       abort(error);
     }
   });
+}
+
+/** Whether the journal still fences an opener that owned the store at this time, by `Date.now()`. */
+export function isRecent(ownedAtMs = 0): boolean {
+  return Math.abs(Date.now() - ownedAtMs) < FENCED_MS;
+}
+
+function interruptedError(): TabringError {
+  return new TabringError('store-failed', 'the page is about to be frozen or unloaded');
 }
 
 function isSmall(request: StoreRequest): boolean {

@@ -546,6 +546,17 @@ describe('IndexedDbStore', () => {
       });
     }
 
+    it('does not begin a write after a pause when the page is about to stand still', async () => {
+      const store = await journaled();
+      const laterMs = Date.now() + 2_000;
+      stubs.replace(Date, 'now', () => laterMs);
+      const write = tabringCodeOf(store.write([put('items', 'b', 1)], 'strict'));
+      interruptWrites();
+      expect(await write).to.equal('store-failed');
+      const { records } = await next().open();
+      expect(records.map(({ key }) => key)).to.deep.equal(['a']);
+    });
+
     for (const table of ['items', 'cells'] as const) {
       it(`leaves a small write of ${table} to the browser, which ends it without the page`, async () => {
         const store = await journaled();

@@ -6,42 +6,71 @@ import { withBrowser, type Tab } from './harness.ts';
 import { get, openPeer, openRing, put, runOf, untilPerfect, withServer } from './rings.ts';
 
 /**
- * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. It stops between
- * two transactions: an open one would block its store. Resolves to a function that wakes it up.
+ * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. Resolves to a
+ * function that wakes it up.
  */
-async function suspend(tab: Tab): Promise<() => Promise<void>> {
+async function suspend(tab: Tab, stop = betweenTransactions): Promise<() => Promise<void>> {
   // The debugger stops the page alone, so its workers are silenced.
   for (const worker of tab.page.workers()) {
     await worker.evaluate(() => void (BroadcastChannel.prototype.postMessage = () => {}));
   }
-  return block(tab);
+  return block(tab, stop);
 }
 
-/** Stops the page's own thread between two transactions, as a long task does. Resolves to a function that ends it. */
-async function block(tab: Tab): Promise<() => Promise<void>> {
+/**
+ * Stops the page's own thread, as a long task does. `stop` runs in the page, and chooses the moment. Resolves to a
+ * function that lets the page continue.
+ */
+async function block(tab: Tab, stop = betweenTransactions): Promise<() => Promise<void>> {
   const session = await tab.page.context().newCDPSession(tab.page);
   await session.send('Debugger.enable');
   const paused = new Promise(resolve => session.once('Debugger.paused', resolve));
-  await tab.evaluate(() => {
-    let openCount = 0;
-    let quietCount = 0;
-    const { transaction } = IDBDatabase.prototype;
-    IDBDatabase.prototype.transaction = function (...args) {
-      const begun = transaction.apply(this, args);
-      openCount += 1;
-      for (const end of ['complete', 'abort']) begun.addEventListener(end, () => (openCount -= 1));
-      return begun;
-    };
-    const timer = setInterval(() => {
-      quietCount = openCount === 0 ? quietCount + 1 : 0;
-      if (quietCount < 10) return;
-      clearInterval(timer);
-      // oxlint-disable-next-line no-debugger -- This is what suspends the page.
-      debugger;
-    }, 20);
-  });
+  await tab.evaluate(stop);
   await paused;
   return async () => void (await session.send('Debugger.resume'));
+}
+
+function betweenTransactions(): void {
+  let openCount = 0;
+  let quietCount = 0;
+  const { transaction } = IDBDatabase.prototype;
+  IDBDatabase.prototype.transaction = function (...args) {
+    const begun = transaction.apply(this, args);
+    openCount += 1;
+    for (const end of ['complete', 'abort']) begun.addEventListener(end, () => (openCount -= 1));
+    return begun;
+  };
+  const timer = setInterval(() => {
+    quietCount = openCount === 0 ? quietCount + 1 : 0;
+    if (quietCount < 10) return;
+    clearInterval(timer);
+    // oxlint-disable-next-line no-debugger -- This is what suspends the page.
+    debugger;
+  }, 20);
+}
+
+/** Stops the page when it has begun its first write after more than a second without one. */
+function inWriteAfterPause(): void {
+  let lastMs = Date.now();
+  let isDue = false;
+  const { transaction } = IDBDatabase.prototype;
+  IDBDatabase.prototype.transaction = function (...args) {
+    lastMs = Date.now();
+    if (isDue && args[1] === 'readwrite') {
+      isDue = false;
+      queueMicrotask(() => {
+        // oxlint-disable-next-line no-debugger -- This is what suspends the page.
+        debugger;
+      });
+    }
+    return transaction.apply(this, args);
+  };
+  const timer = setInterval(() => {
+    if (Date.now() - lastMs < 1_100) return;
+    clearInterval(timer);
+    isDue = true;
+    window.ring!.put('draft', 1).catch(() => {}); // The adoption leaves its outcome unknown.
+  }, 20);
 }
 
 function untilServing(tab: Tab, peer: string): Promise<unknown> {
@@ -73,29 +102,34 @@ describe('a tab in a long task', () => {
 });
 
 describe('a suspended tab that keeps its locks', () => {
-  it('is adopted by its sibling, and gets its peer back when it wakes up', () =>
-    withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
-      const [front, back] = (await openRing(browser, 2, withServer(lab))) as [Tab, Tab];
-      await untilPerfect([front, back]);
-      await put(back, 'greeting', 'old');
-      const before = await runOf(back);
+  for (const [when, stop] of [
+    ['between two writes', betweenTransactions],
+    ['during a write', inWriteAfterPause],
+  ] as const) {
+    it(`is adopted by its sibling ${when}, and gets its peer back when it wakes up`, () =>
+      withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
+        const [front, back] = (await openRing(browser, 2, withServer(lab))) as [Tab, Tab];
+        await untilPerfect([front, back]);
+        await put(back, 'greeting', 'old');
+        const before = await runOf(back);
 
-      const wake = await suspend(back);
-      const written = front.evaluate(() =>
-        window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
-      );
-      await untilServing(front, before.id);
-      await written;
+        const wake = await suspend(back, stop);
+        const written = front.evaluate(() =>
+          window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
+        );
+        await untilServing(front, before.id);
+        await written;
 
-      await wake();
-      assert.equal(await get(back, 'greeting'), 'new');
-      const after = await runOf(back);
-      assert.equal(after.id, before.id);
-      assert.ok(after.incarnation > before.incarnation, 'the former run has ended');
-      await untilPerfect([front, back]);
-      assert.deepEqual(await front.evaluate(() => window.ring!.snapshot().hosted), []);
-      assert.deepEqual(await back.evaluate(() => window.problems), []);
-    }));
+        await wake();
+        assert.equal(await get(back, 'greeting'), 'new');
+        const after = await runOf(back);
+        assert.equal(after.id, before.id);
+        assert.ok(after.incarnation > before.incarnation, 'the former run has ended');
+        await untilPerfect([front, back]);
+        assert.deepEqual(await front.evaluate(() => window.ring!.snapshot().hosted), []);
+        assert.deepEqual(await back.evaluate(() => window.problems), []);
+      }));
+  }
 
   long(it)('does not keep a new tab from its data', () =>
     withBrowser({ profile: true }, async browser => {
