@@ -3,29 +3,53 @@ import { runInThisContext } from 'node:vm';
 import { gunzipSync } from 'node:zlib';
 import type { PeerEnvironment } from '../../src/core/peer/contract.ts';
 import type { Peer } from '../../src/core/peer/peer.ts';
-import type { Simulation, SimulationOptions } from '../../src/simulation/index.ts';
+import type { SimulatedPeer, Simulation, SimulationOptions } from '../../src/simulation/index.ts';
 
 type CoreOf = NonNullable<SimulationOptions['coreOf']>;
 
-/** The build exports neither its core nor the core's second part, so both are taken where its simulator uses them. */
-function load(): (environment: PeerEnvironment) => Peer {
-  const packed = readFileSync(new URL('../system/releases/849a641.js.gz', import.meta.url));
-  const text = gunzipSync(packed)
-    .toString()
-    .replace(/keeping:(\(\)=>[\w$]+\})/g, 'keeping:keeping=$1');
-  const { simulation, keepingOf } = runInThisContext(
-    `(() => { let keeping; ${text}; return { ...released, keepingOf: () => keeping }; })()`,
+type CreateCore = (environment: PeerEnvironment) => Peer;
+
+/** The releases whose cores run in the simulator, each with its name for the core's second part. */
+const SECOND_PARTS = { '849a641': 'keeping', '10975ca3': 'upkeep' } as const;
+
+export type OlderRelease = keyof typeof SECOND_PARTS;
+
+/** Where a build's simulator passes the second part to a core. */
+const PASSING: Readonly<Record<OlderRelease, RegExp>> = {
+  '849a641': /(keeping:)(\(\)=>[\w$]+\})/g,
+  '10975ca3': /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
+};
+
+/** A build exports neither its core nor the core's second part, so both are taken where its simulator uses them. */
+function load(release: OlderRelease): CreateCore {
+  const packed = readFileSync(new URL(`../system/releases/${release}.js.gz`, import.meta.url));
+  const text = gunzipSync(packed).toString().replace(PASSING[release], '$1secondPart=$2');
+  const { simulation, secondPartOf } = runInThisContext(
+    `(() => { let secondPart; ${text}; return { ...released, secondPartOf: () => secondPart }; })()`,
   ) as {
     simulation: { Simulation: typeof Simulation };
-    keepingOf: () => unknown;
+    secondPartOf: () => unknown;
   };
   const { peer } = new simulation.Simulation({ seed: 1 }).addPeer();
-  const [Core, keeping] = [peer?.constructor as typeof Peer, keepingOf()];
-  return environment => new Core({ ...environment, keeping } as PeerEnvironment);
+  const Core = peer?.constructor as typeof Peer;
+  const second = { [SECOND_PARTS[release]]: secondPartOf() };
+  return environment => new Core({ ...environment, ...second });
 }
 
-let create: ReturnType<typeof load> | undefined;
+const loaded = new Map<OlderRelease, CreateCore>();
 
-/** The simulator's option `coreOf` that makes every second tab run the core of release 849a641. */
-export const withOlderCores: CoreOf = (host, environment) =>
-  host.number % 2 === 0 ? (create ??= load())(environment) : null;
+/** The simulator's option `coreOf` that makes some tabs run the core of a release: by default every second one. */
+export function olderCores(
+  release: OlderRelease,
+  isOlder = (host: SimulatedPeer): boolean => host.number % 2 === 0,
+): CoreOf {
+  return (host, environment) => {
+    if (!isOlder(host)) return null;
+    const create = loaded.get(release) ?? load(release);
+    loaded.set(release, create);
+    return create(environment);
+  };
+}
+
+/** Every second tab runs the core of release 849a641. */
+export const withOlderCores: CoreOf = olderCores('849a641');

@@ -89,7 +89,7 @@ async function assertNothingLost(one: Tab, other: Tab): Promise<void> {
 }
 
 describe('tabs of an earlier release and of today’s', () => {
-  for (const release of ['849a641', '9cdab27', 'protocol-2'] as const) {
+  for (const release of ['10975ca3', '849a641', '9cdab27', 'protocol-2'] as const) {
     (release === '9cdab27' ? it : long(it))(
       `are one ring while both come and go, and nothing is lost with the old ones (${release})`,
       () =>
