@@ -89,7 +89,7 @@ export type {
 export type { CommitStep, CommitTrace } from './core/transaction/transaction-contract.ts';
 export type { TransactionId } from './core/replication/locks/plan.ts';
 export type { PeerConfig } from './core/peer/contract.ts';
-export type { Role } from './core/ring/traits.ts';
+export type { PlacementMode, PlacementOption, Role } from './core/ring/traits.ts';
 export type { Tuning } from './core/peer/tuning.ts';
 export type { AdoptionPhase } from './runtime/adoption/adoption.ts';
 export type {

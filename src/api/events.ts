@@ -48,6 +48,8 @@ export type TraceData =
     }
   /** The peer has handed its position over to another peer. */
   | { readonly type: 'ring.handedOver' }
+  /** The placement in effect has changed. */
+  | { readonly type: 'roster.placement'; readonly placement: 'compact' | 'spread' }
   | { readonly type: 'link.up' | 'link.failed'; readonly peer: PeerId }
   /** `isCertain`: the other peer has announced that it leaves. */
   | { readonly type: 'link.down'; readonly peer: PeerId; readonly isCertain: boolean }

@@ -1,7 +1,7 @@
 import type { TabringError } from '../core/kernel/errors.ts';
 import type { Priority } from '../core/peer/call-lanes.ts';
 import type { PeerConfig } from '../core/peer/contract.ts';
-import type { Role } from '../core/ring/traits.ts';
+import type { PlacementOption, Role } from '../core/ring/traits.ts';
 import type { LocalLinksChoice, LocalLinksMode } from '../runtime/link/local-links.ts';
 import { checkPlatform } from '../runtime/platform.ts';
 import type { PeerStore } from '../runtime/store/peer-store.ts';
@@ -16,7 +16,7 @@ import {
   checkVersion,
   invalid,
 } from './arguments.ts';
-import { checkLabel, checkRole } from './lifecycle/roles.ts';
+import { checkLabel, checkPlacement, checkRole } from './lifecycle/roles.ts';
 import { checkIceServers, type IceServersOption } from './platform/ice-servers.ts';
 import { checkPageStorage } from './platform/page-storage.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
@@ -94,10 +94,17 @@ export interface JoinOptions extends Omit<CallOptions, 'priority'> {
   readonly replicationDegree?: number | undefined;
   /**
    * Whether this tab keeps replicas. `'auto'`, the default: yes, but a browser that is new to the network takes only
-   * spare ones during its first minute. `'member'`: yes, at once. `'guest'`: never, and it never founds the network;
-   * use it for anonymous visitors. `'always-on'`: it keeps a majority of them, for a machine that stays up.
+   * spare ones during its first minute. `'member'`: yes, at once. `'host'`: half of them, so it continues whoever else
+   * leaves; use it for the teacher, the till or the game master. `'guest'`: never, and it never founds the network; use
+   * it for anonymous visitors. `'always-on'`: it keeps a majority of them, for a machine that stays up.
    */
   readonly role?: Role | undefined;
+  /**
+   * Where replicas are kept. `'auto'`, the default: while the network is small, the browsers that joined first own all
+   * of them, and other members keep a standby copy. `'spread'`: they are spread over all tabs. One tab that asks for
+   * `'spread'` spreads the whole network while it is open.
+   */
+  readonly placement?: PlacementOption | undefined;
   /** A name for this tab, up to 64 characters. Other tabs show it when they wait for this one. */
   readonly label?: string | undefined;
   /** Where this tab keeps its replicas. Default 'indexeddb'. */
@@ -160,6 +167,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly localLinks: LocalLinksChoice;
   readonly degree: number;
   readonly role: Role;
+  readonly placement: PlacementOption;
   readonly label: string | null;
   readonly store: 'indexeddb' | 'memory' | PeerStore;
   readonly config: PeerConfig | null;
@@ -181,6 +189,7 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   localLinks: true,
   replicationDegree: true,
   role: true,
+  placement: true,
   label: true,
   store: true,
   onLineageConflict: true,
@@ -232,6 +241,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     localLinks,
     degree: checkDegree(options.replicationDegree),
     role: checkRole(options.role ?? 'auto'),
+    placement: checkPlacement(options.placement),
     label: checkLabel(options.label),
     store,
     config: options.config ?? null,

@@ -28,6 +28,7 @@ export interface ReactElements {
     | 'iceServers'
     | 'joinRing'
     | 'ringRole'
+    | 'placement'
     | 'label'
     | 'localLinks'
     | 'onMajorityLoss'

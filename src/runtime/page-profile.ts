@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { peerId, quantity } from '../core/kernel/schema.ts';
-import { traits, type Profile, type Role, type Tenure } from '../core/ring/traits.ts';
+import { traits } from '../core/ring/traits.ts';
+import type { PlacementOption, Profile, Role, Tenure } from '../core/ring/traits.ts';
 import { tryStorage } from './web-storage.ts';
 
 const browserRecord = v.object({
@@ -8,6 +9,8 @@ const browserRecord = v.object({
   sinceMs: quantity,
   servedMs: v.nullable(quantity),
   founder: v.nullable(peerId),
+  joinedMs: v.exactOptional(quantity),
+  isNewcomer: v.exactOptional(v.boolean()),
 });
 
 type BrowserRecord = v.InferOutput<typeof browserRecord>;
@@ -15,6 +18,7 @@ type BrowserRecord = v.InferOutput<typeof browserRecord>;
 export type PageProfileOptions = {
   readonly network: string;
   readonly role: Role;
+  readonly placement: PlacementOption;
   readonly label: string | null;
   readonly hasDisk: boolean;
 };
@@ -41,7 +45,8 @@ export class PageProfile {
     this.#role = options.role;
     const browser = crypto.getRandomValues(new Uint32Array(2)).join('-');
     const stored = this.#read();
-    this.#record = stored ?? { browser, sinceMs: Date.now(), servedMs: null, founder: null };
+    const tenure = { sinceMs: Date.now(), servedMs: null, founder: null };
+    this.#record = stored ?? { browser, ...tenure, isNewcomer: options.placement === 'auto' };
     if (!stored) this.#write();
   }
 
@@ -55,7 +60,7 @@ export class PageProfile {
   }
 
   get current(): Profile {
-    const { label, hasDisk } = this.#options;
+    const { label, hasDisk, placement } = this.#options;
     const { userAgent, maxTouchPoints } = navigator;
     // An iPad calls itself a Macintosh.
     const isMobile =
@@ -64,6 +69,7 @@ export class PageProfile {
     return {
       ...this.#record,
       role: this.#role,
+      placement,
       isReliable: !isMobile && !userAgent.includes('Firefox/'),
       isLasting: hasDisk && !isMobile,
       ...(label !== null && { label }),
@@ -77,12 +83,13 @@ export class PageProfile {
     globalThis.addEventListener?.('storage', onStorage, { signal });
   }
 
-  record({ servedMs, founder }: Tenure): void {
+  record({ servedMs, founder, joinedMs }: Tenure): void {
     const known = this.#read() ?? this.#record;
     this.#record = {
       ...known,
       servedMs: Math.max(known.servedMs ?? 0, servedMs ?? 0),
       founder: founder ?? known.founder,
+      ...(joinedMs !== undefined && { joinedMs: known.joinedMs ?? joinedMs }),
     };
     this.#write();
     this.#changes.dispatchEvent(new Event('change'));

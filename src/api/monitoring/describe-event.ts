@@ -45,6 +45,8 @@ export function describeEvent(event: PeerEvent): Line | null {
       const waiting = `${event.cellCount} cells wait: too many owners of the other replicas are away`;
       return line(event, 'store', event.cellCount > 0 ? waiting : 'all cells are served again');
     }
+    case 'roster.placement':
+      return line(event, 'store', `placement is ${event.placement} now`);
     case 'lineage.heir':
       return line(event, 'ring', 'found another network of this name, and merges into it');
     case 'lineage.over':

@@ -1,5 +1,6 @@
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
+import type { PlacementMode } from '../../core/ring/traits.ts';
 import type { PipeSnapshot } from '../pipes/pipe.ts';
 
 /**
@@ -72,8 +73,10 @@ export interface MergeSnapshot {
 export interface RingSnapshot {
   readonly network: string;
   readonly status: RingStatus;
-  /** The role in effect: the role `'auto'` is `'probation'` or `'member'`. Missing before the store is open. */
+  /** The role in effect: `'auto'` is `'probation'` or `'member'`, and a host is a `'member'`. Missing before the store is open. */
   readonly role?: 'guest' | 'probation' | 'member' | 'always-on';
+  /** The placement in effect in the network. Missing before the store is open. */
+  readonly placement?: PlacementMode;
   /** This peer; null until it has joined the ring. */
   readonly self: PeerRef | null;
   /** The predecessor; null while it is not known. This peer is responsible for the range `(pred, self]`. */

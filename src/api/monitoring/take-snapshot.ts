@@ -49,7 +49,7 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
   const keeper = peer?.keeper ?? null;
   return {
     ...surroundings,
-    ...(peer && { role: peer.roster.own.traits.role }),
+    ...(peer && { role: peer.roster.own.traits.role, placement: peer.roster.placement }),
     self: isPlaced ? state.self : null,
     pred: isPlaced ? state.pred : null,
     isPredSuspected: state?.isPredSuspected ?? false,

@@ -88,10 +88,10 @@ class PageTab implements Tab {
     this.#closed = closed;
     this.#iceServers = iceServersOf(options.iceServers, this.#onProblem);
     this.store = new OwnStore({ network, kind: options.store, onPassedOver: this.#onProblem });
-    const { role, label } = options;
+    const { role, label, placement } = options;
     const hasDisk = this.store.isOnDisk || typeof options.store === 'object';
     this.storagePrefix = hasDisk && this.hasWebLocks ? storagePrefixOf(network) : null;
-    this.#profile = new PageProfile({ network, role, label, hasDisk });
+    this.#profile = new PageProfile({ network, role, placement, label, hasDisk });
     keepProcessForGoodbye();
   }
 

@@ -267,6 +267,8 @@ export type PeerConfig = {
   readonly endNotice?: LineageMet;
   /** How long a browser that is new to the network is on probation. */
   readonly probationMs?: number;
+  /** The number of member browsers above which automatic placement spreads the replicas. */
+  readonly compactMembersMax?: number;
   /** The age from which a larger network may displace an older one. */
   readonly settledMs?: number;
   /** False: the peer keeps no data and only routes, for simulations of the overlay alone. */

@@ -10,6 +10,7 @@ import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { ReplicaRouted } from '../replication/replica-message.ts';
 import { FailureDetector } from '../ring/failure-detector.ts';
 import { LinkTable, type WayFinder } from '../ring/link-table.ts';
+import { PlacementChoice } from '../ring/placement-choice.ts';
 import { Probation } from '../ring/probation.ts';
 import { Ring } from '../ring/ring.ts';
 import { Roster } from '../ring/roster.ts';
@@ -89,7 +90,8 @@ export class PeerModules {
     const { links } = this;
     const { profile = memberProfile(peer) } = environment;
     const probation = new Probation(profile, place !== null, config.probationMs);
-    this.roster = new Roster(state, links, probation);
+    const choice = new PlacementChoice(profile.placement === 'auto', config.compactMembersMax);
+    this.roster = new Roster(state, links, probation, choice);
     this.lineages = this.#makeLineages(environment);
     const lookup = lookUp.bind(null, routing);
     this.fingers = new FingerTable({ ring: state, links, lookup }, config.fingers);

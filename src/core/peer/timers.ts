@@ -18,7 +18,7 @@ export function onTimer(modules: PeerModules, name: string): void {
     case 'ring':
       return modules.ring.onTimer(name, out);
     case 'roster':
-      return modules.roster.onTimer(out);
+      return modules.roster.onTimer(name, out);
     case 'router':
       return modules.router.onTimer(out);
     case 'fingers':

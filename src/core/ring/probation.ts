@@ -1,5 +1,5 @@
 import type { Outbox, PeerId } from '../kernel/machine.ts';
-import type { Profile, Tenure, Traits } from './traits.ts';
+import { joinedMsOf, type Card, type Profile, type Tenure, type Traits } from './traits.ts';
 
 /** Most visits to a public page are shorter than this. */
 export const PROBATION_MS = 60_000;
@@ -34,20 +34,27 @@ export class Probation {
   }
 
   get traits(): Traits {
-    const { browser, sinceMs, isReliable, label } = this.#profile;
-    return { browser, sinceMs, role: this.#role, isReliable, ...(label && { label }) };
+    const { browser, sinceMs, joinedMs, isReliable, label, isSibling } = this.#profile;
+    const role = this.#role;
+    const optional = { ...(label && { label }), ...(joinedMs !== undefined && { joinedMs }) };
+    const traits = { browser, sinceMs, role, isReliable, ...optional };
+    if (role === 'guest' || role === 'always-on') return traits;
+    if (isSibling) return { ...traits, role: 'guest', siblingRole: role };
+    return this.#profile.role === 'host' ? { ...traits, isHost: true } : traits;
   }
 
   get #role(): Traits['role'] {
     const { role, isLasting, founder } = this.#profile;
-    if (role !== 'auto') return role;
+    if (role !== 'auto') return role === 'host' ? 'member' : role;
     const isFounder = founder !== null && founder === this.#founder;
     return isLasting && (isFounder || this.#servedMs >= this.#lengthMs) ? 'member' : 'probation';
   }
 
   /** The application has set another role, or another tab of the browser has recorded a longer tenure. */
   setProfile(profile: Profile): void {
-    this.#profile = { ...profile, founder: profile.founder ?? this.#profile.founder };
+    const founder = profile.founder ?? this.#profile.founder;
+    const joinedMs = profile.joinedMs ?? this.#profile.joinedMs;
+    this.#profile = { ...profile, founder, ...(joinedMs !== undefined && { joinedMs }) };
     this.#servedMs = Math.max(this.#servedMs, profile.servedMs ?? 0);
   }
 
@@ -57,6 +64,16 @@ export class Probation {
     this.#founder = founder;
     if (founder === self) this.#profile = { ...this.#profile, founder };
     this.#record(out);
+  }
+
+  /** A newcomer dates itself after the browsers that it finds: a clock that is behind must not make it an elder. */
+  meet(others: readonly Card[], out: Out): void {
+    const { browser, sinceMs, isNewcomer, founder } = this.#profile;
+    if (!isNewcomer || this.#profile.joinedMs !== undefined) return;
+    const earlier = others.filter(({ traits }) => traits.browser !== browser);
+    const joinedMs = Math.max(sinceMs, ...earlier.map(({ traits }) => joinedMsOf(traits) + 1));
+    this.#profile = { ...this.#profile, joinedMs };
+    out.emit({ type: 'roster.tenure', tenure: { servedMs: this.#servedMs, founder, joinedMs } });
   }
 
   onTimer(out: Out): void {

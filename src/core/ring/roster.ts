@@ -1,9 +1,12 @@
 import { distance, type Id } from '../kernel/identifier.ts';
 import { remember, type Outbox, type PeerId } from '../kernel/machine.ts';
 import type { LinkTable } from './link-table.ts';
+import type { Load, PlacementChoice } from './placement-choice.ts';
 import type { Probation, TenureEvent } from './probation.ts';
 import type { RingState } from './ring-state.ts';
-import { isEligible, isSameCard, type Card, type Profile, type RosterTell } from './traits.ts';
+import { eldersOf, shortlist } from './shortlist.ts';
+import { isEligible, isSameCard } from './traits.ts';
+import type { Card, PlacementMode, Profile, RosterTell, Tally } from './traits.ts';
 
 /** Maximum number of peers whose cards and positions are remembered. */
 const KNOWN_COUNT_MAX = 1_024;
@@ -12,13 +15,22 @@ export type RosterEvent =
   | TenureEvent
   /** Cards or candidates have changed. `dropped`: former candidates, which may have left. */
   | { readonly type: 'roster.changed'; readonly dropped: readonly PeerId[] }
+  /** The placement in effect has changed. */
+  | { readonly type: 'roster.placement'; readonly placement: PlacementMode }
   /** The peer has just described itself over its link. */
   | { readonly type: 'roster.heard'; readonly peer: PeerId };
 
 type Out = Outbox<RosterTell, RosterEvent>;
 
 /** What a linked peer was last told. */
-type Told = { readonly card: Card; readonly candidates: readonly Card[] | null };
+type Told = {
+  readonly card: Card;
+  readonly listed: readonly Card[] | null;
+  readonly tally: Tally | null;
+};
+
+/** Traits that other modules set. */
+type Mark = 'keepsHalf' | 'hasStandby';
 
 /**
  * Knows the traits of other peers, and the candidates for replicas: the next peers clockwise that take any. Like a
@@ -34,23 +46,30 @@ export class Roster {
   readonly #ring: RingState;
   readonly #links: LinkTable;
   readonly #probation: Probation;
+  readonly #choice: PlacementChoice;
+  readonly #marks: { [mark in Mark]?: true } = {};
   /** `'older'`: the peer runs a release without traits. */
   readonly #cards = new Map<PeerId, Card | 'older'>();
   /** Positions of peers without a card, as the directory gave them. */
   readonly #positions = new Map<PeerId, Id>();
   /** The last candidates of each linked peer that sent any. */
   readonly #lists = new Map<PeerId, readonly Card[]>();
+  readonly #tallies = new Map<PeerId, Tally>();
   readonly #told = new Map<PeerId, Told>();
   #own: Card | null = null;
+  /** The candidates, and peers that take no replicas but restrict placement. */
+  #listed: readonly Card[] = [];
   #candidates: readonly Card[] = [];
+  #elders: readonly Card[] = [];
   /** The successor that the candidates were derived from. */
   #succ: PeerId | null = null;
   #isStale = true;
 
-  constructor(ring: RingState, links: LinkTable, probation: Probation) {
+  constructor(ring: RingState, links: LinkTable, probation: Probation, choice: PlacementChoice) {
     this.#ring = ring;
     this.#links = links;
     this.#probation = probation;
+    this.#choice = choice;
   }
 
   /** This peer's own card. */
@@ -61,6 +80,21 @@ export class Roster {
   /** Other peers that take replicas, in clockwise order. */
   get candidates(): readonly Card[] {
     return this.#candidates;
+  }
+
+  /** One card for each of the oldest member browsers, oldest first; this peer's browser may be among them. */
+  get elders(): readonly Card[] {
+    return this.#elders;
+  }
+
+  /** The placement in effect. */
+  get placement(): PlacementMode {
+    return this.#choice.inEffect;
+  }
+
+  /** Whether a peer of a release that knows neither hosts nor compact placement is on the ring. */
+  get hasEarlierRelease(): boolean {
+    return [this.own, ...this.#listed].some(({ traits }) => !traits.placement);
   }
 
   /** Whether the successor has sent its candidates, or there is none that could. */
@@ -107,14 +141,26 @@ export class Roster {
     this.#isStale = true;
   }
 
+  /** Sets or clears a trait of this peer's card. */
+  mark(mark: Mark, isSet: boolean): void {
+    if (isSet === mark in this.#marks) return;
+    if (isSet) this.#marks[mark] = true;
+    else delete this.#marks[mark];
+    this.#isStale = true;
+  }
+
+  setLoad(load: Load, nowMs: number): void {
+    if (this.#choice.setLoad(load, nowMs)) this.#isStale = true;
+  }
+
   onJoined(out: Out): void {
     const { self, terms } = this.#ring;
     if (terms) this.#probation.start(self.peer, terms.founder, out);
     this.#isStale = true;
   }
 
-  onTimer(out: Out): void {
-    this.#probation.onTimer(out);
+  onTimer(name: string, out: Out): void {
+    if (name === 'roster.probation') this.#probation.onTimer(out);
     this.#isStale = true;
   }
 
@@ -124,9 +170,10 @@ export class Roster {
     this.#isStale = true;
   }
 
-  onMessage(from: PeerId, { card, candidates }: RosterTell, out: Out): void {
+  onMessage(from: PeerId, { card, candidates, tally }: RosterTell, out: Out): void {
     if (card.ref.peer !== from) return out.count('roster.forgedCard');
     if (candidates) this.#lists.set(from, candidates);
+    if (tally) this.#tallies.set(from, tally);
     this.#isStale = true;
     this.learn(from, card);
     out.emit({ type: 'roster.heard', peer: from });
@@ -138,12 +185,14 @@ export class Roster {
     if (!terms || standing === 'idle' || standing === 'joining' || standing === 'gone') return;
     const hasLeft = standing === 'handedOver' && !this.#own?.traits.isLeaving;
     if (this.#isStale || hasLeft || succ.peer !== this.#succ) this.#refresh(terms.degree, out);
-    for (const follower of predList.keys()) this.#tell(follower, this.#candidates, out);
+    for (const follower of predList.keys()) this.#tell(follower, this.#listed, out);
   }
 
   #ownCard(): Card {
-    const { self, standing } = this.#ring;
-    const { traits } = this.#probation;
+    const { self, succ, standing } = this.#ring;
+    // A successor without traits has no card that could restrict placement, so this peer's card stands in for it.
+    const wish = this.isOlder(succ.peer) ? null : { placement: this.#choice.wish };
+    const traits = { ...this.#probation.traits, ...wish, ...this.#marks };
     return {
       ref: self,
       traits: standing === 'handedOver' ? { ...traits, isLeaving: true } : traits,
@@ -151,13 +200,16 @@ export class Roster {
   }
 
   #refresh(degree: number, out: Out): void {
-    const [former, formerOwn] = [this.#candidates, this.#own];
+    const [former, formerOwn, formerPlacement] = [this.#candidates, this.#own, this.placement];
+    const listed = shortlist(this.#ahead(), degree, this.#choice.isAutomatic);
+    this.#listed = keptIfSame(this.#listed, listed);
+    const found = listed.filter(({ traits }) => isEligible(traits));
+    this.#candidates = keptIfSame(former, found);
+    this.#choosePlacement(out);
     const own = this.#ownCard();
     if (!formerOwn || !isSameCard(formerOwn, own)) this.#own = own;
-    const found = shortlist(this.#ahead(), degree);
-    const isNew = (card: Card): boolean => !former.some(old => isSameCard(old, card));
-    if (found.length !== former.length || found.some(isNew)) this.#candidates = found;
-    for (const card of found.filter(isNew)) {
+    this.#elders = eldersOf([this.own, ...this.#candidates]);
+    for (const card of newIn(found, former)) {
       // A linked peer tells its own card, which is never older.
       const { peer } = card.ref;
       if (!this.#links.isOpen(peer) || !this.cardOf(peer)) this.learn(peer, card);
@@ -165,15 +217,24 @@ export class Roster {
     this.#succ = this.#ring.succ.peer;
     this.#isStale = false;
     this.revision += 1;
-    for (const known of [this.#lists, this.#told]) {
+    for (const known of [this.#lists, this.#tallies, this.#told]) {
       for (const peer of known.keys()) if (!this.#links.isOpen(peer)) known.delete(peer);
     }
     for (const peer of this.#links.openLinks.keys()) {
       if (!this.#ring.predList.has(peer)) this.#tell(peer, null, out);
     }
-    if (this.#own === formerOwn && this.#candidates === former) return;
+    const { placement } = this;
+    if (placement !== formerPlacement) out.emit({ type: 'roster.placement', placement });
+    else if (this.#own === formerOwn && this.#candidates === former) return;
     const left = former.filter(({ ref }) => !found.some(card => card.ref.peer === ref.peer));
     out.emit({ type: 'roster.changed', dropped: left.map(({ ref }) => ref.peer) });
+  }
+
+  #choosePlacement(out: Out): void {
+    if (!this.#choice.isAutomatic) return;
+    if (this.hasCandidates) this.#probation.meet(this.#candidates, out);
+    const tally = this.#tallies.get(this.#ring.succ.peer) ?? null;
+    this.#choice.update({ own: this.#ownCard(), listed: this.#listed, tally }, out);
   }
 
   /** The successor and the peers that it lists, up to this peer. */
@@ -181,7 +242,7 @@ export class Roster {
     const { self, succ } = this.#ring;
     if (succ.peer === self.peer || this.#cards.get(succ.peer) === 'older') return [];
     // The former list bridges the time until a new successor has sent its own.
-    const listed = this.#lists.get(succ.peer) ?? this.#candidates;
+    const listed = this.#lists.get(succ.peer) ?? this.#listed;
     const reach = distance(succ.position, self.position);
     const isAhead = ({ ref }: Card): boolean =>
       ref.peer !== self.peer &&
@@ -191,33 +252,26 @@ export class Roster {
     return [...(first ? [first] : []), ...listed.filter(isAhead)];
   }
 
-  #tell(peer: PeerId, candidates: readonly Card[] | null, out: Out): void {
+  #tell(peer: PeerId, listed: readonly Card[] | null, out: Out): void {
     const [card, told] = [this.own, this.#told.get(peer)];
-    const isKnown = told?.card === card && (candidates === null || told.candidates === candidates);
-    if (isKnown || !this.#links.isOpen(peer)) return;
-    this.#told.set(peer, { card, candidates });
+    const tally = listed && this.#choice.tally;
+    const isKnown = told?.card === card && (listed === null || told.listed === listed);
+    if ((isKnown && (tally === null || told.tally === tally)) || !this.#links.isOpen(peer)) return;
+    this.#told.set(peer, { card, listed, tally });
     out.send(peer, {
       type: 'roster.tell',
       card,
-      ...(candidates && { candidates: [...candidates] }),
+      ...(listed && !isKnown && { candidates: [...listed] }),
+      ...(tally && { tally }),
     });
   }
 }
 
-/**
- * Keeps the peers that could be the best owner of a cell: of each role the first `degree` browsers, with `degree` tabs
- * each. After `degree` browsers of members only always-on peers can be better, so a change travels no further back.
- */
-export function shortlist(clockwise: readonly Card[], degree: number): Card[] {
-  const tabCounts = new Map<string, Map<string, number>>();
-  return clockwise.filter(({ traits }) => {
-    const { role, browser } = traits;
-    const hasEnough = (tabCounts.get('member')?.size ?? 0) >= degree;
-    if (!isEligible(traits) || (hasEnough && role !== 'always-on')) return false;
-    const browsers = tabCounts.get(role) ?? new Map<string, number>();
-    const tabCount = browsers.get(browser) ?? 0;
-    if (tabCount === 0 ? browsers.size >= degree : tabCount >= degree) return false;
-    tabCounts.set(role, browsers.set(browser, tabCount + 1));
-    return true;
-  });
+function newIn(cards: readonly Card[], former: readonly Card[]): Card[] {
+  return cards.filter(card => !former.some(old => isSameCard(old, card)));
+}
+
+/** An unchanged list keeps its identity, so that it is not sent again. */
+function keptIfSame(former: readonly Card[], found: readonly Card[]): readonly Card[] {
+  return found.length === former.length && newIn(found, former).length === 0 ? former : found;
 }

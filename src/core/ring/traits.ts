@@ -1,49 +1,77 @@
 import * as v from 'valibot';
 import { isSamePeer, type PeerId } from '../kernel/machine.ts';
 import type { MessageFamily } from '../kernel/message-family.ts';
-import { peerRef, quantity } from '../kernel/schema.ts';
+import { count, peerId, peerRef, quantity } from '../kernel/schema.ts';
 
 /** Maximum length of a label, in UTF-16 code units. */
 export const LABEL_CHARS_MAX = 64;
 
 /** Maximum length of a list of candidates: three classes, each of eight browsers with eight tabs. */
-const CANDIDATES_MAX = 192;
+export const CANDIDATES_MAX = 192;
 
-export const ROLES = ['auto', 'member', 'guest', 'always-on'] as const;
+export const ROLES = ['auto', 'member', 'host', 'guest', 'always-on'] as const;
 
 /**
- * Whether a tab keeps replicas. `'member'`: at once. `'guest'`: never. `'always-on'`: a majority of them. `'auto'`:
- * like a member, but a browser that is new to the network takes only spare replicas during its first minute.
+ * Whether a tab keeps replicas. `'member'`: at once. `'host'`: half of them, so that it continues whoever else leaves.
+ * `'guest'`: never. `'always-on'`: a majority of them. `'auto'`: like a member, but a browser that is new to the network
+ * takes only spare replicas during its first minute.
  */
 export type Role = (typeof ROLES)[number];
+
+export const PLACEMENT_OPTIONS = ['auto', 'spread'] as const;
+
+/** `'auto'`: compact placement while the network is small. `'spread'`: symmetric placement over all tabs. */
+export type PlacementOption = (typeof PLACEMENT_OPTIONS)[number];
+
+/** `'compact'`: the oldest browsers own the replicas of all keys. `'spread'`: each key has its own owners. */
+export type PlacementMode = 'compact' | 'spread';
+
+const flag = v.exactOptional(v.literal(true));
 
 /** What a peer tells other peers about itself, for the placement of replicas and for messages to users. */
 export const traits = v.object({
   /** The failure domain: a random id that all tabs of one browser profile share. */
   browser: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
-  /** When the browser first joined, by its own clock. It only breaks ties. */
+  /** When the browser first joined, by its own clock. */
   sinceMs: quantity,
-  /** The role in effect: `'auto'` is `'probation'` or `'member'`. */
+  /** The same time, corrected to be later than that of the browsers that it found there. */
+  joinedMs: v.exactOptional(quantity),
+  /** The role in effect: `'auto'` is `'probation'` or `'member'`. Earlier releases accept no other values. */
   role: v.picklist(['guest', 'probation', 'member', 'always-on']),
   /** Whether its goodbye can be expected to arrive when its tab is closed. */
   isReliable: v.boolean(),
   /** It has given up its place, and waits for other peers to take its replicas. */
-  isLeaving: v.exactOptional(v.literal(true)),
+  isLeaving: flag,
+  /** A member with the role `'host'`. */
+  isHost: flag,
+  /** The real role of a peer that calls itself a guest because another peer holds the cells of its browser. */
+  siblingRole: v.exactOptional(v.picklist(['probation', 'member'])),
+  /** `'spread'`: it asks the whole network for that placement. Missing in cards from or through earlier releases. */
+  placement: v.exactOptional(v.picklist(['compact', 'spread'])),
+  /** It is the senior, and keeps half of the cells because members are leaving. */
+  keepsHalf: flag,
+  /** It keeps a standby copy. */
+  hasStandby: flag,
   label: v.exactOptional(v.pipe(v.string(), v.maxLength(LABEL_CHARS_MAX))),
 });
 
 /** A run of a peer with its traits. */
 export const card = v.object({ ref: peerRef, traits });
 
-/** Sent on every link, and again after each change. Only peers that follow the sender get its `candidates`. */
+/** The members and the data from the sender clockwise up to the `oldest` peer; see `PlacementChoice`. */
+const tally = v.object({ oldest: peerId, memberCount: count, loadSteps: count });
+
+/** Sent on every link, and again after each change. Only peers that follow the sender get its `candidates` and its `tally`. */
 export const rosterTell = v.object({
   type: v.literal('roster.tell'),
   card,
   candidates: v.exactOptional(v.pipe(v.array(card), v.maxLength(CANDIDATES_MAX))),
+  tally: v.exactOptional(tally),
 });
 
 export type Traits = v.InferOutput<typeof traits>;
 export type Card = v.InferOutput<typeof card>;
+export type Tally = v.InferOutput<typeof tally>;
 export type RosterTell = v.InferOutput<typeof rosterTell>;
 
 export const ROSTER_MESSAGES: MessageFamily<RosterTell> = {
@@ -57,6 +85,8 @@ export type Tenure = {
   readonly servedMs: number | null;
   /** The peer of this browser that founded a network of this name, if any. */
   readonly founder: PeerId | null;
+  /** The trait of this name, once the browser has met the others. */
+  readonly joinedMs?: number;
 };
 
 /** What the driver knows about the tab and its browser. The peer derives its traits from it. */
@@ -65,6 +95,12 @@ export type Profile = Tenure &
     readonly role: Role;
     /** False for phones and for tabs without a disk: with the role `'auto'` they stay on probation. */
     readonly isLasting: boolean;
+    /** Default `'spread'`. It counts only at the start of a run. */
+    readonly placement?: PlacementOption;
+    /** Another peer holds the cells of this browser. */
+    readonly isSibling?: boolean;
+    /** The browser's first visit was with automatic placement, so it sets its `joinedMs` when it meets the others. */
+    readonly isNewcomer?: boolean;
   };
 
 /** The profile of a member that is the only tab of its browser. */
@@ -78,6 +114,23 @@ export function isEligible({ role, isLeaving }: Traits): boolean {
   return role !== 'guest' && !isLeaving;
 }
 
+/** Below 0 if the browser of `a` joined first. */
+export function compareAges(a: Traits, b: Traits): number {
+  return joinedMsOf(a) - joinedMsOf(b) || tieBreakOf(a) - tieBreakOf(b);
+}
+
+/** In whole milliseconds, so that sums of these times are exact. */
+export function joinedMsOf({ joinedMs, sinceMs }: Traits): number {
+  return Math.round(joinedMs ?? sinceMs);
+}
+
+/** Orders browsers that joined in the same millisecond. It is a number, so that placement can add it up. */
+export function tieBreakOf({ browser }: Traits): number {
+  let hash = 0;
+  for (let i = 0; i < browser.length; i++) hash = (31 * hash + browser.charCodeAt(i)) % 2 ** 32;
+  return hash;
+}
+
 export function isSameCard({ ref, traits }: Card, other: Card): boolean {
   const isSameRef = isSamePeer(ref, other.ref) && ref.position === other.ref.position;
   return isSameRef && isSameTraits(traits, other.traits);
@@ -88,9 +141,15 @@ export function isSameTraits(a: Traits | null, b: Traits | null): boolean {
   return (
     a.browser === b.browser &&
     a.sinceMs === b.sinceMs &&
+    a.joinedMs === b.joinedMs &&
     a.role === b.role &&
     a.isReliable === b.isReliable &&
     a.isLeaving === b.isLeaving &&
+    a.isHost === b.isHost &&
+    a.siblingRole === b.siblingRole &&
+    a.placement === b.placement &&
+    a.keepsHalf === b.keepsHalf &&
+    a.hasStandby === b.hasStandby &&
     a.label === b.label
   );
 }

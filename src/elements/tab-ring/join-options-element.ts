@@ -2,7 +2,7 @@ import { LitElement, type PropertyValues } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
-import type { Role } from '../../core/ring/traits.ts';
+import type { PlacementOption, Role } from '../../core/ring/traits.ts';
 import { attribute, JSON_ARRAY, NUMBER, readValue, TEXT, TRUE_OR_FALSE } from './attributes.ts';
 
 /** A change of one of these needs a new join. */
@@ -12,6 +12,7 @@ const JOIN_PROPERTIES = [
   'iceServers',
   'localLinks',
   'replicationDegree',
+  'placement',
   'label',
   'store',
   'onLineageConflict',
@@ -47,10 +48,13 @@ export abstract class JoinOptionsElement extends LitElement {
   @property(attribute('replication-degree', NUMBER)) replicationDegree?: number;
 
   /**
-   * Whether this tab keeps replicas: `auto`, `member`, `guest` or `always-on`. A change takes effect without joining
+   * Whether this tab keeps replicas: `auto`, `member`, `host`, `guest` or `always-on`. A change takes effect without joining
    * again. It is not called `role`, which belongs to ARIA.
    */
   @property({ attribute: 'ring-role' }) ringRole?: Role;
+
+  /** Where replicas are kept: `auto` or `spread`. */
+  @property() placement?: PlacementOption;
 
   /** A name for this tab, which other tabs show while they wait for it. */
   @property() label?: string;
@@ -115,6 +119,7 @@ export abstract class JoinOptionsElement extends LitElement {
       localLinks: this.localLinks || undefined,
       replicationDegree: readValue(this.replicationDegree, 'replication-degree', NUMBER),
       role: this.ringRole || undefined,
+      placement: this.placement || undefined,
       label: this.label || undefined,
       store: this.store || undefined,
       onLineageConflict:

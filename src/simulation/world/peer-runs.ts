@@ -228,13 +228,15 @@ export class PeerRuns {
   }
 
   /** All tabs of a browser share its tenure. */
-  #shareTenure({ profile: { browser } }: SimulatedPeer, { servedMs, founder }: Tenure): void {
+  #shareTenure({ profile: { browser } }: SimulatedPeer, tenure: Tenure): void {
+    const { servedMs, founder, joinedMs } = tenure;
     for (const tab of this.#parts.tabs.inBrowser(browser)) {
       const known = tab.profile;
       tab.profile = {
         ...known,
         servedMs: Math.max(known.servedMs ?? 0, servedMs ?? 0),
         founder: founder ?? known.founder,
+        ...(joinedMs !== undefined && { joinedMs: known.joinedMs ?? joinedMs }),
       };
       if (known.role === 'auto') this.#parts.time.after(0, () => this.setProfile(tab, tab.profile));
     }

@@ -76,10 +76,16 @@ class SimulatedTab implements Tab {
         }),
       close: () => Promise.resolve(),
     };
-    const { role, label, store } = options;
+    const { role, placement, label, store } = options;
     const { profile } = page.host;
     const isLasting = profile.isLasting && store !== 'memory';
-    world.setProfile(page.host, { ...profile, role, isLasting, ...(label !== null && { label }) });
+    world.setProfile(page.host, {
+      ...profile,
+      role,
+      placement,
+      isLasting,
+      ...(label !== null && { label }),
+    });
   }
 
   get role(): Role {

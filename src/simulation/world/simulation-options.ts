@@ -3,7 +3,7 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import type { PeerConfig, PeerEnvironment } from '../../core/peer/contract.ts';
 import type { Peer } from '../../core/peer/peer.ts';
 import type { PeerMessage } from '../../core/peer/protocol.ts';
-import type { Profile, Role } from '../../core/ring/traits.ts';
+import type { PlacementOption, Profile, Role } from '../../core/ring/traits.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedPeer } from './peer-run.ts';
 import type { ProcessorOptions } from './processors.ts';
@@ -65,6 +65,8 @@ export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLast
   readonly store?: SimulatedStore;
   /** Default `'member'`, so that a ring spreads its replicas without a minute of probation. */
   readonly role?: Role;
+  /** Default `'spread'`: a bare peer is mostly there to show or test the ring. */
+  readonly placement?: PlacementOption;
   /** Tabs with the same name are one failure domain. Default: a browser of its own, unless `isOneBrowser`. */
   readonly browser?: string;
   /** How far the wall clock of the tab's browser is ahead, from before it joins; see `setClockOffset`. */

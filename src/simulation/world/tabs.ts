@@ -64,10 +64,11 @@ export class Tabs {
     const { browser = beside?.profile.browser ?? (isOneBrowser ? 'browser' : id) } = given;
     if (clockOffsetMs !== undefined) this.setClockOffset(browser, clockOffsetMs);
     const sinceMs = Math.max(0, now() + this.wallOffsetMs(browser));
-    const fresh = { ...memberProfile(browser), sinceMs };
+    const fresh = { ...memberProfile(browser), sinceMs, isNewcomer: true };
     const [first] = this.inBrowser(browser);
     const known = first?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
-    const profile = { ...known, ...given, role };
+    const { placement = beside?.profile.placement ?? 'spread' } = given;
+    const profile = { ...known, ...given, role, placement };
     const disk = { store, serviceData: beside?.serviceData ?? new Map<string, unknown>() };
     const host: SimulatedPeer = { id, number, ...disk, profile, peer: null, incarnation: 0 };
     this.hosts.set(id, host);

@@ -50,6 +50,9 @@ describe('roles of real tabs', () => {
           return (error as Error).message;
         }
       });
-      assert.equal(refusal, "role must be 'auto', 'member', 'guest' or 'always-on', got 'admin'");
+      assert.equal(
+        refusal,
+        "role must be 'auto', 'member', 'host', 'guest' or 'always-on', got 'admin'",
+      );
     }));
 });
