@@ -7,6 +7,7 @@ import { isOriginsKey, unknownKey } from '../replication/lineage/origins-key.ts'
 import { originItems } from '../replication/lineage/origins.ts';
 import { dateBefore, recoveryItems } from '../replication/lineage/recovery.ts';
 import { AWAITED_KEY, awaitedIn, mergeNotes } from '../replication/lineage/reunions.ts';
+import { survivorItems } from '../replication/lineage/survivors.ts';
 import { Placement } from '../replication/views/placement.ts';
 import {
   lastCounter,
@@ -73,7 +74,7 @@ export function continuationOf(
   const origins = originsOf(items, placement, { by: peer, of: lineageOf(former) });
   for (const item of origins) own.set(item.key, item);
   let terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
-  if (isForGood) terms = endRecovery(own, terms);
+  if (isForGood) terms = endRecovery(own, terms, gathered.holders.size > 0);
   for (const [slot, holders] of isForGood ? [] : gathered.holders) {
     const key = unknownKey(slot);
     own.set(key, { key, version, value: encode([...holders]) });
@@ -86,14 +87,24 @@ export function continuationOf(
 }
 
 /** Turns the items of a new continuation into those of an ordinary network, and returns its terms. */
-function endRecovery(items: Map<string, Item>, { continues = [], ...own }: RingTerms): RingTerms {
+function endRecovery(
+  items: Map<string, Item>,
+  { continues = [], ...own }: RingTerms,
+  lacksCopies: boolean,
+): RingTerms {
   const former = [...continues.map(lineageOf), ...awaitedIn(items.get(AWAITED_KEY)?.value)];
   const terms = { ...own, foundedAtMs: dateBefore(former, own.foundedAtMs) };
   const lineage = lineageOf(terms);
   items.delete(AWAITED_KEY);
-  for (let slot = 0; slot < terms.slotCount; slot++) items.delete(unknownKey(slot));
+  let hasLost = lacksCopies;
+  for (let slot = 0; slot < terms.slotCount; slot++) {
+    if (items.get(unknownKey(slot))?.value) hasLost = true;
+    items.delete(unknownKey(slot));
+  }
+  const { listCount, listed } = survivorItems(lineage, hasLost ? items.values() : []);
   const added = [
-    ...recoveryItems({ reason: 'continued', lineage, former, atMs: own.foundedAtMs }),
+    ...listed,
+    ...recoveryItems({ reason: 'continued', lineage, former, atMs: own.foundedAtMs, listCount }),
     // Copies of different ages may not fit together, so derived data needs the same repair as after a merge.
     ...mergeNotes(lineage, true),
   ];

@@ -37,6 +37,7 @@ import type { OperationContext } from './operation-context.ts';
 import { remotes, type RemoteRows } from './remote/contract.ts';
 import { Reunion } from './merges/reunion.ts';
 import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
+import { Salvage, type RowGap } from './recovery/salvage.ts';
 import {
   applySteps,
   deleteStep,
@@ -103,6 +104,7 @@ export class Collection<Row, Input = Row> extends Resource {
   readonly #conflicts: RowConflicts;
   readonly #barrier: MergeBarrier;
   readonly #reunion: Reunion;
+  readonly #salvage: Salvage;
   /** Stop observing the stored schema and the ring's end. Empty while the collection holds nothing. */
   #stops: (() => void)[] = [];
   #copy: LocalCopy | undefined;
@@ -149,7 +151,11 @@ export class Collection<Row, Input = Row> extends Resource {
       this.#conflicts,
       onConflict as OnRowConflict | undefined,
     );
-    this.#barrier = new MergeBarrier(this.#context, this.#takeOver, this.#conflicts);
+    this.#salvage = new Salvage(this.#context);
+    this.#barrier = new MergeBarrier(this.#context, this.#takeOver, this.#conflicts, () => {
+      this.#salvage.suspect();
+      return this.#openMaps();
+    });
     this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier);
     this.#pending = new PendingWrites(this.#context);
     this.#remote = remotes.get(ring)?.rows(this.#context);
@@ -291,6 +297,12 @@ export class Collection<Row, Input = Row> extends Resource {
   async conflicts(options: StoreCallOptions = {}): Promise<readonly RowConflict<Row>[]> {
     await this.#openMerged(options);
     return (await this.#conflicts.list(callOptions(options))) as RowConflict<Row>[];
+  }
+
+  /** Lists the ranges of keys in which rows may be missing, because the network has continued for good without them. */
+  async gaps(options: StoreCallOptions = {}): Promise<readonly RowGap[]> {
+    await this.#open(options);
+    return this.#salvage.gaps(callOptions(options));
   }
 
   /** Removes the conflicts of a row from the list, for all tabs, and returns whether it had any. The row is not changed. */
@@ -498,6 +510,8 @@ export class Collection<Row, Input = Row> extends Resource {
 
   /** Many calls share this, so none of them ends it early; they only stop waiting. */
   async #open(options: StoreReadOptions): Promise<void> {
+    // A recovery may lose the maps and leave the schema as it was.
+    if (this.#salvage.noteLineage()) this.#opening = undefined;
     this.#opening ??= this.#declare().catch((error: unknown) => {
       this.#opening = undefined; // The next call tries again.
       throw error;
@@ -519,11 +533,23 @@ export class Collection<Row, Input = Row> extends Resource {
     if (this.#stops.length === 0 && !left?.aborted) {
       this.#stops = [this.#follow(), onAbort(left, () => this.#release())];
     }
-    // If the ring was away while indexes were built, the next call goes on with them.
-    await this.#upkeep.open(() => (this.#opening = undefined));
+    // Reads wait, too: otherwise they would miss rows that are not lost.
+    const moving = await this.#openMaps();
+    if (moving !== null) {
+      await this.#barrier.finish();
+      await this.#salvage.end(moving);
+    }
     await declareConstraints(this.#context, this.#constraints);
     this.#didOpen = true;
     if (this.#stops.length > 0) this.#reunion.start(); // Unless it was closed meanwhile.
+  }
+
+  /** Returns the result of `Salvage.begin`. */
+  async #openMaps(): Promise<string | null> {
+    const moving = await this.#salvage.begin();
+    // If the ring was away while indexes were built, the next call goes on with them.
+    await this.#upkeep.open(() => (this.#opening = undefined));
+    return moving;
   }
 
   /** Another network may have become part of this one, or this one of another, with a schema of its own. */

@@ -17,6 +17,7 @@ import { codeOf, CodedError } from '../../kit/errors.ts';
  * - `no-index`: no index serves the query. The message names the index to declare.
  * - `index-building`: the index that the query needs is not complete yet.
  * - `incomplete`: the local copy was not complete in time.
+ * - `rows-lost`: reported to `onError` when the network has continued for good without some rows; see `gaps`.
  * - `syntax`: an SQL query was refused; `position` says where.
  * - `invalid-file`: a file cannot be imported; `line` says where.
  * - `busy`: the collection was reorganised too often during one call.
@@ -35,6 +36,7 @@ export type CollectionErrorCode =
   | 'no-index'
   | 'index-building'
   | 'incomplete'
+  | 'rows-lost'
   | 'syntax'
   | 'invalid-file'
   | 'busy';

@@ -36,6 +36,7 @@ export type {
 } from './queries/query-types.ts';
 export type { ValueRange } from './queries/query-plan.ts';
 export type { RowConflict } from './merges/row-conflicts.ts';
+export type { RowGap } from './recovery/salvage.ts';
 export type { RowOperations, RowUpdate } from './writes/row-operations.ts';
 export { decodeKey, encodeKey, type KeyPart } from './runs/sort-key.ts';
 export type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';

@@ -87,6 +87,8 @@ export class Layout {
   readonly holds: Holds;
   readonly #maps = new Map<string, SortedMap>();
   #known: SchemaRecord | undefined;
+  /** Whether this tab has ever read a stored schema. */
+  hasExisted = false;
 
   constructor(store: PartitionStore, name: string, options?: BackgroundOptions) {
     if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
@@ -122,6 +124,7 @@ export class Layout {
   async readSchema(options: StoreCallOptions = {}): Promise<SchemaRecord> {
     const value = await this.store.partition(this.name).get(SCHEMA, options);
     this.#known = asSchema(value);
+    this.hasExisted ||= value !== undefined;
     return this.#known;
   }
 
@@ -170,21 +173,23 @@ export class Layout {
 
   /** Begins with empty maps. The rows are those of another founding then. */
   async beginAnew(): Promise<void> {
-    await this.store.transaction(async tx => {
-      const before = asSchema(await tx.partition(this.name).get(SCHEMA));
-      const indexes = before.indexes.map(index => ({
-        ...index,
-        id: newId(this.environment),
-        isReady: true,
-      }));
-      this.#found(tx, {
-        ...before,
-        number: before.number + 1,
-        indexes,
-        rows: newRows(this.environment),
-      });
-    });
+    await this.store.transaction(tx => this.beginAnewIn(tx));
     await this.readSchema();
+  }
+
+  async beginAnewIn(tx: StoreTransaction): Promise<void> {
+    const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+    const indexes = before.indexes.map(index => ({
+      ...index,
+      id: newId(this.environment),
+      isReady: true,
+    }));
+    this.#found(tx, {
+      ...before,
+      number: before.number + 1,
+      indexes,
+      rows: newRows(this.environment),
+    });
   }
 
   /** Writes a schema with maps of its own, and makes these. */

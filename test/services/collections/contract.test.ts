@@ -40,6 +40,7 @@ for (const offline of [false, true]) {
       ready: wait => tasks.ready(wait),
       conflicts: wait => tasks.conflicts(wait),
       violations: wait => tasks.violations(wait),
+      gaps: wait => tasks.gaps(wait),
       resolveConflict: wait => tasks.resolveConflict('a', wait),
       dropIndex: wait => tasks.dropIndex(['title'], wait),
       rebuild: wait => tasks.rebuild(wait),

@@ -25,6 +25,8 @@ export type Recovery = {
   readonly former: readonly Lineage[];
   /** When the recovery took place, in milliseconds since the epoch. */
   readonly atMs: number;
+  /** The number of partitions that list the survivors, if slots were lost: see `survivors.ts`. */
+  readonly listCount?: number;
 };
 
 /**
@@ -55,6 +57,7 @@ export function recoveryItems({
   lineage,
   former,
   atMs,
+  listCount = 0,
 }: Recovery): { readonly key: string; readonly value: Uint8Array }[] {
   const mark = (key: string, byte = 1) => ({ key, value: Uint8Array.of(byte) });
   const marks = former.flatMap(one => [
@@ -64,7 +67,12 @@ export function recoveryItems({
   if (reason === 'continued') marks.push(mark(RECOVERED_KEY));
   const record = {
     key: partitionKey(RECOVERIES) + toElement(nameOf(lineage)),
-    value: encode({ reason, atMs, former: former.map(nameOf) }),
+    value: encode({
+      reason,
+      atMs,
+      former: former.map(nameOf),
+      ...(listCount > 0 && { listCount }),
+    }),
   };
   return [record, ...marks];
 }

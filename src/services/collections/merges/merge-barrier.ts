@@ -42,6 +42,8 @@ export class MergeBarrier {
   readonly #context: OperationContext;
   readonly #takeOver: TakeOver;
   readonly #conflicts: RowConflicts;
+  /** Replaces maps of which a recovery has lost a part. A repair in place would hide the loss. */
+  readonly #salvage: () => Promise<unknown>;
   /** The lineage in which each transaction was checked. */
   readonly #checks = new WeakMap<StoreTransaction, Promise<string | null>>();
   /** The read that is about to start, by priority and timeout. */
@@ -50,7 +52,13 @@ export class MergeBarrier {
   /** The map of rows of the last pass that has succeeded. */
   #complete: SortedMap | undefined;
 
-  constructor(context: OperationContext, takeOver: TakeOver, conflicts: RowConflicts) {
+  constructor(
+    context: OperationContext,
+    takeOver: TakeOver,
+    conflicts: RowConflicts,
+    salvage: () => Promise<unknown>,
+  ) {
+    this.#salvage = salvage;
     this.#context = context;
     this.#takeOver = takeOver;
     this.#conflicts = conflicts;
@@ -174,13 +182,16 @@ export class MergeBarrier {
   async #work(history: string): Promise<void> {
     const { layout } = this.#context;
     const [repairedKey, takenKey] = [layout.name, `taken/${layout.name}`];
-    const [foundings, latest, repaired, taken] = await Promise.all([
+    const [known, latest, repaired, taken] = await Promise.all([
       layout.otherFoundings(),
       this.#readNote(LATEST),
       this.#readNote(repairedKey),
       this.#readNote(takenKey),
     ]);
+    let foundings = known;
     if (latest !== null && latest !== repaired) {
+      await this.#salvage();
+      foundings = await layout.otherFoundings();
       await repairCollection(this.#context, this.#conflicts, latest as string);
       await this.#writeNote(repairedKey, latest);
     }

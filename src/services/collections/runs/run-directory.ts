@@ -59,8 +59,8 @@ export class RunDirectory {
     }
     if (!first) {
       throw new CollectionError(
-        'not-found',
-        `the index directory ${this.name} does not exist: the index may have been dropped`,
+        'busy',
+        `${this.name} was dropped or lost during this call: try again`,
       );
     }
     const found = readDirectoryEntry(...first);

@@ -242,7 +242,13 @@ async function splitAt(
   });
   const { schema } = bounds;
   for (const { name: upper, low, high } of runs) {
-    tx.partition(upper).put(BOUNDS, { schema, low, high, ...(origin && { origin }) });
+    tx.partition(upper).put(BOUNDS, {
+      schema,
+      low,
+      high,
+      partition: upper,
+      ...(origin && { origin }),
+    });
     tx.partition(directory).put(low, directoryValue({ name: upper, low, high }));
   }
   for (const [key, value] of moved) {

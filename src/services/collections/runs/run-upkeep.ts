@@ -17,6 +17,8 @@ export interface Bounds {
   readonly high: string;
   /** The schema by which rows are written here; 0 where there is none. */
   readonly schema: number;
+  /** The run's own name, by which a recovery lists it if its directory is lost. Earlier releases leave it out. */
+  readonly partition?: string;
   /** Set in a run that a continuing network has split off: the inherited run with its journal. See run-journal.ts. */
   readonly origin?: JournaledRun;
   /** Set when the run's rows are moved to another map. See foundings.ts. */
@@ -43,7 +45,7 @@ export function createFirstRun(
   schema: number,
 ): void {
   const run: RunEntry = { name: newRunName(store, directory), low: KEY_START, high: KEY_END };
-  tx.partition(run.name).put(BOUNDS, { low: run.low, high: run.high, schema });
+  tx.partition(run.name).put(BOUNDS, { low: run.low, high: run.high, schema, partition: run.name });
   tx.partition(directory).put(run.low, directoryValue(run));
 }
 
