@@ -437,25 +437,26 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts).to.deep.equal([]);
   });
 
-  it('go on where one peer of an older one is about, and has no majority (seed 11)', () => {
-    const world = foundApart({ seed: 11, sizes: [4, 4] });
-    const { sim, sides } = world;
-    const older = fillSide(world, 0, 6);
-    const expected = fillSide(world, 1, 6);
-    sim.run(3_000);
-    const others = sim.members.filter(host => sides[0]?.includes(host.id));
-    for (const host of others) sim.crash(host);
-    sim.run(5_000);
-    sim.heal();
-    const [first, ...rest] = others as [SimulatedPeer, ...SimulatedPeer[]];
-    sim.restart(first);
-    sim.run(30_000);
-    put(sim, oneOf(world, 1), 'meanwhile', 'served');
-    expect(get(sim, oneOf(world, 1), 'meanwhile')).to.equal('served');
-    for (const host of rest) sim.restart(host);
-    // The older one stays. With other seeds it is asked while one of its peers knows just one other, takes itself for
-    // half as large as the younger one, and gives way.
-    expectOne(world, 8, 0);
-    expectAll(world.sim, new Map([...older, ...expected, ['meanwhile', 'served']]));
-  });
+  for (const seed of [4, 7, 11]) {
+    it(`go on where one peer of an older one is about, and has no majority (seed ${seed})`, () => {
+      const world = foundApart({ seed, sizes: [4, 4], config: SETTLED });
+      const { sim, sides } = world;
+      const older = fillSide(world, 0, 6);
+      const expected = fillSide(world, 1, 6);
+      sim.run(3_000);
+      const others = sim.members.filter(host => sides[0]?.includes(host.id));
+      for (const host of others) sim.crash(host);
+      sim.run(5_000);
+      sim.heal();
+      const [first, ...rest] = others as [SimulatedPeer, ...SimulatedPeer[]];
+      sim.restart(first);
+      sim.run(30_000);
+      put(sim, oneOf(world, 1), 'meanwhile', 'served');
+      expect(get(sim, oneOf(world, 1), 'meanwhile')).to.equal('served');
+      for (const host of rest) sim.restart(host);
+      // The older one stays, even if it is asked while one of its peers knows just one other.
+      expectOne(world, 8, 0);
+      expectAll(world.sim, new Map([...older, ...expected, ['meanwhile', 'served']]));
+    });
+  }
 });

@@ -51,6 +51,9 @@ const HEIR_MS = 30_000;
 /** How long new peers are sent to the other network after it has asked this one, which could not decide. */
 const SEND_AWAY_MS = 5_000;
 
+/** How long an older network must keep its size before it gives way: tabs that return together need time to link. */
+const STEADY_MS = 5_000;
+
 /** Number of peers of other networks that are remembered. */
 const FOREIGN_COUNT_MAX = 64;
 
@@ -107,6 +110,8 @@ export class Lineages {
   /** The network that has continued ours for good. */
   #replacement: Lineage | null = null;
   #nextNoticeMs = 0;
+  /** The size at which this network was last found outnumbered, and since when it has had it. */
+  #outnumbered: { readonly count: number; readonly sinceMs: number } | null = null;
   #isTicking = false;
   #isOver = false;
 
@@ -554,10 +559,22 @@ export class Lineages {
     // The record of the decision may be in a closed slot. Slots are only closed in a network that does not stay.
     if (keeper.isClosing && isFree()) return onDecided(false);
     // Slots closed there could not be put back here now, so their data would be served nowhere.
-    if (keeper.awaited().share > 0) return onDecided(null);
+    if (keeper.awaited().share > 0) {
+      this.#outnumbered = null;
+      return onDecided(null);
+    }
     const { ring, roster } = this.#parts;
-    const isOutnumbered = isLarger(size, browserCount(ring, roster)) && this.#parts.isSettled(of);
-    host.stays([own, of], !isOutnumbered || hasAlwaysOn(roster), onDecided, out);
+    const count = browserCount(ring, roster);
+    const isOutnumbered =
+      isLarger(size, count) && this.#parts.isSettled(of) && !hasAlwaysOn(roster);
+    // The decision is final, and the asker repeats its question.
+    if (isOutnumbered && !this.#heir && !this.#isSteady(count, out.now)) return;
+    host.stays([own, of], !isOutnumbered, onDecided, out);
+  }
+
+  #isSteady(count: number, nowMs: number): boolean {
+    if (this.#outnumbered?.count !== count) this.#outnumbered = { count, sinceMs: nowMs };
+    return nowMs - this.#outnumbered.sinceMs >= STEADY_MS;
   }
 
   /** The oldest known network that is older than the asker's, which may know only ours. */
