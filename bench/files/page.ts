@@ -6,7 +6,12 @@ import { Tabring } from '../../src/index.ts';
 const PERIOD_WORDS = 1_000_003;
 
 const signaling = new URLSearchParams(location.search).get('signaling') ?? undefined;
-const ring = await Tabring.join({ network: 'swarm', signaling, role: 'member' });
+const ring = await Tabring.join({
+  network: 'swarm',
+  signaling,
+  role: 'member',
+  placement: 'spread',
+});
 
 const disk = await openDisk(ring);
 

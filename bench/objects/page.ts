@@ -32,7 +32,7 @@ class Counter extends RingObject<{ count: number }> {
   }
 }
 
-const ring = await Tabring.join({ network: 'bench of objects' });
+const ring = await Tabring.join({ network: 'bench of objects', placement: 'spread' });
 const space = objects(ring, { classes: [Counter] });
 const shared = space.get(Counter, 'shared');
 

@@ -4,7 +4,13 @@ import { Tabring, type PeerId, type Pipe } from '../../src/index.ts';
 const BARE_BUFFER_BYTES = 256 * 1024;
 
 const signaling = new URLSearchParams(location.search).get('signaling') ?? undefined;
-const ring = await Tabring.join({ network: 'pipes', signaling, role: 'member', store: 'memory' });
+const ring = await Tabring.join({
+  network: 'pipes',
+  signaling,
+  role: 'member',
+  store: 'memory',
+  placement: 'spread',
+});
 
 const seen = { sunkBytes: 0, suspicions: 0 };
 ring.on('trace', ({ entry }) => {

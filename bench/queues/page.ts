@@ -16,7 +16,7 @@ type Body = readonly [number: number, text: string];
 const TEXT = 'x'.repeat(94);
 const OVERLOAD = { capacity: 2 ** 18, handlerMs: 10, concurrency: 8, tickMs: 100 };
 
-const ring = await Tabring.join({ network: 'bench of queues' });
+const ring = await Tabring.join({ network: 'bench of queues', placement: 'spread' });
 const sender = crypto.randomUUID().slice(0, 8);
 const sleep = (delayMs: number): Promise<void> => new Promise(done => ring.after(delayMs, done));
 const named = (name: string): Queue<Body> =>

@@ -5,7 +5,7 @@ import { timed } from '../others/pages/clock.ts';
 const VALUE = 'x'.repeat(100);
 const ROW_COUNT = 100;
 
-const ring = await Tabring.join({ network: 'turns' });
+const ring = await Tabring.join({ network: 'turns', placement: 'spread' });
 
 const CALLS = {
   put: i => ring.put(`key ${i}`, VALUE),

@@ -314,7 +314,7 @@ export class Tabring extends RingMessaging {
 
   /**
    * Exports this peer's identity, position and replicas as a file for `Tabring.import`. The
-   * peer keeps running.
+   * peer keeps running. If another peer holds the replicas of this browser, the file is that of the holder.
    *
    * @throws TabringError `store-failed`, `superseded`; `invalid-argument` when a custom
    *   store has no `read` method; `timeout`, `aborted`, `left`.
@@ -329,7 +329,7 @@ export class Tabring extends RingMessaging {
       await inTime(supervisor.ready);
       await inTime(supervisor.session?.driver?.flush());
       const { exportPeer } = await inTime(this.environment.external(portablePart.load()));
-      return await inTime(exportPeer(tab.store.store, tab.network));
+      return await inTime(exportPeer(tab.store.store, supervisor.session, tab.network));
     } finally {
       dispose();
     }

@@ -12,6 +12,7 @@ import type {
 import { UnreadableItem } from '../core/replication/content/unread-item.ts';
 import type { Clock } from './clock.ts';
 import type { LinkSecret } from './greeting.ts';
+import type { HolderElection } from './holder/holder-election.ts';
 import type { IceServers, Link } from './link/link.ts';
 import type { PipeLink } from './link/pipe-link.ts';
 import { OpenCalls, type CallResult, type Line } from './open-calls.ts';
@@ -49,6 +50,8 @@ export type PagePeerOptions = {
   readonly version?: string;
   /** The role of the page, and its browser's id and tenure. */
   readonly profile?: PageProfile;
+  /** Absent where every tab takes cells of its own. */
+  readonly election?: HolderElection;
   /** The secret of a closed network. */
   readonly secret?: LinkSecret;
 };

@@ -6,6 +6,7 @@ import type { AdoptedPeer } from './adoption/adopted-peer.ts';
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
 import type { Clock } from './clock.ts';
 import type { ContactFinder } from './contact-finder.ts';
+import type { HolderElection } from './holder/holder-election.ts';
 import type { HostedPeer } from './hosted-peer.ts';
 import type { Siblings } from './lifecycle/siblings.ts';
 import { webRtcPart } from './link/web-rtc.ts';
@@ -45,6 +46,7 @@ export type EntryOptions = {
   readonly bootstrap: Bootstrap;
   readonly finder: ContactFinder;
   readonly siblings: Siblings;
+  readonly election?: HolderElection;
   readonly store: OwnStore;
   /** Fires when the session is over. */
   readonly ended: AbortSignal;
@@ -191,6 +193,7 @@ export class Entry {
     signal.throwIfAborted();
     if (claim.peer) {
       siblings.keep(claim.peer);
+      this.#options.election?.add(claim.peer, { isOwn: true });
       this.#options.onClaimed?.(claim.peer);
       if (this.#options.isEarly) await pause(this.#options.clock, FIRST_ROWS_MS, signal);
     }

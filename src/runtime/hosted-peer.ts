@@ -49,6 +49,14 @@ export class HostedPeer {
         page.has(peer) ? page.negotiate(negotiation) : this.#local.negotiate(peer, negotiation),
       life: this.#life,
       onEvent: event => this.#onEvent(event),
+      onStoreFull: error => {
+        options.election?.onStore(image.peer, { isFull: true });
+        options.onStoreFull(error);
+      },
+      onStoreRoom: () => {
+        options.election?.onStore(image.peer, { isFull: false });
+        options.onStoreRoom();
+      },
       onStoreLost: error => options.onRestart('its store has failed', error),
       onFatal: error => {
         this.stop();
@@ -58,10 +66,10 @@ export class HostedPeer {
     page.add(this);
     const { signal } = this.#stopped;
     globalThis.addEventListener?.('offline', () => this.#relinkAll(), { signal });
-    const { profile } = options;
-    profile?.watch(() => {
-      this.driver.step({ type: 'command', command: { type: 'profile', profile: profile.current } });
-    }, signal);
+    const { profile, election } = options;
+    (election ?? profile)?.watch(() => this.#setProfile(), signal);
+    if (this.formerPlace) election?.place(this.id, this.formerPlace.terms, { isOnRing: false });
+    if (election) this.#setProfile();
   }
 
   get id(): PeerId {
@@ -140,6 +148,7 @@ export class HostedPeer {
   async leave(signal: AbortSignal): Promise<boolean> {
     const either = AbortSignal.any([signal, this.stopped]);
     if (either.aborted) return false;
+    this.#options.election?.resign(this.id);
     const { keeper } = this.driver.peer;
     const { records, unread } = this.#options.image;
     // The peer is on no ring yet, but may have been on one in a former run: its data then stays in its store.
@@ -167,6 +176,11 @@ export class HostedPeer {
     this.#stopped.abort();
   }
 
+  #setProfile(): void {
+    const profile = this.#options.election?.profileOf(this.id) ?? this.#options.profile?.current;
+    if (profile) this.driver.step({ type: 'command', command: { type: 'profile', profile } });
+  }
+
   #hasLocalLink(): boolean {
     return [...this.driver.peer.links.openLinks.values()].some(({ kind }) => kind === 'local');
   }
@@ -185,11 +199,17 @@ export class HostedPeer {
     if (this.driver.peer.links.openLinks.get(peer)?.kind !== 'local') this.#local.relink(peer);
   }
 
+  #onPlaced(): void {
+    const { terms } = this.driver.peer.ring.state;
+    if (terms) this.#options.election?.place(this.id, terms, { isOnRing: true });
+    this.#onJoined?.(true);
+  }
+
   #onEvent(event: PeerEvent): void {
     const isSilent = event.type === 'detector.suspect' || event.type === 'link.down';
     if (isSilent && !event.isCertain) this.#relink(event.peer);
     if (event.type === 'roster.tenure') this.#options.profile?.record(event.tenure);
-    if (event.type === 'ring.joined') this.#onJoined?.(true);
+    if (event.type === 'ring.joined') this.#onPlaced();
     if (event.type === 'ring.joinFailed') this.#onJoined?.(false);
     if (event.type === 'replica.drained') this.#onDrained?.(event.isComplete);
     this.#options.onEvent(event);

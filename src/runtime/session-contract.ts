@@ -2,7 +2,7 @@ import type { TabringError } from '../core/kernel/errors.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
 import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
 import type { DriverOptions, PeerDriver } from './driver.ts';
-import type { PeerStore } from './store/peer-store.ts';
+import type { PeerStore, StoreImage } from './store/peer-store.ts';
 
 /** What the API uses of the code that runs a peer. */
 export type SessionDriver = Pick<
@@ -27,6 +27,10 @@ export interface Session {
   readonly storage: PeerStore['kind'] | null;
   /** The adopted peers of closed tabs. */
   readonly hosted: readonly Hosted[];
+  /** The peer that holds all cells of this browser; null if each tab takes its own. */
+  readonly holder: PeerId | null;
+  /** The content of the holder's store; null if there is no holder, or it is the tab's own peer. */
+  readHolder(): Promise<StoreImage | null>;
   /** Resolves when the peer is on a ring. If it rejects, the session is over. */
   start(signal: AbortSignal): Promise<void>;
   /** Sends a goodbye to the neighbours and releases everything, because the page is unloaded or frozen. */
@@ -45,7 +49,7 @@ export type SessionListener = Pick<DriverOptions, 'onEvent' | 'onMedia' | 'onPip
   onAdoption(peer: PeerId, phase: AdoptionPhase): void;
   /** The page has claimed the store of this peer. */
   onClaimed?(peer: PeerId): void;
-  /** Called when `hosted` has changed. */
+  /** Called when `hosted` or `holder` has changed. */
   onHostedChanged(): void;
   /** The store refuses writes. Called again at each attempt to write, until `onStoreRoom`. */
   onStoreProblem(error: TabringError): void;

@@ -1,4 +1,5 @@
 import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import type { PeerEvent } from '../core/peer/contract.ts';
 import { Adoption, type AdoptionConfig, type Hosted } from './adoption/adoption.ts';
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
@@ -6,6 +7,7 @@ import { pageLocks } from './page-locks.ts';
 import { deadline, unlessAborted } from './wait.ts';
 import type { PagePeerOptions, PeerDriver } from './driver.ts';
 import { Entry } from './entry.ts';
+import { HolderElection } from './holder/holder-election.ts';
 import { HostedPeer } from './hosted-peer.ts';
 import { loadLateParts } from './late-parts.ts';
 import { Siblings } from './lifecycle/siblings.ts';
@@ -18,6 +20,7 @@ import { ContactFinder } from './contact-finder.ts';
 import type { Session, SessionListener } from './session-contract.ts';
 import type { OwnStore } from './store/own-store.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import { lookInto } from './store/store-claims.ts';
 import { interruptWrites } from './store/write-group.ts';
 
 /** How long a founder waits for its siblings' peers to be adopted before the start is complete. */
@@ -29,7 +32,7 @@ const SLOW_ENTRY_MS = 1_000;
 /** How long adopted peers may take to leave before the page's own does. */
 const DRAIN_MS = 5_000;
 
-export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> &
+export type SessionOptions = Omit<PagePeerOptions, 'iceServers' | 'election'> &
   SessionListener & {
     readonly degree: number;
     readonly slotCount: number;
@@ -54,7 +57,7 @@ export type SessionOptions = Omit<PagePeerOptions, 'iceServers'> &
  * and those of closed siblings until it ends. A page that lost its store, or all other peers, begins a new session.
  */
 export class PageSession implements Session {
-  readonly #options: SessionOptions;
+  readonly #options: SessionOptions & Pick<PagePeerOptions, 'election'>;
   readonly #ended = new AbortController();
   readonly #page: PagePeers;
   readonly #siblings: Siblings;
@@ -69,10 +72,11 @@ export class PageSession implements Session {
   #stopping: Promise<void> | null = null;
 
   constructor(options: SessionOptions) {
-    this.#options = options;
     this.#page = new PagePeers(options.localLinks);
     const { network, clock, bootstrap, store, onRestart } = options;
     const locks = store.isOnDisk ? pageLocks() : null;
+    const election = locks && this.#openElection(options, locks);
+    this.#options = { ...options, ...(election && { election }) };
     this.#siblings = new Siblings({ network, locks, clock });
     const onTrace = (text: string): void => options.onTrace('lifecycle', text);
     this.#suspended = new SuspendedPages({ network, locks, clock, onTrace });
@@ -88,7 +92,7 @@ export class PageSession implements Session {
       onTrace: text => options.onTrace('bootstrap', text),
     });
     this.#entry = new Entry({
-      ...options,
+      ...this.#options,
       isReturning: options.isReturning ?? false,
       finder: this.#finder,
       siblings: this.#siblings,
@@ -97,6 +101,27 @@ export class PageSession implements Session {
       bringBack: (claim, own) => this.#adoptionBy(own).bringBack(claim),
       onStoreTaken: () => this.#onStoreTaken(),
     });
+  }
+
+  #openElection(options: SessionOptions, locks: LockManager): HolderElection | null {
+    const { network, clock, profile, onStoreProblem, onStoreRoom, onHostedChanged } = options;
+    if (profile?.current.placement !== 'auto') return null;
+    const onTrace = (text: string): void => options.onTrace('store', text);
+    const reports = { onStoreFull: onStoreProblem, onStoreRoom, onTrace };
+    const election = new HolderElection({ network, locks, clock, profile, ...reports });
+    election.watch(onHostedChanged, this.#ended.signal);
+    return election;
+  }
+
+  get holder(): PeerId | null {
+    return this.#options.election?.holder ?? null;
+  }
+
+  async readHolder(): Promise<StoreImage | null> {
+    const { holder } = this;
+    if (holder === null || holder === this.#own?.id) return null;
+    await this.#page.driverOf(holder)?.flush();
+    return lookInto(this.#options.network, holder);
   }
 
   get #own(): HostedPeer | null {
@@ -223,8 +248,12 @@ export class PageSession implements Session {
 
   /** Lets the adopted peers leave. Those that do not finish in time are adopted by siblings, or by the next tab. */
   async #drainAdopted(signal: AbortSignal): Promise<void> {
-    const patience = deadline(this.#options.clock, DRAIN_MS);
-    await this.#adoption?.drain(AbortSignal.any([signal, patience.signal]));
+    const { clock, election } = this.#options;
+    const hasHolder = this.hosted.some(({ isHolder }) => isHolder);
+    // An adopted holder stays the holder if another tab can adopt it. Otherwise it has the data that `leave` is about.
+    if (this.#own) election?.resign(this.#own.id);
+    const patience = deadline(clock, DRAIN_MS);
+    await this.#adoption?.drain(hasHolder ? signal : AbortSignal.any([signal, patience.signal]));
     patience.stop();
     await this.#adoption?.end();
   }
@@ -247,6 +276,7 @@ export class PageSession implements Session {
     const adopted = this.#adoption?.end();
     this.#own?.stop();
     this.#siblings.close();
+    this.#options.election?.close();
     this.#suspended.close();
     await adopted;
     // The start may claim the store only now; the caller of `start` handles its failure.

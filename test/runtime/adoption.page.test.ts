@@ -40,13 +40,16 @@ describe('adoption', function () {
 
   async function joinIn(page: Page, options: Partial<JoinOptions> = {}): Promise<RingPage> {
     sessionStorage.clear(); // The pages of this test are no reloads of each other.
-    return { page, ring: await page.tabring.Tabring.join({ network, ...options }) };
+    return {
+      page,
+      ring: await page.tabring.Tabring.join({ network, placement: 'spread', ...options }),
+    };
   }
 
   /** A ring of this page itself, which stays. */
   async function join(): Promise<Tabring> {
     sessionStorage.clear();
-    const ring = await Tabring.join({ network });
+    const ring = await Tabring.join({ network, placement: 'spread' });
     rings.push(ring);
     return ring;
   }

@@ -27,7 +27,12 @@ export interface ManagedPage {
 const REPORT_MS = 80;
 
 const version = localStorage.getItem('version') ?? '1';
-const ring = await Tabring.join({ network: 'managed', role: 'member', version });
+const ring = await Tabring.join({
+  network: 'managed',
+  role: 'member',
+  placement: 'spread',
+  version,
+});
 window.benchRing = ring;
 const space = objects(ring, { classes: [Counter] });
 const manager = manage(ring, {

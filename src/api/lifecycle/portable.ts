@@ -3,9 +3,10 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import { closedNetwork } from '../../runtime/closed-network.ts';
 import { announceStore } from '../../runtime/lifecycle/siblings.ts';
 import { checkBrowser } from '../../runtime/platform.ts';
+import type { Session } from '../../runtime/session-contract.ts';
 import type { PeerStore } from '../../runtime/store/peer-store.ts';
 import { makeStoreOf } from '../../runtime/store/store-claims.ts';
-import { STORE_FILE_TYPE } from '../../runtime/store/store-file.ts';
+import { STORE_FILE_TYPE, writeStoreFile } from '../../runtime/store/store-file.ts';
 import { isPeerIdOfStore } from '../../runtime/store/store-name.ts';
 import {
   exportStore,
@@ -17,12 +18,22 @@ import {
 import { checkNetwork, checkSecret, invalid } from '../arguments.ts';
 
 /** See `Tabring.export`. */
-export async function exportPeer(store: PeerStore | null, network: string): Promise<Blob> {
+export async function exportPeer(
+  store: PeerStore | null,
+  session: Session | null,
+  network: string,
+): Promise<Blob> {
+  // The own store of a sibling is empty.
+  const held = await session?.readHolder();
+  if (held) return fileOf(writeStoreFile({ ...held, network, madeAtMs: Date.now() }));
   if (!store) throw new TabringError('store-failed', 'the store is not open');
   if (!isPortable(store)) {
     throw invalid('a custom store must have a read method to be exported');
   }
-  const bytes = await exportStore(store, { network });
+  return fileOf(await exportStore(store, { network }));
+}
+
+function fileOf(bytes: Uint8Array): Blob {
   return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
 }
 

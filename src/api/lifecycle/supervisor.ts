@@ -6,6 +6,7 @@ import type { Budget } from '../../core/messaging/budgets.ts';
 import type { PeerConfig, PeerEvent } from '../../core/peer/contract.ts';
 import { Tunable, type Tuning } from '../../core/peer/tuning.ts';
 import type { Absence } from '../../core/replication/replica-contract.ts';
+import type { RingState } from '../../core/ring/ring-state.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { Deferred, pause, unlessAborted } from '../../runtime/wait.ts';
@@ -339,7 +340,10 @@ export class Supervisor {
         this.#claimedId = peer;
         this.#claimed.reach();
       },
-      onHostedChanged: () => this.changed(),
+      onHostedChanged: () => {
+        if (isCurrent() && this.#status !== 'joining') this.#updateStatus();
+        this.changed();
+      },
       onStoreProblem: error => isCurrent() && this.#onStoreProblem(error),
       onStoreRoom: () => isCurrent() && this.#onStoreRoom(),
       onFatal: error => isCurrent() && !this.#isOver() && this.#finish(error),
@@ -494,8 +498,14 @@ export class Supervisor {
   #updateStatus(): void {
     if (this.#isOver()) return;
     const state = this.#session?.driver?.peer.ring.state;
-    if (state?.standing === 'member') this.#setStatus(state.isAlone ? 'alone' : 'joined');
+    if (state?.standing === 'member') this.#setStatus(this.#isAlone(state) ? 'alone' : 'joined');
     else if (state?.standing === 'isolated') this.#setStatus('isolated');
+  }
+
+  /** A tab whose only neighbour is the holder that it has adopted is alone, too. */
+  #isAlone({ isAlone, pred, succ }: RingState): boolean {
+    if (isAlone || pred.peer !== succ.peer) return isAlone;
+    return this.#session?.hosted.some(({ id, isHolder }) => isHolder && id === succ.peer) ?? false;
   }
 
   #setStatus(status: RingStatus): void {

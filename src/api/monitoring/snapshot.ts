@@ -46,6 +46,8 @@ export interface HostedSnapshot {
   /** Its position; null until it has joined the ring. */
   readonly position: Id | null;
   readonly status: 'starting' | 'serving' | 'leaving';
+  /** It holds the replicas of this browser, so it stays. */
+  readonly isHolder?: true;
 }
 
 /** Where a peer's records are stored, and how much space the browser has. Null means unknown. */
@@ -103,6 +105,8 @@ export interface RingSnapshot {
   readonly pipes?: readonly PipeSnapshot[];
   /** Peers of other tabs that this one has adopted. Always empty where there are no Web Locks. */
   readonly hosted: readonly HostedSnapshot[];
+  /** The peer that holds all replicas of this browser, which may be this one. Missing if there is none. */
+  readonly holder?: PeerId;
   /** All peers of the ring in clockwise order, as the last survey found them; empty before one. */
   readonly members: readonly RingMember[];
   readonly replicas: {

@@ -1,4 +1,5 @@
 import type { Peer } from '../../core/peer/peer.ts';
+import { roleOf } from '../../core/ring/traits.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import type { StorageState } from '../../runtime/store/storage-meter.ts';
 import type { LinkSnapshot, RingSnapshot, StoreSnapshot } from './snapshot.ts';
@@ -19,6 +20,7 @@ export function takeSnapshot(parts: SnapshotParts): RingSnapshot {
   return peerSnapshot(driver?.peer ?? null, {
     ...known,
     hosted: session?.hosted ?? [],
+    ...(session?.holder && { holder: session.holder }),
     platform: { storage: kind, hasWebLocks },
     store: { ...storeSnapshot(kind, storage), isFull: isStoreFull },
     counters: driver
@@ -39,7 +41,15 @@ function storeSnapshot(
 /** The parts of a snapshot that the peer itself does not know. */
 export type SnapshotSurroundings = Pick<
   RingSnapshot,
-  'network' | 'status' | 'platform' | 'store' | 'counters' | 'members' | 'pipes' | 'hosted'
+  | 'network'
+  | 'status'
+  | 'platform'
+  | 'store'
+  | 'counters'
+  | 'members'
+  | 'pipes'
+  | 'hosted'
+  | 'holder'
 >;
 
 /** Takes a snapshot of a peer, whatever runs it. Null: there is no peer yet. */
@@ -49,7 +59,7 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
   const keeper = peer?.keeper ?? null;
   return {
     ...surroundings,
-    ...(peer && { role: peer.roster.own.traits.role, placement: peer.roster.placement }),
+    ...(peer && { role: roleOf(peer.roster.own.traits), placement: peer.roster.placement }),
     self: isPlaced ? state.self : null,
     pred: isPlaced ? state.pred : null,
     isPredSuspected: state?.isPredSuspected ?? false,

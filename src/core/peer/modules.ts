@@ -98,6 +98,7 @@ export class PeerModules {
     const isNeeded = (peer: PeerId) =>
       this.fingers.needs(peer) ||
       this.detector.isPinned(peer) ||
+      this.roster.holder === peer ||
       this.lineages.needs(peer) ||
       this.keeper?.needsLink(peer) === true;
     this.linkKeeper = new LinkKeeper({ ring: state, links, isNeeded }, tunable.linkKeeper);

@@ -256,14 +256,16 @@ export class PeerCalls {
     if (!replicas) return onDone({ type: 'nothing' });
     const { keeper, transactions } = replicas;
     const done: Done = result => onDone(review(op, result, keeper, out));
-    const { register, partitions, observing } = keeper;
+    const { register, partitions, observing, holderReads } = keeper;
     switch (op.type) {
       case 'get':
-        if (op.isLocal) return register.getLocal(op.key, timeoutMs, done, out);
+        if (op.isLocal) return holderReads.getLocal(op.key, timeoutMs, done, out);
+        if (op.willConfirm) return holderReads.getTentative(op.key, timeoutMs, done, out);
         return register.get(op.key, timeoutMs, done, out);
       case 'getSet':
         return partitions.readSet(op.set, timeoutMs, done, out);
       case 'getRange':
+        if (op.isLocal) return holderReads.readLocalRange(op, timeoutMs, done, out);
         return partitions.readRange(op, timeoutMs, done, out);
       case 'put':
         return transactions.client.gather(op.key, op.value, timeoutMs, done, out);

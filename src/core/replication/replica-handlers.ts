@@ -2,6 +2,7 @@ import type { Roster } from '../ring/roster.ts';
 import type { Late } from '../kernel/late.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { ContentServer } from './content/content-server.ts';
+import type { HolderReads } from './content/holder-reads.ts';
 import type { ManyReader } from './content/read-post.ts';
 import type { Absences } from './lineage/absences.ts';
 import type { MergeReports } from './lineage/merge-reports.ts';
@@ -24,6 +25,7 @@ export type ReplicaServers = {
   readonly retainer: Retainer;
   readonly content: ContentServer;
   readonly reader: ManyReader;
+  readonly holderReads: HolderReads;
   readonly upkeep: Late<ReplicaUpkeep>;
   readonly absences: Absences;
   readonly reports: MergeReports;
@@ -74,6 +76,10 @@ export function handleDelivery(
     case 'replica.readSet':
     case 'replica.readRange':
       return servers.content.onReadItems(payload, delivery, out);
+    case 'holder.read':
+      return servers.holderReads.onRead(payload, delivery, out);
+    case 'holder.readRange':
+      return servers.holderReads.onReadRange(payload, delivery, out);
     case 'replica.write':
       return servers.content.onWrite(payload, delivery, out);
     case 'replica.inspect':

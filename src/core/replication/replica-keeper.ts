@@ -49,6 +49,7 @@ import type { ReplicaRecords } from './replica-records.ts';
 import { Fences } from './snapshot/fences.ts';
 import { Retainer } from './views/retainer.ts';
 import { deletionOf } from './views/slot-records.ts';
+import { HolderReads } from './content/holder-reads.ts';
 import { PartitionReader } from './content/partition-reader.ts';
 import { SeniorsHalf } from './views/seniors-half.ts';
 import { SlotTable } from './views/slot-table.ts';
@@ -75,6 +76,7 @@ export class ReplicaKeeper {
   readonly register: RegisterClient;
   readonly readPost: ReadPost;
   readonly partitions: PartitionReader;
+  readonly holderReads: HolderReads;
   readonly upkeep: Late<ReplicaUpkeep>;
   readonly reports: MergeReports;
   readonly absences: Absences;
@@ -163,6 +165,7 @@ export class ReplicaKeeper {
       config,
       locks,
       fences: new Fences(() => this.parts),
+      holder: () => parts.placing?.roster.holder ?? null,
       apply: (items, durability, out) => this.#stored.apply(items, durability, out),
       confirm: (item, out) => this.observed.onConfirmed(item, out),
       together: (items, out) => this.observed.onDecided(items, out),
@@ -192,6 +195,7 @@ export class ReplicaKeeper {
     this.#quorums = new Quorums(this.parts, finder);
     this.register = new RegisterClient(this.parts, this.#quorums);
     this.partitions = new PartitionReader(this.parts, this.#quorums, this.register);
+    this.holderReads = new HolderReads(this.parts, this.register, this.partitions);
     this.reports = new MergeReports(router, placing?.roster ?? null);
     const rollCall = new RollCall(this.parts, finder);
     this.rollCall = rollCall;
@@ -224,6 +228,7 @@ export class ReplicaKeeper {
       retainer: this.#retainer,
       content: new ContentServer(this.parts),
       reader: new ManyReader(this.parts),
+      holderReads: this.holderReads,
       upkeep: this.upkeep,
       absences,
       reports: this.reports,

@@ -14,6 +14,7 @@ import { snapshotAnswers, snapshotRequests } from './snapshot/snapshot-message.t
 import { viewConfirm, viewConfirmOk } from './views/confirmation-message.ts';
 import { lastWords, type LastWordsMessage } from './views/last-words-message.ts';
 import { groups, slotRuns } from './views/slot-runs.ts';
+import { holderAnswers, holderRequests } from './content/holder-message.ts';
 import { elementRange } from './content/partition-key.ts';
 import { version } from './content/version.ts';
 import { accepted, ballot, proposal, view } from './views/view.ts';
@@ -400,6 +401,7 @@ const replicaRequests = [
   collectRaise,
   collectDrop,
   collectSync,
+  ...holderRequests,
   ...lineageRequests,
   ...observeRequests,
   ...snapshotRequests,
@@ -424,6 +426,7 @@ const replicaAnswers = [
   collectRaiseOk,
   collectDropOk,
   collectSyncOk,
+  ...holderAnswers,
   ...lineageAnswers,
   ...observeAnswers,
   ...snapshotAnswers,
@@ -476,6 +479,8 @@ const UNPROMISED: ReadonlySet<string> = new Set([
   'replica.readManyOk',
   'replica.readSetOk',
   'replica.readRangeOk',
+  'holder.readOk',
+  'holder.readRangeOk',
   'observe.subscribeOk',
   'observe.gone',
   'observe.recallOk',

@@ -30,6 +30,8 @@ export type ReplicaParts = {
   readonly locks: LockTable;
   readonly fences: Fences;
   readonly config: ReplicaConfig;
+  /** The peer that holds the cells of this browser, if that is another one. */
+  holder(): PeerId | null;
   /** Stores the items that are newer than those here. */
   apply(items: readonly Item[], durability: 'strict' | 'relaxed', out: ReplicaOut): void;
   /** This version was committed; a newer one may be here already. */

@@ -43,6 +43,10 @@ export class Probation {
     return this.#profile.role === 'host' ? { ...traits, isHost: true } : traits;
   }
 
+  get holder(): PeerId | null {
+    return this.#profile.holder ?? null;
+  }
+
   get #role(): Traits['role'] {
     const { role, isLasting, founder } = this.#profile;
     if (role !== 'auto') return role === 'host' ? 'member' : role;

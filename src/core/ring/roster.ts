@@ -87,6 +87,11 @@ export class Roster {
     return this.#elders;
   }
 
+  /** The peer that holds the cells of this browser, if that is another one. */
+  get holder(): PeerId | null {
+    return this.#probation.holder;
+  }
+
   /** The placement in effect. */
   get placement(): PlacementMode {
     return this.#choice.inEffect;

@@ -99,6 +99,8 @@ export type Profile = Tenure &
     readonly placement?: PlacementOption;
     /** Another peer holds the cells of this browser. */
     readonly isSibling?: boolean;
+    /** That peer, once it is elected. */
+    readonly holder?: PeerId;
     /** The browser's first visit was with automatic placement, so it sets its `joinedMs` when it meets the others. */
     readonly isNewcomer?: boolean;
   };
@@ -107,6 +109,11 @@ export type Profile = Tenure &
 export function memberProfile(browser: string): Profile {
   const tenure = { servedMs: Infinity, founder: null };
   return { browser, sinceMs: 0, role: 'member', isReliable: true, isLasting: true, ...tenure };
+}
+
+/** The role in effect as users and services see it: a sibling calls itself a guest only for placement. */
+export function roleOf({ role, siblingRole }: Traits): Traits['role'] {
+  return siblingRole ?? role;
 }
 
 /** Whether the peer takes replicas. */

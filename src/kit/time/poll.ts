@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { CLOCK_HANDLER, type ClockSource } from '../../api/platform/clock-source.ts';
 import { decode, encode } from '../../core/kernel/codec.ts';
 import type { Peer } from '../../core/peer/peer.ts';
-import type { Card } from '../../core/ring/traits.ts';
+import { roleOf, type Card } from '../../core/ring/traits.ts';
 import { TabringError, type Environment, type PeerId } from '../../index.ts';
 import { rankOf, type Vote } from './median.ts';
 
@@ -89,7 +89,7 @@ export class Poll {
     const nowMs = this.#ports.environment.now();
     if (peer) {
       const { own } = peer.roster;
-      this.#own = own.traits.role === 'guest' ? null : voteOf(own, 0, this.#steadyOffsetMs());
+      this.#own = roleOf(own.traits) === 'guest' ? null : voteOf(own, 0, this.#steadyOffsetMs());
     }
     const cards = peer ? knownCards(peer) : [];
     this.#voters = this.#choose(cards);
@@ -112,12 +112,12 @@ export class Poll {
   /** Always-on peers come first, and then the browsers that have voted, so that the sample is stable. */
   #choose(cards: readonly Card[]): Map<string, Card[]> {
     const weightOf = ({ traits }: Card): number =>
-      rankOf(traits) + (this.#votes.has(traits.browser) ? 0.5 : 0);
+      rankOf({ role: roleOf(traits) }) + (this.#votes.has(traits.browser) ? 0.5 : 0);
     const voters = new Map<string, Card[]>();
     for (const card of [...cards].sort((a, b) => weightOf(b) - weightOf(a))) {
-      const { browser, role } = card.traits;
+      const { browser } = card.traits;
       const tabs = voters.get(browser);
-      if (role === 'guest' || browser === this.#own?.browser) continue;
+      if (roleOf(card.traits) === 'guest' || browser === this.#own?.browser) continue;
       if (tabs) tabs.push(card);
       else if (voters.size < VOTERS_MAX) voters.set(browser, [card]);
     }
@@ -207,6 +207,6 @@ function runOf({ ref }: Card): string {
  * `steadyOffsetMs` is how far that clock is ahead of this tab's monotonic one.
  */
 function voteOf({ traits }: Card, offsetMs: number, steadyOffsetMs: number): Vote {
-  const { browser, role, sinceMs } = traits;
-  return { browser, role, offsetMs, joinedMs: sinceMs - steadyOffsetMs };
+  const { browser, sinceMs } = traits;
+  return { browser, role: roleOf(traits), offsetMs, joinedMs: sinceMs - steadyOffsetMs };
 }

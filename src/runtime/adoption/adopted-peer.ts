@@ -207,8 +207,9 @@ export class AdoptedPeer {
     const { claim, own, page, clock, config, onEvent } = this.#options;
     const { signal } = this.#ended;
     this.#isOpening = true;
-    // It hands all its slots over, so it would decode them in one long step.
-    const opening = openStore(claim.store, { isLazy: false });
+    // Any but the holder hands all its slots over, so it would decode them in one long step.
+    const isLazy = this.#options.election?.isHolder(this.id) ?? false;
+    const opening = openStore(claim.store, { isLazy });
     const image = await opening.finally(() => (this.#isOpening = false));
     if (signal.aborted) return false;
     const run: HostedPeer = new HostedPeer({
@@ -224,7 +225,7 @@ export class AdoptedPeer {
       },
       onMedia: () => {}, // Its page, which would receive it, is gone.
       onPipeFrame: refusePipe,
-      // No caller waits for its writes here, and the peer promises nothing while its store is full.
+      // The peer promises nothing while its store is full. The election tells the tabs that rely on it.
       onStoreFull: () => {},
       onStoreRoom: () => {},
       onRestart: why => this.#again(run, why),

@@ -56,6 +56,8 @@ export type Hosted = {
   /** Null while it has no place. */
   readonly position: Id | null;
   readonly status: HostedStatus;
+  /** It holds the cells of this browser, so it stays. */
+  readonly isHolder?: true;
 };
 
 export type AdoptionOptions = PagePeerOptions & {
@@ -75,7 +77,7 @@ export type AdoptionOptions = PagePeerOptions & {
 /**
  * Runs the peers of closed siblings, the other pages of the same browser profile. This page queues for the store lock
  * of each sibling, gets the lock as soon as that page is gone, and then runs its peer until other peers have its
- * data.
+ * data. The browser's holder stays instead, so that no data moves.
  *
  * Invariants: 1. a store is open here only while this page has its lock; 2. no adopted peer leaves while another peer
  * of this page is starting, waits for a majority, or is still taking or giving cells: when all pages of a network
@@ -105,7 +107,12 @@ export class Adoption {
 
   get hosted(): readonly Hosted[] {
     const running = [...this.#peers.values()].filter(({ hasEnded }) => !hasEnded);
-    return running.map(({ id, position, status }) => ({ id, position, status }));
+    return running.map(({ id, position, status }) => ({
+      id,
+      position,
+      status,
+      ...(this.#isHolder(id) && { isHolder: true as const }),
+    }));
   }
 
   /**
@@ -146,10 +153,10 @@ export class Adoption {
     else this.#waiting.delete(peer);
   }
 
-  /** Tells all adopted peers to leave; resolves when they have handed over, or `signal` fires. */
+  /** Tells all adopted peers but the holder to leave; resolves when they have handed over, or `signal` fires. */
   async drain(signal: AbortSignal): Promise<void> {
     this.#isDraining = true; // Adopts no more peers, and does not wait for reloaded pages.
-    while (this.#ofOwnNetwork.length > 0 && !signal.aborted && !this.#ended.signal.aborted) {
+    while (this.#passing.length > 0 && !signal.aborted && !this.#ended.signal.aborted) {
       await pause(this.#options.clock, this.#config.lookMs, signal).catch(() => {});
     }
   }
@@ -214,6 +221,7 @@ export class Adoption {
       },
     });
     this.#peers.set(peer, adopted);
+    this.#options.election?.add(peer, { isOwn: false });
     this.#offer(peer);
     siblings.announce(peer); // Other pages queue for it, in case this one closes too.
     onChanged();
@@ -253,7 +261,18 @@ export class Adoption {
     return [...this.#peers.values()].filter(peer => !peer.isElsewhere(own));
   }
 
+  /** Those of them that are to leave. */
+  get #passing(): AdoptedPeer[] {
+    return this.#ofOwnNetwork.filter(({ id }) => !this.#isHolder(id));
+  }
+
+  #isHolder(peer: PeerId): boolean {
+    return this.#options.election?.isHolder(peer) ?? false;
+  }
+
   #nextToLeave(): AdoptedPeer | null {
+    const passing = this.#passing;
+    if (passing.length === 0) return null;
     const peers = this.#ofOwnNetwork;
     const { own } = this.#options;
     const isAnyWaiting = [own, ...peers].some(({ id }) => this.#waiting.has(id));
@@ -263,7 +282,7 @@ export class Adoption {
     const awakeMs = this.#options.clock.now() - this.#config.lingerMs;
     const isDue = (peer: AdoptedPeer): boolean =>
       peer.servingSinceMs <= beforeMs && (this.#awaitedMs.get(peer) ?? -Infinity) <= awakeMs;
-    return peers.find(isDue) ?? null;
+    return passing.find(isDue) ?? null;
   }
 
   async #letGo(adopted: AdoptedPeer): Promise<void> {
@@ -292,6 +311,7 @@ export class Adoption {
 
   #remove(peer: PeerId, phase: AdoptionPhase): void {
     this.#peers.delete(peer);
+    this.#options.election?.delete(peer);
     this.#waiting.delete(peer);
     this.#withdraw(peer);
     this.#options.onPhase(peer, phase);

@@ -5,6 +5,7 @@ import type { Clock } from '../clock.ts';
 import { openPageChannel } from '../page-channel.ts';
 import { heldLocks } from '../page-locks.ts';
 import { pause } from '../wait.ts';
+import { isNamedHolder } from '../store/named-holders.ts';
 import { isPeerIdOfStore, storeNameOf } from '../store/store-name.ts';
 import { parseSiblingMessage, type SiblingMessage } from './sibling-message.ts';
 
@@ -104,7 +105,11 @@ export class Siblings {
   async seek(former: PeerId | null, held?: ReadonlySet<string>): Promise<PeerId | null> {
     const offered =
       held && former === null ? this.#offeredOf([...held]) : await this.#offered(former);
-    const wanted = former === null ? shuffled(offered) : offered.filter(peer => peer === former);
+    // Only its own tab gets the holder back: all tabs of the browser wait while it changes pages.
+    const wanted =
+      former === null
+        ? shuffled(offered.filter(peer => !isNamedHolder(this.#network, peer)))
+        : offered.filter(peer => peer === former);
     // Frozen pages answer for none of their peers: a start must not wait for each of these.
     const untilMs = this.#clock.now() + SEEK_MS;
     for (const peer of wanted) {

@@ -16,7 +16,15 @@ const ROUND_MS = 250;
 const BUSY_ROUND_COUNT = 80;
 
 /** The locks by which a page shows that it takes part, as `tabring/<kind>/<network>/…`, with their further segments. */
-const ROLE_SEGMENTS = { founder: 0, member: 1, joiner: 1, holder: 1, life: 2 } as const;
+const ROLE_SEGMENTS = {
+  founder: 0,
+  member: 1,
+  joiner: 1,
+  holder: 1,
+  life: 2,
+  seat: 1,
+  election: 0,
+} as const;
 
 export type SuspendedPagesOptions = {
   readonly network: string;

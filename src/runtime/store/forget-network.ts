@@ -6,6 +6,7 @@ import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
+import { holdersKey } from './named-holders.ts';
 import { countPendingActions, offlineNameOf } from './offline-store.ts';
 import { clearFormer } from './own-store.ts';
 import { storeError } from './peer-database.ts';
@@ -97,7 +98,7 @@ function clearLocalStorage(network: string): void {
   for (const key of Object.keys(localStorage)) {
     const isAside = /^tabring\/aside\/[^/]+\/(.*)$/s.exec(key)?.[1] === network;
     const isStore = peerOfStoreName(key, network) !== null;
-    const isOwn = key === browserKey(network) || key === offlineNameOf(network);
+    const isOwn = [browserKey, holdersKey, offlineNameOf].some(keyOf => key === keyOf(network));
     const isOfLayer = key.startsWith(storagePrefixOf(network));
     if (isAside || isStore || isOwn || isOfLayer) localStorage.removeItem(key);
   }

@@ -232,19 +232,26 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
 
   async read(): Promise<StoreImage> {
     if (this.#writes === null) throw closedError();
+    const incarnation = this.#incarnation;
+    const image = await this.look();
+    // Checked after reading: the data may include writes of another page that has taken over the store.
+    if (!(await this.isCurrent())) throw supersededError();
+    return { ...image, incarnation };
+  }
+
+  /** The content at one moment. Changes nothing, and may be called while another page has the store open. */
+  async look(): Promise<StoreImage> {
     const database = this.#connected();
     const { peer } = this;
-    const incarnation = this.#incarnation;
     try {
       const found = await readAtOnce(database);
+      const incarnation = (await readIncarnation(database, peer)) ?? 0;
       const items = new Map(found.get('items'));
       const { records, damaged } = await loadInSlices(
         found,
         { journal: new Journal(0, this.#layout), largeBytes: this.largeBytes, values: 'keep' },
         keys => Promise.resolve(keys.map(key => [key, items.get(key)])),
       );
-      // Checked after reading: the data may include writes of another page that has taken over the store.
-      if (!(await this.isCurrent())) throw supersededError();
       return { peer, incarnation, records, damaged };
     } catch (error) {
       throw storeError(error, 'the store cannot be read');

@@ -48,7 +48,7 @@ export interface DatabaseOptions {
   /** Whether the database may be created if there is none. */
   readonly mayCreate: boolean;
   /**
-   * Only to read `meta`, without the store's lock. A database that a page of an earlier release may be using is then
+   * Only to read, without the store's lock. A database that a page of an earlier release may be using is then
    * not upgraded: that page would lose it.
    */
   readonly isLook?: boolean;

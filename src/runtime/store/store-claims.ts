@@ -5,8 +5,9 @@ import { pageLocks } from '../page-locks.ts';
 import { tryStorage } from '../web-storage.ts';
 import { withinDeadline } from './deadline.ts';
 import { IndexedDbStore } from './indexeddb-store.ts';
+import { isNamedHolder } from './named-holders.ts';
 import { storeError } from './peer-database.ts';
-import type { StoreClaim } from './peer-store.ts';
+import type { StoreClaim, StoreImage } from './peer-store.ts';
 import { persistSilently } from './persistence.ts';
 import { isRetired, isSetAside } from './set-aside.ts';
 import { createPeerId, peerOfStoreName, storeNameOf } from './store-name.ts';
@@ -51,7 +52,7 @@ export async function claimStore(options: ClaimStoreOptions): Promise<LockedStor
   if (own) return own;
   const [peers, held] = await Promise.all([listStores(network), heldNames(locks)]);
   return (
-    (await claimAnyOrphan(from, peers, held)) ??
+    (await claimAnyOrphan(from, holdersFirst(network, peers), held)) ??
     (await takeOver(from, await seek(null, held))) ??
     (await createStore(locks, network, distinctPeerId(peers)))
   );
@@ -87,7 +88,7 @@ export async function claimPlaced(options: {
   if (locks === null) return null;
   const peers = (await listStores(network)).filter(peer => !except.has(peer));
   const aside = peers.filter(peer => isSetAside(network, peer));
-  const others = peers.filter(peer => !aside.includes(peer));
+  const others = holdersFirst(network, peers).filter(peer => !aside.includes(peer));
   const from = { locks, network };
   return (await claimPlacedOf(from, others)) ?? (await claimPlacedOf(from, aside));
 }
@@ -181,6 +182,12 @@ async function claimAnyOrphan(
   return null;
 }
 
+/** The first tab runs the peer that has the data, and need not adopt it. */
+function holdersFirst(network: string, peers: readonly PeerId[]): PeerId[] {
+  const holders = peers.filter(peer => isNamedHolder(network, peer));
+  return [...new Set([...holders, ...peers])];
+}
+
 /** The locks that pages of this browser hold; undefined where the browser does not list them. */
 async function heldNames(locks: LockManager): Promise<ReadonlySet<string> | undefined> {
   try {
@@ -188,6 +195,17 @@ async function heldNames(locks: LockManager): Promise<ReadonlySet<string> | unde
     return new Set(held.map(({ name = '' }) => name));
   } catch {
     return undefined;
+  }
+}
+
+/** Reads a store that another page may be using. Rejects with `TabringError` `store-failed`. */
+export async function lookInto(network: string, peer: PeerId): Promise<StoreImage> {
+  const store = new IndexedDbStore({ network, peer });
+  try {
+    await store.connect({ mayCreate: false, isLook: true });
+    return await store.look();
+  } finally {
+    await store.close();
   }
 }
 

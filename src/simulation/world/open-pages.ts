@@ -83,6 +83,7 @@ export class OpenPages {
     this.#byHost.set(to, page);
     this.#options.set(to, options);
     page.formerHosts.push(from);
+    from.isSetAside = true;
     page.host = to;
   }
 

@@ -12,7 +12,13 @@ export interface SessionWorld extends PageClockWorld {
   start(host: SimulatedPeer, owner: RunOwner | null): PeerRun;
   /** Ends the peer's run after a goodbye. Its page continues. */
   stop(host: SimulatedPeer): void;
-  /** Makes a bare peer hand its data over and stop. */
+  /** The peer that holds the cells of the run's browser. */
+  holderOf(run: PeerRun): SimulatedPeer | null;
+  /** The peers of closed siblings that the run's tab has adopted. */
+  adoptedBy(run: PeerRun): readonly SimulatedPeer[];
+  /** The run's tab is about to leave, so its peer cannot be the holder. */
+  resign(run: PeerRun): void;
+  /** Makes a peer hand its data over. A bare one then stops. */
   leave(host: SimulatedPeer): void;
   step(run: PeerRun, input: PeerInput): void;
   /** A number that no other call has. */

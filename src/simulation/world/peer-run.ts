@@ -23,6 +23,10 @@ export type SimulatedPeer = {
   profile: Profile;
   /** The handler of the page that runs it beside its own peer. */
   onLineageConflict?: PeerConfig['onLineageConflict'];
+  /** Its tab has `store: 'memory'`. */
+  isInMemory?: boolean;
+  /** Its tab has left this peer's network with `continueWithout`. */
+  isSetAside?: boolean;
   /** Null while the peer is down. */
   peer: Peer | null;
   incarnation: number;
@@ -51,6 +55,8 @@ export type RunOwner = {
   post(task: () => void): void;
   onStoreFull(error: TabringError): void;
   onStoreRoom(): void;
+  /** The holder of its browser has changed, or the peers that its tab has adopted. */
+  onHostedChanged(): void;
   /** The run must end, and another one begin. */
   onRestart(why: string): void;
   /** There is no member, and the peer may not found the network. */

@@ -10,6 +10,7 @@ import * as upkeep from '../../core/peer/upkeep.ts';
 import { Peer } from '../../core/peer/peer.ts';
 import type { Profile, Tenure } from '../../core/ring/traits.ts';
 import { FirstContacts } from './first-contacts.ts';
+import { Holders } from './holders.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
 import { Stepper } from './stepper.ts';
@@ -28,6 +29,7 @@ const ADOPTION_MS = 500;
 export class PeerRuns {
   readonly byId = new Map<PeerId, PeerRun>();
   readonly steps: Stepper;
+  readonly holders: Holders;
   readonly #parts: WorldParts;
   readonly #contacts: FirstContacts;
 
@@ -35,6 +37,7 @@ export class PeerRuns {
     const { sim, options, time, network, signaling, tabs, pages } = parts;
     this.#parts = parts;
     this.steps = new Stepper(parts, (run, event) => this.#onEvent(run, event));
+    this.holders = new Holders(parts, this);
     this.#contacts = new FirstContacts({
       now: time.now,
       after: time.after,
@@ -58,6 +61,10 @@ export class PeerRuns {
   start(host: SimulatedPeer, position: Id | null, owner: RunOwner | null): PeerRun {
     const { sim, options, time, clocks } = this.#parts;
     const { layout, writeMsMax = 4 } = options;
+    if (host.peer && this.holders.isAdopted(host)) {
+      this.sayGoodbye(host); // Its tab is back, and asks for it.
+      this.kill(host);
+    }
     const { incarnation, records, damaged } = host.store.open(layout);
     const random = sim.random.fork();
     let readMs = 0;
@@ -99,7 +106,8 @@ export class PeerRuns {
           count: name => void peer.counters.set(name, (peer.counters.get(name) ?? 0) + 1),
           lose: () =>
             time.after(0, () => run.isOver || this.#restartRun(run, 'its store has failed')),
-          ...(owner && { onFull: owner.onStoreFull, onRoom: owner.onStoreRoom }),
+          onFull: error => this.#ownersOf(run).forEach(one => one.onStoreFull(error)),
+          onRoom: () => this.#ownersOf(run).forEach(one => one.onStoreRoom()),
           ...(process && { write: (go: () => void) => this.steps.busy?.write(process, go) }),
         },
       ),
@@ -114,8 +122,14 @@ export class PeerRuns {
     this.byId.set(host.id, run);
     for (const listener of sim.onUp) listener(host, damaged);
     this.steps.carryOut(run, peer.start());
+    this.holders.onStart(run);
     this.#contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
     return run;
+  }
+
+  /** The sessions that rely on the run's store. */
+  #ownersOf(run: PeerRun): RunOwner[] {
+    return [run, ...this.holders.siblingsOf(run)].flatMap(({ owner }) => owner ?? []);
   }
 
   #configOf(owner: RunOwner | null, { onLineageConflict }: SimulatedPeer): PeerConfig {
@@ -142,20 +156,24 @@ export class PeerRuns {
     run.links.clear();
     run.timers.clear();
     host.peer = null;
+    const { id, incarnation } = host;
+    const siblings = this.holders.onEnd(run);
     if (this.#parts.options.isOneBrowser) {
-      const { id, incarnation } = host;
       this.#parts.time.after(LOCK_MS, () => this.releaseLock(id, incarnation));
+    } else if (siblings.length > 0) {
+      this.#parts.time.after(LOCK_MS, () => this.releaseLock(id, incarnation, siblings));
     }
     for (const listener of this.#parts.sim.onDown) listener(host);
   }
 
   crash(host: SimulatedPeer, writes: CrashedWrites = 'lost'): void {
     this.#parts.pages.end(host);
+    this.holders.onClosed(host);
     this.kill(host, writes);
   }
 
-  releaseLock(peer: PeerId, incarnation: number): void {
-    for (const run of [...this.byId.values()]) {
+  releaseLock(peer: PeerId, incarnation: number, watchers = [...this.byId.values()]): void {
+    for (const run of watchers) {
       if (!run.links.has(peer)) continue;
       this.steps.step(run, { type: 'evidence', peer, incarnation, evidence: 'lockReleased' });
     }
@@ -170,17 +188,28 @@ export class PeerRuns {
   /** Does nothing if the peer is down. */
   command({ id }: SimulatedPeer, command: PeerCommand): void {
     const run = this.byId.get(id);
-    if (run) this.steps.step(run, { type: 'command', command });
+    if (!run) return;
+    if (command.type === 'leave') this.holders.onLeave(run);
+    this.steps.step(run, { type: 'command', command });
   }
 
   setProfile(host: SimulatedPeer, profile: Profile): void {
     host.profile = profile;
-    this.command(host, { type: 'profile', profile });
+    const run = this.byId.get(host.id);
+    if (!run) return;
+    this.holders.onChanged(run);
+    this.tellProfile(run);
+  }
+
+  tellProfile(run: PeerRun): void {
+    const command = { type: 'profile', profile: this.holders.profileOf(run) } as const;
+    this.steps.step(run, { type: 'command', command });
   }
 
   sayGoodbye(host: SimulatedPeer): void {
     const run = this.byId.get(host.id);
     if (!run) return;
+    for (const adopted of this.holders.adoptedBy(run)) this.sayGoodbye(adopted);
     const isAsleep = run.pausedUntilMs > this.#parts.time.now() || run.backlog.length > 0;
     if (!isAsleep) {
       // A closing page sends its goodbye at once, however busy it is.
@@ -192,8 +221,9 @@ export class PeerRuns {
   /** Restarts a peer that cannot continue its run. The page, if it has one, continues. */
   #restartRun(run: PeerRun, why: string): void {
     if (run.owner) return run.owner.onRestart(why);
+    const isAdopted = this.holders.isAdopted(run.host);
     this.kill(run.host);
-    this.start(run.host, null, null);
+    if (!isAdopted) this.start(run.host, null, null); // Otherwise a tab adopts it again.
   }
 
   #onEvent(run: PeerRun, event: PeerEvent): void {
@@ -205,6 +235,8 @@ export class PeerRuns {
         return void run.calls.delete(event.call);
       case 'roster.tenure':
         return this.#shareTenure(run.host, event.tenure);
+      case 'ring.joined':
+        return this.holders.onChanged(run);
       case 'ring.joinFailed':
         return this.#parts.time.after(200, () => {
           if (!run.isOver) this.#contacts.enter(run, run.peer.formerPlace?.position ?? null);
@@ -247,6 +279,7 @@ export class PeerRuns {
     if (run.isOver || run.owner?.isLeaving) return;
     const { host } = run;
     this.sayGoodbye(host);
+    if (this.holders.isAdopted(host)) return this.kill(host);
     this.crash(host);
     if (isComplete) return;
     this.#parts.time.after(ADOPTION_MS, () => {

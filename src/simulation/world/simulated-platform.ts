@@ -7,14 +7,13 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Role } from '../../core/ring/traits.ts';
 import { upkeepPart } from '../../runtime/late-parts.ts';
 import type { Session } from '../../runtime/session-contract.ts';
-import { STORE_TABLES } from '../../runtime/store/changes.ts';
 import { MemoryDisk, MemoryStore } from '../../runtime/store/memory-store.ts';
-import type { StoreImage, StoreRecord } from '../../runtime/store/peer-store.ts';
+import type { StoreImage } from '../../runtime/store/peer-store.ts';
 import type { StorageState } from '../../runtime/store/storage-meter.ts';
 import type { SessionWorld } from './page-world.ts';
 import type { Page } from './page.ts';
 import type { SimulatedPeer } from './peer-run.ts';
-import { SimulatedSession } from './simulated-session.ts';
+import { imageOf, SimulatedSession } from './simulated-session.ts';
 import { SimulatedStore } from './simulated-store.ts';
 
 /** Loads the parts of the library that a page loads after it has joined, and that of pipes. */
@@ -71,13 +70,14 @@ class SimulatedTab implements Tab {
       },
       goOnAs: async make =>
         world.succeed(page.host, peer => {
-          const records = make(recordsOf(page.host), peer);
+          const records = make(imageOf(page.host).records, peer);
           return records && new SimulatedStore({ incarnation: 1, records });
         }),
       close: () => Promise.resolve(),
     };
     const { role, placement, label, store } = options;
     const { profile } = page.host;
+    page.host.isInMemory = store === 'memory';
     const isLasting = profile.isLasting && store !== 'memory';
     world.setProfile(page.host, {
       ...profile,
@@ -123,11 +123,6 @@ class StoreCopy extends MemoryStore {
   }
 
   override async read(): Promise<StoreImage> {
-    const { id: peer, incarnation } = this.#host;
-    return { peer, incarnation, records: recordsOf(this.#host), damaged: [] };
+    return imageOf(this.#host);
   }
-}
-
-function recordsOf({ store }: SimulatedPeer): StoreRecord[] {
-  return STORE_TABLES.flatMap(table => [...store.rows(table)]);
 }

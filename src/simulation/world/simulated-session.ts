@@ -1,19 +1,25 @@
 import type { SessionRequest } from '../../api/platform/platform.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
 import type { PeerEvent, PeerInput } from '../../core/peer/contract.ts';
 import { isSameNetwork } from '../../core/ring/ring-message.ts';
 import type { Hosted } from '../../runtime/adoption/adoption.ts';
 import { alwaysOnAway, nobodyThere } from '../../runtime/entry.ts';
 import { OpenCalls } from '../../runtime/open-calls.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
-import { Deferred, unlessAborted } from '../../runtime/wait.ts';
+import { STORE_TABLES } from '../../runtime/store/changes.ts';
+import type { StoreImage } from '../../runtime/store/peer-store.ts';
+import { Deferred, pause, unlessAborted } from '../../runtime/wait.ts';
 import type { SessionWorld } from './page-world.ts';
 import { never, type Page } from './page.ts';
-import type { PeerRun, RunOwner } from './peer-run.ts';
+import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 
 /** Interval of the checks whether the peer of a former network can hand its data over. */
 const LOOK_MS = 1_000;
+
+/** Interval of the checks whether an adopted holder has handed its data over. */
+const DRAIN_LOOK_MS = 250;
 
 export type SimulatedSessionOptions = SessionRequest &
   Pick<RunOwner, 'degree' | 'version'> & { readonly storage: 'indexeddb' | 'memory' };
@@ -46,12 +52,23 @@ export class SimulatedSession implements Session {
   }
 
   get hosted(): readonly Hosted[] {
-    return this.#page.formerHosts.flatMap(({ id, peer }): Hosted[] => {
+    const adopted = this.#run ? this.#world.adoptedBy(this.#run) : [];
+    return [...this.#page.formerHosts, ...adopted].flatMap(({ id, peer }): Hosted[] => {
       if (!peer) return [];
       const { isOnRing, self } = peer.ring.state;
       const position = isOnRing ? self.position : null;
-      return [{ id, position, status: isOnRing ? 'serving' : 'starting' }];
+      const hosted = { id, position, status: isOnRing ? 'serving' : 'starting' } as const;
+      return [id === this.holder ? { ...hosted, isHolder: true } : hosted];
     });
+  }
+
+  get holder(): PeerId | null {
+    return (this.#run && this.#world.holderOf(this.#run)?.id) ?? null;
+  }
+
+  readHolder(): Promise<StoreImage | null> {
+    const holder = this.#run && this.#world.holderOf(this.#run);
+    return Promise.resolve(holder && holder !== this.#page.host ? imageOf(holder) : null);
   }
 
   async start(signal: AbortSignal): Promise<void> {
@@ -85,7 +102,8 @@ export class SimulatedSession implements Session {
     let isHandedOver = false;
     if (run?.owner && run.peer.keeper && !run.isOver) {
       run.owner.isLeaving = true;
-      this.#step({ type: 'command', command: { type: 'leave' } });
+      if (this.#world.adoptedBy(run).length > 0) await this.#drainAdopted(run, signal);
+      this.#world.leave(run.host);
       // At the deadline the store stays, with the data that is left in it.
       isHandedOver = await unlessAborted(this.#drained.reached, signal).catch(() => false);
     }
@@ -100,6 +118,14 @@ export class SimulatedSession implements Session {
     if (!run) return;
     for (const host of [run.host, ...this.#page.formerHosts]) this.#world.stop(host);
     this.#calls.end(call => run.peer.calls.isWaiting(call));
+  }
+
+  /** Waits for an adopted holder that no other tab could adopt: it hands its cells over. */
+  async #drainAdopted(run: PeerRun, signal: AbortSignal): Promise<void> {
+    this.#world.resign(run);
+    while (!signal.aborted && this.#world.adoptedBy(run).some(({ id }) => id !== this.holder)) {
+      await pause(this.#page.environment, DRAIN_LOOK_MS);
+    }
   }
 
   #begin(): void {
@@ -118,6 +144,7 @@ export class SimulatedSession implements Session {
       post: task => this.#post(task),
       onStoreFull: error => this.#post(() => listener.onStoreProblem(error)),
       onStoreRoom: () => this.#post(() => listener.onStoreRoom()),
+      onHostedChanged: () => this.#post(() => listener.onHostedChanged()),
       onRestart: why => this.#post(() => listener.onRestart(why)),
       onNobodyThere: () => this.#post(() => this.#placed.fail(nobodyThere())),
       onNoSignaling: () => this.#post(() => this.#placed.fail(signalingDown())),
@@ -185,6 +212,12 @@ export class SimulatedSession implements Session {
     }
     environment.after(LOOK_MS, () => this.#handOverFormer());
   }
+}
+
+/** The content of a simulated disk as it is now. */
+export function imageOf({ id, incarnation, store }: SimulatedPeer): StoreImage {
+  const records = STORE_TABLES.flatMap(table => [...store.rows(table)]);
+  return { peer: id, incarnation, records, damaged: [] };
 }
 
 function signalingDown(): TabringError {

@@ -111,13 +111,19 @@ export class Simulation {
       wallMs: ({ id, profile }) =>
         this.#clocks.readMs(id) + this.#tabs.wallOffsetMs(profile.browser),
       clockRate: ({ id }) => this.#clocks.rateOf(id),
-      isPaused: host => this.isPaused(host),
+      isPaused: host => this.isPaused(host) || this.#runs.holders.isSuspended(host),
       start: (host, owner) => this.#runs.start(host, null, owner),
       stop: host => {
         this.#runs.sayGoodbye(host);
         this.#runs.kill(host);
       },
       kill: host => this.#runs.kill(host),
+      holderOf: run => {
+        const holder = this.#runs.holders.holderOf(run);
+        return (holder && this.hosts.get(holder)) ?? null;
+      },
+      adoptedBy: run => this.#runs.holders.adoptedBy(run),
+      resign: run => this.#runs.holders.onLeave(run),
       leave: host => this.leave(host),
       step: (run, input) => this.#runs.steps.step(run, input),
       nextCall: () => this.#nextCall++,
@@ -325,7 +331,7 @@ export class Simulation {
     this.#runs.adopt(host);
   }
 
-  /** Closes the tab, after a goodbye on every link. */
+  /** Closes the tab, after a goodbye on every link. If its peer is the holder of its browser, a sibling adopts it. */
   close(tab: TabRef): void {
     this.#runs.sayGoodbye(this.tabOf(tab));
     this.crash(tab);
@@ -489,6 +495,7 @@ export class Simulation {
     const run = this.#runs.byId.get(tab.id);
     if (!run) return;
     run.pausedUntilMs = this.#time.now() + forMs;
+    this.#runs.holders.onPause(run, forMs);
     this.#time.at(run.pausedUntilMs, () => {
       this.#runs.steps.wake(run);
       this.#pages.at(run.host)?.runTasks();

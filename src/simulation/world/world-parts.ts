@@ -28,6 +28,8 @@ export type WorldParts = {
     readonly terms: { readonly degree: number; readonly slotCount: number };
     messageCount: number;
     messageBytes: number;
+    isPaused(host: SimulatedPeer): boolean;
+    pause(host: SimulatedPeer, forMs: number): void;
   };
   readonly options: SimulationOptions;
   readonly time: Timeline;

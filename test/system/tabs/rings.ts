@@ -11,9 +11,12 @@ import type {} from './pages/ring.ts';
 
 type Query = Readonly<Record<string, string>>;
 
-/** Where a ring page is, with its options. */
+/**
+ * Where a ring page is, with its options. These tabs stand for peers that each own cells, so they ask for symmetric
+ * placement unless the options say `placement: 'auto'`.
+ */
 export function ringPath(options: Query = {}): string {
-  return `/test/system/tabs/pages/ring.html?${new URLSearchParams(options)}`;
+  return `/test/system/tabs/pages/ring.html?${new URLSearchParams({ placement: 'spread', ...options })}`;
 }
 
 /** Options of a page that uses the lab's signaling server. */

@@ -11,7 +11,7 @@ export function isActiveHere({ slots }: ReplicaParts, slot: number): boolean {
   return holdingReplicas(known).length > 0;
 }
 
-/** The owner that sends the data of a read: this peer if it can, else one that seems reachable. `drawn` is in [0, 1). */
+/** The owner that sends the data of a read: this peer or its holder if it can, else one that seems reachable. `drawn` is in [0, 1). */
 export function sourceOf(
   parts: ReplicaParts,
   slot: number,
@@ -24,6 +24,8 @@ export function sourceOf(
   if (owners.includes(self) && (owners.length === 1 || isActiveHere(parts, slot))) return self;
   const others = owners.filter(owner => owner !== self);
   const near = others.filter(owner => !post.isGone(owner));
+  const holder = parts.holder();
+  if (holder && near.includes(holder)) return holder;
   const choice = near.length > 0 ? near : others;
   return choice[Math.floor(drawn * choice.length)];
 }

@@ -359,6 +359,6 @@ function orderOf(a: string, b: string, isReverse: boolean): number {
 }
 
 /** The rest of the range. */
-function behind(range: ElementRange, last: string, isReverse: boolean): ElementRange {
+export function behind(range: ElementRange, last: string, isReverse: boolean): ElementRange {
   return isReverse ? { ...range, to: last } : { ...range, from: next(last) };
 }

@@ -227,7 +227,8 @@ export class RegisterClient {
         deadlineMs,
         request: (view, replicas) => {
           const owners = new Set(view.owners);
-          const valued = owners.has(self) ? self : [...owners][Math.floor(drawn * owners.size)];
+          const near = [self, this.#parts.holder()].find(peer => peer && owners.has(peer));
+          const valued = near ?? [...owners][Math.floor(drawn * owners.size)];
           const isValued = replicas.some(replica => view.owners[replica] === valued);
           const isWhole = values === 'all' || (values === 'one' && isValued);
           const otherBytesMax = values === 'one' ? SMALL_VALUE_BYTES : 0;

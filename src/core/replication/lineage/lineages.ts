@@ -3,6 +3,7 @@ import { HOPS_MAX } from '../../kernel/schema.ts';
 import type { LinkMessage } from '../../ring/link-message.ts';
 import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
+import { roleOf } from '../../ring/traits.ts';
 import { AlwaysOnMark } from './always-on-mark.ts';
 import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
@@ -455,7 +456,7 @@ export class Lineages {
     if (!keeper?.awaited().share) return;
     this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
     // A guest cannot continue by itself and has nothing to put back, so it becomes a new peer, too.
-    const isGuest = this.#parts.roster.own.traits.role === 'guest';
+    const isGuest = roleOf(this.#parts.roster.own.traits) === 'guest';
     if (isGuest && !this.#hasPart()) this.#restart(own, out);
     else this.#leaveIfAstray(own, out);
   }

@@ -1,5 +1,6 @@
 import type { RingState } from '../../ring/ring-state.ts';
 import type { Roster } from '../../ring/roster.ts';
+import { roleOf } from '../../ring/traits.ts';
 
 /**
  * The older network stays unless the other one has this many times its browsers. Else a founder that returns alone would
@@ -20,7 +21,8 @@ export function browserCount(ring: RingState, roster: Pick<Roster, 'cardOf'>): n
   const browsers = new Set<string>();
   for (const { peer } of sample) {
     const traits = roster.cardOf(peer)?.traits;
-    if (traits?.role === 'guest' || traits?.role === 'always-on') continue;
+    const role = traits && roleOf(traits);
+    if (role === 'guest' || role === 'always-on') continue;
     browsers.add(traits?.browser ?? peer);
   }
   // Many tabs of a few browsers are still a few browsers.

@@ -77,6 +77,7 @@ export class ExploredWriter implements ExploredNode {
       fences: new Fences(() => parts),
       items: new ItemTable(placement),
       values: new LargeValues(),
+      holder: () => null,
       slots,
       locks: new LockTable(placement),
       router,

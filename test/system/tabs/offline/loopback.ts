@@ -18,7 +18,11 @@ function join(tab: Tab, localLinks: 'fallback' | 'never', timeoutMs: number) {
     async options => {
       const beganMs = performance.now();
       try {
-        window.ring = await window.Tabring.join({ network: 'test', ...options });
+        window.ring = await window.Tabring.join({
+          network: 'test',
+          placement: 'spread',
+          ...options,
+        });
         return performance.now() - beganMs;
       } catch (error) {
         return error instanceof window.TabringError ? error.code : String(error);

@@ -3,7 +3,7 @@ import { Tabring, TabringError, type JoinOptions } from '../../../../src/index.t
 /**
  * A page that joins the network of its address and holds on to the ring:
  * `?network=…&signaling=…&store=…&localLinks=…`, `&merge=by-hand` to look for no other ring by itself,
- * `&continueAfterMs=…` to go on without the others, `&version=…` of the page, `&secret=…`, `&label=…`, `&role=…`, and `&wait` to leave joining to the
+ * `&continueAfterMs=…` to go on without the others, `&version=…` of the page, `&secret=…`, `&label=…`, `&role=…`, `&placement=…`, and `&wait` to leave joining to the
  * test.
  */
 declare global {
@@ -47,6 +47,7 @@ async function join(): Promise<void> {
       }),
       ...(query.has('label') && { label: query.get('label') ?? '' }),
       role: (query.get('role') ?? undefined) as JoinOptions['role'],
+      placement: (query.get('placement') ?? undefined) as JoinOptions['placement'],
       version: query.get('version') ?? undefined,
       secret: query.get('secret') ?? undefined,
       config: query.get('merge') === 'by-hand' ? { merge: { isAutomatic: false } } : undefined,
