@@ -361,7 +361,7 @@ export class ReplicaKeeper {
   onPeerLost(peer: PeerId, hasEnded: boolean, out: ReplicaOut): void {
     const { returnMs, takeoverMs } = this.#config;
     this.parts.doubt(peer, out);
-    this.#planner?.census.doubt(peer, hasEnded ? returnMs : takeoverMs, out.now);
+    this.#planner?.census.doubt(peer, hasEnded ? returnMs : takeoverMs, out.now, hasEnded);
     this.#wake(out);
   }
 
@@ -469,6 +469,8 @@ export class ReplicaKeeper {
     const isAsking = this.parts.confirmations.advance(out);
     const isDoubting = this.#half.advance(out);
     if (isAsking || isDoubting) this.#wake(out, this.#config.tickMs);
+    const reportMs = this.#planner?.report(out.now) ?? null;
+    if (reportMs !== null) this.#wake(out, reportMs);
     const isPlanning = this.#steward.advance(out);
     const isMoving = this.#steward.openCount > 0;
     const isFrozen = this.#steward.finish(out);

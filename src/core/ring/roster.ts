@@ -92,6 +92,11 @@ export class Roster {
     return this.#probation.holder;
   }
 
+  /** The cards of this peer and of the peers that it has a link to. */
+  get linked(): Card[] {
+    return [this.own, ...[...this.#links.openLinks.keys()].flatMap(one => this.cardOf(one) ?? [])];
+  }
+
   /** The placement in effect. */
   get placement(): PlacementMode {
     return this.#choice.inEffect;

@@ -1,3 +1,4 @@
+import type { PeerId } from '../kernel/machine.ts';
 import { CANDIDATES_MAX, compareAges, isEligible, type Card } from './traits.ts';
 
 /** The number of the oldest member browsers that every peer knows of. */
@@ -21,12 +22,26 @@ export function shortlist(
     clockwise.find(({ traits }) => !traits.placement),
   ]);
   if (mayBeCompact) {
-    const browsers = new Set(oldestOf(byAge, degree));
+    const oldest = [...eldersOf(byAge), ...oldestOfRoles(byAge, degree)];
+    const browsers = new Set(oldest.map(({ traits }) => traits.browser));
     const old = eligible.filter(({ traits }) => browsers.has(traits.browser));
     const objector = clockwise.find(({ traits }) => traits.placement === 'spread');
     for (const card of [...firstTabs(old, degree), byAge[0], objector]) kept.add(card);
   }
   return clockwise.filter(card => kept.has(card)).slice(0, CANDIDATES_MAX);
+}
+
+/** Those of the cards that could be the best owner of a cell in compact placement, and those of its present owners. */
+export function eldestCandidates(
+  cards: readonly Card[],
+  degree: number,
+  owners: readonly PeerId[],
+): Card[] {
+  const oldest = oldestOfRoles(cards.toSorted(compareCardAges), degree);
+  const browsers = new Set(oldest.map(({ traits }) => traits.browser));
+  return cards.filter(
+    ({ ref, traits }) => browsers.has(traits.browser) || traits.isHost || owners.includes(ref.peer),
+  );
 }
 
 /** One card for each of the oldest member browsers, oldest first. */
@@ -58,13 +73,12 @@ function nearest(clockwise: readonly Card[], degree: number): Card[] {
   });
 }
 
-/** The browsers of the elders, and the oldest `degree` browsers of each role. */
-function oldestOf(byAge: readonly Card[], degree: number): string[] {
-  const browsers = firstTabs(byAge, 1);
-  const ofRoles = ['always-on', 'member', 'probation'].flatMap(role =>
-    browsers.filter(({ traits }) => traits.role === role).slice(0, degree),
-  );
-  return [...eldersOf(byAge), ...ofRoles].map(({ traits }) => traits.browser);
+/** One card for each of the oldest `degree` browsers of each role. */
+function oldestOfRoles(byAge: readonly Card[], degree: number): Card[] {
+  return ['always-on', 'member', 'probation'].flatMap(role => {
+    const ofRole = byAge.filter(({ traits }) => traits.role === role);
+    return firstTabs(ofRole, 1).slice(0, degree);
+  });
 }
 
 function firstTabs(cards: readonly Card[], tabCountMax: number): Card[] {

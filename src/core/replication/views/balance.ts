@@ -1,15 +1,7 @@
 import { isSameList, type PeerId } from '../../kernel/machine.ts';
 import { isSameTraits, type Traits } from '../../ring/traits.ts';
-
-/** One cell of a slot, as placement sees it. */
-export type Seat = {
-  readonly owner: PeerId;
-  readonly since: number;
-  /** Null for a vacant cell: its owner is absent, leaving, or a guest. */
-  readonly traits: Traits | null;
-  /** `'nobody'`: the cell is not ours to move. `'members'`: peers on probation may not take it. */
-  readonly openTo: 'all' | 'members' | 'nobody';
-};
+import { compareCosts, costOf, PROMPT_COUNT, URGENT_COUNT } from './slot-cost.ts';
+import { ranksOf, rightfulSeat, seniorSeat, type Rules, type Seat } from './slot-cost.ts';
 
 export type Candidate = {
   readonly peer: PeerId;
@@ -41,16 +33,8 @@ export type Situation = {
   readonly hosted: readonly number[];
   /** Peers that take replicas, the present owners among them, clockwise from the hosted cells. */
   readonly candidates: readonly Candidate[];
+  readonly rules: Rules;
 };
-
-/** The faults of an assignment, the worst kind first; compared item by item. */
-type Cost = readonly number[];
-
-/** The first items of a cost are urgent: vacant cells, and cells that always-on peers lack for a majority. */
-const URGENT_COUNT = 2;
-
-/** The next item is prompt: cells of visitors beyond their limit. */
-const PROMPT_COUNT = 3;
 
 /**
  * The next move that concerns a hosted cell; null if these cells are where they belong.
@@ -77,6 +61,8 @@ export function improvers(situation: Situation): PeerId[] {
 export function isSameSituation(a: Situation, b: Situation): boolean {
   return (
     a.nextEpoch === b.nextEpoch &&
+    a.rules.isCompact === b.rules.isCompact &&
+    a.rules.allowsHosts === b.rules.allowsHosts &&
     isSameList(a.hosted, b.hosted) &&
     isSameList(a.seats, b.seats, isSameSeat) &&
     isSameList(a.candidates, b.candidates, isSameCandidate)
@@ -90,67 +76,6 @@ function isSameSeat(a: Seat, b: Seat): boolean {
 
 function isSameCandidate(a: Candidate, b: Candidate): boolean {
   return a.peer === b.peer && a.home === b.home && isSameTraits(a.traits, b.traits);
-}
-
-function costOf(seats: readonly Seat[]): Cost {
-  const degree = seats.length;
-  const majority = Math.floor(degree / 2) + 1;
-  let [vacant, alwaysOn, onProbation] = [0, 0, 0];
-  for (const { traits } of seats) {
-    if (!traits) vacant += 1;
-    else if (traits.role === 'always-on') alwaysOn += 1;
-    else if (traits.role === 'probation') onProbation += 1;
-  }
-  const probationMax = alwaysOn > 0 ? 0 : Math.floor(degree / 2);
-  const senior = seats[seniorSeat(seats, dependability(seats))]?.traits?.browser;
-  let [browserPairs, tabPairs, seniorCount, spareAgeMs] = [0, 0, 0, 0];
-  seats.forEach(({ owner, traits }, replica) => {
-    if (!traits) return;
-    const pairsBefore = browserPairs;
-    for (let earlier = 0; earlier < replica; earlier++) {
-      if (seats[earlier]?.traits?.browser !== traits.browser) continue;
-      browserPairs += 1;
-      if (seats[earlier]?.owner === owner) tabPairs += 1;
-    }
-    if (browserPairs > pairsBefore) spareAgeMs += traits.sinceMs;
-    if (traits.browser === senior) seniorCount += 1;
-  });
-  // With an even degree the senior's half outlives any other browser, so spare cells are safest away from the senior.
-  const isEven = degree % 2 === 0;
-  return [
-    vacant,
-    Math.max(0, majority - alwaysOn),
-    // A vacant cell counts here, so that members fill it before visitors do.
-    Math.max(0, onProbation + vacant - probationMax),
-    Math.max(0, alwaysOn - majority),
-    browserPairs,
-    onProbation,
-    isEven ? seniorCount : 0,
-    isEven ? spareAgeMs : 0,
-    tabPairs,
-  ];
-}
-
-/** Below 0 if `a` is better. */
-function compareCosts(a: Cost, b: Cost): number {
-  const differing = a.findIndex((item, i) => item !== b[i]);
-  return differing < 0 ? 0 : (a[differing] ?? 0) - (b[differing] ?? 0);
-}
-
-/** How safely a peer can be the senior, whose silent end blocks a slot. */
-function rankOf({ traits }: Pick<Seat, 'traits'>): number {
-  if (!traits) return -1;
-  return traits.role === 'probation' ? 0 : traits.isReliable ? 2 : 1;
-}
-
-function dependability(seats: readonly Seat[]): number {
-  return seats.reduce((rank, seat) => Math.max(rank, rankOf(seat)), -1);
-}
-
-/** The oldest cell among those of at least this rank. */
-function seniorSeat(seats: readonly Seat[], rankMin = -1): number {
-  const ages = seats.map(seat => (rankOf(seat) >= rankMin ? seat.since : Infinity));
-  return ages.indexOf(Math.min(...ages));
 }
 
 function given(seats: readonly Seat[], replica: number, to: Candidate, since: number): Seat[] {
@@ -184,20 +109,21 @@ function preference(seats: readonly Seat[], all: readonly Candidate[], to: Candi
 }
 
 /** The cells that the candidate should take, one by one, as long as that helps and no other candidate helps more. */
-function improvements({ seats: first, nextEpoch, candidates }: Situation, to: Candidate): number[] {
+function improvements(situation: Situation, to: Candidate): number[] {
+  const { seats: first, nextEpoch, candidates, rules } = situation;
   const taken: number[] = [];
   const order = preference(first, candidates, to);
   for (let seats = first; ;) {
-    let best = { replica: -1, cost: costOf(seats) };
+    let best = { replica: -1, cost: costOf(seats, rules) };
     for (const replica of order) {
       if (!mayTake(seats, replica, to)) continue;
-      const cost = costOf(given(seats, replica, to, nextEpoch));
+      const cost = costOf(given(seats, replica, to, nextEpoch), rules);
       if (compareCosts(cost, best.cost) < 0) best = { replica, cost };
     }
     const { replica, cost } = best;
     const isBetter = (other: Candidate): boolean =>
       mayTake(seats, replica, other) &&
-      compareCosts(costOf(given(seats, replica, other, nextEpoch)), cost) < 0;
+      compareCosts(costOf(given(seats, replica, other, nextEpoch), rules), cost) < 0;
     if (replica < 0 || candidates.some(isBetter)) return taken;
     taken.push(replica);
     seats = given(seats, replica, to, nextEpoch);
@@ -205,9 +131,8 @@ function improvements({ seats: first, nextEpoch, candidates }: Situation, to: Ca
 }
 
 /** The cells that are older than the oldest cell of the most dependable owners, if renewing them makes it senior. */
-function usurpers(seats: readonly Seat[], nextEpoch: number): number[] {
-  const rank = dependability(seats);
-  const senior = seniorSeat(seats, rank);
+function usurpers(seats: readonly Seat[], { nextEpoch, rules }: Situation): number[] {
+  const senior = rightfulSeat(seats, ranksOf(seats, rules));
   const since = seats[senior]?.since ?? nextEpoch;
   if (since === nextEpoch) return [];
   const isOlder = (seat: Seat, replica: number): boolean =>
@@ -217,32 +142,45 @@ function usurpers(seats: readonly Seat[], nextEpoch: number): number[] {
 
 /** Completes a move so that it never hands seniority to a peer on probation, not even for one epoch. */
 function moveOf(situation: Situation, to: Candidate, taken: readonly number[]): Move {
-  const { seats: before, nextEpoch } = situation;
+  const { seats: before, nextEpoch, rules } = situation;
   const replicas = [...taken];
   let seats = taken.reduce((all, one) => given(all, one, to, nextEpoch), before);
-  const priority = priorityOf(before, seats);
+  const priority = priorityOf(before, seats, rules);
   const isOnProbation = (all: readonly Seat[]): boolean =>
     all[seniorSeat(all)]?.traits?.role === 'probation';
   const isProtected = !isOnProbation(before) && to.traits.role !== 'probation';
   // Renewing does not help if all cells of members are new, too. The peers on probation get their cells back later.
   const mustTakeSenior = (): boolean =>
-    isProtected && isOnProbation(seats) && usurpers(seats, nextEpoch).length === 0;
+    isProtected && isOnProbation(seats) && usurpers(seats, situation).length === 0;
   while (mustTakeSenior()) {
     replicas.push(seniorSeat(seats));
     seats = given(seats, seniorSeat(seats), to, nextEpoch);
   }
-  const renewed = isOnProbation(seats) && !hasFixed(before) ? usurpers(seats, nextEpoch) : [];
+  const mayRenew = isOnProbation(seats) || (rules.isCompact && seats.length % 2 === 0);
+  const renewed = mayRenew && !hasFixed(before) ? usurpers(seats, situation) : [];
   return { peer: to.peer, replicas: replicas.sort((a, b) => a - b), renewed, priority };
 }
 
-function priorityOf(before: readonly Seat[], after: readonly Seat[]): Priority {
-  const [old, now] = [costOf(before), costOf(after)];
+function priorityOf(before: readonly Seat[], after: readonly Seat[], rules: Rules): Priority {
+  const [old, now] = [costOf(before, rules), costOf(after, rules)];
   const improves = (count: number): boolean => compareCosts(now.slice(0, count), old) < 0;
   if (improves(URGENT_COUNT)) return 'urgent';
   const isInOneBrowser = (seats: readonly Seat[]): boolean =>
     new Set(seats.map(({ traits }) => traits?.browser)).size === 1;
   const isSecondCopy = isInOneBrowser(before) && !isInOneBrowser(after);
-  return isSecondCopy || improves(PROMPT_COUNT) ? 'prompt' : 'background';
+  if (isSecondCopy || improves(PROMPT_COUNT)) return 'prompt';
+  if (!rules.isCompact) return 'background';
+  const seniorOf = (seats: readonly Seat[]): string | undefined =>
+    seats[rightfulSeat(seats, ranksOf(seats, rules))]?.traits?.browser;
+  const isNewSenior = seniorOf(before) !== seniorOf(after);
+  return isNewSenior || excessOf(after) < excessOf(before) ? 'prompt' : 'background';
+}
+
+/** The cells that a browser has beyond half. The others cannot continue after its goodbye while it has any. */
+function excessOf(seats: readonly Seat[]): number {
+  const browsers = seats.flatMap(({ traits }) => traits?.browser ?? []);
+  const counts = browsers.map(one => browsers.filter(other => other === one).length);
+  return Math.max(0, Math.max(...counts) - Math.ceil(seats.length / 2));
 }
 
 /** An owner of an earlier release confirms no senior, so seniority does not matter in its slots. */
@@ -251,9 +189,10 @@ function hasFixed(seats: readonly Seat[]): boolean {
 }
 
 /** The senior gives its seniority away if a more dependable peer owns a cell. */
-function renewal({ seats, nextEpoch, hosted }: Situation): Move | null {
+function renewal(situation: Situation): Move | null {
+  const { seats, hosted } = situation;
   const senior = seniorSeat(seats);
-  const renewed = usurpers(seats, nextEpoch);
+  const renewed = usurpers(seats, situation);
   const peer = seats[senior]?.owner;
   const isDue = seats.length % 2 === 0 && hosted.includes(senior) && renewed.includes(senior);
   return peer && isDue && !hasFixed(seats)
@@ -265,17 +204,16 @@ function renewal({ seats, nextEpoch, hosted }: Situation): Move | null {
  * Gives a hosted cell to the first peer clockwise that is as good as its owner. This spreads the data over a large
  * ring. A peer that has a cell of the slot never changes to another one, and the search ends at it.
  */
-function homecoming({ seats, nextEpoch, hosted, candidates }: Situation): Move | null {
-  const cost = costOf(seats);
-  const seniorRank = (all: readonly Seat[]): number =>
-    rankOf(all[seniorSeat(all)] ?? { traits: null });
+function homecoming({ seats, nextEpoch, hosted, candidates, rules }: Situation): Move | null {
+  const cost = costOf(seats, rules);
+  const seniorRank = (all: readonly Seat[]): number => ranksOf(all, rules)[seniorSeat(all)] ?? -1;
   for (const to of candidates) {
     if (seats.some(({ owner }) => owner === to.peer)) return null;
     for (const replica of hosted) {
       const isSibling = seats[replica]?.traits?.browser === to.traits.browser;
       if (!mayTake(seats, replica, to) || (to.traits.role === 'probation' && !isSibling)) continue;
       const next = given(seats, replica, to, nextEpoch);
-      if (compareCosts(costOf(next), cost) !== 0) continue;
+      if (compareCosts(costOf(next, rules), cost) !== 0) continue;
       if (seniorRank(next) < seniorRank(seats)) continue;
       return { peer: to.peer, replicas: [replica], renewed: [], priority: 'background' };
     }

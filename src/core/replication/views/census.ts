@@ -26,8 +26,16 @@ const SILENCE_COUNT_MAX = 3;
 /** `unsure`: the peer has not answered yet, or is gone but may come back in time. */
 export type Presence = 'present' | 'unsure' | 'absent';
 
-/** A peer that may be gone. `isSilent`: it has left enough questions unanswered since. */
-type Doubt = { readonly sinceMs: number; graceMs: number; silenceCount: number; isSilent: boolean };
+/** A peer that may be gone. */
+type Doubt = {
+  readonly sinceMs: number;
+  /** Its run is over for certain, so it may be reloading. */
+  hasEnded: boolean;
+  graceMs: number;
+  silenceCount: number;
+  /** It has left enough questions unanswered since. */
+  isSilent: boolean;
+};
 
 /** `nextMs` is Infinity while a question is open. */
 type Pace = { nextMs: number; pauseMs: number };
@@ -57,6 +65,11 @@ export class Census {
     return this.#answerMs;
   }
 
+  /** The peers that may be gone. */
+  get doubts(): ReadonlyMap<PeerId, Readonly<Pick<Doubt, 'sinceMs' | 'hasEnded'>>> {
+    return this.#doubts;
+  }
+
   /** Whether the peer is an always-on peer that keeps its cells, as far as is known here. */
   isAlwaysOn(peer: PeerId): boolean {
     const traits = this.#roster.cardOf(peer)?.traits;
@@ -79,13 +92,13 @@ export class Census {
   }
 
   /** The peer may be gone. It keeps its cells for `graceMs`: a reloaded page is back by then. */
-  doubt(peer: PeerId, graceMs: number, nowMs: number): void {
+  doubt(peer: PeerId, graceMs: number, nowMs: number, hasEnded = false): void {
     const known = this.#doubts.get(peer);
     if (peer === this.#parts.ring.self.peer) return;
     // A goodbye that comes after other evidence still gives the peer the time for a reload.
     if (known && !known.isSilent && graceMs > known.graceMs) known.graceMs = graceMs;
-    if (known) return;
-    const doubt = { sinceMs: nowMs, graceMs, silenceCount: 0, isSilent: false };
+    if (known) return void (known.hasEnded ||= hasEnded);
+    const doubt = { sinceMs: nowMs, hasEnded, graceMs, silenceCount: 0, isSilent: false };
     remember(this.#doubts, peer, doubt, PEER_COUNT_MAX);
     this.hurry(peer);
   }

@@ -143,11 +143,13 @@ export class Mover {
     this.#copier.copy(source, asked, out, onEnd, Math.max(timeoutMs, this.#changer.patienceMs()));
   }
 
-  /** The peer to copy from: the owner of a wanted cell. Null if this peer has the data, or if that owner is suspected. */
+  /** The peer to copy from: the owner of a wanted cell. Null if this peer has the data, or if that owner seems gone. */
   #sourceOf(view: View, { replicas }: Wish): PeerId | null {
-    const { ring, post } = this.#parts;
+    const { ring, post, lastWords } = this.#parts;
     if (replicasOf(view, ring.self.peer).length > 0) return null;
     const owners = replicas.flatMap(replica => view.owners[replica] ?? []);
-    return owners.find(owner => !post.isSuspected(owner)) ?? null;
+    const hasEnded = (owner: PeerId): boolean =>
+      lastWords.hasEnded(owner, lastWords.runOf(owner) ?? Infinity);
+    return owners.find(owner => !post.isSuspected(owner) && !hasEnded(owner)) ?? null;
   }
 }

@@ -1,5 +1,6 @@
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
+import type { Departures } from './departures.ts';
 import type { View } from './view.ts';
 
 /** A slot without a majority, and its replicas whose owners are gone. */
@@ -11,11 +12,13 @@ export type Orphan = { readonly slot: number; readonly replicas: readonly number
  */
 export class Orphans {
   readonly #parts: ReplicaParts;
+  readonly #departures: Departures | undefined;
   /** Orphaned slots for which there are requests. */
   readonly #needed = new Set<number>();
 
-  constructor(parts: ReplicaParts) {
+  constructor(parts: ReplicaParts, departures?: Departures) {
     this.#parts = parts;
+    this.#departures = departures;
   }
 
   /** There is a request for the slot: if its majority said goodbye, the remaining owners take over at once. */
@@ -48,11 +51,13 @@ export class Orphans {
   }
 
   /** How long absent owners of any slot may take to come back. The remaining owners of an orphan take turns. */
-  patienceMs(slot: number): number {
+  patienceMs(slot: number, nowMs: number): number {
     const { slots, config, ring } = this.#parts;
     const view = slots.view(slot);
     const remaining = view && this.#remaining(slot, view);
     if (!remaining) return config.takeoverMs;
+    const turn = this.#departures?.turnAmong(view, remaining, nowMs) ?? null;
+    if (turn !== null) return turn * config.requestTimeoutMs;
     const owners = [...new Set(remaining.map(replica => view.owners[replica]))];
     const turnMs = owners.indexOf(ring.self.peer) * config.requestTimeoutMs;
     return turnMs + (this.#needed.has(slot) ? 0 : config.returnMs);

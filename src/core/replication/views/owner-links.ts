@@ -6,8 +6,13 @@ import type { ReplicaParts } from '../replica-parts.ts';
 /** The pause before a link that could not be made is tried again. */
 const RETRY_MS = 10_000;
 
+/** In a larger ring only members link to the owners: a browser allows a page about 500 connections. */
+const LINKED_RING_SIZE_MAX = 160;
+
 /**
- * Keeps links to the other owners of this peer's slots while the network has few members. One browser may then hold
+ * In compact placement, keeps links to the owners: a call then takes no detour, and the senior hears every goodbye.
+ *
+ * Otherwise keeps links to the other owners of this peer's slots while the network has few members. One browser may then hold
  * half of a slot, and the remaining owners go on only if its goodbye or its silence reaches them over a link. The ring
  * alone does not link them when many guests stand in between. The failure detector watches these owners as closely as
  * ring neighbours, because the slot is blocked until their silence is noticed.
@@ -26,7 +31,7 @@ export class OwnerLinks {
     this.#connect = connect;
   }
 
-  /** The owners of this peer's slots while the network has few members; otherwise none. */
+  /** The owners of this peer's slots in compact placement or among few members; otherwise none. */
   get owners(): ReadonlySet<PeerId> {
     return this.#owners;
   }
@@ -43,13 +48,18 @@ export class OwnerLinks {
     const former = this.#wanted;
     this.#wanted = new Map();
     const owners = (this.#owners = new Set());
-    if (!isFew) return;
+    const isCompact = this.#roster.placement === 'compact';
+    if (!isFew && !isCompact) return;
+    const isMember = own.traits.role === 'member' || own.traits.role === 'always-on';
+    const linksToAll = isCompact && (isMember || ring.sizeEstimate <= LINKED_RING_SIZE_MAX);
+    const linked = new Set<PeerId>();
     for (const { view, cells } of slots.all()) {
       if (cells.size > 0) for (const owner of view.owners) owners.add(owner);
+      if (cells.size > 0 || linksToAll) for (const owner of view.owners) linked.add(owner);
     }
     if (ring.standing !== 'member') return;
     for (const { ref } of candidates) {
-      if (!owners.has(ref.peer)) continue;
+      if (!linked.has(ref.peer)) continue;
       const nextMs = former.get(ref.peer) ?? 0;
       const isDue = nextMs <= nowMs && post.isGone(ref.peer);
       this.#wanted.set(ref.peer, isDue ? nowMs + RETRY_MS : nextMs);

@@ -1,14 +1,18 @@
 import { distance, SPACE } from '../../kernel/identifier.ts';
 import { isSameList, type PeerId } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
+import { eldestCandidates } from '../../ring/shortlist.ts';
 import { isEligible, type Card, type Traits } from '../../ring/traits.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ViewOffer } from '../replica-message.ts';
 import { viewKey, type ReplicaParts } from '../replica-parts.ts';
 import { improvers, isSameSituation, nextMove } from './balance.ts';
-import type { Candidate, Move, Seat, Situation } from './balance.ts';
+import type { Candidate, Move, Situation } from './balance.ts';
 import { Census } from './census.ts';
+import { Departures } from './departures.ts';
+import { loadOf } from './load.ts';
 import { Quiet } from './quiet.ts';
+import type { Seat } from './slot-cost.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
 import { isSameEpoch, type View } from './view.ts';
 
@@ -48,6 +52,7 @@ type Offer = { readonly view: View } & Wish;
 export class Planner {
   readonly census: Census;
   readonly quiet: Quiet;
+  readonly departures: Departures;
   readonly #parts: ReplicaParts;
   readonly #roster: Roster;
   /** Offers of other hosts, by slot. */
@@ -66,6 +71,7 @@ export class Planner {
     this.#roster = roster;
     this.census = new Census(parts, roster);
     this.quiet = new Quiet(parts.config);
+    this.departures = new Departures(parts, roster, this.census);
   }
 
   /** Whether the last plan found no hosted cell whose owner is in doubt, or whose move cannot wait. */
@@ -123,6 +129,12 @@ export class Planner {
     this.census.refresh(owners);
   }
 
+  /** Tells the roster what placement needs to know of this peer. Returns the time until that changes by itself, if any. */
+  report(nowMs: number): number | null {
+    this.#roster.setLoad(loadOf(this.#parts), nowMs);
+    return this.departures.advance(nowMs);
+  }
+
   onOffer({ groups }: ViewOffer, out: ReplicaOut): void {
     const { slots, placement } = this.#parts;
     for (const { slots: runs, priority = 'urgent', ...offer } of groups) {
@@ -170,7 +182,7 @@ export class Planner {
     this.#hosted = hostedBySlot;
     const plannedBefore = this.#planned;
     this.#planned = new Map();
-    for (const [slot, hosted] of hostedBySlot) {
+    for (const [slot, hosted] of this.#withVacancies(hostedBySlot)) {
       const view = slots.view(slot);
       this.#planned.set(slot, view?.epoch ?? 0);
       if (!view || view.isClosed) continue; // The owners of a closed view stay until the slot is dissolved.
@@ -215,6 +227,19 @@ export class Planner {
     this.census.keepStale(questions);
     for (const [peer, asked] of questions) this.#send(peer, asked, offers.get(peer), out);
     return { wishes, isBusy: !this.#isSteady || hasBackground || questions.size > 0 };
+  }
+
+  /** Adds the cells that this peer fills for their hosts, and keeps the order of slots. */
+  #withVacancies(
+    hosted: ReadonlyMap<number, readonly number[]>,
+  ): Iterable<readonly [number, readonly number[]]> {
+    if (!this.departures.hasAny) return hosted;
+    const all = new Map(hosted);
+    for (const { slot, view } of this.#parts.slots.all()) {
+      const vacant = this.departures.vacancies(view);
+      if (vacant.length > 0) all.set(slot, [...new Set([...(all.get(slot) ?? []), ...vacant])]);
+    }
+    return [...all].sort(([a], [b]) => a - b);
   }
 
   #validOffers(nowMs: number): Map<number, Wish> {
@@ -276,8 +301,12 @@ export class Planner {
   }
 
   #judge(slot: number, view: View, hosted: readonly number[], nowMs: number): Verdict {
-    const { ring } = this.#parts;
-    const presences = view.owners.map(owner => this.census.presenceOf(owner, nowMs));
+    const { ring, placement } = this.#parts;
+    const isCompact = this.#roster.placement === 'compact';
+    const vacant = this.departures.vacancies(view);
+    const presences = view.owners.map((owner, replica) =>
+      vacant.includes(replica) ? 'absent' : this.census.presenceOf(owner, nowMs),
+    );
     const seats = view.owners.map((owner, replica): Seat => {
       const since = view.since[replica] ?? view.epoch;
       // By its own rule such a peer has no cell in another peer's range, and it never says that it is leaving.
@@ -301,12 +330,15 @@ export class Planner {
       .filter(({ ref }) => this.census.presenceOf(ref.peer, nowMs) === 'present')
       .filter(({ traits }) => isEligible(traits))
       .sort((a, b) => away(a) - away(b));
-    const { candidates, lastSlot } = this.#homes(slot, present);
+    const { candidates, lastSlot } = isCompact
+      ? withoutHomes(eldestCandidates(present, placement.degree, view.owners))
+      : this.#homes(slot, present);
     const { move, rivals } = this.#movesIn({
       seats,
       nextEpoch: view.epoch + 1,
       hosted,
       candidates,
+      rules: { isCompact, allowsHosts: !this.#roster.hasEarlierRelease },
     });
     return {
       view,
@@ -359,6 +391,12 @@ export class Planner {
  */
 function mayReplace(known: Wish | undefined, priority: Wish['priority']): boolean {
   return known?.priority !== 'urgent' || priority === 'urgent';
+}
+
+/** Positions do not matter in compact placement, so all slots get equal views, which share their messages. */
+function withoutHomes(cards: readonly Card[]): { candidates: Candidate[]; lastSlot: number } {
+  const candidates = cards.map(({ ref, traits }) => ({ peer: ref.peer, traits, home: 0 }));
+  return { candidates, lastSlot: Infinity };
 }
 
 function fits(verdict: Verdict, slot: number, view: View, hosted: readonly number[]): boolean {

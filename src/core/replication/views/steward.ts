@@ -74,7 +74,7 @@ export class Steward {
     planner: Planner | null,
   ) {
     this.#planner = planner;
-    this.orphans = new Orphans(parts);
+    this.orphans = new Orphans(parts, planner?.departures);
     this.#finder = finder;
     this.#parts = parts;
     this.#changer = changer;
@@ -234,7 +234,7 @@ export class Steward {
     }
     const sinceMs = this.#goneMs.get(slot) ?? nowMs;
     this.#goneMs.set(slot, sinceMs);
-    return nowMs - sinceMs < this.orphans.patienceMs(slot);
+    return nowMs - sinceMs < this.orphans.patienceMs(slot, nowMs);
   }
 
   /**
