@@ -39,6 +39,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     access: async () => (await import('./access.ts')).measure(),
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
+    standby: async () => (await import('./standby.ts')).measure(),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
     'relay-tree': async () =>
       (await import('./streams/simulated/crowd-table.ts')).measureRelayTree(options),

@@ -72,6 +72,7 @@ Only by name
   access              a client's write against a peer's, a removal under load, and one change for many clients
   queries COMMIT      an insert without constraints, with the code of that commit and of this checkout
   snapshots [ROWS]    backup and restore of a tenth of the rows, and of all (default 100,000)
+  standby             what standby copies add to a put among twelve simulated browsers
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
   relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed
     --count N           how many seeds (default 1); the exit code is 1 when one misses a target

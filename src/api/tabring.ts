@@ -270,7 +270,8 @@ export class Tabring extends RingMessaging {
   get missing(): MissingTabs | null {
     const { reason = null, missing = [], share = 0 } = this.#parts.supervisor.awaited ?? {};
     const canContinue = share > 0 && this.role !== 'guest';
-    return reason && { reason, peers: missing, canContinue };
+    const copy = share > 0 && this.#parts.supervisor.reachableCopy;
+    return reason && { reason, peers: missing, canContinue, ...(copy && { copy }) };
   }
 
   /**

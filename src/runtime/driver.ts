@@ -135,6 +135,7 @@ export class PeerDriver {
       placement: () => this.peer.keeper?.placement ?? null,
       send: (to, message) => this.#sendNow(to, message),
       count: name => this.#count(name),
+      onRefused: () => this.step({ type: 'storeFull' }),
       onFull: options.onStoreFull,
       onRoom: options.onStoreRoom,
       onLost: error => this.#onStoreLost(error),

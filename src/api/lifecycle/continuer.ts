@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Gathered } from '../../core/replication/lineage/gatherer.ts';
 import type { MissingPeer } from '../../core/replication/lineage/unknown-slots.ts';
-import type { AbsenceReason } from '../../core/replication/replica-contract.ts';
+import type { AbsenceReason, ReachableCopy } from '../../core/replication/replica-contract.ts';
 import { upkeepPart } from '../../runtime/late-parts.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { pause } from '../../runtime/wait.ts';
@@ -28,6 +28,8 @@ export type MissingTabs = {
   readonly peers: readonly MissingPeer[];
   /** Whether `continueWithout` would end the wait. */
   readonly canContinue: boolean;
+  /** The data from which `continueWithout` would start. Missing if it would not end the wait, even in a member. */
+  readonly copy?: ReachableCopy;
 };
 
 /** The options of `Tabring.continueWithout`. */

@@ -5,7 +5,7 @@ import type { MergeAnswers } from '../../core/messaging/answer-sum.ts';
 import type { Budget } from '../../core/messaging/budgets.ts';
 import type { PeerConfig, PeerEvent } from '../../core/peer/contract.ts';
 import { Tunable, type Tuning } from '../../core/peer/tuning.ts';
-import type { Absence } from '../../core/replication/replica-contract.ts';
+import type { Absence, ReachableCopy } from '../../core/replication/replica-contract.ts';
 import type { RingState } from '../../core/ring/ring-state.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import type { Session } from '../../runtime/session-contract.ts';
@@ -170,6 +170,10 @@ export class Supervisor {
   /** The absent peers that keys wait for. */
   get awaited(): Absence | null {
     return this.#session?.driver?.peer.keeper?.awaited() ?? null;
+  }
+
+  get reachableCopy(): ReachableCopy | null {
+    return this.#session?.driver?.peer.keeper?.reachableCopy() ?? null;
   }
 
   get tuning(): Required<Tuning> {

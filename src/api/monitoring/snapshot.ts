@@ -1,6 +1,7 @@
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import type { PlacementMode } from '../../core/ring/traits.ts';
+import type { StandbyState } from '../../core/replication/replica-contract.ts';
 import type { PipeSnapshot } from '../pipes/pipe.ts';
 
 /**
@@ -119,6 +120,8 @@ export interface RingSnapshot {
     readonly items: number;
     readonly bytes: number;
   };
+  /** This peer's standby copy; null if it keeps none, and until its first copy is complete. */
+  readonly standby?: StandbyState | null;
   /**
    * What this page supports. A page on plain http has no Web Locks, stores nothing on disk, and adopts no peers of
    * other tabs.

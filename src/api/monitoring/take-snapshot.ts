@@ -72,6 +72,7 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
     fingers: peer?.fingers.fingers ?? [],
     links: peer ? linkSnapshots(peer) : [],
     members: isPlaced ? surroundings.members : [],
+    standby: keeper?.standby?.state ?? null,
     replicas: {
       degree: state?.terms?.degree ?? 0,
       activeCells: keeper?.cellsIn('active').length ?? 0,

@@ -8,6 +8,7 @@ import { originItems } from '../replication/lineage/origins.ts';
 import { dateBefore, recoveryItems } from '../replication/lineage/recovery.ts';
 import { AWAITED_KEY, awaitedIn, mergeNotes } from '../replication/lineage/reunions.ts';
 import { survivorItems } from '../replication/lineage/survivors.ts';
+import { recoveredState, type RecoveredState } from '../replication/standby/recovered-state.ts';
 import { Placement } from '../replication/views/placement.ts';
 import {
   lastCounter,
@@ -68,20 +69,26 @@ export function continuationOf(
   assert(replicas.items.every(isInMemory), 'a continuation is made from records with all values');
   const placement = new Placement(former);
   const found = reachableItems(replicas.items, gathered, placement);
-  const items = latestItems(found, [...replicas.parts, ...gathered.pending]);
+  const ofOwners = latestItems(found, [...replicas.parts, ...gathered.pending]);
+  const { items, floors } = recoveredState(
+    { items: ofOwners, floors: gathered.copies },
+    gathered.standby ?? null,
+    placement,
+  );
   const version = { counter: 1, writer: peer, incarnation: 0 };
   const own = new Map(items.map(item => [item.key, item]));
   const origins = originsOf(items, placement, { by: peer, of: lineageOf(former) });
   for (const item of origins) own.set(item.key, item);
   let terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
-  if (isForGood) terms = endRecovery(own, terms, gathered.holders.size > 0);
+  if (isForGood) terms = endRecovery(own, terms, floors.size < placement.slotCount);
   for (const [slot, holders] of isForGood ? [] : gathered.holders) {
+    if (floors.has(slot)) continue;
     const key = unknownKey(slot);
     own.set(key, { key, version, value: encode([...holders]) });
   }
   return [
     { table: 'meta', key: PLACE_KEY, value: { position, terms } },
-    ...ownAll(placement, terms, gathered),
+    ...ownAll(placement, terms, floors),
     ...[...own.values()].map((item): Row => ({ table: 'items', key: item.key, value: item })),
   ];
 }
@@ -125,12 +132,16 @@ function reachableItems(
 }
 
 /** The new network's founder owns all cells. */
-function ownAll({ slotCount, degree }: Placement, terms: RingTerms, { copies }: Gathered): Row[] {
+function ownAll(
+  { slotCount, degree }: Placement,
+  terms: RingTerms,
+  floors: RecoveredState['floors'],
+): Row[] {
   const view = firstView(lineageOf(terms), terms.founder, degree);
   const cells = view.owners.map((_, replica) => ({ replica, state: 'holding' as const }));
   const slots = Array.from({ length: slotCount }, (_, slot): SlotRecord => {
     // New versions of items that were deleted and forgotten must be higher than their old ones.
-    const { collected = 0, raised = 0 } = copies.get(slot) ?? {};
+    const { collected = 0, raised = 0 } = floors.get(slot) ?? {};
     const promises = { before: null, promised: null, accepted: null, retained: null };
     return { slot, view, cells, ...promises, collected, raised: Math.max(collected, raised) };
   });

@@ -188,6 +188,8 @@ export type PeerInput =
   | { readonly type: 'timer'; readonly name: string }
   /** The result of the effect of this name. */
   | { readonly type: 'read'; readonly of: OnDisk; readonly bytes: Uint8Array }
+  /** The store has refused a write for lack of room. */
+  | { readonly type: 'storeFull' }
   | { readonly type: 'upkeep'; readonly code: Upkeep }
   | { readonly type: 'command'; readonly command: PeerCommand }
   | {

@@ -3,6 +3,7 @@ import { PART_PREFIX, type PartRecord } from '../replication/locks/lock-table.ts
 import { textOf, type TransactionId } from '../replication/locks/plan.ts';
 import { valuesIn } from '../replication/locks/written.ts';
 import type { Item } from '../replication/replica-message.ts';
+import { isStandbyRecord } from '../replication/standby/standby-key.ts';
 import { PLACE_KEY } from './place.ts';
 
 /** The bytes of values that a deletion may bring along, such as the bookkeeping of a collection's indexes. */
@@ -30,6 +31,7 @@ export function isDeletion(values: readonly (Uint8Array | null | undefined)[]): 
  * - The same holds for a record without values: read locks, a refusal, or a ballot. A deletion may have to wait for the
  *   end of such a transaction.
  * - A tombstone is a committed version, which repair could have brought at any time. It replaces the deleted value.
+ * - A standby copy that has lost any record counts as none.
  */
 export class DeletionLane {
   /** Changes that have yet to be written, by key. */
@@ -51,6 +53,7 @@ export class DeletionLane {
     const { table, key, value } = change;
     if (table === 'meta' && key === PLACE_KEY) this.#isClosed = true;
     if (table === 'transactions') this.#notePart(change);
+    if (isStandbyRecord(change) && value === undefined) this.#tombstones.set(`meta ${key}`, change);
     if (table !== 'items' || this.#isClosed || this.#dropped.has(key)) return;
     if (value === undefined) this.#dropped.add(key);
     else if ((value as Item).value === null) this.#tombstones.set(key, change);
@@ -90,8 +93,9 @@ export class DeletionLane {
     for (const change of portion) {
       const part = partOf(change);
       const due = part ? this.#parts : this.#tombstones;
-      if (due.get(change.key) !== change) continue;
-      due.delete(change.key);
+      const name = change.table === 'meta' ? `meta ${change.key}` : change.key;
+      if (due.get(name) !== change) continue;
+      due.delete(name);
       if (part) this.#durable.set(change.key, part);
       else this.#empty.clear();
     }
@@ -117,6 +121,7 @@ export function mayUseReserve(changes: readonly Change[]): boolean {
 /** The values that an item or a transaction's record holds; null is a deletion. */
 function valuesOf(change: Change): (Uint8Array | null)[] {
   if (change.table === 'items') return change.value ? [(change.value as Item).value] : [];
+  if (isStandbyRecord(change)) return change.value instanceof Uint8Array ? [change.value] : [];
   return partOf(change)?.values.flatMap(valuesIn) ?? [];
 }
 

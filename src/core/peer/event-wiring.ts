@@ -32,6 +32,7 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
       return ring.onLinkFailed(event.peer, out);
     case 'roster.changed':
       lineages.onRosterChanged(out);
+      keeper?.standby?.wake(out);
       return keeper?.onRosterChanged(event.dropped, out);
     case 'roster.heard':
       return keeper?.onPeerHeard(event.peer, out);
@@ -65,7 +66,10 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
       return messaging.onMerged(out);
     case 'replica.changed':
       return modules.transactions?.onReplicasChanged();
+    case 'replica.absenceChanged':
+      return keeper?.standby?.wake(out);
     case 'replica.slotsChanged':
+      keeper?.standby?.wake(out);
       keeper?.absences.onChanged(out);
       modules.transactions?.onSlotsChanged();
       return keeper?.onSlotsChanged(event.slots, out);

@@ -10,6 +10,7 @@ import {
 } from '../replication/replica-contract.ts';
 import { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { ReplicaRouted } from '../replication/replica-message.ts';
+import { REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
 import { deletionOf, FORGOTTEN_KEY } from '../replication/views/slot-records.ts';
 import type { LinkTable } from '../ring/link-table.ts';
 import type { Ring } from '../ring/ring.ts';
@@ -84,6 +85,7 @@ export class Holdings {
         hasForeground: () => this.transactions?.foreground.isActive(out.now) === true,
         isConnected: () => ring.isConnected,
         labelOf: peer => this.#parts.labelOf(peer),
+        nowMs: () => this.#environment.now(),
         wallMs: () => this.#environment.wallMs?.() ?? out.now,
         ...(onDisk && { disk: { ...onDisk, read: of => out.read(of) } }),
       },
@@ -121,7 +123,8 @@ export class Holdings {
    */
   wipe(mayLoseData: boolean): boolean {
     this.isWiped = true;
-    const hasData = this.keeper ? this.keeper.items.size > 0 : this.isAny;
+    const { copy } = this.#records.replicas.standby;
+    const hasData = copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
     if (mayLoseData && hasData && this.#environment.canSetAside) return false;
     const { items, unread, slots, damagedKeys, damagedSlots } = this.#records.replicas;
     const kept = [...(this.keeper?.items.all() ?? [])].map(({ item }) => item);
@@ -129,7 +132,8 @@ export class Holdings {
       [...items, ...unread, ...damagedKeys.map(key => ({ key })), ...kept],
       [...slots, ...damagedSlots.map(slot => ({ slot })), ...(this.keeper?.slots() ?? [])],
     );
-    for (const key of [PLACE_KEY, NOTES_KEY, ACQUAINTANCES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY]) {
+    const keys = [PLACE_KEY, NOTES_KEY, ACQUAINTANCES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY];
+    for (const key of [...keys, REPLICA_AGE_KEY, ...copy.keys()]) {
       changes.push({ table: 'meta', key, value: undefined });
     }
     const ofTransactions = [

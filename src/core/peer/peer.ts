@@ -136,6 +136,10 @@ export class Peer {
         return onTimer(this.#modules, input.name);
       case 'read':
         return this.keeper?.parts.values.onRead(input.of, input.bytes);
+      case 'storeFull':
+        return this.#modules.holdings.keeper?.upkeep.run(({ standby }) =>
+          standby?.onStoreFull(out),
+        );
       case 'upkeep':
         return this.#modules.holdings.upkeep.provide(input.code);
       case 'command':

@@ -9,6 +9,7 @@ import {
 } from '../replication/views/last-words-message.ts';
 import { ACQUAINTANCES_KEY, parseAcquaintances } from '../replication/lineage/acquaintances.ts';
 import { NOTES_KEY, parseNotes, type NotesRecord } from '../replication/lineage/lineage-notes.ts';
+import { isStandbyRecord, REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
 import { Placement } from '../replication/views/placement.ts';
 import {
   FORGOTTEN_KEY,
@@ -129,8 +130,17 @@ function readOthers(
     ...damage,
     lastChosen,
     acquaintances: parseAcquaintances(met?.value),
+    standby: standbyRecordsOf({ records, damaged }),
   };
   return { replicas, transactions, damagedCount: lost.length };
+}
+
+function standbyRecordsOf({ records, damaged = [] }: StoredContent) {
+  const copy = new Map<string, unknown>();
+  for (const { key } of damaged.filter(isStandbyRecord)) copy.set(key ?? '', null);
+  for (const { key, value } of records.filter(isStandbyRecord)) copy.set(key, value);
+  const age = records.find(({ table, key }) => table === 'meta' && key === REPLICA_AGE_KEY);
+  return { copy, replicaAge: age?.value };
 }
 
 function damageOf(lost: readonly { table: string; key: string | null }[]) {

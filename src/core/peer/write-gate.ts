@@ -55,6 +55,8 @@ export type WriteGateOptions = {
   placement(): Placement | null;
   send(to: PeerId, message: PeerMessage): void;
   count(name: string): void;
+  /** The store has begun to refuse writes: the peer may delete what it can do without. */
+  onRefused?(): void;
   /** The store is full: called at each attempt to write, until `onRoom`. */
   onFull(error: TabringError): void;
   onRoom(): void;
@@ -258,6 +260,7 @@ export class WriteGate {
     // The store may be full of deleted or replaced values only. Callers hear of it only if freeing these does not help.
     if (!this.#lane) this.#tellFull(error);
     else if (!this.#isStopped) this.#retry(true);
+    if (!this.#isStopped) this.#options.onRefused?.();
   }
 
   #note({ changes }: Write): void {

@@ -101,6 +101,8 @@ export type ReplicaConfig = {
   /** A peer refuses to add to this number of values, or to this size of the items in its memory. */
   readonly valueCountMax: number;
   readonly memoryBytesMax: number;
+  /** No standby copy is kept of more data than this. */
+  readonly standbyBytesMax: number;
 };
 
 export const REPLICA_CONFIG: ReplicaConfig = {
@@ -124,6 +126,7 @@ export const REPLICA_CONFIG: ReplicaConfig = {
   deletedMs: 60_000,
   valueCountMax: 500_000,
   memoryBytesMax: 512 * 2 ** 20,
+  standbyBytesMax: 64 * 2 ** 20,
 };
 
 /** Routing for modules that address peers by name. */
@@ -180,6 +183,24 @@ export type Absence = {
   readonly reason: AbsenceReason | null;
   /** The share of all slots that can be neither read nor written, except those that will recover by themselves. */
   readonly share: number;
+};
+
+/** The data from which `continueWithout` would start. */
+export type ReachableCopy = {
+  /** The best reachable copy has all writes that are older than this. Null if that is unknown, or there is no copy. */
+  readonly ageMs: number | null;
+  /** The share of the data, from 0 to 1, of which no reachable peer has a copy. */
+  readonly lackingShare: number;
+};
+
+/** A copy of all data that never votes. */
+export type StandbyState = {
+  /** Whether it follows the commits, and is at most five seconds old. */
+  readonly isCurrent: boolean;
+  /** It has all writes that are older than this. */
+  readonly ageMs: number;
+  /** The size of its items. */
+  readonly bytes: number;
 };
 
 /** One slot as this peer knows it, for inspection. */

@@ -104,6 +104,12 @@ export function handleDelivery(
       return parts.fences.onRelease(payload, delivery, out);
     case 'snapshot.read':
       return parts.fences.onRead(payload, delivery, out);
+    case 'standby.follow':
+      return upkeep.run(({ standby }) => standby?.feed.onFollow(payload, delivery, out));
+    case 'standby.ask':
+      return upkeep.run(({ standby }) => standby?.onAsk(delivery));
+    case 'standby.read':
+      return upkeep.run(({ standby }) => standby?.onRead(payload, delivery));
     case 'observe.subscribe':
       return servers.observed.onSubscribe(payload, delivery, out);
     case 'observe.recall':

@@ -35,6 +35,7 @@ import {
   type CellState,
   type OnLineageConflict,
   type PlacementPorts,
+  type ReachableCopy,
   type ReplicaConfig,
   type ReplicaOut,
   type ReplicaRouter,
@@ -166,6 +167,7 @@ export class ReplicaKeeper {
       locks,
       fences: new Fences(() => this.parts),
       holder: () => parts.placing?.roster.holder ?? null,
+      standby: () => this.standby,
       apply: (items, durability, out) => this.#stored.apply(items, durability, out),
       confirm: (item, out) => this.observed.onConfirmed(item, out),
       together: (items, out) => this.observed.onDecided(items, out),
@@ -204,9 +206,13 @@ export class ReplicaKeeper {
     const { absences, register } = this;
     const notes = new LineageNotes(lineage, records.notes ?? null);
     const tools = { absences, changer: this.#changer, copier, finder, notes, register, rollCall };
+    const { write, wallMs = () => 0, nowMs = () => 0 } = ports;
+    const { standby: ofCopy = { copy: new Map(), replicaAge: null } } = records;
+    const standby = placing
+      ? { lineage, roster: placing.roster, records: ofCopy, wallMs, nowMs }
+      : null;
     this.upkeep = parts.upkeep.map(
-      code =>
-        new code.ReplicaUpkeep(this.parts, { ...tools, write: ports.write, onLineageConflict }),
+      code => new code.ReplicaUpkeep(this.parts, { ...tools, write, onLineageConflict, standby }),
     );
     this.observed = new ObserveServer(this.parts, OBSERVE_CONFIG);
     this.observing = new ObserveClient(this.parts, OBSERVE_CONFIG, {
@@ -266,6 +272,17 @@ export class ReplicaKeeper {
 
   awaited(): Absence {
     return this.absences.current;
+  }
+
+  /** Null until its code has loaded. */
+  get standby(): ReplicaUpkeep['standby'] {
+    return this.upkeep.value?.standby ?? null;
+  }
+
+  /** The data from which a continuation would start. */
+  reachableCopy(): ReachableCopy {
+    const { lackingShare } = this.absences;
+    return this.standby?.best(lackingShare) ?? { ageMs: null, lackingShare };
   }
 
   /** Whether this peer's cells are active, and at most background moves remain for them or for the cells of its range. */
@@ -418,6 +435,7 @@ export class ReplicaKeeper {
         this.#planner?.refresh();
         this.parts.lastWords.tidy(out);
         this.parts.confirmations.tidy();
+        this.standby?.tidy(out);
         this.#sweep(out);
         this.upkeep.value?.busyCollector.start(out);
         this.upkeep.value?.collector.start(out);
@@ -426,6 +444,8 @@ export class ReplicaKeeper {
         return this.absences.onTimer(out);
       case 'replica.snapshot':
         return this.parts.fences.onTimer(out);
+      case 'replica.standby':
+        return this.standby?.onTimer(out);
       case 'register.retry':
         return this.#quorums.onTimer(out);
       case 'observe.tick':
@@ -445,6 +465,7 @@ export class ReplicaKeeper {
       this.#strange = null;
     }
     out.setTimer('replica.repair', this.#config.repairMs * out.random());
+    this.upkeep.run(({ standby }) => standby?.start(out));
     out.emit({ type: 'replica.changed' });
     this.#wake(out);
   }

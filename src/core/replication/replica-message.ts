@@ -11,6 +11,7 @@ import {
 } from './observation/observe-message.ts';
 import { pending, transactionId } from './locks/plan.ts';
 import { snapshotAnswers, snapshotRequests } from './snapshot/snapshot-message.ts';
+import { standbyAnswers, standbyRequests } from './standby/standby-message.ts';
 import { viewConfirm, viewConfirmOk } from './views/confirmation-message.ts';
 import { lastWords, type LastWordsMessage } from './views/last-words-message.ts';
 import { groups, slotRuns } from './views/slot-runs.ts';
@@ -405,6 +406,7 @@ const replicaRequests = [
   ...lineageRequests,
   ...observeRequests,
   ...snapshotRequests,
+  ...standbyRequests,
 ] as const;
 
 const replicaAnswers = [
@@ -430,6 +432,7 @@ const replicaAnswers = [
   ...lineageAnswers,
   ...observeAnswers,
   ...snapshotAnswers,
+  ...standbyAnswers,
 ] as const;
 
 export const replicaRoutedSchemas = [...replicaRequests, ...replicaAnswers] as const;
@@ -487,6 +490,9 @@ const UNPROMISED: ReadonlySet<string> = new Set([
   'observe.changesOk',
   'snapshot.cells',
   'snapshot.readOk',
+  'standby.followOk',
+  'standby.askOk',
+  'standby.readOk',
 ] satisfies ReplicaRouted['type'][]);
 
 /** What a message waits for before it leaves. */
@@ -505,8 +511,8 @@ function isMove({ type }: ObserveChange): boolean {
 export const REPLICA_MESSAGES: MessageFamily<LastWordsMessage, ReplicaRouted> = {
   linked: [lastWords],
   routed: replicaRoutedSchemas,
-  periodic: ['replica.pull'],
+  periodic: ['replica.pull', 'standby.follow', 'standby.ask'],
   // These carry the content of slots, and no read or write waits for them.
-  bulk: ['replica.pullOk', 'replica.fetchOk', 'snapshot.readOk'],
+  bulk: ['replica.pullOk', 'replica.fetchOk', 'snapshot.readOk', 'standby.readOk'],
   hold: replicaHold,
 };

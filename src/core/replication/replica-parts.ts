@@ -6,7 +6,8 @@ import type { LargeValues, ValueDisk } from './content/large-values.ts';
 import type { Version } from './content/version.ts';
 import type { Confirmations } from './views/confirmations.ts';
 import type { LastWords } from './views/last-words.ts';
-import type { LockTable } from './locks/lock-table.ts';
+import type { LockTable, Part } from './locks/lock-table.ts';
+import type { Outcome } from './locks/plan.ts';
 import type { OwnerPost } from './views/owner-post.ts';
 import type { Cell, Placement } from './views/placement.ts';
 import type { ItemWriter, ReplicaConfig, ReplicaOut, ReplicaRouter } from './replica-contract.ts';
@@ -15,6 +16,16 @@ import type { Fences } from './snapshot/fences.ts';
 import { SlotGroups, slotsOf, type SlotRuns } from './views/slot-runs.ts';
 import type { SlotTable } from './views/slot-table.ts';
 import type { View } from './views/view.ts';
+
+/** What the other modules need of standby copies. */
+export interface StandbyPort {
+  /** This peer's copy; null without a consistent one. Only for reads that may be outdated. */
+  readonly table: { readonly items: ItemTable; floorOf(slot: number): number } | null;
+  /** The outcome is about to be applied to the part. */
+  onDecided(part: Part, outcome: Outcome, out: ReplicaOut): void;
+  /** Fills those of the slots that are empty here from the copy, before they are copied from their owners. */
+  seed(slots: readonly number[], out: ReplicaOut): void;
+}
 
 /** What the parts of the replica keeper share. */
 export type ReplicaParts = {
@@ -32,6 +43,8 @@ export type ReplicaParts = {
   readonly config: ReplicaConfig;
   /** The peer that holds the cells of this browser, if that is another one. */
   holder(): PeerId | null;
+  /** Null until its code has loaded; missing where there are no standby copies, as in the explorers. */
+  standby?(): StandbyPort | null;
   /** Stores the items that are newer than those here. */
   apply(items: readonly Item[], durability: 'strict' | 'relaxed', out: ReplicaOut): void;
   /** This version was committed; a newer one may be here already. */
@@ -72,6 +85,8 @@ export type KeeperPorts = {
   readonly labelOf?: (peer: PeerId) => string | null;
   /** Milliseconds since the epoch. */
   readonly wallMs?: () => number;
+  /** The clock of the outbox, also between steps. */
+  readonly nowMs?: () => number;
   /** Missing if all values stay in memory. */
   readonly disk?: ValueDisk;
 };

@@ -6,6 +6,13 @@ import type { LastWordsRecord } from './views/last-words-message.ts';
 import type { SlotRecord } from './views/slot-records.ts';
 import type { View } from './views/view.ts';
 
+/** Unparsed, because the code that reads them loads later. */
+export type StandbyRecords = {
+  /** The records of a standby copy. Its store keeps the keys up to date. */
+  readonly copy: Map<string, unknown>;
+  readonly replicaAge: unknown;
+};
+
 /** The contents of the store, and which of its records are damaged. */
 export type ReplicaRecords = StoredItemRecords & {
   readonly slots: readonly SlotRecord[];
@@ -20,6 +27,7 @@ export type ReplicaRecords = StoredItemRecords & {
   /** The progress of this lineage's merge into another one. */
   readonly notes?: NotesRecord | null;
   readonly acquaintances?: AcquaintancesRecord | null;
+  readonly standby?: StandbyRecords;
   /** Transactions in which this peer's cells take part. */
   readonly parts?: readonly PartRecord[];
   /** Some of these are damaged: their locks are unknown. */

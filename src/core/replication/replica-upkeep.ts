@@ -11,6 +11,7 @@ import type { LineageNotes } from './lineage/lineage-notes.ts';
 import type { RollCall } from './lineage/roll-call.ts';
 import type { OnLineageConflict } from './replica-contract.ts';
 import type { KeeperPorts, ReplicaParts } from './replica-parts.ts';
+import { Standby, type StandbyTools } from './standby/standby.ts';
 import type { ViewChanger } from './views/view-changer.ts';
 import type { ViewFinder } from './views/view-finder.ts';
 
@@ -23,6 +24,8 @@ type Tools = Pick<KeeperPorts, 'write'> & {
   readonly register: RegisterClient;
   readonly rollCall: RollCall;
   readonly onLineageConflict: OnLineageConflict | null;
+  /** Null where the ring alone places the cells. */
+  readonly standby: Omit<StandbyTools, 'finder' | 'absences'> | null;
 };
 
 /** The modules of the replica keeper that no read, vote or change of view needs. */
@@ -35,6 +38,7 @@ export class ReplicaUpkeep {
   /** Merges this network into an older one. */
   readonly dissolver: Dissolver;
   readonly gatherer: Gatherer;
+  readonly standby: Standby | null;
 
   constructor(parts: ReplicaParts, tools: Tools) {
     this.repair = new Repair(parts, tools.copier);
@@ -42,6 +46,8 @@ export class ReplicaUpkeep {
     this.busyCollector = new BusyCollector(parts, tools.copier);
     this.host = new LineageHost(parts, tools.register, tools.write);
     this.dissolver = new Dissolver(parts, tools, tools.notes, tools.onLineageConflict);
-    this.gatherer = new Gatherer(parts, tools);
+    const { finder, absences } = tools;
+    this.standby = tools.standby && new Standby(parts, { ...tools.standby, finder, absences });
+    this.gatherer = new Gatherer(parts, { ...tools, standby: this.standby });
   }
 }

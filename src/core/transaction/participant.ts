@@ -125,6 +125,7 @@ export class Participant {
       const tookMs = out.now - part.sinceMs;
       this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
     }
+    if (part) this.#parts.replicas.standby?.()?.onDecided(part, outcome, out);
     this.#parts.replicas.together(withRows(outcome, part), out);
     const done: TransactionDecideOk['done'] = [];
     let isWhole: boolean = true;

@@ -59,13 +59,16 @@ export function renderContinuation(view: ContinueView, canContinue: boolean): Te
 }
 
 /** Behind a disclosure, because the step cannot be undone. */
-function renderForGood({ continuing, onContinue }: ContinueView): TemplateResult {
+function renderForGood(
+  { continuing, onContinue }: ContinueView,
+  copy?: MissingTabs['copy'],
+): TemplateResult {
   return html`<details class="for-good">
     <summary>If they will never return</summary>
     <p class="caveat" id="final-risk" part="risk">
-      All features then work again, for everyone. Data that only the missing tabs have is lost. If
-      they return after all, their new items are added, but their changes to existing items are not.
-      This cannot be undone.
+      ${describeCopy(copy)} All features then work again, for everyone. Data that only the missing
+      tabs have is lost. If they return after all, their new items are added, but their changes to
+      existing items are not. This cannot be undone.
     </p>
     <button
       type="button"
@@ -92,9 +95,9 @@ function renderDetails(view: MissingView): TemplateResult {
     ${
       canContinue
         ? html`<p class="caveat" id="risk" part="risk">
-              If you continue without them, you may see outdated data and miss some. Your changes
-              are merged when they return. Where both sides changed the same item, only one change
-              is kept.
+              ${describeCopy(missing.copy)} If you continue without them, you may see outdated data
+              and miss some. Your changes are merged when they return. Where both sides changed the
+              same item, only one change is kept.
             </p>
             <button
               type="button"
@@ -105,17 +108,34 @@ function renderDetails(view: MissingView): TemplateResult {
             >
               ${continuing === 'for-now' ? 'Continuing…' : 'Continue without them'}
             </button>
-            ${isContinuation ? nothing : renderForGood(view)}`
+            ${isContinuation ? nothing : renderForGood(view, missing.copy)}`
         : nothing
     }`;
 }
 
+/** Gives a time and not an age, which would have to be rendered again as it grows. */
+function describeCopy(copy: MissingTabs['copy']): string {
+  if (!copy) return '';
+  const { ageMs, lackingShare } = copy;
+  if (lackingShare === 1) return 'No copy of the data can be reached.';
+  const percent = Math.min(99, Math.ceil(100 * lackingShare));
+  const share =
+    percent > 0
+      ? `${percent}% of the data has no reachable copy.`
+      : 'All data has a reachable copy.';
+  if (ageMs === null) return `${share} The age of the best copy is not known.`;
+  return `${share} The best copy has all changes up to ${timeText(Date.now() - ageMs, 'medium')}.`;
+}
+
+function timeText(atMs: number, timeStyle: 'short' | 'medium'): string {
+  const at = new Date(atMs);
+  if (Number.isNaN(at.getTime())) return 'an unknown time';
+  const isToday = at.toDateString() === new Date().toDateString();
+  return at.toLocaleString([], { timeStyle, ...(!isToday && { dateStyle: 'medium' }) });
+}
+
 function renderPeer({ id, label, sinceMs }: MissingTabs['peers'][number]): TemplateResult {
-  const since = new Date(sinceMs);
-  const isToday = since.toDateString() === new Date().toDateString();
-  const text = Number.isNaN(since.getTime())
-    ? 'an unknown time'
-    : since.toLocaleString([], { timeStyle: 'short', ...(!isToday && { dateStyle: 'medium' }) });
+  const text = timeText(sinceMs, 'short');
   return html`<li>
     <bdi>${label ?? peerName(id)}</bdi> <span class="since">missing since ${text}</span>
   </li>`;

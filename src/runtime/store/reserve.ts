@@ -1,3 +1,4 @@
+import { isStandbyRecord } from '../../core/replication/standby/standby-key.ts';
 import { withinDeadline } from './deadline.ts';
 import type { Journal, StoreRequest } from './journal.ts';
 import type { PeerDatabase } from './peer-database.ts';
@@ -41,8 +42,10 @@ export class Reserve {
   /** The pieces that must be written before these changes. */
   requestsBefore(changes: readonly SealedChange[]): StoreRequest[] {
     const bytesBefore = this.#dataBytes;
-    for (const { table, value } of changes) {
-      if (!value || (table !== 'items' && table !== 'transactions')) continue;
+    for (const { table, key, value } of changes) {
+      const isData =
+        table === 'items' || table === 'transactions' || isStandbyRecord({ table, key });
+      if (!value || !isData) continue;
       this.#dataBytes += value.length;
       if (value.length < OWN_FILE_BYTES) this.#smallBytes += value.length;
     }

@@ -106,6 +106,7 @@ export class PeerRuns {
           count: name => void peer.counters.set(name, (peer.counters.get(name) ?? 0) + 1),
           lose: () =>
             time.after(0, () => run.isOver || this.#restartRun(run, 'its store has failed')),
+          onRefused: () => this.steps.step(run, { type: 'storeFull' }),
           onFull: error => this.#ownersOf(run).forEach(one => one.onStoreFull(error)),
           onRoom: () => this.#ownersOf(run).forEach(one => one.onStoreRoom()),
           ...(process && { write: (go: () => void) => this.steps.busy?.write(process, go) }),

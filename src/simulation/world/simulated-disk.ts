@@ -26,6 +26,7 @@ export interface DiskWorld {
   count(name: string): void;
   /** Called when this run of the peer can no longer use the store. */
   lose(): void;
+  onRefused?(): void;
   onFull?(error: TabringError): void;
   onRoom?(): void;
   /** Makes a write when the machine's store is free; if missing, each write takes a random time. */
@@ -65,6 +66,7 @@ export class SimulatedDisk implements GateStore {
       placement: () => world.placement(),
       send: (to, message) => world.send(to, message),
       count: name => world.count(name),
+      onRefused: () => world.onRefused?.(),
       onFull: error => world.onFull?.(error),
       onRoom: () => world.onRoom?.(),
       onLost: () => world.lose(),

@@ -21,6 +21,7 @@ import { registersArea } from './registers.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
+import { standbyArea } from './standby.ts';
 import { storeArea } from './store.ts';
 import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
@@ -38,6 +39,7 @@ export const AREAS: readonly Area[] = [
   lastWordsArea,
   seniorsHalfArea,
   continuationArea,
+  standbyArea,
   registersArea,
   readsArea,
   observersArea,

@@ -106,6 +106,11 @@ export class ItemTable {
     return this.get(key)?.version ?? null;
   }
 
+  /** When the key's item was stored here; 0 if that was before this run. */
+  sinceMs(key: string): number {
+    return this.#bucketOf(key)?.entries.get(key)?.sinceMs ?? 0;
+  }
+
   /** Stores the item unless the one here is as new or newer; returns whether anything changed. */
   put(item: HeldItem, nowMs = 0): boolean {
     const slot = this.placement.slotOf(item.key);

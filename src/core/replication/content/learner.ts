@@ -119,6 +119,7 @@ export class Learner {
           this.#onCopied(source, lessons, isDone ? brought : NOTHING, out),
         );
       };
+      this.#parts.standby?.()?.seed(asked, out);
       this.#copier.copy(source, asked, out, onEnd, requestTimeoutMs);
     }
   }

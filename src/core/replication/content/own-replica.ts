@@ -3,12 +3,26 @@ import { unknownField } from '../lineage/unknown-slots.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { holdingReplicas } from '../views/slot-table.ts';
 import type { View } from '../views/view.ts';
+import type { ItemTable } from './item-table.ts';
 
 /** Whether this peer has a cell of the slot that answers reads now. */
 export function isActiveHere({ slots }: ReplicaParts, slot: number): boolean {
   const known = slots.get(slot);
   if (!known || known.accepted || known.view.isClosed) return false;
   return holdingReplicas(known).length > 0;
+}
+
+/** For a read that may be outdated: this peer's replica of the slot, or else its standby copy. */
+export function wholeCopyOf(
+  parts: ReplicaParts,
+  slot: number,
+): { readonly items: ItemTable; readonly collected: number } | null {
+  const known = parts.slots.get(slot);
+  if (known && holdingReplicas(known).length > 0) {
+    return { items: parts.items, collected: known.collected };
+  }
+  const table = parts.standby?.()?.table;
+  return table ? { items: table.items, collected: table.floorOf(slot) } : null;
 }
 
 /** The owner that sends the data of a read: this peer or its holder if it can, else one that seems reachable. `drawn` is in [0, 1). */

@@ -3,10 +3,9 @@ import { unknownField, unknownIn } from '../lineage/unknown-slots.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaReadRange, ReplicaReadSet } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
-import { holdingReplicas } from '../views/slot-table.ts';
 import type { View } from '../views/view.ts';
 import type { HeldItem } from './large-values.ts';
-import { sourceOf } from './own-replica.ts';
+import { sourceOf, wholeCopyOf } from './own-replica.ts';
 import { withElements, type PortionOk as Ok } from './page-digest.ts';
 import type { ElementRange } from './partition-key.ts';
 import { compareTexts, isIn, next, upTo, WHOLE } from './sort-key.ts';
@@ -156,15 +155,15 @@ export class PartitionReader {
     { partition, range, isReverse, countMax }: RangeQuery,
     onResult: (result: RangeResult) => void,
   ): boolean {
-    const { placement, slots, items, values } = this.#parts;
-    const known = slots.get(placement.slotOf(partition));
-    if (!known || holdingReplicas(known).length === 0) return false;
-    if (unknownField(items, known.slot)?.unknown) return false;
+    const { placement, values } = this.#parts;
+    const slot = placement.slotOf(partition);
+    const own = wholeCopyOf(this.#parts, slot);
+    if (!own || unknownField(own.items, slot)?.unknown) return false;
+    const { items, collected } = own;
     const held: HeldItem[] = [];
     for (const item of items.range(partition, range, isReverse)) {
       if (item.value !== null && held.push(item) >= countMax) break;
     }
-    const { collected } = known;
     values.load(held, filled => {
       const rows = filled.flatMap(({ value, ...row }) => (value ? [{ ...row, value }] : []));
       onResult({ type: 'rows', rows, isSnapshot: false, collected });

@@ -4,7 +4,7 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item, ReplicaInspectOk, ReplicaReadOk } from '../replica-message.ts';
 import type { View } from '../views/view.ts';
 import { counterOf, type ReplicaParts } from '../replica-parts.ts';
-import { mayReadOwn } from './own-replica.ts';
+import { mayReadOwn, wholeCopyOf } from './own-replica.ts';
 import type { QuorumAnswers, Quorums } from './quorum.ts';
 import { compareVersions, type Version } from './version.ts';
 
@@ -108,12 +108,12 @@ export class RegisterClient {
 
   /** Reads this peer's own copy, or else that of any replica; it may be outdated. */
   getLocal(key: string, timeoutMs: number, onResult: OnResult, out: Out): void {
-    const { placement, items, slots } = this.#parts;
-    const slot = placement.slotOf(key);
-    const isHere = [...(slots.get(slot)?.cells.values() ?? [])].includes('holding');
+    const slot = this.#parts.placement.slotOf(key);
+    const own = wholeCopyOf(this.#parts, slot);
+    const { items } = own ?? this.#parts;
     const item = items.get(key);
     // Without a majority of the group an old copy is better than nothing.
-    if (isHere || item) {
+    if (own || item) {
       const { version = null, value = null } = item ?? {};
       const unknown = !item && unknownField(items, slot);
       const base = version?.counter ?? 0;

@@ -5,7 +5,7 @@ import { remember, type PeerId } from '../../kernel/machine.ts';
 import type { Absence, ReplicaOut } from '../replica-contract.ts';
 import { ViewGroups, type KeeperPorts, type ReplicaParts } from '../replica-parts.ts';
 import { slotsOf } from '../views/slot-runs.ts';
-import { learningReplicas } from '../views/slot-table.ts';
+import { holdingReplicas, learningReplicas } from '../views/slot-table.ts';
 import type { View } from '../views/view.ts';
 import type { Acquaintances } from './acquaintances.ts';
 import type { LineageBlocked } from './lineage-message.ts';
@@ -51,6 +51,8 @@ export class Absences {
   #watched = new Set<number>();
   /** By slot, the epoch in which too few of the reachable owners had its data. */
   #unfilled = new Map<number, number>();
+  /** Slots of which no reachable owner had the data at the last check. */
+  #uncopied = new Set<number>();
   /** Peers without a link that have answered over the ring. */
   readonly #reached = new Map<PeerId, true>();
   /** The last peer that was lost: it is named for slots whose views no reachable peer knows. */
@@ -88,6 +90,18 @@ export class Absences {
     const share =
       blocks.filter(({ isPassing }) => !isPassing).length / this.#parts.placement.slotCount;
     return { peers: missing.map(({ id }) => id), missing, reason, share };
+  }
+
+  /** The share of all slots of which no reachable owner has the data. */
+  get lackingShare(): number {
+    const { slots, placement } = this.#parts;
+    const lacking = [...this.blocked().keys()].filter(slot => {
+      const known = slots.get(slot);
+      if (!known) return true;
+      if (known.retained || holdingReplicas(known).length > 0) return false;
+      return this.#uncopied.has(slot) || known.view.owners.every(owner => this.#isAway(owner));
+    });
+    return lacking.length / placement.slotCount;
   }
 
   /** The blocked slots, as far as this peer knows. */
@@ -210,6 +224,7 @@ export class Absences {
     const { placement } = this.#parts;
     for (const peer of found.answered) remember(this.#reached, peer, true, REACHED_COUNT_MAX);
     for (const peer of found.silent) this.#reached.delete(peer);
+    this.#uncopied = new Set(checked.filter(slot => !found.holding.get(slot)?.replicas.size));
     this.#unfilled = new Map();
     for (const [slot, { epoch, replicas }] of found.holding) {
       const isLearning = replicas.size < placement.majority && !this.#hasTooFewOwners(slot);

@@ -5,6 +5,8 @@ import type { Pending } from '../locks/plan.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
 import { viewKey, type ReplicaParts } from '../replica-parts.ts';
+import type { FoundCopy } from '../standby/recovered-state.ts';
+import type { Standby } from '../standby/standby.ts';
 import { holdingReplicas } from '../views/slot-table.ts';
 import type { Absences } from './absences.ts';
 import { originsKey } from './origins-key.ts';
@@ -31,6 +33,8 @@ export type Gathered = {
   readonly copies: ReadonlyMap<number, SlotCopy>;
   /** Open transactions at other peers. */
   readonly pending: readonly Pending[];
+  /** The youngest standby copy. */
+  readonly standby?: FoundCopy | null;
   /** The peers that block the network. */
   readonly missing: readonly MissingPeer[];
   /** For each slot without a copy, the peers that may have one. */
@@ -44,6 +48,7 @@ type Tools = {
   readonly rollCall: RollCall;
   readonly copier: Copier;
   readonly register: RegisterClient;
+  readonly standby: Standby | null;
 };
 
 type Job = {
@@ -84,7 +89,12 @@ export class Gatherer {
       this.#round(job, this.#allSlots, 1, out, () => {
         this.#jobCount -= 1;
         const [{ copies, pending }, holders] = [job, this.#holders(job, missing)];
-        job.onRead = () => onResult({ type: 'gathered', copies, pending, missing, holders });
+        const gathered = { type: 'gathered', copies, pending, missing, holders } as const;
+        const { standby } = this.#tools;
+        job.onRead = () => {
+          if (!standby) return onResult(gathered);
+          standby.find(holders.size === 0, out, found => onResult({ ...gathered, standby: found }));
+        };
         if (job.readingCount === 0) job.onRead();
       });
     });

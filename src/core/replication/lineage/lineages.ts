@@ -393,7 +393,8 @@ export class Lineages {
 
   /** Whether this peer keeps data of any slot. */
   #hasPart(): boolean {
-    return [...(this.#parts.keeper()?.parts.slots.parts() ?? [])].length > 0;
+    const keeper = this.#parts.keeper();
+    return Boolean(keeper?.standby?.table) || [...(keeper?.parts.slots.parts() ?? [])].length > 0;
   }
 
   /** A linked peer of that network: preferably one that has answered; never one that does not answer. */

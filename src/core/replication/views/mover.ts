@@ -140,6 +140,7 @@ export class Mover {
       this.#parts.wake(out);
     };
     const timeoutMs = patience(config.requestTimeoutMs, failureCount);
+    this.#parts.standby?.()?.seed(asked, out);
     this.#copier.copy(source, asked, out, onEnd, Math.max(timeoutMs, this.#changer.patienceMs()));
   }
 

@@ -1,0 +1,218 @@
+import { anyOf, type PeerId } from '../../kernel/machine.ts';
+import type { ReplicaOut } from '../replica-contract.ts';
+import { adoptViews, type ReplicaParts } from '../replica-parts.ts';
+import type { ViewFinder } from '../views/view-finder.ts';
+import { isSameLineage, type Lineage } from '../views/view.ts';
+import { Backlog } from './backlog.ts';
+import { CatchUp } from './catch-up.ts';
+import { CopyTable } from './copy-table.ts';
+import { Coverage } from './coverage.ts';
+import { LOG_MS } from './feed.ts';
+import type { Cursor, Floors, StandbyFollowOk } from './standby-message.ts';
+
+/** An owner answers only when its locks have ended, which takes seconds if their manager has crashed. */
+const FOLLOW_MS = 5_000;
+
+/** After this time a missing value is requested from all owners that have reported its commit. */
+const AGAIN_MS = 1_000;
+
+/** After this time the copy catches up by comparison instead. */
+const LOST_MS = 15_000;
+
+/** The interval at which the copy learns which deletions the owners have forgotten. */
+const FLOORS_MS = 10_000;
+
+/** The owners of a slot are looked up if they have not confirmed their view for this long. */
+const LOOK_UP_MS = 4_000;
+
+type Stream = { cursor: Cursor | null; isAsking: boolean };
+
+/** The time since the logs have had no gap. */
+type Run = {
+  readonly backlog: Backlog;
+  readonly fromMs: number;
+  /** Every commit that was decided from `fromMs` up to this time is in the table or the backlog. */
+  completeMs: number;
+  /** Earlier values of `completeMs`, each with the time at which it was reached. */
+  readonly marks: { readonly completeMs: number; readonly reachedMs: number }[];
+  /** Null once the table is consistent. */
+  catchUp: CatchUp | null;
+};
+
+export type FollowerPorts = {
+  readonly lineage: Lineage;
+  readonly finder: ViewFinder;
+  /** The table is a consistent state with every commit that was decided before `atMs`, by `out.now`. */
+  onState(table: CopyTable, atMs: number, out: ReplicaOut): void;
+  onTooLarge(out: ReplicaOut): void;
+  /** Commits have arrived, so the owners should be asked again soon. */
+  hurry(out: ReplicaOut): void;
+};
+
+/**
+ * Keeps a table up to date from the logs of all owners. A single owner would not do: it may miss a commit, or get its
+ * items one by one through repair.
+ *
+ * Invariant: a table that was passed to `onState` changes only by whole commits together with all that they depend on,
+ * and is passed again in the same step. After a gap in the logs a draft catches up, and replaces it when it is consistent.
+ */
+export class Follower {
+  readonly #parts: ReplicaParts;
+  readonly #ports: FollowerPorts;
+  readonly #coverage: Coverage;
+  readonly #streams = new Map<PeerId, Stream>();
+  #table: CopyTable;
+  #isDraft: boolean;
+  #run: Run | null = null;
+  /** The owner that sends large values and floors. */
+  #source: PeerId | undefined;
+  #floors: { readonly floors: Floors; readonly heardMs: number } | null = null;
+  #floorsDueMs = 0;
+  #isStopped = false;
+
+  constructor(parts: ReplicaParts, ports: FollowerPorts, table: CopyTable | null) {
+    this.#parts = parts;
+    this.#ports = ports;
+    this.#coverage = new Coverage(parts);
+    this.#table = table ?? new CopyTable(parts.placement);
+    this.#isDraft = table === null;
+    this.#addOwnItems();
+  }
+
+  get isCatchingUp(): boolean {
+    return this.#run?.catchUp !== null;
+  }
+
+  get isIdle(): boolean {
+    return !this.isCatchingUp && !this.#run?.backlog.hasWrites;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#run?.catchUp?.stop();
+  }
+
+  /** Applies what has arrived, and asks the owners again. */
+  tick(out: ReplicaOut): void {
+    this.#advance(out);
+    if (this.#isStopped) return;
+    const { slots, placement, post, ring } = this.#parts;
+    const cells = new Map<PeerId, number>();
+    for (let slot = 0; slot < placement.slotCount; slot++) {
+      const view = slots.view(slot);
+      const isDoubtful = this.#coverage.confirmedMs(slot) + LOOK_UP_MS < out.now;
+      if (!view || (isDoubtful && this.#streams.size > 0)) this.#ports.finder.refresh(slot, out);
+      view?.owners.forEach((owner, replica) => cells.set(owner, placement.cell(slot, replica)));
+    }
+    for (const owner of this.#streams.keys()) {
+      if (cells.has(owner)) continue;
+      this.#streams.delete(owner);
+      this.#coverage.forget(owner);
+    }
+    const isNear = (owner: PeerId): boolean => owner === ring.self.peer || !post.isGone(owner);
+    if (this.#source === undefined || !cells.has(this.#source) || !isNear(this.#source)) {
+      const near = [...cells.keys()].filter(isNear);
+      this.#source = anyOf(near.length > 0 ? near : [...cells.keys()], out);
+    }
+    for (const [owner, cell] of cells) this.#ask(owner, cell, out);
+  }
+
+  /** A former owner starts from its replicas, so it fetches only the difference. */
+  #addOwnItems(): void {
+    const { items, values, config } = this.#parts;
+    if (!this.#isDraft || items.bytes > config.standbyBytesMax) return;
+    const draft = this.#table;
+    const own = Array.from(items.all(), ({ item }) => item);
+    // Once the comparison with the owners has begun, it might not remove a deleted value among them any more.
+    values.load(own, filled => this.#run === null && this.#isDraft && draft.put(filled));
+  }
+
+  #ask(owner: PeerId, cell: number, out: ReplicaOut): void {
+    const stream = this.#streams.get(owner) ?? { cursor: null, isAsking: false };
+    this.#streams.set(owner, stream);
+    if (stream.isAsking) return;
+    stream.isAsking = true;
+    const askedMs = out.now;
+    const wantsValues = owner === this.#source;
+    const wantsFloors = wantsValues && this.#floorsDueMs <= askedMs;
+    if (wantsFloors) this.#floorsDueMs = askedMs + FLOORS_MS;
+    const incomplete = this.#run?.backlog.incomplete(askedMs - AGAIN_MS) ?? [];
+    const again = incomplete.flatMap(entries => entries.get(owner) ?? []);
+    const { cursor } = stream;
+    const follow = { type: 'standby.follow', cursor, wantsValues, wantsFloors, again } as const;
+    this.#parts.post.ask(owner, cell, follow, FOLLOW_MS, answer => {
+      stream.isAsking = false;
+      if (this.#isStopped || this.#streams.get(owner) !== stream) return;
+      if (answer?.type !== 'standby.followOk') return;
+      // A peer that has moved to another network may still be reached by its name.
+      if (!isSameLineage(answer.lineage, this.#ports.lineage)) return;
+      if (answer.bytes > this.#parts.config.standbyBytesMax) return this.#ports.onTooLarge(out);
+      stream.cursor = answer.cursor;
+      this.#onAnswer(owner, answer, askedMs, out);
+      if (answer.extent === 'more') this.#ask(owner, cell, out);
+      else if (![...this.#streams.values()].some(one => one.isAsking)) this.#advance(out);
+    });
+  }
+
+  #onAnswer(owner: PeerId, answer: StandbyFollowOk, askedMs: number, out: ReplicaOut): void {
+    const { commits, floors, groups } = answer;
+    const nowMs = out.now;
+    const isOther = this.#coverage.onAnswer(owner, answer, { askedMs, nowMs });
+    if (isOther && adoptViews(this.#parts, groups, out) > 0) this.#parts.wake(out);
+    if (floors.length > 0) this.#floors = { floors, heardMs: nowMs };
+    for (const commit of commits) {
+      this.#run?.backlog.add(commit, { owner, nowMs }, (...item) => this.#table.isNews(...item));
+    }
+    if (isOther || commits.length > 0) this.#ports.hurry(out);
+  }
+
+  #advance(out: ReplicaOut): void {
+    const run = this.#run;
+    const completeMs = run && this.#coverage.completeMs(run.completeMs);
+    const { standbyBytesMax } = this.#parts.config;
+    if (this.#table.items.bytes > standbyBytesMax) return this.#ports.onTooLarge(out);
+    if (!run || completeMs === null) return this.#restart(out);
+    const isLost = run.backlog.incomplete(out.now - LOST_MS).length > 0;
+    if (isLost || run.backlog.bytes > standbyBytesMax) return this.#restart(out);
+    if (completeMs > run.completeMs) run.marks.push({ completeMs, reachedMs: out.now });
+    run.completeMs = completeMs;
+    if (completeMs > run.fromMs) run.catchUp?.advance(out);
+    if (run.catchUp?.endMs !== null) this.#apply(run, out);
+  }
+
+  /** Commits may have been missed: a draft catches up, as soon as enough logs are followed. */
+  #restart(out: ReplicaOut): void {
+    this.#run?.catchUp?.stop();
+    this.#run = null;
+    const fromMs = out.now;
+    if (this.#coverage.completeMs(fromMs) === null) return;
+    out.count('standby.catchUp');
+    if (!this.#isDraft) this.#table = this.#table.clone();
+    this.#isDraft = true;
+    const catchUp = new CatchUp(this.#parts, this.#coverage, this.#table, fromMs);
+    this.#run = { backlog: new Backlog(), fromMs, completeMs: fromMs, marks: [], catchUp };
+  }
+
+  #apply(run: Run, out: ReplicaOut): void {
+    const { backlog, completeMs, marks } = run;
+    // All commits of a mark that was reached before `completeMs` were seen before it, and so are taken now.
+    const index = marks.findLastIndex(({ reachedMs }) => reachedMs < completeMs);
+    const takenMs = marks[index]?.completeMs ?? run.fromMs;
+    // The logs name only the recent rows of a range that a commit has read.
+    if (backlog.hasWrites && takenMs + LOG_MS <= out.now) return;
+    const items = backlog.take(completeMs);
+    if (!items) return;
+    this.#table.put(items);
+    marks.splice(0, Math.max(0, index));
+    const atMs = backlog.hasWrites ? takenMs : completeMs;
+    if (this.#floors && this.#floors.heardMs < atMs && !run.catchUp) {
+      this.#table.forget(this.#floors.floors);
+      this.#floors = null;
+    }
+    // The draft may have parts of commits that were decided until its last slot was copied.
+    if (atMs <= (run.catchUp?.endMs ?? -Infinity)) return;
+    run.catchUp = null;
+    this.#isDraft = false;
+    this.#ports.onState(this.#table, atMs, out);
+  }
+}

@@ -1,0 +1,264 @@
+import { Alarm } from '../../kernel/alarm.ts';
+import type { Roster } from '../../ring/roster.ts';
+import type { From } from '../../routing/router.ts';
+import type { Absences } from '../lineage/absences.ts';
+import type { Part } from '../locks/lock-table.ts';
+import type { Outcome } from '../locks/plan.ts';
+import type { ReachableCopy, ReplicaOut, StandbyState } from '../replica-contract.ts';
+import type { StandbyRecords } from '../replica-records.ts';
+import { answer, type ReplicaParts } from '../replica-parts.ts';
+import { holdingReplicas } from '../views/slot-table.ts';
+import type { ViewFinder } from '../views/view-finder.ts';
+import type { Lineage } from '../views/view.ts';
+import { CopyStore, type StandbyCopy } from './copy-store.ts';
+import type { CopyTable } from './copy-table.ts';
+import { Feed } from './feed.ts';
+import { Follower } from './follower.ts';
+import { ReachableCopies, type Ages } from './reachable-copies.ts';
+import type { FoundCopy } from './recovered-state.ts';
+import { ReplicaAge } from './replica-age.ts';
+import type { StandbyRead } from './standby-message.ts';
+
+/** The interval at which the owners are asked while commits arrive, and while none do. */
+const BUSY_MS = 500;
+const IDLE_MS = 2_000;
+
+/** A copy counts as current up to this age. */
+const CURRENT_MS = 5_000;
+
+/** A copy is deleted when its peer has not been due one for this long: the roster is incomplete after a start. */
+const UNWANTED_MS = 10_000;
+
+/** A peer that will probably be an owner waits this long after its start, so that it does not copy the data twice. */
+const OWNER_WAIT_MS = 15_000;
+
+/** The pause after the data was too large, and after the disk was full. */
+const TOO_LARGE_MS = 60_000;
+const FULL_MS = 600_000;
+
+/** A copy that is this much older than the reachable owners only fills the slots that they lack. */
+const OUTDATED_MS = 15_000;
+
+export type StandbyTools = {
+  readonly lineage: Lineage;
+  readonly roster: Roster;
+  readonly finder: ViewFinder;
+  readonly absences: Absences;
+  readonly records: StandbyRecords;
+  readonly wallMs: () => number;
+  readonly nowMs: () => number;
+};
+
+/**
+ * Decides whether this peer keeps a standby copy, and offers it to local reads, moves and recoveries. Also feeds the
+ * copies of other peers.
+ *
+ * Invariants: 1. the copy is always a consistent state, in memory and on disk; 2. its items reach a cell only as the
+ * start of a move, which compares them with the owners before the cell answers.
+ */
+export class Standby {
+  readonly feed: Feed;
+  readonly #parts: ReplicaParts;
+  readonly #tools: StandbyTools;
+  readonly #store: CopyStore;
+  readonly #reachable: ReachableCopies;
+  readonly #replicaAge: ReplicaAge;
+  readonly #alarm = new Alarm('replica.standby');
+  readonly #startMs: number;
+  #copy: StandbyCopy | null;
+  #follower: Follower | null = null;
+  #wantedMs: number;
+  #pausedUntilMs = -Infinity;
+  #isSurveying = false;
+  /** The last survey's result, as far as a change of it is worth an event. */
+  #told = '';
+
+  constructor(parts: ReplicaParts, tools: StandbyTools) {
+    const { lineage, roster, records, wallMs } = tools;
+    this.#parts = parts;
+    this.#tools = tools;
+    this.feed = new Feed(parts, lineage);
+    this.#store = new CopyStore(records.copy, lineage);
+    this.#copy = this.#store.load(parts.placement);
+    this.#replicaAge = new ReplicaAge(parts, wallMs, records.replicaAge);
+    const own = { ownAges: () => this.#ages, ownTable: () => this.table };
+    this.#reachable = new ReachableCopies(parts, { lineage, roster, ...own });
+    this.#startMs = this.#wantedMs = tools.nowMs();
+  }
+
+  /** The consistent copy, if there is one. */
+  get table(): CopyTable | null {
+    return this.#copy?.table ?? null;
+  }
+
+  get state(): StandbyState | null {
+    if (!this.#copy) return null;
+    const ageMs = Math.max(0, this.#tools.wallMs() - this.#copy.atMs);
+    const isCurrent = this.#follower?.isCatchingUp === false && ageMs <= CURRENT_MS;
+    return { isCurrent, ageMs, bytes: this.#copy.table.items.bytes };
+  }
+
+  get #ages(): Ages {
+    return { copyAgeMs: this.state?.ageMs ?? null, replicaAgeMs: this.#replicaAge.ageMs };
+  }
+
+  start(out: ReplicaOut): void {
+    if (!this.#copy) this.#store.clear(out);
+    this.#show(out);
+    this.wake(out);
+  }
+
+  /** Views, cards or the missing peers have changed. */
+  wake(out: ReplicaOut): void {
+    if (!this.#copy && !this.#follower && this.#tools.roster.placement !== 'compact') return;
+    // A peer that has lost cells must start its copy before their items are dropped.
+    this.#alarm.setIn(this.#follower ? BUSY_MS : 0, out);
+  }
+
+  tidy(out: ReplicaOut): void {
+    this.feed.tidy(out.now);
+    this.#replicaAge.look();
+  }
+
+  onTimer(out: ReplicaOut): void {
+    this.#alarm.reset();
+    const isBlocked = this.#tools.absences.current.share > 0;
+    this.#review(isBlocked, out);
+    this.#follower?.tick(out);
+    if (this.#follower?.isIdle === false && !isBlocked) this.#alarm.setIn(BUSY_MS, out);
+    if (this.#follower || this.#copy || isBlocked) this.#alarm.setIn(IDLE_MS, out);
+    if (isBlocked) this.#survey(out);
+    else this.#reachable.forget();
+  }
+
+  onDecided(part: Part, outcome: Outcome, out: ReplicaOut): void {
+    this.feed.onDecided(part, outcome, out.now);
+    const isCompact = this.#tools.roster.placement === 'compact';
+    if (isCompact && outcome.isCommitted) this.#replicaAge.onCommit(out);
+  }
+
+  onAsk(from: From): void {
+    const { lineage } = this.#tools;
+    answer(this.#parts.router, from, { type: 'standby.askOk', lineage, ...this.#ages });
+  }
+
+  onRead(read: StandbyRead, from: From): void {
+    answer(this.#parts.router, from, this.#reachable.page(read));
+  }
+
+  /** The store has refused a write: the copy gives way to the replicas and to the application. */
+  onStoreFull(out: ReplicaOut): void {
+    this.#pause(FULL_MS, out);
+  }
+
+  /** Starts the move of these slots to this peer with the items of the copy. */
+  seed(slots: readonly number[], out: ReplicaOut): void {
+    const { table } = this;
+    if (!table) return;
+    const items = slots.flatMap(slot => {
+      const known = this.#parts.slots.get(slot);
+      const hasReplica = known && (holdingReplicas(known).length > 0 || known.retained);
+      return hasReplica || this.#parts.items.countIn(slot) > 0 ? [] : table.in(slot);
+    });
+    this.#parts.apply(items, 'relaxed', out);
+  }
+
+  /** What a continuation would start from, if the reachable owners lack this share of the slots. */
+  best(lackingShare: number): ReachableCopy {
+    const nowMs = this.#tools.nowMs();
+    const [copy] = this.#reachable.ranked('copyAgeMs', nowMs);
+    const [replica] = this.#reachable.ranked('replicaAgeMs', nowMs);
+    if (!copy) return { ageMs: lackingShare < 1 ? (replica?.ageMs ?? null) : null, lackingShare };
+    const ownersAgeMs = lackingShare === 0 ? replica?.ageMs : undefined;
+    return { ageMs: Math.min(copy.ageMs, ownersAgeMs ?? Infinity), lackingShare: 0 };
+  }
+
+  /** Reads the youngest reachable copy, unless the network has its majorities or the owners are far ahead of it. */
+  find(hasAllSlots: boolean, out: ReplicaOut, onFound: (copy: FoundCopy | null) => void): void {
+    const { share, missing } = this.#tools.absences.current;
+    if (share === 0) return onFound(null);
+    this.#reachable.survey(out, () => {
+      const missedMs = Math.max(...missing.map(({ sinceMs }) => sinceMs));
+      const [replica] = this.#reachable.ranked('replicaAgeMs', out.now);
+      const ownersAgeMs = replica?.ageMs ?? this.#tools.wallMs() - missedMs;
+      const copies = this.#reachable.ranked('copyAgeMs', out.now);
+      const readNext = (): void => {
+        const copy = copies.shift();
+        if (!copy) return onFound(null);
+        const isOutdated = copy.ageMs > ownersAgeMs + OUTDATED_MS;
+        if (isOutdated && hasAllSlots && replica) return onFound(null);
+        this.#reachable.read(copy.peer, content =>
+          content ? onFound({ ...content, isOutdated }) : readNext(),
+        );
+      };
+      readNext();
+    });
+  }
+
+  /** Starts, stops or deletes the copy. */
+  #review(isBlocked: boolean, out: ReplicaOut): void {
+    const { slots, placement, ring } = this.#parts;
+    const { roster } = this.#tools;
+    const owned = [...slots.parts()].filter(known => holdingReplicas(known).length > 0);
+    if (owned.length === placement.slotCount) return this.#drop(out);
+    const rank = roster.elders.findIndex(({ ref }) => ref.peer === ring.self.peer);
+    const isMember = rank >= 0 && roster.own.traits.role === 'member';
+    const isWanted = isMember && roster.placement === 'compact';
+    // While slots are blocked, the copy may be the only one.
+    if (isWanted || isBlocked) this.#wantedMs = out.now;
+    else if (this.#wantedMs + UNWANTED_MS <= out.now) return this.#drop(out);
+    if (!isWanted || this.#follower) return;
+    const isDesignated = !this.#copy && rank < placement.degree;
+    const dueMs = Math.max(this.#pausedUntilMs, isDesignated ? this.#startMs + OWNER_WAIT_MS : 0);
+    if (out.now < dueMs) return this.#alarm.setAt(dueMs, out);
+    this.#follower = new Follower(
+      this.#parts,
+      {
+        ...this.#tools,
+        onState: (table, atMs) => this.#onState(table, atMs, out),
+        onTooLarge: () => this.#pause(TOO_LARGE_MS, out),
+        hurry: () => this.#alarm.setIn(BUSY_MS, out),
+      },
+      this.table,
+    );
+  }
+
+  #onState(table: CopyTable, atMs: number, out: ReplicaOut): void {
+    const isOther = table !== this.table;
+    this.#copy = { table, atMs: Math.max(0, this.#tools.wallMs() - (out.now - atMs)) };
+    if (isOther || table.changed.size > 0) this.#store.save(this.#copy, out);
+    if (isOther) this.#show(out);
+  }
+
+  #pause(pauseMs: number, out: ReplicaOut): void {
+    this.#pausedUntilMs = out.now + pauseMs;
+    this.#drop(out);
+    this.wake(out);
+  }
+
+  #drop(out: ReplicaOut): void {
+    this.#follower?.stop();
+    this.#follower = null;
+    if (!this.#copy) return;
+    this.#copy = null;
+    this.#store.clear(out);
+    this.#show(out);
+  }
+
+  #show(out: ReplicaOut): void {
+    this.#tools.roster.mark('hasStandby', this.#copy !== null);
+    if (this.#tools.roster.placement === 'compact') out.emit({ type: 'replica.changed' });
+  }
+
+  #survey(out: ReplicaOut): void {
+    if (this.#isSurveying) return;
+    this.#isSurveying = true;
+    this.#reachable.survey(out, () => {
+      this.#isSurveying = false;
+      const youngest = (of: keyof Ages) => this.#reachable.ranked(of, out.now)[0]?.peer;
+      const told = `${youngest('copyAgeMs')} ${youngest('replicaAgeMs')}`;
+      if (told !== this.#told) out.emit({ type: 'replica.absenceChanged' });
+      this.#told = told;
+    });
+  }
+}

@@ -1,0 +1,53 @@
+import { mutantsOf, type Area } from './mutant.ts';
+
+const mutants = mutantsOf({
+  'src/core/replication/content/quorum.ts': {},
+  'src/core/replication/standby/standby.ts': {
+    'standby-copy-is-not-used-for-a-move': {
+      source: `this.#parts.apply(items, 'relaxed', out);`,
+      replacement: ``,
+      why: 'A new owner fetches all data again.',
+    },
+  },
+  'src/core/replication/standby/catch-up.ts': {
+    'standby-copy-keeps-a-deleted-value': {
+      source: `drop: keys => draft.remove(this.#isStopped ? [] : keys),`,
+      replacement: `drop: () => {},`,
+      why: 'An old copy that catches up keeps a value whose deletion the owners have forgotten.',
+    },
+  },
+  'src/core/replication/standby/recovered-state.ts': {
+    'recovery-unites-owners-and-standby-copy': {
+      source: `...owners.items.filter(({ key }) => !isOfCopy(placement.slotOf(key))),`,
+      replacement: `...owners.items,`,
+      why: 'An old owner brings back a value that the copy has deleted.',
+    },
+    'outdated-standby-copy-replaces-the-owners': {
+      source: `!copy.isOutdated || !owners.floors.has(slot);`,
+      replacement: `slot >= 0;`,
+      why: 'An old copy brings back a value that the owners have deleted.',
+    },
+  },
+  'src/core/replication/standby/feed.ts': {
+    'feed-does-not-wait-for-locks': {
+      source: `const key = isInLog ? this.#lockedKey(holders) : undefined;`,
+      replacement: `const key = this.#lockedKey([]);`,
+      why: 'A copy applies a commit without another one that was decided before it.',
+    },
+  },
+  'src/core/replication/standby/backlog.ts': {
+    'standby-copy-ignores-dependencies': {
+      source: `for (const [key, counter] of commit.needs) raise(needs, key, counter);`,
+      replacement: ``,
+      why: 'A copy has a transfer without the one whose balance it has read.',
+    },
+  },
+});
+
+export const standbyArea: Area = {
+  name: 'standby',
+  tests: ['parts', 'standby.sim', 'meeting.sim'].map(
+    name => `test/core/replication/standby/${name}.test.ts`,
+  ),
+  mutants,
+};
