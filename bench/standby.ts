@@ -7,7 +7,11 @@ const PUT_COUNT = 200;
 /** Long enough for the placement to settle, and for the first copies. */
 const SETTLE_MS = 40_000;
 
-type Case = { readonly latencyMs: number; readonly valueBytes: number; readonly uplinkKbps?: number };
+type Case = {
+  readonly latencyMs: number;
+  readonly valueBytes: number;
+  readonly uplinkKbps?: number;
+};
 
 const CASES: readonly Case[] = [
   { latencyMs: 1, valueBytes: 100 },
@@ -18,7 +22,10 @@ const CASES: readonly Case[] = [
 ];
 
 /** The mean time of a put, while an owner and a browser that is none write one value after the other. */
-function meanPutMs({ latencyMs, valueBytes, uplinkKbps }: Case, hasCopies: boolean): Promise<number> {
+function meanPutMs(
+  { latencyMs, valueBytes, uplinkKbps }: Case,
+  hasCopies: boolean,
+): Promise<number> {
   const sim = new Simulation({
     seed: 1,
     network: { latency: { type: 'uniform', minMs: 0.9 * latencyMs, maxMs: 1.1 * latencyMs } },
@@ -53,7 +60,10 @@ function meanPutMs({ latencyMs, valueBytes, uplinkKbps }: Case, hasCopies: boole
 
 /** What eight standby copies add to the time of a put among twelve simulated browsers. */
 export async function measure(): Promise<string> {
-  const rows = ['| one way | limit | value | without | with | slower by |', '|---|---|---|---|---|---|'];
+  const rows = [
+    '| one way | limit | value | without | with | slower by |',
+    '|---|---|---|---|---|---|',
+  ];
   for (const one of CASES) {
     const [withoutMs, withMs] = [await meanPutMs(one, false), await meanPutMs(one, true)];
     const cells = [

@@ -1,7 +1,25 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
 const mutants = mutantsOf({
-  'src/core/replication/content/quorum.ts': {},
+  'src/core/replication/content/register-client.ts': {
+    'standby-copy-votes-in-a-read': {
+      source: `this.#ask(key, placement.majority, 'one', deadlineMs, out, answers => {
+      if (answers.size < placement.majority) return onDone(answers, null);`,
+      replacement: `const neededCount = placement.majority - (this.#parts.standby?.()?.table ? 1 : 0);
+    this.#ask(key, neededCount, 'one', deadlineMs, out, answers => {
+      if (answers.size < neededCount) return onDone(answers, null);`,
+      why: 'Half of the owners and a copy return an old value while the other half goes on.',
+    },
+  },
+  'src/core/replication/content/learner.ts': {
+    'standby-copy-votes-as-a-cell': {
+      source: `const lesson = this.#lessonOf(known);`,
+      replacement: `const lesson = this.#lessonOf(known);
+      this.#parts.standby?.()?.seed([known.slot], out);
+      if (this.#parts.standby?.()?.table) known.view.owners.forEach((_, i) => lesson.have.add(i));`,
+      why: 'A new owner votes with its copy, which lacks the latest writes.',
+    },
+  },
   'src/core/replication/standby/standby.ts': {
     'standby-copy-is-not-used-for-a-move': {
       source: `this.#parts.apply(items, 'relaxed', out);`,

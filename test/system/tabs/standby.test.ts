@@ -20,7 +20,8 @@ describe('the standby copy of a member that is no owner', () => {
       const options = { ...withServer(lab), role: 'member' };
       const [there, here] = [await lab.launch(), await lab.launch({ profile: true })];
       const owners: Tab[] = [];
-      while (owners.length < 4) owners.push(await openPeer(there, options, await there.newContext()));
+      while (owners.length < 4)
+        owners.push(await openPeer(there, options, await there.newContext()));
       await put(owners[0]!, 'kept', 'value');
       await put(owners[0]!, 'deleted', 'value');
       const last = await openPeer(here, options);
@@ -34,7 +35,10 @@ describe('the standby copy of a member that is no owner', () => {
       await last.page.reload();
       await untilKept(last, 'kept', 'value');
       await last.evaluate(() => window.showStatus());
-      await last.page.getByText('All data has a reachable copy. The best copy has').first().waitFor();
+      await last.page
+        .getByText('All data has a reachable copy. The best copy has')
+        .first()
+        .waitFor();
       await last.page.getByRole('button', { name: 'Continue without them' }).press('Enter');
       await last.page.getByText('Continuing without the others').waitFor();
       assert.deepEqual([await get(last, 'kept'), await get(last, 'deleted')], ['value', undefined]);

@@ -22,8 +22,17 @@ function named(items: readonly Item[] | null): string[] | undefined {
 }
 
 describe('Backlog', () => {
-  function add(backlog: Backlog, id: number, nowMs: number, items: Item[], reads: [string, number][] = [], hasValues = true): void {
-    const writes = items.map(({ value, ...head }) => (hasValues ? { ...head, values: [value] } : head));
+  function add(
+    backlog: Backlog,
+    id: number,
+    nowMs: number,
+    items: Item[],
+    reads: [string, number][] = [],
+    hasValues = true,
+  ): void {
+    const writes = items.map(({ value, ...head }) =>
+      hasValues ? { ...head, values: [value] } : head,
+    );
     const entry = { number: id, id: { manager: PEER, incarnation: 1, counter: id }, reads, writes };
     backlog.add(entry, { owner: PEER, nowMs }, () => true);
   }
@@ -51,7 +60,10 @@ describe('Backlog', () => {
 
 describe('recoveredState', () => {
   const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
-  const [x, y] = [0, 1].map(slot => keys.find(key => PLACEMENT.slotOf(key) === slot)!) as [string, string];
+  const [x, y] = [0, 1].map(slot => keys.find(key => PLACEMENT.slotOf(key) === slot)!) as [
+    string,
+    string,
+  ];
   const floorsOf = (slots: number[], collected = 0) =>
     new Map(slots.map(slot => [slot, { collected, raised: collected }]));
   const copy = { items: [item(x, 1), item(y, 1)], floors: [], isOutdated: false };
@@ -91,12 +103,15 @@ describe('CopyStore', () => {
         }
       };
       const out = { persist } as unknown as ReplicaOut;
-      const load = (records = disk, of = LINEAGE) => new CopyStore(new Map(records), of).load(PLACEMENT);
+      const load = (records = disk, of = LINEAGE) =>
+        new CopyStore(new Map(records), of).load(PLACEMENT);
       const store = new CopyStore(new Map(), LINEAGE);
       const table = new CopyTable(PLACEMENT);
-      const all = ({ items }: CopyTable) => new Map(Array.from(items.all(), one => [one.item.key, one.item]));
+      const all = ({ items }: CopyTable) =>
+        new Map(Array.from(items.all(), one => [one.item.key, one.item]));
       for (let counter = 1; counter <= 50; counter++) {
-        const value = [null, Uint8Array.of(counter), new Uint8Array(5_000)][random.below(3)] ?? null;
+        const value =
+          [null, Uint8Array.of(counter), new Uint8Array(5_000)][random.below(3)] ?? null;
         table.remove([`key ${random.below(10)}`]);
         table.put([item(`key ${random.below(10)}`, counter, value)]);
         store.save({ table, atMs: counter }, out);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { isStandbyRecord } from '../../../../src/core/replication/standby/standby-key.ts';
 import type { Tabring } from '../../../../src/index.ts';
-import { untilWhole, type World } from '../../../support/world.ts';
+import { untilWhole, type World, type WorldOptions } from '../../../support/world.ts';
 import { copyOf, meet, untilCurrent, type Meeting } from './meeting.ts';
 
 const LOCAL = { consistency: 'local' } as const;
@@ -91,18 +91,36 @@ describe('standby copies', () => {
       await assert.rejects(last.get('key'), { code: 'no-majority' });
     }));
 
-  it('never vote, and never stand in for a majority', () =>
+  it('do not make a majority with half of the owners', () =>
     meet({}, async meeting => {
       const { world, rings, last } = meeting;
       await keep(meeting, 'key', 'old');
-      world.cut(last);
-      await rings[0]!.put('key', 'new');
-      await assert.rejects(last.transaction(tx => tx.get('key')));
+      world.sim.partition([[rings[2]!, rings[3]!, last].map(ring => world.sim.tabOf(ring).id)]);
+      await rings[0]!.put('key', 'new', { timeoutMs: 30_000 });
       await assert.rejects(last.get('key'));
+      await assert.rejects(last.transaction(tx => tx.get('key')));
       await assert.rejects(last.put('key', 'mine'));
-      assert.equal(last.snapshot().replicas.activeCells, 0);
       assert.equal(await last.get('key', LOCAL), 'old');
     }));
+
+  it('do not vote in a new cell before it has what they lack', () => {
+    let isFed = true;
+    const tamper: WorldOptions['tamper'] = (_, __, message) => {
+      const type = message.type === 'route.answer' ? message.payload.type : '';
+      return type === 'standby.followOk' && !isFed ? null : message;
+    };
+    return meet({ tamper }, async meeting => {
+      const { world, rings, last } = meeting;
+      await keep(meeting, 'key', 'old');
+      isFed = false;
+      await rings[0]!.put('key', 'new');
+      world.sim.crash(rings[3]!);
+      const keeper = world.sim.tabOf(last).peer!.keeper!;
+      const cells = () => keeper.slot(keeper.placement.slotOf('key'))?.cells.values() ?? [];
+      await world.until(() => [...cells()].includes('active'), 120_000);
+      assert.equal(keeper.items.version('key')?.counter, 2);
+    });
+  });
 
   it('count as none if a record is damaged', () =>
     meet({}, async meeting => {
@@ -170,7 +188,7 @@ describe('standby copies', () => {
     meet({}, async meeting => {
       const { world, rings, last } = meeting;
       await keep(meeting, 'key', 'first');
-      world.sim.tabOf(last).store.isFull = true;
+      Object.assign(world.sim.tabOf(last).store, { isFull: true, hasReserve: true });
       await rings[0]!.put('key', 'second');
       await world.until(() => !last.snapshot().standby && recordsOf(world, last).length === 0);
       await world.until(() => !last.snapshot().store.isFull);
@@ -219,7 +237,7 @@ describe('continueWithout with standby copies', () => {
       await keep(meeting, 'other', 'old');
       world.sim.crash(rings[3]!);
       await erase(meeting, 'key');
-      await world.until(() => !isOnDisk(world, last, 'key'), 60_000);
+      await world.until(() => !copyOf(world, last)?.items.get('key'), 60_000);
       await keep(meeting, 'other', 'new');
       for (const ring of rings) if (ring !== last) world.sim.crash(ring);
       const old = await world.sim.reload(rings[3]!);
