@@ -141,7 +141,7 @@ export class Learner {
   #lessonOf(known: Slot): Lesson {
     const { slot, view } = known;
     const lesson = this.#lessons.get(slot);
-    if (lesson?.epoch === view.epoch) return lesson;
+    if (lesson?.epoch === view.epoch) return this.#withoutDeparted(known, lesson);
     // Items are stored once for all cells of the slot.
     const have = new Set<number>(holdingReplicas(known));
     if (known.retained?.epoch === view.epoch - 1) {
@@ -159,6 +159,18 @@ export class Learner {
     };
     this.#lessons.set(slot, fresh);
     return fresh;
+  }
+
+  /** Does not wait for the timeout of a source that has said goodbye: the other sources may be about to leave, too. */
+  #withoutDeparted(known: Slot, lesson: Lesson): Lesson {
+    const { lastWords, post } = this.#parts;
+    if (lesson.source === null || !lastWords.hasSaidGoodbye(lesson.source)) return lesson;
+    const next = this.#nextSource(known, lesson);
+    if (next === null || post.isGone(next)) return lesson;
+    // The end of the former copy is ignored, because it names another lesson.
+    const renewed = { ...lesson, source: null, isLooking: false };
+    this.#lessons.set(known.slot, renewed);
+    return renewed;
   }
 
   /** The next source to ask; the former owner first, as this peer has most likely copied from it ahead. */

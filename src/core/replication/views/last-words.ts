@@ -66,6 +66,11 @@ export class LastWords {
     return (this.#notes.get(peer)?.incarnation ?? -1) >= incarnation;
   }
 
+  /** Whether the latest run of the peer that this one has met has ended on purpose. */
+  hasSaidGoodbye(peer: PeerId): boolean {
+    return this.hasEnded(peer, this.runOf(peer) ?? Infinity);
+  }
+
   /** The latest run of the peer that this one has met; null if none. */
   runOf(peer: PeerId): number | null {
     return this.#met.get(peer) ?? null;

@@ -149,8 +149,8 @@ export class Mover {
     const { ring, post, lastWords } = this.#parts;
     if (replicasOf(view, ring.self.peer).length > 0) return null;
     const owners = replicas.flatMap(replica => view.owners[replica] ?? []);
-    const hasEnded = (owner: PeerId): boolean =>
-      lastWords.hasEnded(owner, lastWords.runOf(owner) ?? Infinity);
-    return owners.find(owner => !post.isSuspected(owner) && !hasEnded(owner)) ?? null;
+    return (
+      owners.find(owner => !post.isSuspected(owner) && !lastWords.hasSaidGoodbye(owner)) ?? null
+    );
   }
 }

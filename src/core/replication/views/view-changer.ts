@@ -419,7 +419,12 @@ export class ViewChanger {
       for (const replica of replicasOf(change.base, owner)) {
         if (!votes(change).has(replica)) change.mute.add(replica);
       }
-      if (degree - change.mute.size >= majority || change.untilMs === Infinity) continue;
+      // A learning cell can soon vote, so a new attempt is faster than the timeout of an owner that has ended.
+      const isLost = (peer: PeerId, replica: number): boolean =>
+        change.mute.has(replica) ||
+        (!votes(change).has(replica) && this.#census?.doubts.get(peer)?.hasEnded === true);
+      const lostCount = change.mute.size > 0 ? change.base.owners.filter(isLost).length : 0;
+      if (degree - lostCount >= majority || change.untilMs === Infinity) continue;
       const remaining = this.#remaining(change);
       const isHopeless = !remaining || remaining.replicas.some(replica => change.mute.has(replica));
       if (isHopeless) this.#fail(change, out);

@@ -1,0 +1,362 @@
+import assert from 'node:assert/strict';
+import { LINGER_MS } from '../../../src/core/ring/placement-choice.ts';
+import { REPLICA_CONFIG } from '../../../src/core/replication/replica-contract.ts';
+import { seniorOf, type View } from '../../../src/core/replication/views/view.ts';
+import type { JoinOptions, Tabring } from '../../../src/index.ts';
+import { olderCores } from '../../support/older-core.ts';
+import { seedsTo } from '../../support/scale.ts';
+import { JOIN, World, type WorldOptions } from '../../support/world.ts';
+
+const { keepHalfMs, keepHalfMsMax } = REPLICA_CONFIG;
+const KEYS = Array.from({ length: 24 }, (_, i) => `k${i}`);
+
+/** People with names, each in a browser of their own. Owners are written as a sorted text, the senior in front. */
+class Meeting extends World {
+  readonly #rings = new Map<string, Tabring>();
+
+  of(name: string): Tabring {
+    return this.#rings.get(name)!;
+  }
+
+  async arrive(names: string, options: Partial<JoinOptions> = {}, clockOffsetMs = 0) {
+    for (const browser of names) {
+      const ring = await this.sim.join(
+        { ...this.joinOptions, ...options },
+        { browser, clockOffsetMs },
+      );
+      this.#rings.set(browser, ring);
+      await this.sim.sleep(200);
+    }
+  }
+
+  async reload(name: string): Promise<void> {
+    this.#rings.set(name, await this.sim.reload(this.of(name)));
+  }
+
+  /** The newest view of each slot. */
+  get views(): View[] {
+    const views: View[] = [];
+    for (const { peer } of this.sim.livePeers) {
+      for (const { slot, view } of peer?.keeper?.slots() ?? []) {
+        if (view.epoch > (views[slot]?.epoch ?? 0)) views[slot] = view;
+      }
+    }
+    return views;
+  }
+
+  get epochs(): number[] {
+    return this.views.map(({ epoch }) => epoch);
+  }
+
+  /** The different sets of owners, such as `A:ABBC`. */
+  get owners(): string {
+    const nameOf = (id: string) => [...this.#rings].find(([, ring]) => ring.id === id)?.[0];
+    const texts = this.views.map(
+      view => `${nameOf(seniorOf(view))}:${view.owners.map(nameOf).sort().join('')}`,
+    );
+    return [...new Set(texts)].join(' ');
+  }
+
+  async expect(owners: string, withinMs = 20_000): Promise<void> {
+    for (let ms = 0; ms < withinMs && this.owners !== owners; ms += 100) await this.sim.sleep(100);
+    assert.equal(this.owners, owners);
+  }
+
+  async expectRest(forMs = 60_000): Promise<void> {
+    const { epochs } = this;
+    await this.sim.sleep(forMs);
+    assert.deepEqual(this.epochs, epochs, 'cells have moved at rest');
+  }
+
+  /** Lets these people arrive, stores the keys, and waits until nothing moves. */
+  async begin(names: string): Promise<void> {
+    await this.arrive(names);
+    await Promise.all(KEYS.map(key => this.of(names.at(-1)!).put(key, key)));
+    await this.sim.sleep(20_000);
+  }
+
+  async expectData(name: string): Promise<void> {
+    const ring = this.of(name);
+    assert.deepEqual(await Promise.all(KEYS.map(key => ring.get(key))), KEYS);
+    await Promise.all(KEYS.map(key => ring.put(key, key)));
+  }
+
+  placements(names: string): string {
+    return [...new Set(names.split('').map(one => this.of(one).snapshot().placement))].join();
+  }
+}
+
+function meet(test: (meeting: Meeting) => Promise<void>, options: WorldOptions = {}) {
+  const meeting = new Meeting({ slotCount: 8, ...options });
+  return meeting.sim.drive(() => test(meeting), { withinMs: 1_800_000 });
+}
+
+describe('compact placement', () => {
+  it('gives all slots to the browsers that came first, and a newcomer changes no view', () =>
+    meet(async m => {
+      const steps = { A: 'A:AAAA', B: 'A:AABB', C: 'A:ABBC', D: 'A:ABCD' };
+      for (const [name, owners] of Object.entries(steps)) {
+        await m.arrive(name);
+        await m.expect(owners);
+      }
+      const { epochs } = m;
+      await m.arrive('EFGH');
+      await m.arrive('I', {}, -3_600_000);
+      await m.sim.sleep(90_000);
+      assert.deepEqual(m.epochs, epochs);
+      assert.equal(m.placements('ABCDEFGHI'), 'compact');
+    }));
+
+  it('links every tab to the owners, guests too', () =>
+    meet(async m => {
+      await m.begin('ABCDEFGHIJKLMNOPQRST');
+      await m.arrive('Z', { role: 'guest' });
+      await m.sim.sleep(20_000);
+      for (const name of 'EKTZ') {
+        const linked = m
+          .of(name)
+          .snapshot()
+          .links.map(({ peer }) => peer);
+        for (const owner of 'ABCD') assert.ok(linked.includes(m.of(owner).id), `${name}-${owner}`);
+      }
+    }));
+
+  it('gives the senior the cell of an owner that leaves, until nobody has left for a while', () =>
+    meet(async m => {
+      await m.begin('ABCDEFG');
+      m.sim.close(m.of('C'));
+      await m.expect('A:AABD', 1_000);
+      m.sim.close(m.of('B'));
+      await m.expect('A:AADE', 1_000);
+      await m.sim.sleep(keepHalfMs - 5_000);
+      m.sim.close(m.of('G'));
+      await m.expectRest(keepHalfMs - 1_000);
+      await m.expect('A:ADEF');
+      await m.expectRest();
+    }));
+
+  it('ends the half after its longest time, although people keep leaving', () =>
+    meet(async m => {
+      await m.begin('ABCDE');
+      m.sim.close(m.of('B'));
+      const endMs = m.sim.nowMs + keepHalfMsMax;
+      for (let visit = 0; m.sim.nowMs < endMs + 15_000; visit++) {
+        await m.arrive(String.fromCharCode(97 + visit));
+        await m.sim.sleep(keepHalfMs / 3);
+        if (m.sim.nowMs < endMs) assert.equal(m.owners, 'A:AACD');
+        m.sim.close(m.of(String.fromCharCode(97 + visit)));
+      }
+      assert.equal(m.owners, 'A:ACDE');
+    }));
+
+  it('lets the next owner take over when the senior leaves, and restores the senior after a reload', () =>
+    meet(async m => {
+      await m.begin('ABCDE');
+      m.sim.close(m.of('A'));
+      await m.expect('B:BBCD', 1_000);
+      await m.reload('A');
+      await m.expect('A:ABCD', 3_000);
+      await m.expectRest();
+    }));
+
+  it('waits for the reload of the only other browser, but not if a third one is there', () =>
+    meet(async m => {
+      await m.begin('AB');
+      m.sim.close(m.of('B'));
+      await m.expectRest(3_000);
+      await m.reload('B');
+      await m.arrive('C');
+      await m.expect('A:ABBC');
+      await m.sim.sleep(5_000);
+      m.sim.close(m.of('B'));
+      await m.expect('A:AACC', 3_000);
+    }));
+
+  it('moves nothing when an owner closes one of its two tabs', () =>
+    meet(async m => {
+      await m.begin('ABCDE');
+      await m.sim.join(JOIN, { browser: 'B' });
+      await m.sim.sleep(5_000);
+      m.sim.close(m.of('B'));
+      await m.expectRest();
+    }));
+
+  it('gives no half with an odd degree, or beside an always-on peer', async () => {
+    await meet(
+      async m => {
+        await m.begin('ABCDE');
+        m.sim.close(m.of('B'));
+        await m.expect('A:ACD', 1_500);
+      },
+      { join: { ...JOIN, replicationDegree: 3 } },
+    );
+    await meet(async m => {
+      await m.arrive('S', { role: 'always-on' });
+      await m.begin('ABC');
+      await m.expect('S:ASSS');
+      m.sim.close(m.of('A'));
+      await m.expect('S:BSSS');
+      await m.expectRest();
+    });
+  });
+
+  for (const seed of seedsTo(10)) {
+    for (const names of ['ABC', 'ABCD', 'ABCDEF']) {
+      it(`survives the crash of any one of ${names.length} members at rest (seed ${seed})`, async () => {
+        for (const victim of names.slice(0, 4)) {
+          const test = async (m: Meeting): Promise<void> => {
+            await m.begin(names);
+            m.sim.crash(m.of(victim));
+            await m.sim.sleep(10_000);
+            await m.expectData(names.replace(victim, '').at(-1)!);
+          };
+          await meet(test, { seed });
+        }
+      });
+    }
+
+    it(`lets the founder outlast a meeting after everybody has reloaded (seed ${seed})`, () =>
+      meet(
+        async m => {
+          const { sim } = m;
+          const within = (ms: number) => sim.sleep(ms * sim.random.next());
+          await m.begin('ABCDEFG');
+          await Promise.all([...'ABCDEFG'].map(one => within(2_000).then(() => m.reload(one))));
+          await m.expect('A:ABCD');
+          await sim.sleep(2_000);
+          await Promise.all(
+            [...'BCDEFG'].map(one => within(20_000).then(() => sim.close(m.of(one)))),
+          );
+          await sim.sleep(10_000);
+          await m.expectData('A');
+        },
+        { seed },
+      ));
+  }
+});
+
+describe("the role 'host'", () => {
+  for (const placement of ['auto', 'spread'] as const) {
+    const options = { join: { ...JOIN, placement } };
+    const isChief = (m: Meeting, name: string): boolean =>
+      m.owners.split(' ').every(one => one[0] === name && one.split(name).length === 4);
+
+    it(`has half of the cells, and continues when all others crash (${placement})`, () =>
+      meet(async m => {
+        await m.begin('ABCDEF');
+        await m.arrive('HI', { role: 'host' });
+        await m.until(() => isChief(m, 'H'));
+        await m.sim.sleep(20_000);
+        await m.expectRest();
+        for (const name of 'ABCDEFI') m.sim.crash(m.of(name));
+        await m.sim.sleep(15_000);
+        await m.expectData('H');
+      }, options));
+
+    it(`lets the others continue after its goodbye, and the next host takes over (${placement})`, () =>
+      meet(async m => {
+        await m.arrive('H', { role: 'host' });
+        await m.begin('ABCD');
+        m.sim.close(m.of('H'));
+        await m.sim.sleep(10_000);
+        await m.expectData('D');
+        m.of('C').setRole('host');
+        await m.until(() => isChief(m, 'C'), 60_000);
+      }, options));
+  }
+
+  it('has a majority with an odd degree, and the last cell beside an always-on peer', async () => {
+    const odd = async (m: Meeting): Promise<void> => {
+      await m.begin('ABC');
+      await m.arrive('H', { role: 'host' });
+      await m.until(() => /^(.:AHH ?)+$/.test(m.owners));
+      await m.of('H').leave();
+      await m.expectData('C');
+    };
+    await meet(odd, { join: { ...JOIN, replicationDegree: 3 } });
+    await meet(async m => {
+      await m.arrive('S', { role: 'always-on' });
+      await m.begin('AB');
+      await m.arrive('H', { role: 'host' });
+      await m.expect('S:HSSS');
+      await m.expectRest();
+    });
+  });
+});
+
+describe('the placement in effect', () => {
+  const isSpread = (m: Meeting): boolean => m.owners.includes(' ');
+
+  it('is spread while one guest asks for that, also across its reload, and is traced', () =>
+    meet(async m => {
+      await m.begin('ABCDEFGH');
+      const traced: string[] = [];
+      m.of('A').on('trace', ({ entry: { data } }) => {
+        if (data?.type === 'roster.placement') traced.push(data.placement);
+      });
+      await m.arrive('Z', { role: 'guest', placement: 'spread' });
+      await m.sim.sleep(40_000);
+      assert.equal(m.placements('ABCDEFGH'), 'spread');
+      assert.ok(isSpread(m));
+      await m.reload('Z');
+      await m.expectRest();
+      m.sim.close(m.of('Z'));
+      await m.expect('A:ABCD', LINGER_MS + 30_000);
+      await m.expectRest();
+      await m.expectData('H');
+      assert.deepEqual(traced, ['spread', 'compact']);
+    }));
+
+  it('is spread beside a guest of release 10975ca3, where a host is an ordinary member', () =>
+    meet(
+      async m => {
+        await m.arrive('H', { role: 'host' });
+        await m.begin('ABCDEF');
+        await m.arrive('Z', { role: 'guest' });
+        await m.sim.sleep(40_000);
+        assert.equal(m.placements('HABCDEF'), 'spread');
+        assert.doesNotMatch(m.owners, /HH/);
+        await m.expectRest();
+        m.sim.close(m.of('Z'));
+        await m.expect('H:ABHH', LINGER_MS + 30_000);
+        await m.expectRest();
+      },
+      { coreOf: olderCores('10975ca3', ({ profile }) => profile.browser === 'Z') },
+    ));
+
+  it('is spread above the limit of members, and compact again below half of it', () =>
+    meet(
+      async m => {
+        await m.begin('ABCDEFGHIJKL');
+        assert.equal(m.placements('ABCDEFGHIJKL'), 'compact');
+        await m.begin('M');
+        assert.equal(m.placements('ABCDEFGHIJKLM'), 'spread');
+        for (const name of 'GHIJKLM') await m.of(name).leave();
+        await m.sim.sleep(60_000);
+        assert.equal(m.placements('ABCDEF'), 'spread');
+        await m.of('F').leave();
+        await m.expect('A:ABCD', 60_000);
+      },
+      { join: { ...JOIN, config: { compactMembersMax: 12 } } },
+    ));
+
+  it('is spread when an owner is nearly full, and stays so until the whole network is half empty', () =>
+    meet(
+      async m => {
+        await m.begin('ABCDEFGHIJ');
+        const more = Array.from({ length: 136 }, (_, i) => `more${i}`);
+        await Promise.all(more.map(key => m.of('J').put(key, 1)));
+        await m.sim.sleep(60_000);
+        assert.equal(m.placements('ABCDEFGHIJ'), 'spread');
+        assert.ok(isSpread(m));
+        await Promise.all(more.splice(0, 40).map(key => m.of('J').delete(key)));
+        await m.expectRest(180_000);
+        assert.equal(m.placements('ABCDEFGHIJ'), 'spread');
+        await Promise.all(more.splice(0, 50).map(key => m.of('J').delete(key)));
+        await m.expect('A:ABCD', 180_000);
+        await m.expectRest();
+        await m.expectData('J');
+      },
+      { slotCount: 32, join: { ...JOIN, config: { replicas: { valueCountMax: 200 } } } },
+    ));
+});
