@@ -10,6 +10,9 @@ import {
 
 export const JOIN = { network: 'simulated', role: 'member' } as const;
 
+/** For tests in which keys must have different owners. */
+export const SPREAD = { ...JOIN, placement: 'spread' } as const;
+
 /** A round trip of 50 ms. */
 export const NETWORK = { latency: { type: 'uniform', minMs: 24, maxMs: 26 } } as const;
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
-import { untilWhole, withRings } from '../../support/world.ts';
+import { SPREAD, untilWhole, withRings } from '../../support/world.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `k${i}`);
 
@@ -12,7 +12,7 @@ const WRITES: Record<string, (ring: Tabring, key: string) => Promise<unknown>> =
 describe('writes that start together, just after some keys have lost their majority', () => {
   for (const [name, write] of Object.entries(WRITES)) {
     it(`commit the other keys, and leave them readable: ${name}`, () =>
-      withRings({ count: 6, degree: 3, slotCount: 16 }, async ([ring, b, c], sim) => {
+      withRings({ count: 6, degree: 3, slotCount: 16, join: SPREAD }, async ([ring, b, c], sim) => {
         await untilWhole(sim);
         const lost = [b.id, c.id];
         const healthy: string[] = [];

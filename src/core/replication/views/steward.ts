@@ -224,10 +224,13 @@ export class Steward {
 
   /** Whether owners are gone that may still come back in time. */
   #mayComeBack(slot: number, replicas: readonly number[], nowMs: number): boolean {
-    const { slots, ring, post } = this.#parts;
+    const { slots, ring, post, lastWords } = this.#parts;
     const owners = slots.view(slot)?.owners ?? [];
+    // Last words arrive a moment before their link ends.
     const isGone = (owner: PeerId | undefined) =>
-      owner !== undefined && owner !== ring.self.peer && post.isGone(owner);
+      owner !== undefined &&
+      owner !== ring.self.peer &&
+      (post.isGone(owner) || lastWords.hasSaidGoodbye(owner));
     if (!replicas.some(replica => isGone(owners[replica]))) {
       this.#goneMs.delete(slot);
       return false;
