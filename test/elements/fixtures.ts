@@ -110,3 +110,23 @@ export function replicasOf(key: string, refs: readonly PeerRef[]): ReplicaSnapsh
     return { position, owner: ownerOf(position, refs), state: 'active', version: 3 };
   });
 }
+
+/** A ring in compact placement, with the replicas of a key. An index may occur twice among the owners. */
+export function compactRing(
+  peerCount: number,
+  { owners, standby }: { readonly owners: readonly number[]; readonly standby: readonly number[] },
+): { snapshot: RingSnapshot; replicas: ReplicaSnapshot[] } {
+  const refs = randomRefs(peerCount, peerCount);
+  const ring = ringOf(refs);
+  const cellsOf = (index: number): number => 16 * owners.filter(owner => owner === index).length;
+  const members = ring.members.map((member, i) => ({
+    ...member,
+    cells: cellsOf(i),
+    ...(standby.includes(i) && { hasStandby: true as const }),
+  }));
+  const own = { ...ring.replicas, activeCells: cellsOf(0) };
+  return {
+    snapshot: { ...ring, placement: 'compact', members, replicas: own },
+    replicas: replicasOf('key', refs).map((one, j) => ({ ...one, owner: at(refs, owners[j]!) })),
+  };
+}

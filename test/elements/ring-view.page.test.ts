@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { RingSnapshot } from '../../src/api/monitoring/snapshot.ts';
 import { peerColour, peerName, RingView } from '../../src/elements/index.ts';
-import { randomRefs, randomRing, ref, replicasOf, ringOf } from './fixtures.ts';
+import { compactRing, randomRefs, randomRing, ref, replicasOf, ringOf } from './fixtures.ts';
 import { all, one, Playground, press, textOf, until, update } from './helpers.ts';
 
 type Rect = Pick<DOMRect, 'left' | 'top' | 'right' | 'bottom'>;
@@ -62,6 +62,38 @@ describe('<ring-view> drawing a snapshot', () => {
         }
       });
     }
+  }
+
+  for (const [widthPx, peerCount] of [
+    [280, 7],
+    [280, 40],
+    [900, 40],
+  ] as const) {
+    it(`marks owners and standby copies among ${peerCount} peers at ${widthPx} px, and pins replicas to their owners`, async () => {
+      page.widthPx = widthPx;
+      const owners = [5, 2, 0, 2];
+      const { snapshot, replicas } = compactRing(peerCount, { owners, standby: [1, 6] });
+      const view = await draw(snapshot, { replicas });
+      const peers = options(view);
+      const indexes = (has: (peer: SVGElement) => unknown): number[] =>
+        peers.flatMap((peer, index) => (has(peer) ? index : []));
+      for (const [part, text, expected] of [
+        ['owner', 'owns the replicas', [0, 2, 5]],
+        ['standby', 'has a standby copy', [1, 6]],
+      ] as const) {
+        expect(indexes(peer => peer.querySelector(`[part=${part}]`))).to.deep.equal(expected);
+        expect(indexes(peer => peer.ariaLabel?.includes(text))).to.deep.equal(expected);
+        expect(textOf(one(view, '.legend'))).to.include(text);
+      }
+      all<SVGElement>(view, '[part=replica]').forEach((pin, index) => {
+        const [a, b] = [pin, peers[owners[index]!]!.querySelector('.dot')!].map(each =>
+          each.getBoundingClientRect(),
+        );
+        expect(Math.hypot(a!.x - b!.x, a!.y - b!.y), `replica ${index + 1}`).to.be.below(65);
+      });
+      await update(view, { snapshot: { ...snapshot, placement: 'spread' } });
+      expect(all(view, '.kept')).to.have.length(0);
+    });
   }
 
   function shrunk({ left, right, top, bottom }: Rect): Rect {

@@ -21,6 +21,10 @@ export interface RingMember {
   readonly succ: PeerRef;
   /** Number of items of which this peer has a copy. */
   readonly items: number;
+  /** Number of its active cells. Missing if it, or a peer that passed the survey on, runs an earlier release. */
+  readonly cells?: number;
+  /** Set if it keeps a standby copy. */
+  readonly hasStandby?: true;
   /** The application's version of its page, if it was given to `join`. */
   readonly version?: string;
   /** The release of tabring that it runs. */

@@ -36,6 +36,9 @@ const member = v.object({
   pred: peerRef,
   succ: peerRef,
   items: count,
+  /** The number of its active cells. */
+  cells: v.exactOptional(count),
+  hasStandby: v.exactOptional(v.literal(true)),
   /** The version of its page, as its application names it. */
   version: v.exactOptional(versionName),
   /** The release of tabring that it runs. */

@@ -6,6 +6,7 @@ import type { RingState } from '../ring/ring-state.ts';
 import { SURVEY_MEMBERS_MAX, type SurveyMember, type SurveyVisit } from './messaging-message.ts';
 
 type OnMembers = (members: readonly SurveyMember[] | null) => void;
+type Holdings = Pick<SurveyMember, 'items' | 'cells' | 'hasStandby'>;
 type Open = {
   readonly deadlineMs: number;
   readonly onMembers: OnMembers;
@@ -31,7 +32,7 @@ const AGAIN_MS = 1_000;
 export class Survey {
   readonly #ring: RingState;
   readonly #links: LinkTable;
-  readonly #itemCount: () => number;
+  readonly #holdings: () => Holdings;
   readonly #version: string | null;
   readonly #open = new Map<number, Open>();
   #nextSurvey = 1;
@@ -39,11 +40,11 @@ export class Survey {
   constructor(
     ring: RingState,
     links: LinkTable,
-    { version, itemCount }: { readonly version: string | null; itemCount(): number },
+    { version, holdings }: { readonly version: string | null; holdings(): Holdings },
   ) {
     this.#ring = ring;
     this.#links = links;
-    this.#itemCount = itemCount;
+    this.#holdings = holdings;
     this.#version = version;
   }
 
@@ -115,7 +116,7 @@ export class Survey {
   #describe(): SurveyMember {
     const { self, pred, succ } = this.#ring;
     const version = this.#version;
-    const said = { ref: self, pred, succ, items: this.#itemCount(), release: RELEASE };
+    const said = { ref: self, pred, succ, ...this.#holdings(), release: RELEASE };
     return { ...said, ...(version && { version }) };
   }
 }

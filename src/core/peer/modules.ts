@@ -130,7 +130,11 @@ export class PeerModules {
     this.versions = new VersionWatch(version);
     this.survey = new Survey(state, this.links, {
       version,
-      itemCount: () => this.keeper?.items.size ?? 0,
+      holdings: () => ({
+        items: this.keeper?.items.size ?? 0,
+        cells: this.keeper?.cellsIn('active').length ?? 0,
+        ...(this.roster.own.traits.hasStandby && { hasStandby: true }),
+      }),
     });
     this.calls = new PeerCalls(
       {

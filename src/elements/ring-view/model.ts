@@ -50,6 +50,8 @@ export interface PeerModel {
   readonly pred: PeerRef | null;
   readonly succ: PeerRef | null;
   readonly items: number | null;
+  /** What it keeps of all keys in compact placement. Null in spread placement, where each key has its own owners. */
+  readonly keeps: 'replicas' | 'standby' | null;
   /** The application's version of its page; null if unknown. */
   readonly version: string | null;
   /** The release of tabring that it runs; null if unknown. */
@@ -130,7 +132,8 @@ export function knownRefs(
 }
 
 /** The data that a peer has reported of itself. */
-type Told = Pick<PeerModel, 'pred' | 'succ' | 'items'> & Pick<RingMember, 'version' | 'release'>;
+type Told = Pick<PeerModel, 'pred' | 'succ' | 'items'> &
+  Pick<RingMember, 'version' | 'release' | 'cells' | 'hasStandby'>;
 
 /** The members' own reports, without peers that have restarted since; this peer's data is its own. */
 function membersOf(
@@ -149,7 +152,8 @@ function membersOf(
   for (const { peer } of branches) {
     if (!byId.has(peer)) byId.set(peer, { pred: null, succ: self, items: null });
   }
-  byId.set(self.peer, { ...byId.get(self.peer), pred, succ, items: replicas.items });
+  const cells = replicas.activeCells + replicas.frozenCells;
+  byId.set(self.peer, { ...byId.get(self.peer), pred, succ, items: replicas.items, cells });
   return byId;
 }
 
@@ -186,11 +190,17 @@ function peerModel(ref: PeerRef, surroundings: Surroundings): PeerModel {
     pred: own?.pred ?? null,
     succ: own?.succ ?? null,
     items: own?.items ?? null,
+    keeps: snapshot.placement === 'compact' ? keptBy(own) : null,
     version: own?.version ?? null,
     release: own?.release ?? null,
     link: snapshot.links.find(each => each.peer === peer) ?? null,
     replicas: replicas.filter(replica => replica.owner?.peer === peer),
   };
+}
+
+function keptBy(told: Told | undefined): PeerModel['keeps'] {
+  if (told?.cells) return 'replicas';
+  return told?.hasStandby ? 'standby' : null;
 }
 
 /** Follows successors from a branch to the ring: to the first peer whose successor points back to it. */

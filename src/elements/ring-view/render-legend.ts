@@ -1,6 +1,7 @@
 import { svg, type SVGTemplateResult, type TemplateResult } from 'lit';
 import { legendOf, type LegendEntry } from '../shared/legend.ts';
 import type { RingModel } from './model.ts';
+import { KEPT_TEXTS } from './render-peers.ts';
 import type { Scene } from './scene.ts';
 import { transportOf, type Transport } from './transports.ts';
 
@@ -21,7 +22,16 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
   const hasUnconfirmed = peers.some(peer => !peer.isMember && !peer.isPassive);
   const clearedMark = svg`<circle class="cleared-mark" cx="13" cy="6" r="5"></circle>`;
   return legendOf([
-    [scene.range !== null, 'your key range', svg`<path class="range" d="M2 6H24"></path>`],
+    ...(['replicas', 'standby'] as const).map((keeps): LegendEntry => [
+      peers.some(peer => peer.keeps === keeps),
+      KEPT_TEXTS[keeps],
+      svg`<rect class="kept ${keeps}" x="8.5" y="1.5" width="9" height="9" rx="1.5"></rect>`,
+    ]),
+    [
+      scene.range !== null,
+      snapshot.placement === 'compact' ? 'your range of the ring' : 'your key range',
+      svg`<path class="range" d="M2 6H24"></path>`,
+    ],
     [hasSucc, 'successor', line('pointer succ', ARROW)],
     [
       scene.pointers.some(({ kind }) => kind === 'pred'),

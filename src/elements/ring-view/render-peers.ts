@@ -11,6 +11,8 @@ import type { PeerShape, Scene } from './scene.ts';
 import type { Stage } from './stage.ts';
 import { transportOf } from './transports.ts';
 
+export const KEPT_TEXTS = { replicas: 'owns the replicas', standby: 'has a standby copy' } as const;
+
 export interface PeerOptions {
   readonly stage: Stage;
   readonly active: PeerId | undefined;
@@ -42,9 +44,10 @@ export function renderPeers(
 }
 
 function renderPeer(
-  { peer, centre, radius }: PeerShape,
+  shape: PeerShape,
   { active, reachable, pinned, place }: PeerOptions & { readonly place: string },
 ): SVGTemplateResult {
+  const { peer, centre, radius } = shape;
   const id = peer.ref.peer;
   const classes = {
     peer: true,
@@ -77,6 +80,7 @@ function renderPeer(
       <circle class="dot" r=${show(radius)}></circle>
       ${peer.isSelf ? svg`<circle class="eye" r=${show(radius * 0.38)}></circle>` : nothing}
       ${renderHeld(peer, radius)}
+      ${renderKept(shape)}
     </g>
   </g>`;
 }
@@ -84,6 +88,19 @@ function renderPeer(
 /** Set as a property, because a strict content security policy blocks the `style` attribute. */
 export function ownColour(peer: PeerId): string {
   return `--_own: ${peerColour(peer)}`;
+}
+
+/** Renders a square on the inner side of the dot: filled for an owner, and hollow for a standby copy. */
+function renderKept({
+  peer: { keeps },
+  centre,
+  mark,
+}: PeerShape): SVGTemplateResult | typeof nothing {
+  if (keeps === null || mark === null) return nothing;
+  const [x, y] = [mark.centre.x - centre.x - mark.radius, mark.centre.y - centre.y - mark.radius];
+  const side = show(2 * mark.radius);
+  return svg`<rect class="kept ${keeps}" part=${keeps === 'replicas' ? 'owner' : 'standby'}
+    x=${show(x)} y=${show(y)} width=${side} height=${side} rx="1.5"></rect>`;
 }
 
 /** Renders a circle with one segment for each replica that the peer owns, in the replica's colour. */
@@ -128,9 +145,10 @@ export function describePeer(peer: PeerModel): string {
   ].join(', ');
 }
 
-/** The relations of a peer to this one. */
+/** What a peer keeps, and its relations to this one. */
 export function rolesOf(peer: PeerModel): string[] {
   return [
+    ...(peer.keeps ? [KEPT_TEXTS[peer.keeps]] : []),
     ...(peer.isSucc ? ['your successor'] : []),
     ...(peer.isPred ? ['your predecessor'] : []),
     ...(peer.isFinger ? ['finger'] : []),

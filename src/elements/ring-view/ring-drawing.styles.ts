@@ -212,6 +212,16 @@ export const drawing = css`
     fill: color-mix(in srgb, var(--_colour) 45%, var(--_surface));
   }
 
+  .kept {
+    fill: var(--_ink);
+    stroke: var(--_ink);
+    stroke-width: 1.5;
+  }
+
+  .kept.standby {
+    fill: var(--_surface);
+  }
+
   .unconfirmed .dot {
     fill: var(--_surface);
   }

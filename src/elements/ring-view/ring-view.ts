@@ -39,7 +39,8 @@ const NAME_LENGTH = 5;
 
 /**
  * Draws a ring as one peer sees it: all peers on the circle by position, the pointers between neighbours, this peer's
- * links with their transport, its fingers and range, and the replicas of one key. Branches are drawn off the circle with the pointer to their
+ * links with their transport, its fingers and range, and the replicas of one key. In compact placement it marks the owners of
+ * the replicas, and the peers with a standby copy. Branches are drawn off the circle with the pointer to their
  * successor, and suspected peers are marked. Lost peers that are remembered for a merge are on a circle of their own
  * inside, from which a merge brings them back.
  *
@@ -59,6 +60,8 @@ const NAME_LENGTH = 5;
  * @csspart link - A link that is not a routing shortcut.
  * @csspart transport - The name of a link's transport, where there is room for it.
  * @csspart strand - The inner circle of lost peers that are remembered for a merge.
+ * @csspart owner - The mark of a peer that owns the replicas, in compact placement.
+ * @csspart standby - The mark of a peer that has a standby copy.
  * @csspart replica - The pin of one replica of the key.
  * @csspart details - The panel about one peer.
  * @csspart facts - The disclosure with the technical details of that peer.

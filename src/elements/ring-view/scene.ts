@@ -27,6 +27,8 @@ export interface PeerShape {
   readonly outPx: number;
   readonly centre: Point;
   readonly radius: number;
+  /** The square on the inner side of the dot that shows what the peer keeps; its radius is half of its side. */
+  readonly mark: Disc | null;
 }
 
 /** A pointer between two neighbours, along the circle. */
@@ -49,7 +51,7 @@ export interface ChordShape {
   readonly arrow: string | null;
 }
 
-/** One replica of the shown key: a pin at its position, and a line to the peer that owns it. */
+/** One replica of the shown key: a pin at its position or beside its owner, and a line to that owner. */
 export interface ReplicaShape {
   readonly replica: KeyReplica;
   readonly angle: number;
@@ -124,6 +126,9 @@ export function branchOutPx(depth: number, branchPx: number): number {
   return 2 * branchPx * (1 - 0.5 ** depth);
 }
 
+/** Distance along the orbit from an owner to its first pin, which leaves room for its name. */
+const PIN_ASIDE_PX = 32;
+
 /** Computes every shape of the drawing. */
 export function composeScene(model: RingModel, options: SceneOptions): Scene {
   const { stage, places } = options;
@@ -131,20 +136,32 @@ export function composeScene(model: RingModel, options: SceneOptions): Scene {
     const at = places.get(peer.ref.peer);
     const { angle, outPx } = at ?? { angle: angleOf(peer.ref.position), outPx: 0 };
     const centre = pointAt(angle, stage.radiusPx + outPx);
-    return { peer, angle, outPx, centre, radius: dotRadius(peer, stage) };
+    const radius = dotRadius(peer, stage);
+    const half = Math.min(10, 3 + radius) / 2;
+    const markCentre = pointAt(angle, stage.radiusPx + outPx - radius - 6 - 1.4 * half);
+    const mark = peer.keeps && { centre: markCentre, radius: half };
+    return { peer, angle, outPx, centre, radius, mark };
   });
   const toShown = warp(
     model.peers.map(peer => angleOf(peer.ref.position)),
     peers.map(({ angle }) => angle),
   );
   const byId = new Map(peers.map(shape => [shape.peer.ref.peer, shape]));
-  const replicas = model.replicas.map(replica => replicaShape(replica, { toShown, byId, stage }));
+  const isCompact = model.snapshot.placement === 'compact';
+  const pins = isCompact ? pinsBesideOwners(model, { byId, stage }) : undefined;
+  const replicas = model.replicas.map(replica =>
+    replicaShape(replica, pins?.get(replica), { toShown, byId, stage }),
+  );
   const links = chords(model, byId);
   return {
     peers,
     pointers: peers.flatMap(shape => pointers(shape, { peers, byId, stage })),
     chords: links,
-    transports: placeTransportTags(links, peers, options),
+    transports: placeTransportTags(
+      links,
+      [...peers, ...peers.flatMap(({ mark }) => mark ?? [])],
+      options,
+    ),
     range: range(model, { byId, stage }),
     strandPx: model.peers.some(peer => peer.isPassive) ? stage.radiusPx - stage.strandPx : null,
     replicas,
@@ -263,14 +280,46 @@ function range({ self, snapshot }: RingModel, { byId, stage }: Setting): string 
   return arcPath(end.angle - span, span, stage.radiusPx);
 }
 
+function orbitOf(stage: Stage): number {
+  return stage.radiusPx + stage.dotPx + stage.orbitPx;
+}
+
+/**
+ * The angles of the pins in compact placement, where a replica's position says nothing about its owner. Each pin stands
+ * before its owner, and before other pins that are in its way.
+ */
+function pinsBesideOwners(
+  { replicas }: RingModel,
+  { byId, stage }: Setting,
+): Map<KeyReplica, number> {
+  const orbit = orbitOf(stage);
+  const step = (2 * stage.pinPx + 2) / orbit;
+  const owned = replicas.flatMap(replica => {
+    const owner = replica.owner && byId.get(replica.owner.peer);
+    return owner ? [{ replica, first: owner.angle - PIN_ASIDE_PX / orbit }] : [];
+  });
+  const angles = new Map<KeyReplica, number>();
+  const isTaken = (angle: number): boolean =>
+    [...angles.values()].some(other => normalise(other - angle + 0.9 * step) < 1.8 * step);
+  for (const { replica, first } of owned.reverse().sort((a, b) => b.first - a.first)) {
+    let angle = first;
+    for (let i = 0; i < 2 * replicas.length && isTaken(angle); i++) angle -= step;
+    angles.set(replica, angle);
+  }
+  return angles;
+}
+
+/** `beside`: the angle of the pin, if it is not at the replica's position. */
 function replicaShape(
   replica: KeyReplica,
+  beside: number | undefined,
   { toShown, byId, stage }: Setting & { readonly toShown: (angle: number) => number },
 ): ReplicaShape {
-  const angle = toShown(angleOf(replica.position));
-  const orbit = stage.radiusPx + stage.dotPx + stage.orbitPx;
+  const angle = beside ?? toShown(angleOf(replica.position));
+  const orbit = orbitOf(stage);
   const owner = replica.owner && byId.get(replica.owner.peer);
-  const stem = { from: pointAt(angle, stage.radiusPx - 4), to: pointAt(angle, orbit) };
+  const from = pointAt(angle, beside === undefined ? stage.radiusPx - 4 : orbit);
+  const stem = { from, to: pointAt(angle, orbit) };
   const shape = { replica, angle, pin: pointAt(angle, orbit + stage.pinPx - 2), stem };
   if (!owner) return { ...shape, lead: null, span: 0 };
   // Along the orbit to the owner, then down to its dot.
@@ -284,11 +333,11 @@ function replicaShape(
 function priority(peer: PeerModel, active: PeerId | undefined): number {
   if (peer.ref.peer === active) return 6;
   if (peer.isSelf) return 5;
-  if (peer.replicas.length > 0) return 4;
+  if (peer.replicas.length > 0 || peer.keeps === 'replicas') return 4;
   if (peer.isSuspected || peer.isBranch || peer.isMergedWith) return 3;
   if (peer.isPassive) return 0;
   if (peer.isSucc || peer.isPred) return 2;
-  return peer.isFinger ? 1 : 0;
+  return peer.isFinger || peer.keeps ? 1 : 0;
 }
 
 /** Distance from a dot to its label, which must not touch the marks around the dot. */
@@ -328,7 +377,7 @@ function labels(
   { stage, active }: SceneOptions,
 ): PlacedLabel<PeerModel>[] {
   const { widthPx, heightPx, fontPx } = stage;
-  const orbit = stage.radiusPx + stage.dotPx + stage.orbitPx;
+  const orbit = orbitOf(stage);
   const obstacles: Disc[] = [
     ...peers,
     ...replicas.map(({ pin }) => ({ centre: pin, radius: stage.pinPx })),
