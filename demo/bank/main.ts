@@ -27,7 +27,7 @@ function setUsable(isUsable: boolean): void {
 
 function start(): void {
   const query = new URLSearchParams(location.search);
-  const peer = joinPage('bank');
+  const peer = joinPage('bank', { placement: 'spread' });
   linkToOthers();
   find('#automatic', HTMLInputElement).checked = query.has('automatic');
   find('#from', HTMLSelectElement).append(...ACCOUNTS.map(option));

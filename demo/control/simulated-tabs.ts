@@ -6,7 +6,7 @@ import { startTab } from './managed-tab.ts';
 import { Room } from './room.ts';
 
 const ZONES = ['europe/office', 'europe/home', 'america/office', 'asia/home'];
-const JOIN = { network: 'simulated', role: 'member' } as const;
+const JOIN = { network: 'simulated', role: 'member', placement: 'spread' } as const;
 const JOIN_BATCH = 100;
 const HEAD_START_MS = 1_000;
 const SLICE_MS = 20;

@@ -1,4 +1,4 @@
-import type { Tabring } from 'tabring';
+import type { JoinOptions, Tabring } from 'tabring';
 import { peerColour, peerName, RingStatusElement, TabRing } from 'tabring/elements';
 import { pageOptions, type PageOptions } from './address.ts';
 import { find } from './find.ts';
@@ -25,11 +25,17 @@ export function showPeer(ring: Tabring): void {
   followVersions(ring);
 }
 
-/** Starts the frame, and joins with the page's `<tab-ring>`. Its events fire after this function has returned. */
-export function joinPage(defaultNetwork: string): TabRing {
+/**
+ * Starts the frame, and joins with the page's `<tab-ring>`. Its events fire after this function has returned. Pages that
+ * show how the ring works ask for spread placement: by default one tab would hold all replicas of its browser.
+ */
+export function joinPage(
+  defaultNetwork: string,
+  more: Pick<JoinOptions, 'placement'> = {},
+): TabRing {
   const options = pageOptions(defaultNetwork);
   const element = find('tab-ring', TabRing);
   startFrame(options);
   element.addEventListener('ringready', ({ ring }) => showPeer(ring));
-  return Object.assign(element, options);
+  return Object.assign(element, options, more);
 }

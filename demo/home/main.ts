@@ -9,7 +9,7 @@ import { showTogether } from './together.ts';
 const LIST_KEY = 'demo/keys';
 const FIRST_KEYS = ['greeting'];
 
-const element = joinPage('demo');
+const element = joinPage('demo', { placement: 'spread' });
 const view = find('ring-view', RingView);
 const store = find('ring-store', RingStore);
 const fallback = find('.fallback', HTMLElement);
