@@ -19,7 +19,8 @@ import {
 } from '../../../src/simulation/index.ts';
 import { withOnly } from '../policy.ts';
 
-export const JOIN = { network: 'managed', role: 'member' } as const;
+/** The loops for replicas have the most to do in spread placement. */
+export const JOIN = { network: 'managed', role: 'member', placement: 'spread' } as const;
 
 export interface ManagedTab {
   readonly ring: Tabring;

@@ -4,10 +4,12 @@ import {
   ManagedTabs,
   type TabOptions,
 } from '../../../../bench/management/simulated/managed-tabs.ts';
+import { RestWatch } from '../../../../src/simulation/index.ts';
 import { SPACE } from '../../../../src/index.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
 import { codeOf } from '../../../support/errors.ts';
 import { long } from '../../../support/scale.ts';
+import { untilWhole } from '../../../support/world.ts';
 import { runStorm } from './storm.ts';
 
 describe('the balance loop', () => {
@@ -70,6 +72,54 @@ describe('the reliability loop', () => {
       expect(await world.until(() => roles() === 'guest,member,member', 70_000)).to.equal(true);
       const [first, second] = world.actions('reliability');
       expect(second!.simMs - first!.simMs).to.be.above(5_000);
+    });
+  });
+});
+
+describe('the loops in compact placement', () => {
+  const COMPACT = { placement: 'auto' } as const;
+
+  it('move no tab and no cell, although four of seven members have all the load', () => {
+    const policy = { balance: { bytesMin: 1_000, quietMs: 0 }, reliability: {}, rejuvenation: {} };
+    const world = new ManagedTabs({ seed: 1 }, policy);
+    return world.run(async () => {
+      const tabs = await world.openAll(7, () => ({ join: COMPACT }));
+      // In spread placement, these positions would need several moves.
+      for (const [i, { ring }] of tabs.slice(1).entries()) {
+        await ring.relocate((tabs[0]!.ring.position + ((i + 1) * SPACE) / 64) % SPACE);
+      }
+      const write = (i: number) => tabs[i % 7]!.ring.put(`key ${i % 128}`, 'x'.repeat(100));
+      await Promise.all(Array.from({ length: 128 }, (_, i) => write(i)));
+      await untilWhole(world.sim);
+      const cells = tabs.map(({ ring }) => ring.snapshot().replicas.activeCells);
+      expect(cells).to.eql([16, 16, 16, 16, 0, 0, 0]);
+      const rest = new RestWatch(world.sim);
+      world.hurry();
+      await world.timeCalls({ everyMs: 1_000, forMs: 30_000 }, write);
+      expect(world.decisions).to.eql([]);
+      expect(rest.faults()).to.eql([]);
+    });
+  });
+
+  it('demote a pausing owner, which regains its cells later, but never a host', () => {
+    const world = new ManagedTabs({ seed: 1 }, { reliability: { returnMs: 10_000 } });
+    return world.run(async () => {
+      const tabs = await world.openAll(6, i => ({
+        join: { ...COMPACT, role: i === 5 ? 'host' : 'member' },
+      }));
+      const [owner, host] = [tabs[1]!.ring, tabs[5]!.ring];
+      const cells = () => [owner, host].map(ring => ring.snapshot().replicas.activeCells).join();
+      world.hurry();
+      for (let i = 0; i < 14 && owner.role !== 'guest'; i++) {
+        for (const ring of [host, owner]) {
+          world.sim.pause(ring, 1_500);
+          await world.sim.sleep(2_500);
+        }
+      }
+      expect(await world.until(() => cells() === '0,32', 8_000)).to.equal(true);
+      expect(await world.until(() => cells() === '16,32', 60_000)).to.equal(true);
+      const targets = new Set(world.actions('reliability').map(({ tab }) => tab));
+      expect([...targets]).to.eql([owner.id]);
     });
   });
 });
@@ -145,9 +195,11 @@ describe('the rejuvenation loop', () => {
 });
 
 describe('all built-in loops', () => {
-  for (const seed of [1, 2, 3, 4, 5, 6]) {
+  for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
     long(it)(`keep the data right in a storm, and come to rest (seed ${seed})`, async () => {
-      const { violations, counts } = await runStorm(seed);
+      const { violations, counts } = await runStorm(seed, {
+        placement: seed > 6 ? 'auto' : 'spread',
+      });
       expect(violations).to.eql([]);
       for (const name of ['faults', 'writes', 'orders', 'cachedReads', 'upkeep']) {
         expect(counts[name], name).to.be.above(0);

@@ -15,6 +15,7 @@ import {
 import type { PolicyPatch } from '../../../../src/services/management/index.ts';
 import { refTo } from '../../../../src/services/objects/index.ts';
 import { FAULT_KINDS, type Random } from '../../../../src/simulation/index.ts';
+import type { Placed } from '../../../support/placement.ts';
 import { Storm, type StormReport } from '../../../support/storm.ts';
 
 const KEY_COUNT = 32;
@@ -44,9 +45,13 @@ const POLICY: PolicyPatch = {
  */
 export async function runStorm(
   seed: number,
-  { isShort = false, log }: { isShort?: boolean; log?: (line: string) => void } = {},
+  {
+    isShort = false,
+    log,
+    placement = 'spread',
+  }: Placed & { isShort?: boolean; log?: (line: string) => void } = {},
 ): Promise<StormReport> {
-  const join = { ...JOIN, timeoutMs: 300_000 };
+  const join = { ...JOIN, placement, timeoutMs: 300_000 };
   const storm = new Storm(seed, { slotCount: 16, hasOneNetwork: true, join });
   const world = new ManagedTabs(storm.sim, POLICY);
   const shop = new ShopWork(storm, world);

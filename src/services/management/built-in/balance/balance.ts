@@ -88,6 +88,8 @@ function detectorOf(
     const of = (column: string): number => numberIn(context.result.rows[0], column);
     const nowMs = ring.environment.now();
     if (of('tags') !== seen.tags) seen = { tags: of('tags'), sinceMs: nowMs };
+    // Compact placement puts all load on a few owners on purpose, and no position changes that.
+    if (ring.snapshot().placement === 'compact') return { value: 1, detail: null };
     const counts = {
       bytes: of('bytesMean') >= bytesMin,
       rate: of('rateMean') >= requestsPerSecondMin,

@@ -188,7 +188,15 @@ class Tab {
     );
     const browser = shortId(this.#kit.metrics().browser ?? '');
     const { role = 'guest' } = ring.snapshot();
-    return [browser, role, ring.position, isNewcomer, pauses, standby, asked];
+    return [
+      browser,
+      ring.role === 'host' ? 'host' : role,
+      ring.position,
+      isNewcomer,
+      pauses,
+      standby,
+      asked,
+    ];
   }
 
   #testimony(): Pick<Testimony, 'pauses' | 'incidents' | 'standby' | 'isNewcomer'> {
@@ -207,7 +215,9 @@ class Tab {
 
   apply({ type, position: target }: Command): void {
     if (type === 'demote') return this.standby.demote();
-    if (target === null) return this.standby.promote();
+    // In compact placement, the position does not decide which replicas a tab gets.
+    const isCompact = this.#kit.ring.snapshot().placement === 'compact';
+    if (target === null || isCompact) return this.standby.promote();
     this.#parts.interruptions.start('reliability', async () => {
       await this.#kit.ring.relocate(target);
       this.standby.promote();

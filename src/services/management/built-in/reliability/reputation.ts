@@ -54,7 +54,7 @@ export function roleChanges(
   all: readonly Testimony[],
   { degree, incidentsMax }: { readonly degree: number; readonly incidentsMax: number },
 ): RoleChange[] {
-  const members = all.filter(({ role }) => role === 'member' || role === 'always-on');
+  const members = all.filter(({ role }) => ['member', 'host', 'always-on'].includes(role));
   const isNeeded = members.length < degree;
   const promotions = all
     .filter(

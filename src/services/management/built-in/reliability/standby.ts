@@ -39,7 +39,7 @@ export class Standby {
 
   demote(): void {
     const { role, environment } = this.#ring;
-    if (role === 'guest' || role === 'always-on') return;
+    if (role === 'guest' || role === 'host' || role === 'always-on') return;
     this.#former = role;
     this.#demotions.add(1, environment.now());
     this.#ring.setRole('guest');

@@ -1,0 +1,27 @@
+import type { JoinOptions } from '../../src/index.ts';
+import { cellFaults, HEAL_MS_MAX, RestWatch, type Simulation } from '../../src/simulation/index.ts';
+
+/** The option of a storm that runs in either placement. */
+export type Placed = { readonly placement?: NonNullable<JoinOptions['placement']> };
+
+/** Longer than the times after which placement acts by itself: the senior's half, and the end of spread placement. */
+export const REST_MS = 45_000;
+
+/** Waits until all probations are over and the replicas are in place. Returns what is wrong then, or moves later. */
+export async function restFaults(sim: Simulation): Promise<string[]> {
+  const faults = (): string[] => [
+    ...sim.members
+      .filter(
+        ({ peer, profile }) => profile.isLasting && peer?.roster.own.traits.role === 'probation',
+      )
+      .map(({ id }) => `${id} is on probation`),
+    ...cellFaults(sim),
+  ];
+  for (let waitedMs = 0; faults().length > 0; waitedMs += 1_000) {
+    if (waitedMs >= HEAL_MS_MAX) return faults();
+    await sim.sleep(1_000);
+  }
+  const watch = new RestWatch(sim);
+  await sim.sleep(REST_MS);
+  return [...watch.faults(), ...faults()];
+}
