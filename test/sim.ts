@@ -1,6 +1,7 @@
 // `npm run sim`: runs the storm of a layer, or passes its arguments to the simulator's own command.
 import { integer, named, parseArguments, runCommand, UsageError } from '../scripts/arguments.ts';
 import type { SimulationOptions } from '../src/simulation/index.ts';
+import type { Placed } from './support/placement.ts';
 import type { StormReport } from './support/storm.ts';
 
 const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
@@ -10,6 +11,7 @@ and --count the number of seeds (1). The layers and their options:
 
   transactions      the workloads append, bank, set and range in turn, on 5 to 7 peers
     --older         every second peer runs the core of release 0.3.0
+    --placement P   auto or spread; some seeds then have peers of release 0.4.0, or change the placement
   collections       rows, splits and a new index
     --older         every second tab runs the core of release 0.3.0
     --rows N        no faults, but 1,000 to 1,000,000 rows, and what calls cost among them
@@ -27,9 +29,12 @@ and --count the number of seeds (1). The layers and their options:
     --without STEP  the controls: leave out fence, drain or former-items, so that seeds fail
     --explore       seeds 1 to 720 are the cases of one goodbye, view change, crash or pause at each message
   month             a team's month, in which the always-on peer and the signaling server restart
+    --placement P   auto (default) or spread; some seeds have tabs of release 0.4.0, or change the placement
+    --no-peer       there is no always-on peer, and each day is a meeting that ends together
     --no-mark       the control: the server does not know of the always-on peer, so every seed fails
     --log           print each arrival, departure, restart and failed call
   management        a shop with all built-in loops on
+    --placement P   auto or spread (default)
     --short         end 25 s after the last fault, without the check that the loops come to rest
     --verbose       print every decision
 
@@ -41,13 +46,22 @@ const COMMON = { seed: text, count: text, help: flag };
 const FLAGS = {
   ring: flag,
   'no-mark': flag,
+  'no-peer': flag,
   log: flag,
   short: flag,
   verbose: flag,
   explore: flag,
   older: flag,
 };
-const OPTIONS = { ...COMMON, ...FLAGS, control: text, rows: text, thousands: text, without: text };
+const OPTIONS = {
+  ...COMMON,
+  ...FLAGS,
+  control: text,
+  placement: text,
+  rows: text,
+  thousands: text,
+  without: text,
+};
 
 type Values = ReturnType<typeof parseArguments<{ options: typeof OPTIONS }>>['values'];
 
@@ -60,11 +74,19 @@ async function coresOf({ older }: Values): Promise<Pick<SimulationOptions, 'core
   return older ? { coreOf: (await import('./support/older-core.ts')).withOlderCores } : {};
 }
 
+function placementOf({ placement }: Values): Placed {
+  const known = { auto: 'auto', spread: 'spread' } as const;
+  return placement === undefined ? {} : { placement: named('--placement', known, placement) };
+}
+
 const LAYERS: Readonly<Record<string, Layer>> = {
   transactions: {
-    options: ['older'],
+    options: ['older', 'placement'],
     run: async (seed, values) =>
-      (await import('./core/transaction/storm.ts')).runStorm(seed, await coresOf(values)),
+      (await import('./core/transaction/storm.ts')).runStorm(seed, {
+        ...placementOf(values),
+        ...(await coresOf(values)),
+      }),
   },
   collections: {
     options: ['rows', 'older'],
@@ -127,17 +149,26 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     },
   },
   month: {
-    options: ['no-mark', 'log'],
-    async run(seed, { 'no-mark': hasNoMark, log }) {
+    options: ['no-mark', 'no-peer', 'placement', 'log'],
+    async run(seed, values) {
+      const { 'no-mark': hasNoMark, 'no-peer': hasNoPeer, log } = values;
+      const options = { ...placementOf(values), ...(log && { log: console.log }) };
+      if (hasNoPeer && hasNoMark) throw new UsageError('--no-mark needs the always-on peer');
+      if (hasNoPeer) return (await import('./system/month/meetings.ts')).runMeetings(seed, options);
       const { runMonth } = await import('./system/month/storm.ts');
-      return runMonth(seed, { hasMark: !hasNoMark, ...(log && { log: console.log }) });
+      return runMonth(seed, { hasMark: !hasNoMark, ...options });
     },
   },
   management: {
-    options: ['short', 'verbose'],
-    async run(seed, { short = false, verbose }) {
+    options: ['short', 'verbose', 'placement'],
+    async run(seed, values) {
+      const { short = false, verbose } = values;
       const { runStorm } = await import('./services/management/built-in/storm.ts');
-      return runStorm(seed, { isShort: short, ...(verbose && { log: console.log }) });
+      return runStorm(seed, {
+        isShort: short,
+        ...placementOf(values),
+        ...(verbose && { log: console.log }),
+      });
     },
   },
 };
@@ -148,6 +179,7 @@ async function runSeeds(name: string, layer: Layer, values: Values): Promise<voi
   const flags = Object.keys(FLAGS).flatMap(option => (option in values ? `--${option}` : []));
   if (values.without !== undefined) flags.push('--without', values.without);
   if (values.control !== undefined) flags.push('--control', values.control);
+  if (values.placement !== undefined) flags.push('--placement', values.placement);
   const failedSeeds: number[] = [];
   const sums: Record<string, number> = {};
   for (let seed = first; seed < first + runs; seed++) {

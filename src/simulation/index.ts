@@ -95,6 +95,7 @@ export { LossGuard } from './faults/loss-guard.ts';
 export { RegisterHistory, type Outcome, type Recorded } from './checkers/register-history.ts';
 export { RegisterWorkload, type RegisterOptions } from './verify/workloads/register-workload.ts';
 export { cellFaults, replicaFaults, transactionFaults } from './checkers/replica-checks.ts';
+export { RestWatch } from './checkers/rest-watch.ts';
 export { ReplicaWatch, type KeptSlot } from './checkers/replica-watch.ts';
 export { BroadcastWorkload } from './verify/workloads/broadcast-workload.ts';
 export {

@@ -1,18 +1,28 @@
 import { seniorOf, type View } from '../../core/replication/views/view.ts';
-import { isEligible, type Card } from '../../core/ring/traits.ts';
+import { compareAges, isEligible, type Card, type PlacementMode } from '../../core/ring/traits.ts';
 
 /**
  * Checks views at rest against the rules of placement, given the cards of all present peers. It counts cells and
  * shares no code with the planner.
  */
 export class PlacementCheck {
+  /** Compact unless a present peer asks for spread placement, or runs an earlier release. */
+  readonly placement: PlacementMode;
   readonly #cards: ReadonlyMap<string, Card>;
   readonly #alwaysOn: readonly string[];
   readonly #members: readonly string[];
   readonly #onProbation: readonly string[];
+  /** The browser of the host that counts. */
+  readonly #host: string | null;
 
   constructor(present: readonly Card[]) {
-    const eligible = present.filter(({ traits }) => isEligible(traits));
+    const eligible = present
+      .filter(({ traits }) => isEligible(traits))
+      .sort((a, b) => compareAges(a.traits, b.traits));
+    const wishes = present.map(({ traits }) => traits.placement);
+    this.placement = wishes.every(wish => wish === 'compact') ? 'compact' : 'spread';
+    const host = wishes.includes(undefined) ? null : eligible.find(({ traits }) => traits.isHost);
+    this.#host = host?.traits.browser ?? null;
     const browsersOf = (role: string): string[] => [
       ...new Set(eligible.filter(one => one.traits.role === role).map(one => one.traits.browser)),
     ];
@@ -28,8 +38,55 @@ export class PlacementCheck {
     const owners = view.owners.flatMap(owner => this.#cards.get(owner) ?? []);
     const stranger = view.owners.find(owner => !this.#cards.has(owner));
     if (stranger) return `${stranger} is absent or a guest`;
-    const fault = this.#alwaysOn.length > 0 ? this.#ruleOfAlwaysOn(owners) : this.#rules(owners);
-    return fault ?? this.#ruleOfTabs(owners) ?? this.#ruleOfSenior(view, owners);
+    const keeper = owners.find(({ traits }) => traits.keepsHalf);
+    if (keeper) return `${keeper.ref.peer} still keeps half of the cells`;
+    const hasAlwaysOn = this.#alwaysOn.length > 0;
+    if (this.#host !== null && !hasAlwaysOn) return this.#ruleOfHost(view, owners);
+    return (
+      (hasAlwaysOn ? this.#ruleOfAlwaysOn(owners) : this.#rules(owners)) ??
+      this.#ruleOfAge(owners) ??
+      this.#ruleOfTabs(owners) ??
+      this.#ruleOfSenior(view, owners)
+    );
+  }
+
+  #ruleOfHost(view: View, owners: readonly Card[]): string | null {
+    const isHost = ({ traits }: Card): boolean =>
+      traits.isHost === true && traits.browser === this.#host;
+    const others = owners.filter(owner => !isHost(owner));
+    const isAlone = [...this.#cards.values()].every(isHost);
+    const [count, due] = [
+      owners.length - others.length,
+      Math.ceil(owners.length / (isAlone ? 1 : 2)),
+    ];
+    if (count !== due) return `the host owns ${count} cells, expected ${due}`;
+    if (owners.length % 2 === 0 && others.some(({ ref }) => ref.peer === seniorOf(view))) {
+      return 'the host is not the senior';
+    }
+    const browserCount = new Set([...this.#members, ...this.#onProbation]).size;
+    const fault = browserCount > 1 ? unevenness(browsersIn(others), browserCount - 1) : null;
+    return fault ?? this.#ruleOfAge(owners);
+  }
+
+  /** In compact placement, the owners of each role are the browsers that joined first. A host may be younger. */
+  #ruleOfAge(owners: readonly Card[]): string | null {
+    if (this.placement !== 'compact') return null;
+    const owning = new Set(browsersIn(owners));
+    for (const byAge of [this.#alwaysOn, [...this.#members, ...this.#onProbation]]) {
+      const passed = byAge.findIndex(browser => !owning.has(browser));
+      const younger = byAge
+        .slice(passed)
+        .find(one => owning.has(one) && !this.#isPreferred(one, byAge));
+      if (passed >= 0 && younger) return `${younger} owns a cell instead of ${byAge[passed]}`;
+    }
+    return null;
+  }
+
+  /** Whether the browser has a claim to a cell that does not depend on its place in this list. */
+  #isPreferred(browser: string, byAge: readonly string[]): boolean {
+    if (byAge === this.#alwaysOn) return false;
+    const isTwice = this.#members.includes(browser) && this.#onProbation.includes(browser);
+    return browser === this.#host || isTwice || this.#alwaysOn.includes(browser);
   }
 
   #ruleOfAlwaysOn(owners: readonly Card[]): string | null {
@@ -77,6 +134,15 @@ export class PlacementCheck {
     if (senior.role === 'probation' && members.length > 0) return 'the senior is on probation';
     if (!senior.isReliable && members.some(({ traits }) => traits.isReliable)) {
       return 'the senior has an unreliable goodbye';
+    }
+    const elder = owners.find(
+      ({ traits }) =>
+        traits.role === senior.role &&
+        traits.isReliable === senior.isReliable &&
+        compareAges(traits, senior) < 0,
+    );
+    if (elder && this.placement === 'compact' && this.#alwaysOn.length === 0) {
+      return `the senior is younger than ${elder.ref.peer}`;
     }
     const browsers = browsersIn(owners);
     const isOfThree = owners.length === 4 && members.length === 4 && new Set(browsers).size === 3;

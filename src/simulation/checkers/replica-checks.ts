@@ -63,6 +63,11 @@ function findCellFaults(sim: Simulation, holders: readonly Holder[]): string[] {
   const check = new PlacementCheck(
     sortedMembers(sim).flatMap(({ peer }) => peer?.roster.own ?? []),
   );
+  for (const { id, peer } of sortedMembers(sim)) {
+    // The core of an earlier release has no such field.
+    const inEffect = peer?.roster.placement ?? 'spread';
+    if (inEffect !== check.placement) faults.push(`the placement is still ${inEffect} at ${id}`);
+  }
   const verdicts = new Map<string, string | null>(); // Most slots share their view with others.
   for (const [slot, view] of views) {
     if (!verdicts.has(viewKey(view))) verdicts.set(viewKey(view), check.faultOf(view));

@@ -1,3 +1,4 @@
+import type { PlacementOption } from '../../core/ring/traits.ts';
 import { SPACE } from '../../core/kernel/identifier.ts';
 import { unreachable, type PeerId } from '../../core/kernel/machine.ts';
 import type { Fault, FaultPlan, Neighbour, Place } from './fault-plan.ts';
@@ -34,6 +35,8 @@ export class FaultPlayer {
   readonly #guard: LossGuard | null;
   /** Peers that crash at their next write, with the action that crashes them. */
   readonly #armed = new Map<SimulatedPeer, () => void>();
+  /** New peers ask for the same placement as the first one. */
+  readonly #placement: PlacementOption;
   #skippedCount = 0;
   #slownessCount = 0;
   #healCount = 0;
@@ -43,6 +46,7 @@ export class FaultPlayer {
   constructor(sim: Simulation, hosts: readonly SimulatedPeer[], guard: LossGuard | null = null) {
     this.#sim = sim;
     this.#guard = guard;
+    this.#placement = hosts[0]?.profile.placement ?? 'spread';
     sim.onStep.push(host => {
       if (this.#armed.size > 0 && sim.isWriting(host)) this.#armed.get(host)?.();
     });
@@ -167,7 +171,7 @@ export class FaultPlayer {
   }
 
   #addPeerAt(place: Place): void {
-    this.#places.set(place, this.#sim.addPeer());
+    this.#places.set(place, this.#sim.addPeer({ placement: this.#placement }));
   }
 
   /** Runs an action once: at its time, or when all faults end. */

@@ -1,17 +1,23 @@
 import {
   FAULT_KINDS,
+  Random,
   runOverlay,
+  type OverlayRunOptions,
   STORE_FAULT_KINDS,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
+import { olderCores } from '../../support/older-core.ts';
+import { REST_MS, type Placed } from '../../support/placement.ts';
 import type { StormReport } from '../../support/storm.ts';
 
 const WORKLOADS = ['append', 'bank', 'set', 'range'] as const;
 
+const STORM_MS = 5_000;
+
 /** Transactions under all faults. The rings are small, so that most peers own replicas of the keys that they read. */
 export function runStorm(
   seed: number,
-  options: Pick<SimulationOptions, 'coreOf'> = {},
+  { placement, ...options }: Pick<SimulationOptions, 'coreOf'> & Placed = {},
 ): StormReport {
   const { found, faults, work, traceHash } = runOverlay({
     seed,
@@ -19,14 +25,34 @@ export function runStorm(
     nodes: 5 + (seed % 3),
     degree: 3 + (seed % 3),
     slotCount: 8,
-    durationMs: 5_000,
+    durationMs: STORM_MS,
     faults: [...FAULT_KINDS, ...STORE_FAULT_KINDS],
     hasBlocks: true,
     hasCodec: seed % 5 === 0,
+    ...(placement && { placement, restMs: REST_MS, ...companyOf(seed, placement) }),
     ...options,
   });
   const { transactionsCommitted: committed = 0 } = work;
   const faultCount = Object.values(faults).reduce((sum, count) => sum + count, 0);
   const violations = found.map(({ text }) => text);
   return { violations, counts: { committed, faults: faultCount }, traceHash };
+}
+
+/** Of seven seeds, two have tabs of 10975ca3, and with automatic placement two have a guest that asks for spread placement. */
+function companyOf(seed: number, placement: Placed['placement']): Partial<OverlayRunOptions> {
+  const random = new Random(seed);
+  const kind = seed % 7;
+  if (kind === 3) return { coreOf: olderCores('10975ca3') };
+  // This peer is upgraded by its first restart.
+  if (kind === 4) {
+    return { coreOf: olderCores('10975ca3', host => host.number === 2 && host.incarnation === 0) };
+  }
+  if (placement === 'spread') return {};
+  // The network spreads during the storm, and becomes compact while it heals.
+  if (kind === 5) return { spreadVisit: { fromMs: random.between(-3_000, 1_000), toMs: STORM_MS } };
+  // It becomes compact ten seconds after the guest has left, which is around the beginning of the storm.
+  if (kind === 6) {
+    return { spreadVisit: { fromMs: -25_000, toMs: random.between(-13_000, -9_000) } };
+  }
+  return {};
 }

@@ -90,10 +90,10 @@ export class Application {
     return this.#attempt(`the check-in of ${ring.id}`, this.#attendance.checkIn(ring));
   }
 
-  /** After the faults of a day, the always-on peer must be able to write, whoever has left. */
-  checkAvailable({ ring }: Page): Promise<void> {
+  /** After the faults of a day, this page must be able to write. */
+  checkAvailable({ ring }: Page, who = 'the always-on peer'): Promise<void> {
     return this.#attendance.checkIn(ring, RECOVERY_MS).catch((error: unknown) => {
-      this.#history.report(`the always-on peer cannot write after the faults: ${String(error)}`);
+      this.#history.report(`${who} cannot write after the faults: ${String(error)}`);
     });
   }
 

@@ -1,6 +1,6 @@
 import { codeOf } from '../../../src/kit/errors.ts';
 import { MemoryDisk, MemoryVolume } from '../../../src/services/files/index.ts';
-import type { Role, TabringError } from '../../../src/index.ts';
+import type { JoinOptions, Role, TabringError } from '../../../src/index.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import type { Application, Page } from './application.ts';
 import type { Calendar } from './calendar.ts';
@@ -17,22 +17,32 @@ export interface Office {
   readonly history: History;
   readonly application: Application;
   readonly calendar: Calendar;
+  readonly placement: JoinOptions['placement'];
 }
 
 /** A browser profile with one tab: the ring's store and the disk for files. */
 export class Device {
   /** Null while the tab is closed or joining. */
   page: Page | null = null;
+  /** Whether its store has a place in the network. */
+  hasJoined = false;
   readonly #office: Office;
   readonly #role: Role;
+  readonly #placement: JoinOptions['placement'];
   #tab: SimulatedPeer | null = null;
   #volume: MemoryVolume | null = null;
   #disk: MemoryDisk | null = null;
   #isOpen = false;
 
-  constructor(office: Office, role: Role) {
+  constructor(office: Office, role: Role, placement = office.placement) {
+    this.#placement = placement;
     this.#office = office;
     this.#role = role;
+  }
+
+  /** Null before the first visit, and after the loss of its storage. */
+  get tab(): SimulatedPeer | null {
+    return this.#tab;
   }
 
   /** Resolves when the page has joined; never if the tab ends before. */
@@ -64,6 +74,7 @@ export class Device {
     this.#office.sim.destroy(this.#tab!);
     this.#tab = null;
     this.#volume = null;
+    this.hasJoined = false;
   }
 
   #start(): Promise<Page> {
@@ -86,8 +97,9 @@ export class Device {
       if (code === 'always-on-away') office.history.counts.waitsForPeer += 1;
     };
     const options = { network: NETWORK, role: this.#role, timeoutMs: JOIN_MS, onObstacle };
-    const ring = await office.sim.join(options, { tab });
+    const ring = await office.sim.join({ ...options, placement: this.#placement }, { tab });
     this.#log(`has joined ${ring.lineage.id}`);
+    this.hasJoined = true;
     const { environment } = ring;
     office.calendar.install(environment);
     this.#volume ??= new MemoryVolume({ environment, isDurable: true });

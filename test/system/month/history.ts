@@ -5,6 +5,7 @@ import type { Storm } from '../../support/storm.ts';
 const COUNTERS = [
   'visits',
   'jointArrivals',
+  'meetings',
   'crashes',
   'lostStores',
   'departuresForGood',
@@ -19,6 +20,10 @@ const COUNTERS = [
   'duplicates',
   'fileReads',
   'failedCalls',
+  'placementChanges',
+  'olderRuns',
+  'foundersAlone',
+  'blockedEvenings',
 ] as const;
 
 type Counter = (typeof COUNTERS)[number];

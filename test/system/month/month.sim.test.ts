@@ -1,10 +1,18 @@
 import { expect } from 'chai';
-import { seedsTo } from '../../support/scale.ts';
+import { seeds, seedsTo } from '../../support/scale.ts';
 import { SECOND_NETWORK } from './attendance.ts';
+import { runMeetings } from './meetings.ts';
 import { runMonth } from './storm.ts';
 
 /** Counters that some months leave at zero. */
-const RARE = new Set(['failedCalls', 'joinsWithoutServer']);
+const RARE = new Set([
+  'failedCalls',
+  'joinsWithoutServer',
+  'placementChanges',
+  'olderRuns',
+  'foundersAlone',
+  'blockedEvenings',
+]);
 
 /* More seeds: `npm run sim -- month --count 200`. */
 describe("a team's month", () => {
@@ -23,4 +31,31 @@ describe("a team's month", () => {
     const { violations } = await runMonth(2, { hasMark: false });
     expect(violations.join('\n')).to.contain(SECOND_NETWORK);
   });
+});
+
+/* More seeds: `npm run sim -- month --no-peer --count 200`. */
+describe('a month of meetings without an always-on peer', () => {
+  // Seed 15 has tabs of an earlier release, and changes the placement.
+  for (const [seed, placement] of seeds([
+    [1, 'auto'],
+    [15, 'auto'],
+    [2, 'spread'],
+    [3, 'auto'],
+  ] as const)) {
+    it(`loses no confirmed write, and goes on when the team is back (${placement}, seed ${seed})`, async () => {
+      const { violations, counts } = await runMeetings(seed, { placement });
+      expect(violations).to.deep.equal([]);
+      const changes = seed === 15 ? ['olderRuns', 'placementChanges'] : [];
+      for (const name of [
+        'meetings',
+        'bookings',
+        'objectCalls',
+        'messages',
+        'fileReads',
+        ...changes,
+      ]) {
+        expect(counts[name], name).to.be.above(0);
+      }
+    });
+  }
 });

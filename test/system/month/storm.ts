@@ -1,28 +1,24 @@
-import type { Role } from '../../../src/index.ts';
 import type { Random, Simulation } from '../../../src/simulation/index.ts';
-import { Storm, type StormReport } from '../../support/storm.ts';
-import { Application, type Page } from './application.ts';
-import { Calendar } from './calendar.ts';
-import { Device, NETWORK, type Office } from './device.ts';
-import { History } from './history.ts';
+import type { StormReport } from '../../support/storm.ts';
+import { Device, NETWORK } from './device.ts';
+import type { History } from './history.ts';
 import { watchMajority } from './majority.ts';
+import {
+  LAST_DAY,
+  TEAM_SIZE,
+  WORKING_DAYS,
+  Workplace,
+  type WorkplaceOptions,
+} from './workplace.ts';
 
-/** The days of the month on which the team works. */
-const WORKING_DAYS = [1, 4, 7, 10, 13, 16, 19, 22, 25, 28];
-const LAST_DAY = 30;
-const TEAM_SIZE = 5;
 /** The people of a day arrive within this time. */
 const MORNING_MS = 2_000;
 const STAY_MS_MAX = 4_000;
-/** The mean time between two acts of a page. */
-const ACT_MS = 1_000;
 /** Longer than the five seconds after which an absent peer's cells count as vacant. */
 const OUTAGE_MS_MAX = 8_000;
 /** Longer than the ten minutes after which a larger, younger network could win a merge. */
 const LONG_OUTAGE_MS = 660_000;
 
-/** A visit ends at most this long after its last act, so often in the middle of a commit. */
-const CALL_MS = 200;
 /** How a visit ends. With `stay` the tab stays open over night. */
 const DEPARTURES = ['close', 'close', 'close', 'crash', 'crash', 'wipe', 'stay', 'stay'] as const;
 /** The share of the team's departures after which a new person takes the place. */
@@ -32,6 +28,7 @@ const FOR_GOOD_SHARE = 0.15;
 const EVENTFUL_DAYS = [
   'jointArrival',
   'jointArrivalAndRestart',
+  'meeting',
   'peerRestart',
   'peerRestart',
   'serverRestart',
@@ -45,11 +42,9 @@ type DayKind = (typeof EVENTFUL_DAYS)[number] | 'ordinary';
 /** An interval, counted from the start of the day. */
 type Span = { readonly fromMs: number; readonly forMs: number };
 
-export type MonthOptions = {
+export type MonthOptions = WorkplaceOptions & {
   /** Whether the signaling server knows that the network has an always-on peer. Default: true. */
   readonly hasMark?: boolean;
-  /** Gets a line for each arrival, departure, restart and failed call. */
-  readonly log?: (line: string) => void;
 };
 
 /** A team uses one application for a month, beside an always-on peer. Stops after the day of the first violation. */
@@ -58,41 +53,34 @@ export function runMonth(seed: number, options: MonthOptions = {}): Promise<Stor
 }
 
 class Month {
-  readonly #storm: Storm;
+  readonly #office: Workplace;
   readonly #sim: Simulation;
   readonly #random: Random;
   readonly #history: History;
-  readonly #office: Office;
   readonly #alwaysOn: Device;
   readonly #team: Device[];
 
-  constructor(seed: number, { hasMark = true, log }: MonthOptions) {
-    this.#storm = new Storm(seed, { alwaysOn: hasMark ? [NETWORK] : [] });
-    const { sim } = this.#storm;
-    const history = new History(this.#storm, log);
-    this.#sim = sim;
-    this.#random = sim.random.fork();
-    this.#history = history;
-    const calendar = new Calendar(sim);
-    this.#office = {
-      sim,
-      history,
-      application: new Application(sim, history, calendar),
-      calendar,
-    };
+  constructor(seed: number, { hasMark = true, ...options }: MonthOptions) {
+    this.#office = new Workplace(seed, { ...options, alwaysOn: hasMark ? [NETWORK] : [] });
+    this.#sim = this.#office.sim;
+    this.#random = this.#office.random;
+    this.#history = this.#office.history;
     this.#alwaysOn = new Device(this.#office, 'always-on');
-    this.#team = Array.from({ length: TEAM_SIZE }, () => this.#newDevice(['auto', 'member']));
+    this.#team = Array.from({ length: TEAM_SIZE }, () =>
+      this.#office.newDevice(['auto', 'member']),
+    );
   }
 
   async run(): Promise<StormReport> {
     const kinds = WORKING_DAYS.map((_, index): DayKind => EVENTFUL_DAYS[index] ?? 'ordinary');
-    const phase = (work: () => Promise<void>) => this.#storm.phase(work, 2 * LONG_OUTAGE_MS);
+    const phase = (work: () => Promise<void>) => this.#office.phase(work, 2 * LONG_OUTAGE_MS);
     await phase(() => this.#begin());
     for (const [index, kind] of this.#random.sample(kinds, kinds.length).entries()) {
       await phase(() => this.#day(WORKING_DAYS[index]!, kind));
     }
+    await phase(() => this.#office.checkRest(this.#team));
     await phase(() => this.#checkEnd());
-    return this.#storm.result({ ...this.#history.counts, ...this.#office.application.counts });
+    return this.#office.result();
   }
 
   async #begin(): Promise<void> {
@@ -103,17 +91,11 @@ class Month {
   }
 
   async #day(day: number, kind: DayKind): Promise<void> {
-    this.#dawn(day);
+    this.#office.dawn(day);
     this.#history.log(`a day of the kind ${kind}`);
     await this.#play(kind);
+    await this.#office.dusk();
     if (kind !== 'ordinary') await this.#office.application.checkAvailable(this.#alwaysOn.page!);
-  }
-
-  #dawn(day: number): void {
-    this.#history.day = day;
-    this.#storm.prefix = `day ${day}: `;
-    this.#office.application.endDay();
-    this.#office.calendar.skipTo(day);
   }
 
   #play(kind: DayKind): Promise<unknown> {
@@ -125,6 +107,8 @@ class Month {
         return this.#arriveTogether();
       case 'jointArrivalAndRestart':
         return Promise.all([this.#arriveTogether(), this.#restartPeer(this.#outage())]);
+      case 'meeting':
+        return this.#meet();
       case 'peerRestart':
         return this.#workThrough({ peer: this.#outage() });
       case 'serverRestart':
@@ -162,11 +146,28 @@ class Month {
 
   #arriveTogether(): Promise<unknown> {
     this.#history.counts.jointArrivals += 1;
-    const people = [...this.#team, this.#newDevice(['auto']), this.#newDevice(['member'])];
+    const people = [
+      ...this.#team,
+      this.#office.newDevice(['auto']),
+      this.#office.newDevice(['member']),
+    ];
     return Promise.all(
       people.map(device =>
         this.#visit(device, { fromMs: 0, forMs: this.#random.between(2_000, STAY_MS_MAX) }),
       ),
+    );
+  }
+
+  /** The whole team comes, and leaves within a second. */
+  #meet(): Promise<unknown> {
+    const random = this.#random;
+    this.#history.counts.meetings += 1;
+    return Promise.all(
+      this.#team.map(device => {
+        const fromMs = random.between(0, MORNING_MS);
+        const endMs = MORNING_MS + STAY_MS_MAX + random.between(0, 1_000);
+        return this.#visit(device, { fromMs, forMs: endMs - fromMs });
+      }),
     );
   }
 
@@ -181,7 +182,7 @@ class Month {
     const random = this.#random;
     const outages = [peer, server].filter(span => span !== undefined);
     const visitors = outages.map(({ fromMs, forMs }) =>
-      this.#visit(this.#newDevice(['auto', 'member', 'guest']), {
+      this.#visit(this.#office.newDevice(['auto', 'member', 'guest']), {
         fromMs: fromMs + random.between(0, forMs),
         forMs: random.between(0, OUTAGE_MS_MAX),
       }),
@@ -206,8 +207,8 @@ class Month {
     const stay = { fromMs: 1_000, forMs: LONG_OUTAGE_MS + STAY_MS_MAX };
     return Promise.all([
       this.#restartPeer({ fromMs: 0, forMs: LONG_OUTAGE_MS }),
-      this.#visit(this.#newDevice(['auto']), stay),
-      this.#visit(this.#newDevice(['member']), stay),
+      this.#visit(this.#office.newDevice(['auto']), stay),
+      this.#visit(this.#office.newDevice(['member']), stay),
     ]);
   }
 
@@ -232,27 +233,9 @@ class Month {
     this.#sim.startSignaling();
   }
 
-  /** The page checks in, and then acts without waiting for its earlier calls. */
   async #visit(device: Device, { fromMs, forMs }: Span): Promise<void> {
-    const { sim, application, history } = this.#office;
-    await sim.sleep(fromMs);
-    history.counts.visits += 1;
-    const endMs = sim.nowMs + forMs;
-    const calls: Promise<unknown>[] = [];
-    const work = ({ ring }: Page, call: Promise<void>): void => {
-      calls.push(sim.whileOpen(ring, call.catch(this.#storm.report)));
-    };
-    device.open().then(
-      page => work(page, application.checkIn(page)),
-      (error: unknown) => history.onFailure('a join', error, ['nobody-there']),
-    );
-    while (sim.nowMs < endMs && this.#storm.violations.length === 0) {
-      await sim.sleep(Math.min(this.#random.exponential(ACT_MS), endMs - sim.nowMs + 1));
-      if (device.page) work(device.page, application.act(device.page));
-    }
-    await sim.sleep(this.#random.between(0, CALL_MS));
-    this.#depart(device);
-    await Promise.all(calls);
+    await this.#sim.sleep(fromMs);
+    await this.#office.visit(device, forMs, () => this.#depart(device));
   }
 
   #depart(device: Device): void {
@@ -268,19 +251,15 @@ class Month {
     device.end(way === 'crash' ? 'crash' : 'close');
     if (index < 0 || this.#random.next() >= FOR_GOOD_SHARE) return;
     counts.departuresForGood += 1;
-    this.#team[index] = this.#newDevice(['auto', 'member']);
+    this.#team[index] = this.#office.newDevice(['auto', 'member']);
   }
 
   /** The team never returns: a new device must find everything at the always-on peer. */
   async #checkEnd(): Promise<void> {
     for (const device of this.#team) device.end('crash');
-    this.#dawn(LAST_DAY);
+    this.#office.dawn(LAST_DAY);
     const { application } = this.#office;
     await application.checkAvailable(this.#alwaysOn.page!);
-    await application.checkEnd(await this.#newDevice(['auto']).open());
-  }
-
-  #newDevice(roles: readonly Role[]): Device {
-    return new Device(this.#office, this.#random.pick(roles));
+    await application.checkEnd(await this.#office.newDevice(['auto']).open());
   }
 }

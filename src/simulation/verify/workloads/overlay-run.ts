@@ -1,5 +1,6 @@
 import type { ProcessorOptions } from '../../world/processors.ts';
 import type { PeerConfig } from '../../../core/peer/contract.ts';
+import type { PlacementOption } from '../../../core/ring/traits.ts';
 import { BroadcastWorkload } from './broadcast-workload.ts';
 import { fingerFaults, overlayFaults } from '../../checkers/checks.ts';
 import {
@@ -13,6 +14,7 @@ import { LossGuard } from '../../faults/loss-guard.ts';
 import { LINK_FAILURE_MS, type SimulatedNetwork } from '../../world/network.ts';
 import { RegisterWorkload } from './register-workload.ts';
 import { ReplicaWatch } from '../../checkers/replica-watch.ts';
+import { RestWatch } from '../../checkers/rest-watch.ts';
 import { RingWatch, type Violation } from '../../checkers/ring-watch.ts';
 import { stormLayout } from '../../world/simulated-blocks.ts';
 import { Simulation, type SimulationOptions } from '../../world/simulation.ts';
@@ -46,6 +48,15 @@ export type OverlayRunOptions = {
   readonly slotCount?: number;
   /** For the register workload: the number of keys. */
   readonly keyCount?: number;
+  /** What the peers ask for. Default `'spread'`. */
+  readonly placement?: PlacementOption;
+  /**
+   * A guest that asks for spread placement is present from `fromMs` until `toMs`. Both count from the beginning of the
+   * storm, and may be negative.
+   */
+  readonly spreadVisit?: { readonly fromMs: number; readonly toMs: number };
+  /** How long the ring is watched at rest. Default: ten seconds. */
+  readonly restMs?: number;
   readonly hasCodec?: boolean;
   /** Stores keep items in blocks, and most values only on disk: see `stormLayout`. */
   readonly hasBlocks?: boolean;
@@ -271,11 +282,11 @@ class OverlayRun {
   }
 
   #grow(): boolean {
-    const { nodes } = this.#options;
+    const { nodes, placement = 'spread' } = this.#options;
     const sim = this.#sim;
     const intervalMs = Math.min(Math.max(GROW_MS / nodes, JOIN_MS_MIN), JOIN_MS_MAX);
     for (let i = 0; i < nodes; i++) {
-      sim.addPeer();
+      sim.addPeer({ placement });
       sim.run(i === 0 ? 500 : intervalMs);
       if (i % 50 === 0) this.#tell('growing', (0.3 * i) / nodes);
     }
@@ -288,8 +299,10 @@ class OverlayRun {
     const sim = this.#sim;
     const { durationMs } = this.#options;
     this.#work?.prepare?.();
+    const hosts = [...sim.hosts.values()];
+    this.#planVisit();
     this.#stormMs = sim.nowMs;
-    this.#player = new FaultPlayer(sim, [...sim.hosts.values()], this.#guard);
+    this.#player = new FaultPlayer(sim, hosts, this.#guard);
     this.#player.play(this.#plan);
     const messages = sim.messageCount;
     const intervalMs = 1_000 / (this.#work?.perSecond ?? 5);
@@ -304,6 +317,19 @@ class OverlayRun {
     }
     this.#stormRate = (60_000 * (sim.messageCount - messages)) / Math.max(1, peerMs);
     this.#player.mend();
+  }
+
+  /** Also plays the part of the visit that precedes the storm. */
+  #planVisit(): void {
+    const [sim, visit] = [this.#sim, this.#options.spreadVisit];
+    if (!visit) return;
+    const leadMs = Math.max(0, -visit.fromMs);
+    sim.after(leadMs + visit.fromMs, () => {
+      const guest = sim.addPeer({ role: 'guest', placement: 'spread' });
+      sim.abandon(guest);
+      sim.after(visit.toMs - visit.fromMs, () => sim.close(guest));
+    });
+    sim.run(leadMs);
   }
 
   #calm(): boolean {
@@ -354,13 +380,15 @@ class OverlayRun {
     const sim = this.#sim;
     this.#tell('at rest', 0.9);
     const messages = sim.messageCount;
-    sim.run(REST_MS);
+    const { restMs = REST_MS } = this.#options;
+    const rest = new RestWatch(sim);
+    sim.run(restMs);
     const perPeer = (sim.messageCount - messages) / Math.max(1, sim.liveCount);
-    this.#restRate = (perPeer * 60_000) / REST_MS;
+    this.#restRate = (perPeer * 60_000) / restMs;
     const left = this.#work?.leftovers?.() ?? [];
-    const faults = [...this.#faults(), ...(this.#work?.faults() ?? []), ...left];
+    const faults = [...rest.faults(), ...this.#faults(), ...(this.#work?.faults() ?? []), ...left];
     if (faults.length > 0) {
-      const text = `perfect, and ${REST_MS} ms later not: ${faults.slice(0, 3).join('; ')}`;
+      const text = `perfect, and ${restMs} ms later not: ${faults.slice(0, 3).join('; ')}`;
       this.#watch.report({ check: 'healing', text });
     }
     this.#tell('at rest', 1);
