@@ -30,6 +30,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     claims: () => rings.claims(),
     balance: () => rings.balance(),
     moves: () => rings.moves(),
+    turnover: async () => (await import('./turnover.ts')).measure(countOf('SEEDS') ?? 10),
     commits: () => rings.commits(),
     priority: async () =>
       (await import('./imports.ts')).measurePriority(countOf('RECORDS') ?? 3_000),
