@@ -7,7 +7,7 @@ import type { Interruptions } from '../interruptions.ts';
 import { numberField, numberIn, position, validReports } from '../shared.ts';
 import { SLOT_COUNT } from './circle.ts';
 import { planRelocation, type BalanceSituation } from './plan.ts';
-import { REPORT, reportOf, type SlotReport } from './report.ts';
+import { placementRoleOf, REPORT, reportOf, type SlotReport } from './report.ts';
 import { SlotLoads } from './slot-loads.ts';
 
 export interface BalanceSettings {
@@ -46,6 +46,9 @@ export function startBalance(kit: Kit, interruptions: Interruptions): void {
   const settings = kit.section<BalanceSettings>('balance', SETTINGS);
   const loads = new SlotLoads();
   kit.attributes(() => {
+    const snapshot = ring.snapshot();
+    // The empty peers of siblings must not lower the mean.
+    if (placementRoleOf(snapshot) !== snapshot.role) return {};
     const slots = kit.modeOf('balance') === 'off' ? [] : loads.read(kit.metrics());
     return {
       balanceTag: idOf(ring.id) % 2 ** 30,
@@ -105,7 +108,7 @@ function detectorOf(
     const reports = validReports(collected, REPORT);
     // A plan needs the position of every member. Always-on peers own replicas by a rule that ignores positions.
     const isComplete = collected.unanswered === 0 && reports.length === collected.reports.length;
-    if (!isComplete || reports.some(({ role }) => role === 'always-on')) {
+    if (!isComplete || reports.some(({ role }) => role === 'always-on' || role === 'adopter')) {
       return { value, detail: null };
     }
     const members = reports.filter(({ role }) => role === 'member');

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { SPACE, type Value } from '../../../../index.ts';
+import { SPACE, type RingSnapshot, type Value } from '../../../../index.ts';
 import type { Kit } from '../../kit.ts';
 import { position, shortId } from '../shared.ts';
 import { slotAt } from './circle.ts';
@@ -22,8 +22,16 @@ export const REPORT = v.pipe(
   })),
 );
 
+/** A sibling takes no replicas wherever it stands. `adopter`: it runs the holder, whose load it cannot report. */
+export function placementRoleOf({ role = 'guest', self, holder, hosted }: RingSnapshot): string {
+  if (hosted.some(({ isHolder }) => isHolder)) return 'adopter';
+  return !holder || holder === self?.peer ? role : 'guest';
+}
+
 export function reportOf(kit: Kit, loads: readonly SlotLoad[]): Value {
-  const { role = 'guest', replicas, pipes = [] } = kit.ring.snapshot();
+  const snapshot = kit.ring.snapshot();
+  const { replicas, pipes = [] } = snapshot;
+  const role = placementRoleOf(snapshot);
   const firsts = loads.filter(({ positions }) => (positions[0] ?? 0) < SPACE / replicas.degree);
   if (role === 'guest' && firsts.length === 0) return null;
   const view = new DataView(new ArrayBuffer(SLOT_BYTES * firsts.length));
