@@ -129,7 +129,7 @@ describe('the member who arrived last, and stays', () => {
           );
           await watch(world, rings, 8_000);
           if (hasTurnover) {
-            sim.crash(rings[2]!);
+            sim.crash(rings[seed % 3]!); // The senior, a writer, or another owner.
             await watch(world, rings, random.between(0, 9_000));
           }
           const leave = async (ring: Tabring): Promise<void> => {
