@@ -227,8 +227,11 @@ export class Absences {
     this.#uncopied = new Set(checked.filter(slot => !found.holding.get(slot)?.replicas.size));
     this.#unfilled = new Map();
     for (const [slot, { epoch, replicas }] of found.holding) {
-      const isLearning = replicas.size < placement.majority && !this.#hasTooFewOwners(slot);
-      if (isLearning) this.#unfilled.set(slot, epoch);
+      // After goodbyes the remaining owners need no majority, but enough cells with data to fill the others.
+      const neededCount = this.#hasTooFewOwners(slot)
+        ? placement.recoveryQuorum
+        : placement.majority;
+      if (replicas.size < neededCount) this.#unfilled.set(slot, epoch);
     }
     this.#watched = new Set(this.#blockedAmong([...checked, ...this.#watched]).keys());
     this.#report(out);
