@@ -1,4 +1,4 @@
-import { assert, type PeerId, type StoreTable } from '../kernel/machine.ts';
+import { assert, pushTo, type PeerId, type StoreTable } from '../kernel/machine.ts';
 import { encode } from '../kernel/codec.ts';
 import type { Value } from '../kernel/value.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
@@ -12,6 +12,7 @@ import { recoveredState, type RecoveredState } from '../replication/standby/reco
 import { Placement } from '../replication/views/placement.ts';
 import {
   lastCounter,
+  textOf,
   versionOf,
   type Pending,
   type PlannedItem,
@@ -69,9 +70,10 @@ export function continuationOf(
   assert(replicas.items.every(isInMemory), 'a continuation is made from records with all values');
   const placement = new Placement(former);
   const found = reachableItems(replicas.items, gathered, placement);
-  const ofOwners = latestItems(found, [...replicas.parts, ...gathered.pending]);
+  const open = [...replicas.parts, ...gathered.pending];
+  const ofOwners = latestItems(found, open);
   const { items, floors } = recoveredState(
-    { items: ofOwners, floors: gathered.copies },
+    { items: ofOwners, floors: gathered.copies, mayBeTorn: mayBeTorn(ofOwners, open) },
     gathered.standby ?? null,
     placement,
   );
@@ -162,6 +164,28 @@ function latestItems(items: readonly Item[], open: readonly Open[]): Item[] {
     }
   }
   return [...latest.values()];
+}
+
+/**
+ * Whether an undecided transaction of several items was in a conflict. The reachable owners then lack some of its values,
+ * or another transaction has replaced some, and they cannot tell which of the two was committed.
+ */
+function mayBeTorn(latest: readonly Item[], open: readonly Open[]): boolean {
+  const versions = new Map(latest.map(({ key, version }) => [key, version]));
+  const byName = new Map<string, Open[]>();
+  for (const one of open) pushTo(byName, textOf(one.id), one);
+  return [...byName.values()].some(parts => {
+    const plan = parts[0]?.plan;
+    if (!plan || parts.some(({ outcome }) => outcome)) return false;
+    const valued = new Set(parts.flatMap(({ values }) => values.map(({ item }) => item)));
+    const shared = unitsOf(plan).flatMap(unit => (unit.length > 1 ? unit : []));
+    const isReplaced = ({ key, version }: Item): boolean =>
+      compareVersions(version, versions.get(key) ?? null) !== 0;
+    return (
+      shared.some(number => plan.items[number]?.op !== 'read' && !valued.has(number)) ||
+      (shared.length > 0 && parts.flatMap(writtenBy).some(isReplaced))
+    );
+  });
 }
 
 function writtenBy({ id, plan, values, votes = [], outcome }: Open): Item[] {

@@ -40,6 +40,11 @@ const mutants = mutantsOf({
       replacement: `...owners.items,`,
       why: 'An old owner brings back a value that the copy has deleted.',
     },
+    'recovery-prefers-a-torn-replica': {
+      source: `isComplete && !owners.mayBeTorn && `,
+      replacement: `isComplete && `,
+      why: 'The new network starts with half of a transfer.',
+    },
     'outdated-standby-copy-replaces-the-owners': {
       source: `!copy.isOutdated || !owners.floors.has(slot);`,
       replacement: `slot >= 0;`,

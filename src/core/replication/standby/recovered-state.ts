@@ -21,13 +21,13 @@ export type RecoveredState = {
  * the owners merely fills the slots that they lack: it would undo their writes and deletions.
  */
 export function recoveredState(
-  owners: RecoveredState,
+  owners: RecoveredState & { readonly mayBeTorn?: boolean },
   copy: FoundCopy | null,
   placement: Placement,
 ): RecoveredState {
   if (!copy) return owners;
   const isComplete = owners.floors.size === placement.slotCount;
-  if (isComplete && !isBehind(owners, copy, placement)) return owners;
+  if (isComplete && !owners.mayBeTorn && !isBehind(owners, copy, placement)) return owners;
   const isOfCopy = (slot: number): boolean => !copy.isOutdated || !owners.floors.has(slot);
   const copied = new Map(copy.floors);
   const floors = new Map(owners.floors);

@@ -32,6 +32,12 @@ const UNWANTED_MS = 10_000;
 /** A peer that will probably be an owner waits this long after its start, so that it does not copy the data twice. */
 const OWNER_WAIT_MS = 15_000;
 
+/**
+ * A new owner keeps its copy for this long. The other owners may be about to leave, too, and a single replica can hold
+ * half of a transaction that was in a conflict.
+ */
+const NEW_OWNER_MS = 300_000;
+
 /** The pause after the data was too large, and after the disk was full. */
 const TOO_LARGE_MS = 60_000;
 const FULL_MS = 600_000;
@@ -67,7 +73,9 @@ export class Standby {
   readonly #startMs: number;
   #copy: StandbyCopy | null;
   #follower: Follower | null = null;
+  /** When this peer was last due a copy by its rank, and when it last lacked a replica or a majority. */
   #wantedMs: number;
+  #neededMs: number;
   #pausedUntilMs = -Infinity;
   #isSurveying = false;
   /** The last survey's result, as far as a change of it is worth an event. */
@@ -83,7 +91,7 @@ export class Standby {
     this.#replicaAge = new ReplicaAge(parts, wallMs, records.replicaAge);
     const own = { ownAges: () => this.#ages, ownTable: () => this.table };
     this.#reachable = new ReachableCopies(parts, { lineage, roster, ...own });
-    this.#startMs = this.#wantedMs = tools.nowMs();
+    this.#startMs = this.#wantedMs = this.#neededMs = tools.nowMs();
   }
 
   /** The consistent copy, if there is one. */
@@ -200,7 +208,11 @@ export class Standby {
     const { slots, placement, ring } = this.#parts;
     const { roster } = this.#tools;
     const owned = [...slots.parts()].filter(known => holdingReplicas(known).length > 0);
-    if (owned.length === placement.slotCount) return this.#drop(out);
+    if (owned.length < placement.slotCount || isBlocked) this.#neededMs = out.now;
+    if (owned.length === placement.slotCount) {
+      const isNew = this.#copy !== null && out.now < this.#neededMs + NEW_OWNER_MS;
+      if (!isNew) return this.#drop(out);
+    }
     const rank = roster.elders.findIndex(({ ref }) => ref.peer === ring.self.peer);
     const isMember = rank >= 0 && roster.own.traits.role === 'member';
     const isWanted = isMember && roster.placement === 'compact';

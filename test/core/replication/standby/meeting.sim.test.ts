@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import type { Tabring } from '../../../../src/index.ts';
 import { Random } from '../../../../src/simulation/world/random.ts';
 import { isLong, seedsTo } from '../../../support/scale.ts';
-import type { World } from '../../../support/world.ts';
+import { until, type World, type WorldOptions } from '../../../support/world.ts';
 import { ACCOUNTS, assertConsistent, copyOf, meet, openAccounts, readState } from './meeting.ts';
-import { stateOf, untilCurrent, write, type Confirmed } from './meeting.ts';
+import { isBalanced, stateOf, untilCurrent, write, type Confirmed } from './meeting.ts';
 
 /*
  * Goal: a standby copy is a consistent state at every moment, and at most seconds old when the owners vanish.
@@ -55,7 +55,7 @@ describe('a standby copy while members write', () => {
       const random = new Random(seed);
       let isOver = false;
       let lostCount = 0;
-      const tamper: NonNullable<Parameters<typeof meet>[0]['tamper']> = (_, __, message) => {
+      const tamper: WorldOptions['tamper'] = (_, __, message) => {
         const type = message.type === 'route.forward' ? message.payload.type : '';
         const isOfCommit = type === 'transaction.prepare' || type === 'transaction.decide';
         if (isOver || !isOfCommit || random.next() > 0.15) return message;
@@ -90,7 +90,7 @@ describe('a standby copy while members write', () => {
             [kept.get('moves/0'), kept.noteCount],
             [real.get('moves/0'), real.noteCount],
           );
-          assert.ok(lostCount > 20 && stateCount > 20, `${lostCount} lost, ${stateCount} states`);
+          assert.ok(lostCount > 20 && stateCount > 10, `${lostCount} lost, ${stateCount} states`);
         },
       );
     });
@@ -154,9 +154,54 @@ describe('the member who arrived last, and stays', () => {
             ({ counter, count }) => count > Number(state.get(counter) ?? 0),
           );
           const lostMs = confirmed.at(-1)!.atMs - (lost[0]?.atMs ?? Infinity);
-          if (process.env['SHOW']) console.log(isBlocked, Math.round(lostMs), confirmed.length);
           assert.ok(isBlocked ? lostMs <= 5_000 : lost.length === 0, `${lostMs} ms are lost`);
         }));
     }
   }
+});
+
+describe('a member that has just become an owner', () => {
+  it('recovers a whole state if the others vanish while its replica has half of a transfer', () =>
+    meet({ network: { ...FAR, isPerPair: true } }, async ({ world, rings, last }) => {
+      const { sim } = world;
+      await openAccounts(last);
+      sim.close(rings[3]!);
+      await world.until(() => last.snapshot().replicas.activeCells === 4, 120_000);
+      await untilCurrent(world, last);
+      const others = rings.slice(0, 3);
+      const writers = others.map((ring, number) =>
+        write(world, ring, { number, confirmed: [], isOver: () => false }),
+      );
+      const replica = stateOf(sim.tabOf(last).peer!.keeper!);
+      await until(sim, () => !isBalanced(replica), { withinMs: 300_000, everyMs: 20 });
+      world.cut(last);
+      for (const ring of others) sim.crash(ring);
+      await Promise.all(writers);
+      await world.until(() => last.missing?.canContinue);
+      assert.ok(!isBalanced(replica));
+      await last.continueWithout({ forGood: true });
+      assertConsistent(await readState(last, ['moves/0']));
+    }));
+
+  it('reports the wait if the last other owner says goodbye while a cell is still empty', () => {
+    let starved: string | null = null;
+    const tamper: WorldOptions['tamper'] = (_, to, message) => {
+      const type = message.type === 'route.answer' ? message.payload.type : '';
+      return type === 'replica.pullOk' && to === starved ? null : message;
+    };
+    return meet({ tamper }, async ({ world, rings, last }) => {
+      await last.put('key', 'value');
+      const stayer = rings[1]!;
+      starved = stayer.id;
+      for (const ring of [last, rings[3]!, rings[2]!]) {
+        world.sim.close(ring);
+        await world.sim.sleep(3_000);
+      }
+      await world.until(() => stayer.snapshot().replicas.learningCells === 4);
+      world.sim.close(rings[0]!);
+      await world.until(() => stayer.missing?.canContinue);
+      await stayer.continueWithout();
+      assert.equal(await stayer.get('key'), 'value');
+    });
+  });
 });

@@ -110,16 +110,19 @@ export async function write(
 
 type State = { get(key: string): unknown; readonly noteCount: number };
 
-export function assertConsistent(state: State): void {
+export function isBalanced(state: State): boolean {
   const balances = ACCOUNTS.map(key => (state.get(key) as Account).balance);
-  const sum = balances.reduce((a, b) => a + b);
-  assert.equal(sum, BALANCE * ACCOUNTS.length, 'a transfer is torn');
+  return balances.reduce((a, b) => a + b) === BALANCE * ACCOUNTS.length;
+}
+
+export function assertConsistent(state: State): void {
+  assert.ok(isBalanced(state), 'a transfer is torn');
   const numberAt = (key: string): number => (state.get(key) as number | undefined) ?? 0;
   assert.ok(numberAt('seen') <= numberAt('moves/0'), 'a commit lacks the key that it has read');
   assert.ok(numberAt('noteCount') <= state.noteCount, 'a commit lacks rows that it has read');
 }
 
-export function stateOf({ items }: CopyTable): State {
+export function stateOf({ items }: Pick<CopyTable, 'items'>): State {
   return {
     get: key => {
       const value = items.get(key)?.value;

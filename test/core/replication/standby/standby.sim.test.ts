@@ -145,7 +145,7 @@ describe('standby copies', () => {
       world.sim.close(rings[3]!);
       await world.until(
         () => last.snapshot().replicas.activeCells > 0 && !last.snapshot().standby,
-        120_000,
+        400_000,
       );
       await world.sim.reload(rings[3]!);
       await world.until(() => last.snapshot().replicas.items === 0, 120_000);
