@@ -4,7 +4,7 @@ import { Random } from '../../../../src/simulation/world/random.ts';
 import { isLong, seedsTo } from '../../../support/scale.ts';
 import { until, type World, type WorldOptions } from '../../../support/world.ts';
 import { ACCOUNTS, assertConsistent, copyOf, meet, openAccounts, readState } from './meeting.ts';
-import { isBalanced, stateOf, untilCurrent, write, type Confirmed } from './meeting.ts';
+import { stateOf, untilCurrent, write, type Confirmed } from './meeting.ts';
 
 /*
  * Goal: a standby copy is a consistent state at every moment, and at most seconds old when the owners vanish.
@@ -161,27 +161,37 @@ describe('the member who arrived last, and stays', () => {
 });
 
 describe('a member that has just become an owner', () => {
-  it('recovers a whole state if the others vanish while its replica has half of a transfer', () =>
-    meet({ network: { ...FAR, isPerPair: true } }, async ({ world, rings, last }) => {
+  it('recovers a whole state if the others vanish while its replica has half of a transaction', () => {
+    let [owner, lostType] = ['', ''];
+    const tamper: WorldOptions['tamper'] = (_, to, message) => {
+      const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
+      return isRouted && to === owner && message.payload.type === lostType ? null : message;
+    };
+    return meet({ tamper }, async ({ world, rings, last }) => {
       const { sim } = world;
-      await openAccounts(last);
+      const setBoth = (value: number): Promise<void> =>
+        rings[1]!.transaction(tx => ['a', 'b'].forEach(key => tx.put(key, value)));
+      await setBoth(1);
       sim.close(rings[3]!);
       await world.until(() => last.snapshot().replicas.activeCells === 4, 120_000);
       await untilCurrent(world, last);
-      const others = rings.slice(0, 3);
-      const writers = others.map((ring, number) =>
-        write(world, ring, { number, confirmed: [], isOver: () => false }),
-      );
+      // The lock of the put stays at the new owner, which therefore has no value of "a" for the transaction.
+      [owner, lostType] = [last.id, 'transaction.decide'];
+      await rings[1]!.put('a', 1);
+      await until(sim, () => sim.tabOf(rings[0]!).peer!.keeper!.items.version('a')?.counter === 2, {
+        everyMs: 1,
+      });
+      lostType = 'replica.fetchOk';
+      await setBoth(2);
       const replica = stateOf(sim.tabOf(last).peer!.keeper!);
-      await until(sim, () => !isBalanced(replica), { withinMs: 300_000, everyMs: 20 });
-      world.cut(last);
-      for (const ring of others) sim.crash(ring);
-      await Promise.all(writers);
+      await until(sim, () => replica.get('b') === 2, { everyMs: 1 });
+      for (const ring of rings.slice(0, 3)) sim.crash(ring);
       await world.until(() => last.missing?.canContinue);
-      assert.ok(!isBalanced(replica));
+      assert.equal(replica.get('a'), 1);
       await last.continueWithout({ forGood: true });
-      assertConsistent(await readState(last, ['moves/0']));
-    }));
+      assert.equal(await last.get('a'), await last.get('b'));
+    });
+  });
 
   it('reports the wait if the last other owner says goodbye while a cell is still empty', () => {
     let starved: string | null = null;

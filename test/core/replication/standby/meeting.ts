@@ -110,7 +110,7 @@ export async function write(
 
 type State = { get(key: string): unknown; readonly noteCount: number };
 
-export function isBalanced(state: State): boolean {
+function isBalanced(state: State): boolean {
   const balances = ACCOUNTS.map(key => (state.get(key) as Account).balance);
   return balances.reduce((a, b) => a + b) === BALANCE * ACCOUNTS.length;
 }
