@@ -20,8 +20,9 @@ describe('the standby copy of a member that is no owner', () => {
       const options = { ...withServer(lab), role: 'member', placement: 'auto' };
       const [there, here] = [await lab.launch(), await lab.launch({ profile: true })];
       const owners: Tab[] = [];
-      while (owners.length < 4)
+      while (owners.length < 4) {
         owners.push(await openPeer(there, options, await there.newContext()));
+      }
       await put(owners[0]!, 'kept', 'value');
       await put(owners[0]!, 'deleted', 'value');
       const last = await openPeer(here, options);

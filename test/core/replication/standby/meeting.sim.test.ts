@@ -3,8 +3,18 @@ import type { Tabring } from '../../../../src/index.ts';
 import { Random } from '../../../../src/simulation/world/random.ts';
 import { isLong, seedsTo } from '../../../support/scale.ts';
 import { until, type World, type WorldOptions } from '../../../support/world.ts';
-import { ACCOUNTS, assertConsistent, copyOf, meet, openAccounts, readState } from './meeting.ts';
-import { stateOf, untilCurrent, write, type Confirmed } from './meeting.ts';
+import {
+  ACCOUNTS,
+  assertConsistent,
+  copyOf,
+  meet,
+  openAccounts,
+  readState,
+  stateOf,
+  untilCurrent,
+  write,
+  type Confirmed,
+} from './meeting.ts';
 
 /*
  * Goal: a standby copy is a consistent state at every moment, and at most seconds old when the owners vanish.
