@@ -272,7 +272,7 @@ const learners = mutantsOf({
   },
   'src/core/replication/views/steward.ts': {
     'cells-that-nobody-hears-of': {
-      source: `if (strays.length > 0) this.#seekHeirs(strays, out);`,
+      source: `if (strays.length > 0) this.#tellHost(strays, out);`,
       replacement: ``,
       why: 'Who should have them now has come to its range from others who knew nothing, and waits for ever.',
     },

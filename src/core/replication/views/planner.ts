@@ -89,6 +89,10 @@ export class Planner {
     return this.#roster.candidates.slice(0, 2).map(({ ref }) => ref.peer);
   }
 
+  get isCompact(): boolean {
+    return this.#roster.placement === 'compact';
+  }
+
   get isEligible(): boolean {
     return isEligible(this.#roster.own.traits);
   }
@@ -302,7 +306,7 @@ export class Planner {
 
   #judge(slot: number, view: View, hosted: readonly number[], nowMs: number): Verdict {
     const { ring, placement } = this.#parts;
-    const isCompact = this.#roster.placement === 'compact';
+    const { isCompact } = this;
     const vacant = this.departures.vacancies(view);
     const presences = view.owners.map((owner, replica) =>
       vacant.includes(replica) ? 'absent' : this.census.presenceOf(owner, nowMs),

@@ -242,7 +242,8 @@ export class Steward {
 
   /**
    * Looks for newer views. Cells outside this peer's range mostly have a new owner already, unknown to this peer. The
-   * same may be true of a slot whose other owners are absent: no peer would tell this one.
+   * same may be true of a slot whose other owners are absent: no peer would tell this one. In compact placement most
+   * cells are outside their owner's range, and the owners are linked, so only absent owners are a reason.
    */
   lookAround(out: ReplicaOut): void {
     const { slots, ring, post } = this.#parts;
@@ -250,13 +251,13 @@ export class Steward {
     const doubtful: number[] = [];
     const isAway = (owner: PeerId): boolean => owner !== ring.self.peer && post.isGone(owner);
     const strays = this.#strays();
-    const strayed = new Set(strays.map(({ known }) => known));
+    const strayed = new Set(this.#planner?.isCompact ? [] : strays.map(({ known }) => known));
     for (const known of slots.all()) {
       if (known.cells.size === 0) continue;
       if (strayed.has(known) || known.view.owners.some(isAway)) doubtful.push(known.slot);
     }
     this.#look(doubtful, out);
-    if (strays.length > 0) this.#seekHeirs(strays, out);
+    if (strays.length > 0) this.#tellHost(strays, out);
   }
 
   /**
@@ -265,24 +266,24 @@ export class Steward {
    * the old one, so it asks for newer ones, too.
    */
   seekHeirs(out: ReplicaOut): void {
-    if (this.#tellMs <= out.now) this.#seekHeirs(this.#strays(), out);
+    if (this.#tellMs <= out.now) this.#look(this.#tellHost(this.#strays(), out), out);
   }
 
-  #seekHeirs(strays: readonly Stray[], out: ReplicaOut): void {
+  /** Tells the views of these cells to the peer that is responsible for one of them. Returns the slots that it has told. */
+  #tellHost(strays: readonly Stray[], out: ReplicaOut): number[] {
     const { ring, post, config } = this.#parts;
-    if (this.#tellMs > out.now || ring.isSelf(ring.succ)) return;
+    if (this.#tellMs > out.now || ring.isSelf(ring.succ)) return [];
     // A random one, as each may belong to a different peer.
     const near = anyOf(strays, out);
-    if (!near) return;
+    if (!near) return [];
     this.#tellMs = out.now + config.requestTimeoutMs;
     const groups = new ChosenGroups();
     const strayed = [...new Set(strays.map(({ known }) => known))];
     for (const { slot, view, before } of strayed) groups.add(slot, view, before);
-    const doubtful = strayed.map(({ slot }) => slot);
-    this.#look(doubtful, out);
     post.askAnchor(near.cell, groups.toMessage(), config.requestTimeoutMs, () => {
       // A lost message is repeated later.
     });
+    return strayed.map(({ slot }) => slot);
   }
 
   /** This peer's own cells that the ring makes others responsible for. */

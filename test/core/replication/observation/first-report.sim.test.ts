@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { partitionKey } from '../../../../src/core/replication/content/sort-key.ts';
-import { withRings } from '../../../support/world.ts';
+import { SPREAD, withRings } from '../../../support/world.ts';
 import { typeOf } from '../../messaging/helpers.ts';
 
 describe('the first report of an observed range (simulated)', () => {
@@ -18,7 +18,8 @@ describe('the first report of an observed range (simulated)', () => {
 
   it('is not asked of an owner whose tab was killed', () => {
     const asked = new Set<unknown>();
-    return withRings({ count: 4, degree: 3, isOneBrowser: true }, async (rings, sim) => {
+    const options = { count: 4, degree: 3, isOneBrowser: true, join: SPREAD };
+    return withRings(options, async (rings, sim) => {
       await rings[0].partition('rows').put('row', 1);
       const { keeper } = sim.tabOf(rings[0]).peer!;
       const { owners } = keeper!.parts.slots.view(keeper!.placement.slotOf(partitionKey('rows')))!;
