@@ -20,6 +20,8 @@ declare global {
     lines: string[];
     /** Adds a `<ring-status>` for the ring. */
     showStatus(): Promise<void>;
+    /** Adds a `<ring-view>` for the ring. */
+    showView(): Promise<void>;
   }
 }
 
@@ -32,6 +34,10 @@ window.lines = [];
 window.showStatus = async () => {
   const { RingStatusElement } = await import('../../../../src/elements/ring-status/ring-status.ts');
   document.body.append(Object.assign(new RingStatusElement(), { ring: window.ring }));
+};
+window.showView = async () => {
+  const { RingView } = await import('../../../../src/elements/ring-view/ring-view.ts');
+  document.body.append(Object.assign(new RingView(), { ring: window.ring }));
 };
 
 async function join(): Promise<void> {
