@@ -37,6 +37,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     import: async () => (await import('./imports.ts')).measureBlocking(countOf('LINES') ?? 100_000),
     queries: async () => (await import('./queries.ts')).measure(words[0], options.count),
     turns: async () => (await import('./turns/measure.ts')).measure(words[0] ?? 'HEAD'),
+    siblings: async () => (await import('./siblings.ts')).measure(),
     access: async () => (await import('./access.ts')).measure(),
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),

@@ -68,6 +68,7 @@ Only by name
   others              next to other libraries; \`others --help\` lists its options
   turns [COMMIT]      single calls in real tabs, by turns with the code of that commit (default HEAD)
   turnover [SEEDS]    the share of time that keys are blocked while people come and go (default 10 seeds)
+  siblings            processor time of calls with one, three and eight tabs of one browser
   priority [RECORDS]  a put during an import of the same tab (default 3,000 records)
   import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
   queries             a query in a transaction under writes into its range; --count is the number of seeds

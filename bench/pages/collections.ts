@@ -13,10 +13,10 @@ const ring = await Tabring.join({ network: 'bench of collections' });
 const tasks = taskCollection(ring);
 
 const rows = {
-  /** All of them at once; how long it took. */
-  async fill(count: number): Promise<number> {
-    const all = tasksOf(count);
-    return (await timed(1, () => tasks.insertAll(all, { timeoutMs: 600_000 })))[0] ?? NaN;
+  /** All of them at once, into the collection of this name if one is given; how long it took. */
+  async fill(count: number, name?: string): Promise<number> {
+    const [own, all] = [name ? taskCollection(ring, name) : tasks, tasksOf(count)];
+    return (await timed(1, () => own.insertAll(all, { timeoutMs: 600_000 })))[0] ?? NaN;
   },
 
   /** Inserts rows into a new collection, then deletes them by a query; how long each took. */

@@ -117,6 +117,27 @@ describe("the holder of a browser's cells (simulated)", () => {
       expect(countOf('replica.read') + countOf('replica.readRange')).to.equal(0);
     }));
 
+  it('is the only peer of its browser with a standby copy, which its siblings read', () =>
+    simulate(async world => {
+      const owners: Tabring[] = [];
+      for (const browser of ['bob', 'cy', 'di', 'ed']) owners.push(await world.open(browser));
+      await owners[0]!.put('key', 1);
+      await owners[0]!.partition('rows').put('row', 2);
+      const [first, second] = [await world.open('ann'), await world.open('ann')];
+      const host = await world.open('ann', { role: 'host' });
+      host.setRole('guest');
+      await world.sim.sleep(120_000);
+      const hasCopy = [first, second, host].map(ring => Boolean(ring.snapshot().standby));
+      expect(hasCopy).to.deep.equal([true, false, false]);
+      for (const owner of owners) world.sim.crash(owner);
+      world.sim.close(first);
+      expect(await second.get('key', LOCAL)).to.equal(1);
+      expect((await second.partition('rows').range(LOCAL)).entries).to.deep.equal([['row', 2]]);
+      await world.until(() => second.missing);
+      await second.continueWithout({ forGood: true });
+      expect(await second.get('key')).to.equal(1);
+    }));
+
   it('answers a local read that begins while it is being adopted', () =>
     simulate(async world => {
       const [first, second] = [await world.open('ann'), await world.open('ann')];

@@ -102,13 +102,15 @@ describe('a tab in a long task', () => {
 });
 
 describe('a suspended tab that keeps its locks', () => {
-  for (const [when, stop] of [
-    ['between two writes', betweenTransactions],
-    ['during a write', inWriteAfterPause],
+  for (const [when, stop, placement] of [
+    ['between two writes', betweenTransactions, 'spread'],
+    ['during a write', inWriteAfterPause, 'spread'],
+    ['as the holder', betweenTransactions, 'auto'],
   ] as const) {
     it(`is adopted by its sibling ${when}, and gets its peer back when it wakes up`, () =>
       withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
-        const [front, back] = (await openRing(browser, 2, withServer(lab))) as [Tab, Tab];
+        const back = await openPeer(browser, { ...withServer(lab), placement });
+        const front = await openPeer(browser, { ...withServer(lab), placement });
         await untilPerfect([front, back]);
         await put(back, 'greeting', 'old');
         const before = await runOf(back);
